@@ -45,10 +45,21 @@ type Worker struct {
 // Daemon is a number of workers that run all the time, spread over the nodes, each
 // exactly once: for instance one for each range of a table. Make one with
 // [StartDaemon]. All methods are safe for concurrent use.
-type Daemon[M any] struct {
+type Daemon[M any] struct{ daemon daemonOperations }
+
+// daemonOperations hides the generic containers of a daemon from the packages that name a [Daemon].
+type daemonOperations interface {
+	count() int
+	ref(index int) actor.PID
+	rescale(ctx context.Context, count int) error
+}
+
+// daemon is the part of a [Daemon] that doesn't depend on the type of the messages.
+type daemon struct {
 	workers *workers
 	keeper  actor.Ref[any]
-	refs    *sync.Map // of workers, by index; a pointer keeps Daemon comparable
+	accepts func(msg any) bool
+	refs    sync.Map // of workers, by index
 }
 
 // StartDaemon makes this node take part in running the workers. It doesn't block, and
@@ -89,15 +100,17 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	if err != nil {
 		return fail(err)
 	}
-	d := &Daemon[M]{workers: e.workers, keeper: keeper, refs: new(sync.Map)}
+	d := &daemon{workers: e.workers, keeper: keeper, accepts: isMessage[M]}
 	ref := d.ref
 	e.workers.ref.Store(&ref)
-	return d, nil
+	return &Daemon[M]{daemon: d}, nil
 }
 
 // Count returns the number of workers as far as this node knows; 0 until it knows. During a change
 // it is the new number.
-func (d *Daemon[M]) Count() int {
+func (d *Daemon[M]) Count() int { return d.daemon.count() }
+
+func (d *daemon) count() int {
 	if s := d.workers.scale.Load(); s != nil {
 		return cmp.Or(s.Count, s.Target)
 	}
@@ -108,15 +121,15 @@ func (d *Daemon[M]) Count() int {
 // ref leads to the new one. Up to 10 000 messages wait while this node doesn't know the number of
 // workers, or the number changes. Like the ref of an entity, it can be sent to nodes that have started
 // the daemon, and its subscriptions to topics belong to the cluster.
-func (d *Daemon[M]) Ref(index int) actor.Ref[M] { return actor.Narrow[M](d.ref(index)) }
+func (d *Daemon[M]) Ref(index int) actor.Ref[M] { return actor.Narrow[M](d.daemon.ref(index)) }
 
 // ref returns the same ref for each call with a possible index.
-func (d *Daemon[M]) ref(index int) actor.PID {
+func (d *daemon) ref(index int) actor.PID {
 	if known, ok := d.refs.Load(index); ok {
 		return known.(actor.PID)
 	}
 	w := d.workers
-	pid := ref.New(w.sys, workerPrefix(w.name)+strconv.Itoa(index), &workerRef{w, index, isMessage[M]})
+	pid := ref.New(w.sys, workerPrefix(w.name)+strconv.Itoa(index), &workerRef{w, index, d.accepts})
 	if index < 0 || index >= workersMax {
 		return pid
 	}
@@ -136,6 +149,10 @@ func isMessage[M any](msg any) bool {
 // don't store it: the number in the config applies again once all nodes have stopped, or a
 // release has changed it.
 func (d *Daemon[M]) Rescale(ctx context.Context, count int) error {
+	return d.daemon.rescale(ctx, count)
+}
+
+func (d *daemon) rescale(ctx context.Context, count int) error {
 	if count < 1 || count > workersMax {
 		return fmt.Errorf("rescale daemon %q to %d workers: want 1 to %d", d.workers.name, count, workersMax)
 	}

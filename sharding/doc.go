@@ -95,5 +95,5 @@ package sharding
 // Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
 // lease, shardlease; placement, tally, coordinator; zonerouter, region, region_lease, region_transit, region_remnant,
 // region_report, region_actor; engine, health, leave,
-// registry, sharding, declaration, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
+// registry, state, operator, sharding, declaration, start; byid, zone, regions, keeper, daemon. Package internal/core has the
 // protocol as values, internal/move the move of one entity, and internal/host routes messages and runs the entities.

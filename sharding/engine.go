@@ -72,3 +72,17 @@ func (e *engine) newRegion() *region {
 	})
 	return r
 }
+
+func (e *engine) typeName() string { return e.name }
+
+func (e *engine) configInForce() Config[any] { return e.config }
+
+func (e *engine) ref(id string) actor.PID { return e.host.Ref(id) }
+
+func (e *engine) shardOf(id string) int {
+	shard, err := e.host.ShardOf(id)
+	if err != nil {
+		return -1
+	}
+	return int(shard)
+}

@@ -1,23 +1,49 @@
 package sharding
 
-import "github.com/troupe-go/troupe/actor"
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
 
 // Sharding is one type of entities, as seen by this node. Make one with [Start]. All
 // methods are safe for concurrent use.
-type Sharding[M any] struct{ engine *engine }
+type Sharding[M any] struct{ engine operations }
+
+// operations hides the generic containers of an engine from the packages that name a [Sharding].
+type operations interface {
+	typeName() string
+	configInForce() Config[any]
+	ref(id string) actor.PID
+	refIn(zone, id string) actor.PID
+	byID(accepts func(msg any) bool, id func(msg any) string) actor.PID
+	shardOf(id string) int
+	hostedShards() []ShardState
+	entityIDs(shard int) []string
+	locate(id string) Place
+	waiting() int
+	coordinatorNode() (membership.Node, bool)
+	clusterState(ctx context.Context) (State, error)
+	stats() Stats
+	drain(ctx context.Context) error
+	resume()
+	move(ctx context.Context, shard int, to membership.Node) error
+	verifyRemembered(ctx context.Context, rebuild bool) (Remembered, error)
+}
 
 // Name returns the type of the entities.
-func (s *Sharding[M]) Name() string { return s.engine.name }
+func (s *Sharding[M]) Name() string { return s.engine.typeName() }
 
 // Config returns the settings in force, with the defaults filled in. New, ShardOf and Options are
 // left out.
-func (s *Sharding[M]) Config() Config[any] { return s.engine.config }
+func (s *Sharding[M]) Config() Config[any] { return s.engine.configInForce() }
 
 // Ref returns the ref to an entity, whether the entity is running or not. Refs to the
 // same entity are equal. A ref can travel in messages, and leads to the entity from every
 // node that has started sharding of this name. The id must have 1 to 170 bytes; messages
 // to any other id become dead letters.
-func (s *Sharding[M]) Ref(id string) actor.Ref[M] { return actor.Narrow[M](s.engine.host.Ref(id)) }
+func (s *Sharding[M]) Ref(id string) actor.Ref[M] { return actor.Narrow[M](s.engine.ref(id)) }
 
 // ShardOf returns the shard of an entity: the result of [Config].ShardOf, or the hash of
 // the id modulo the number of shards. It is -1 if the id is invalid.
@@ -25,10 +51,71 @@ func (s *Sharding[M]) ShardOf(id string) int {
 	return s.engine.shardOf(id)
 }
 
-func (e *engine) shardOf(id string) int {
-	shard, err := e.host.ShardOf(id)
-	if err != nil {
-		return -1
-	}
-	return int(shard)
+// Shards returns the shards that this node hosts, sorted by number. It doesn't block.
+func (s *Sharding[M]) Shards() []ShardState {
+	return s.engine.hostedShards()
+}
+
+// EntityIDs returns the sorted ids of the entities of a shard; none if this node doesn't
+// host it. It doesn't block.
+func (s *Sharding[M]) EntityIDs(shard int) []string {
+	return s.engine.entityIDs(shard)
+}
+
+// Locate returns where an entity is. It uses only what this node knows, and doesn't
+// block.
+func (s *Sharding[M]) Locate(id string) Place {
+	return s.engine.locate(id)
+}
+
+// Waiting returns how many messages wait on this node for the home of a shard or the
+// start of an entity.
+func (s *Sharding[M]) Waiting() int { return s.engine.waiting() }
+
+// Coordinator returns the node that runs the coordinator, and whether the coordinator has
+// registered this node's region. Only then can the homes of unknown shards be found.
+func (s *Sharding[M]) Coordinator() (membership.Node, bool) {
+	return s.engine.coordinatorNode()
+}
+
+// State asks the coordinator and all regions for their state. It blocks until they have
+// answered, for each of them at most until ctx is done or the system's ask timeout is
+// over. It fails if there is no coordinator or the coordinator doesn't answer.
+func (s *Sharding[M]) State(ctx context.Context) (State, error) {
+	return s.engine.clusterState(ctx)
+}
+
+// Stats returns the current figures. It doesn't block.
+func (s *Sharding[M]) Stats() Stats { return s.engine.stats() }
+
+// Drain moves all shards away from this node. The node stays in the cluster and can still
+// send to entities. Drain blocks until the node hosts no shards, or returns ctx's error.
+// Either way, the node takes no shards until [Sharding.Resume] is called. If no other
+// host can take a shard, the shard stays and Drain keeps waiting. Drain also fails if Resume is
+// called first, or the node has ended.
+func (s *Sharding[M]) Drain(ctx context.Context) error {
+	return s.engine.drain(ctx)
+}
+
+// Resume lets this node host shards again after [Sharding.Drain].
+func (s *Sharding[M]) Resume() { s.engine.resume() }
+
+// Move moves a shard to another node, for instance because its entities take more than their
+// share of a busy one. It returns when the move has begun. The shard stays there for an hour, or
+// until that node leaves, drains or is gone; then the placement strategy decides again. It does
+// so earlier, too, if the coordinator moves to another node. Move blocks like [actor.Ask].
+func (s *Sharding[M]) Move(ctx context.Context, shard int, to membership.Node) error {
+	return s.engine.move(ctx, shard, to)
+}
+
+// VerifyRemembered reads the store of remembered entities again, and compares it with those that
+// this node runs. If rebuild is set, it also makes the store agree with them. Use that after the
+// store has lost data or was replaced by an older backup: what is missing there wouldn't start
+// again after a crash.
+//
+// It takes one shard after the other and blocks until it has seen all. Entities of that shard
+// that are to start for the first time wait meanwhile. It fails if ctx ends, there is no
+// [Config].Remember, or the store fails; the result is then about the shards before.
+func (s *Sharding[M]) VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error) {
+	return s.engine.verifyRemembered(ctx, rebuild)
 }

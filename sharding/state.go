@@ -50,11 +50,6 @@ type State struct {
 	Regions []RegionState
 }
 
-// Shards returns the shards that this node hosts, sorted by number. It doesn't block.
-func (s *Sharding[M]) Shards() []ShardState {
-	return s.engine.hostedShards()
-}
-
 func (e *engine) hostedShards() []ShardState {
 	e.need.NoteLook()
 	var shards []ShardState
@@ -64,12 +59,6 @@ func (e *engine) hostedShards() []ShardState {
 		}
 	}
 	return shards
-}
-
-// EntityIDs returns the sorted ids of the entities of a shard; none if this node doesn't
-// host it. It doesn't block.
-func (s *Sharding[M]) EntityIDs(shard int) []string {
-	return s.engine.entityIDs(shard)
 }
 
 func (e *engine) entityIDs(shard int) []string {
@@ -88,12 +77,6 @@ type Place struct {
 	Node membership.Node
 	// Why explains the answer in words.
 	Why string
-}
-
-// Locate returns where an entity is. It uses only what this node knows, and doesn't
-// block.
-func (s *Sharding[M]) Locate(id string) Place {
-	return s.engine.locate(id)
 }
 
 func (e *engine) locate(id string) Place {
@@ -132,26 +115,11 @@ func (e *engine) locate(id string) Place {
 	return p
 }
 
-// Waiting returns how many messages wait on this node for the home of a shard or the
-// start of an entity.
-func (s *Sharding[M]) Waiting() int { return s.engine.host.Waiting() }
-
-// Coordinator returns the node that runs the coordinator, and whether the coordinator has
-// registered this node's region. Only then can the homes of unknown shards be found.
-func (s *Sharding[M]) Coordinator() (membership.Node, bool) {
-	return s.engine.coordinatorNode()
-}
+func (e *engine) waiting() int { return e.host.Waiting() }
 
 func (e *engine) coordinatorNode() (membership.Node, bool) {
 	at := e.registration.load()
 	return at.node, at.registered
-}
-
-// State asks the coordinator and all regions for their state. It blocks until they have
-// answered, for each of them at most until ctx is done or the system's ask timeout is
-// over. It fails if there is no coordinator or the coordinator doesn't answer.
-func (s *Sharding[M]) State(ctx context.Context) (State, error) {
-	return s.engine.clusterState(ctx)
 }
 
 func (e *engine) clusterState(ctx context.Context) (State, error) {
@@ -243,9 +211,6 @@ type Stats struct {
 	HandOffs   uint64
 	HandingOff time.Duration
 }
-
-// Stats returns the current figures. It doesn't block.
-func (s *Sharding[M]) Stats() Stats { return s.engine.stats() }
 
 func (e *engine) stats() Stats {
 	e.need.NoteLook()

@@ -3,16 +3,16 @@ package host
 import (
 	"context"
 	"path"
-	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // stoppingShards is the extension of a system that knows its shards that hand off, of all shardings.
 type stoppingShards struct {
-	stops sync.Map     // the shardStop for the path of each shard
+	stops opaque.Map   // the shardStop for the path of each shard
 	count atomic.Int32 // of the entries
 }
 
