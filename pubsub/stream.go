@@ -37,7 +37,7 @@ type StreamConfig struct {
 // [Topic.Stream]. It is safe for concurrent use; each message goes to one reader.
 type Stream[M any] struct {
 	sys   *actor.System
-	dir   *directory.Directory
+	dir   streamDirectory
 	key   directory.Key
 	ref   actor.PID
 	ctx   context.Context // limits the life of the stream
@@ -49,6 +49,21 @@ type Stream[M any] struct {
 	readers []*actor.Latch // wait for a message
 	ended   error
 	unwatch func() bool // stops watching ctx
+}
+
+// streamDirectory hides the generic containers of the directory from the packages that name a [Topic].
+type streamDirectory interface {
+	OpenStream(topic directory.Key, ref actor.PID, s directory.Stream) error
+	CloseStream(topic directory.Key, ref actor.PID, s directory.Stream)
+	Announce(ctx context.Context, topic directory.Key, woken *actor.Latch) error
+}
+
+func openStreamDirectory(sys *actor.System) (streamDirectory, error) {
+	dir, _, err := directory.Open(sys, receptionist.Ref)
+	if dir == nil {
+		return nil, cmp.Or(err, errors.New("the program has replaced the receptionist; subscribe an actor instead"))
+	}
+	return dir, nil
 }
 
 // Stream subscribes to the topic until ctx ends or the stream is closed. It returns when the
@@ -69,9 +84,8 @@ func (s *Stream[M]) open() (err error) {
 	if s.ctx.Err() != nil {
 		return context.Cause(s.ctx)
 	}
-	s.dir, _, err = directory.Open(s.sys, receptionist.Ref)
-	if s.dir == nil {
-		return cmp.Or(err, errors.New("the program has replaced the receptionist; subscribe an actor instead"))
+	if s.dir, err = openStreamDirectory(s.sys); err != nil {
+		return err
 	}
 	s.ref = ref.New(s.sys, "/system/topic-stream", streamInput[M]{s})
 	if err := s.dir.OpenStream(s.key, s.ref, streamInput[M]{s}); err != nil {

@@ -121,7 +121,13 @@ func (c calendar) offset(at time.Time) time.Duration {
 // calendars caches parsed calendars, because loading a time zone reads a file. The zero value is ready for use.
 type calendars struct {
 	mu     sync.Mutex
-	parsed *simplelru.LRU[[2]string, calendar]
+	parsed calendarCache
+}
+
+// calendarCache hides a generic LRU cache from the packages that name a [Service].
+type calendarCache interface {
+	Get(key [2]string) (calendar, bool)
+	Add(key [2]string, parsed calendar) (evicted bool)
 }
 
 const calendarsMax = 1024

@@ -31,7 +31,7 @@ type service struct {
 	count  *counter
 	table  *table
 	health health
-	daemon atomic.Pointer[sharding.Daemon[signal]] // nil: not started
+	daemon atomic.Value // a *sharding.Daemon[signal], which users needn't compile; nil: not started
 }
 
 // counter counts the reminders that were set through a system.
@@ -156,7 +156,7 @@ func (s *service) set(ctx context.Context, r Reminder) error {
 
 // notify tells the worker of an entity when it has to look at the store.
 func (s *service) notify(entity string, at time.Time) {
-	if d := s.daemon.Load(); d != nil && d.Count() > 0 { // otherwise the worker sees it at its next look
+	if d, ok := s.daemon.Load().(*sharding.Daemon[signal]); ok && d.Count() > 0 { // otherwise the worker sees it at its next look
 		d.Ref(workerOf(persistence.SliceOf(entity), d.Count())).Tell(changed{at})
 	}
 }
