@@ -2,9 +2,12 @@ package troupe_test
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -75,14 +78,21 @@ func sourceOfTypes(count int) string {
 // compiled returns the program or the object file that one source file becomes.
 func compiled(t *testing.T, source string) []byte {
 	t.Helper()
+	result, _ := compile(t, source)
+	return result
+}
+
+// compile is compiled with flags for go build, and also returns that command's output.
+func compile(t *testing.T, source string, flags ...string) (result, output []byte) {
+	t.Helper()
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "service.go"), filepath.Join(dir, "service")
 	require.NoError(t, os.WriteFile(in, []byte(source), 0o600))
-	output, err := exec.Command("go", "build", "-o", out, in).CombinedOutput()
+	output, err := exec.Command("go", slices.Concat([]string{"build", "-o", out}, flags, []string{in})...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	result, err := os.ReadFile(out)
+	result, err = os.ReadFile(out)
 	require.NoError(t, err)
-	return result
+	return result, output
 }
 
 // The size of the object file stands for the time that each edit of a service costs, and doesn't vary between runs.
@@ -92,6 +102,34 @@ func TestATypeOfEntitiesAddsLittleCodeToItsPackage(t *testing.T) {
 	each := (len(compiled(t, "package service"+sourceOfTypes(3))) - one) / 2
 	t.Logf("one type takes %d kB, and each further type %d kB", one/1000, each/1000)
 	require.Less(t, float64(one+19*each), twentyMax, "generic functions must be adapters over code that is compiled once")
+}
+
+func TestNamingAHandleCompilesFewFunctions(t *testing.T) {
+	for _, c := range []struct {
+		dir, parameters string
+		most            int
+	}{
+		{"actor", "*actor.System, *actor.Context, actor.PID", 320},
+		{"remote", "*remote.Remote", 320},
+		{"cluster", "*cluster.Cluster", 400},
+		{".", "*troupe.Node", 440},
+		// A generic handle adds its own methods, and those of the refs that it returns.
+		{".", "*troupe.TopicRef[int]", 520},
+		{"sharding", "*sharding.Sharding[int], *sharding.Daemon[int], *sharding.Entity", 460},
+		{"persistence", "persistence.Journal, persistence.Config[int], persistence.Effects[int, int]", 440},
+		{"persistence/reminder", "*reminder.Service[int]", 500},
+	} {
+		t.Run(c.parameters, func(t *testing.T) {
+			source := fmt.Sprintf("package service; import %q; func F(%s) {}", path.Join("github.com/troupe-go/troupe", c.dir), c.parameters)
+			// Unlike go tool nm, the listing needs no tool to be built.
+			_, listing := compile(t, source, "-gcflags=-S")
+			count := bytes.Count(listing, []byte(" STEXT "))
+			t.Logf("%d functions", count)
+			require.Positive(t, count)
+			require.LessOrEqual(t, count, c.most, "a field or a method's signature reaches a generic type; hide that type behind an interface or "+
+				"in internal/base/opaque. To find the type, run go tool nm on the object file of: %s", source)
+		})
+	}
 }
 
 func TestTheLinkerDropsTheUnusedMethodsOfAService(t *testing.T) {
