@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -35,7 +36,7 @@ const hookWaitMax = 500 * time.Millisecond
 // orphan is an ask whose handler has failed without an answer.
 type orphan struct {
 	ask     *process
-	handler uint32 // see custody
+	handler askstate.Handler
 	err     *abandonedError
 	timer   Timer
 }
@@ -50,8 +51,8 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 		return
 	}
 	c.endForward()
-	o := &orphan{ask: c.from, handler: c.holderID(c.incarnation)}
-	if holder := a.custody.holder.Load(); holder != o.handler && (!inCallback || holder != o.handler|withResponder) {
+	o := &orphan{ask: c.from, handler: c.asHandler()}
+	if s := a.custody.Load(); !s.EndsWith(o.handler) || s.Holder() == askstate.Lent && !inCallback {
 		return
 	}
 	o.err = &abandonedError{cause: "its handler has failed"}
@@ -96,7 +97,8 @@ func (x *extras) settleOrphan(mayAnswer bool) {
 func (o *orphan) fail() {
 	a := askScopeOf(o.ask)
 	a.update(func(s *scopeState) { s.orphan = o })
-	if a.custody.facts.Or(failureWaits)&allForwarders == 0 {
+	_, after := a.custody.Apply(askstate.Fail, askstate.Nobody)
+	if after.IsFailureDue() {
 		o.end()
 	}
 }
@@ -107,21 +109,17 @@ func (c *cell) endForward() {
 		return
 	}
 	c.response &^= forwarded
-	a := askScopeOf(c.from)
-	if a == nil || !a.custody.has(allForwarders) { // the forward was that of a hook
-		return
-	}
-	facts := a.custody.facts.Add(^uint32(oneForwarder - 1))
-	if facts&(allForwarders|failureWaits) == failureWaits {
-		a.state.Load().orphan.end()
+	before, after := track(c.from, askstate.EndForward, askstate.Nobody)
+	if after.IsFailureDue() && before != after { // the forward of a hook may have been counted for another ask
+		askScopeOf(c.from).state.Load().orphan.end()
 	}
 }
 
 // end ends the ask now, unless it has ended or has another holder by now.
 func (o *orphan) end() {
 	a := askScopeOf(o.ask)
-	a.custody.facts.And(^uint32(failureWaits))
-	if !a.custody.release(o.handler) || isAnswered(o.ask) || !o.ask.sys.clock.Now().Before(a.deadline) {
+	before, _ := a.custody.Apply(askstate.Abandon, o.handler)
+	if !before.EndsWith(o.handler) || before.IsAnswered() || !o.ask.sys.clock.Now().Before(a.deadline) {
 		return
 	}
 	if r, local := o.ask.t.(*reply); local && r.gate.won.Load() {
@@ -143,8 +141,8 @@ func (k *continuation) abandonAsk() {
 	c := k.ctx.cell
 	restarted := c.phase != stopped && c.incarnation != k.incarnation
 	stoppedByFailure := c.phase == stopped && c.x != nil && c.x.cause != nil
-	o := &orphan{ask: k.from, handler: c.holderID(k.incarnation)}
-	if (restarted || stoppedByFailure) && a.custody.holder.Load() == o.handler {
+	o := &orphan{ask: k.from, handler: askstate.HandlerOf(c.id, k.incarnation)}
+	if s := a.custody.Load(); (restarted || stoppedByFailure) && s.EndsWith(o.handler) && s.Holder() == askstate.Held {
 		o.err = &abandonedError{cause: "the actor has failed on another message, which has cancelled the work for the request"}
 		o.fail()
 	}
@@ -161,7 +159,7 @@ func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 			continue
 		}
 		at := r.custody.at.Load()
-		tracked := at != nil && r.custody.holder.Load() != untracked
+		tracked := at != nil && r.custody.holder() != askstate.Untracked
 		isThere := tracked && at.loc.Addr == node.addr && (at.loc.UID == node.uid || at.loc.UID == 0 && end.NothingWaits)
 		unmoved := at != nil && at.link != nil || !end.ReportsMoves
 		switch {

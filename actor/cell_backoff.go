@@ -12,7 +12,7 @@ func (c *cell) noteHandled() {
 
 // noteServed resets the backoff if asker is the ask of another sender than the actor. It is safe on every goroutine.
 func (c *cell) noteServed(asker *process) {
-	if a := askScopeOf(asker); a != nil && !a.custody.isFrom(c) {
+	if a := askScopeOf(asker); a != nil && !c.isOwnAsk(asker) {
 		c.status.markServed()
 	}
 }
@@ -24,7 +24,7 @@ func (c *cell) notePanic(failure error) {
 		return
 	}
 	found := restart.Panic{AfterAnswer: c.status.hasServed()}
-	if a := askScopeOf(c.from); a != nil && !a.custody.isFrom(c) {
+	if a := askScopeOf(c.from); a != nil && !c.isOwnAsk(c.from) {
 		found.InAsk, found.Remaining = true, a.deadline.Sub(c.sys.clock.Now())
 	}
 	p.circumstances = &found

@@ -108,12 +108,6 @@ func (c *cell) undoUnstash() {
 	c.sys.counters.stashed.Add(int64(len(front)))
 }
 
-// isOwnAsk reports whether a sender is an ask of the actor or of its work. from may be nil.
-func (c *cell) isOwnAsk(from *process) bool {
-	a := askScopeOf(from)
-	return a != nil && a.custody.hasOrigin() && a.custody.isFrom(c)
-}
-
 func isMarker(msg any) bool {
 	d, ok := untraced(msg).(lifecycle.Drain)
 	return ok && d.Marker && !d.IsCancelled()

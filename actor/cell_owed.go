@@ -3,6 +3,7 @@ package actor
 import (
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
@@ -60,7 +61,7 @@ func isOwed(p *process) bool {
 	if cancelled := opaque.Load(&a.custody.cancelled); cancelled != nil && cancelled.Err() != nil {
 		return false
 	}
-	isElsewhere := a.custody.at.Load() != nil && a.custody.holder.Load() == inQueue
+	isElsewhere := a.custody.at.Load() != nil && a.custody.holder() == askstate.Queued
 	return !isElsewhere && p.sys.clock.Now().Before(a.deadline)
 }
 

@@ -2,6 +2,7 @@ package actor
 
 import (
 	gates "github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
@@ -173,8 +174,7 @@ func (c *cell) one(env envelope) {
 	ctx := &c.ctx
 	a := askScopeOf(env.from)
 	if a != nil {
-		handlingOf(env.from).take(c.handlerID())
-		a.custody.take(c.holderID(c.incarnation))
+		a.custody.Apply(askstate.Handle, c.asHandler())
 		ctx, c.response = c.contextOf(a, env.from), 0
 	}
 	if c.x == nil {

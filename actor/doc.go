@@ -23,7 +23,8 @@
 //     leaves room for the others. By default, no message is refused for its size while a third of the memory is free.
 //   - An ask fails within half a second if its handler fails without having answered, passed on the request, taken a [Responder]
 //     or read [Context.Sender]. If another handler on that node has forwarded the request and still runs, the ask fails when that
-//     handler has ended. An ask also fails when the node that has the request is gone. An ask stays open while an actor has the
+//     handler has ended. If a handler on another node has forwarded the request, the ask stays open.
+//   - An ask also fails when the node that has the request is gone. An ask stays open while an actor has the
 //     request to which it was forwarded, or sent with the asker as its sender.
 //   - A [Responder] answers only the sender of its request.
 //   - Receive may block. Blocking delays only the actor itself.

@@ -91,7 +91,7 @@ func (c *cell) noteUnanswered(a *askScope, env envelope) {
 	if sys := c.sys; ok && sys.mistakes.timing.CompareAndSwap(false, true) { // the ask times out on the other node
 		sys.clock.AfterFunc(a.deadline.Sub(sys.clock.Now()), func() {
 			sys.mistakes.timing.Store(false)
-			if !remote.ask.answered.Load() {
+			if !isAnswered(&remote.process) {
 				sys.reportUnanswered(a)
 			}
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -74,8 +75,8 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 
 // noteRequest records that code of the program gets the request of an ask.
 func (a handlerAdapter) noteRequest(from *process) {
-	if h := handlingOf(from); h != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
-		h.take(severalHandlers)
+	if c := custodyOf(from); c != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
+		c.note(askstate.HandleInRef)
 	}
 }
 

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -48,7 +49,7 @@ func lacksNotices(l Link) bool {
 // reportMove tells the node of an ask, if that is another node, where the request has gone. to is nil if that is unknown.
 func reportMove(ask *process, to *remoteTarget) {
 	asker, remote := ask.t.(*remoteTarget)
-	if !remote || !takesNotices(asker.link) || asker.ask.answered.Load() {
+	if !remote || !takesNotices(asker.link) || isAnswered(ask) {
 		return
 	}
 	notice := askMoved{from: nodeKey{ask.sys.Addr(), ask.sys.uid}}
@@ -90,7 +91,7 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 			return false
 		}
 		r := s.askNumbered(number)
-		return r != nil && !r.custody.isTracked()
+		return r != nil && (!r.custody.isTracked() || r.custody.Load().IsHandled()) // release 0.5 abandons forwarded asks too
 	}
 	return false
 }
@@ -98,7 +99,7 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 // isTracked reports whether the request is known to have one holder.
 func (c *custody) isTracked() bool {
 	at := c.at.Load()
-	return c.holder.Load() != untracked && (at == nil || !lacksNotices(at.link))
+	return c.holder() != askstate.Untracked && (at == nil || !lacksNotices(at.link))
 }
 
 // askNumbered returns the open ask of this system with a number, or nil.
@@ -116,14 +117,14 @@ func (s *System) askNumbered(number uint64) *reply {
 func (r *reply) follow(m askMoved) {
 	at := r.custody.at.Load()
 	if at == nil { // the request has returned to this node
-		r.custody.holder.Store(untracked)
+		r.custody.note(askstate.Untrack)
 		return
 	}
 	next := &remoteTarget{process: process{sys: r.sys}, loc: at.loc}
 	if at.loc.Addr == m.from.addr && m.to.addr != "" {
 		next.loc.Addr, next.loc.UID = m.to.addr, m.to.uid
 	} else {
-		r.custody.holder.Store(untracked)
+		r.custody.note(askstate.Untrack)
 	}
 	r.custody.at.Store(next)
 }

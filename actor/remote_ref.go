@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -27,8 +28,6 @@ type remoteTarget struct {
 type remoteAsk struct {
 	target           remoteTarget
 	claimed, limited atomic.Bool // one goroutine writes the deadline, and then publishes it
-	answered         atomic.Bool
-	handling
 	askScope
 }
 
@@ -61,7 +60,7 @@ func (t *remoteTarget) deliver(env envelope) error {
 // outgoing returns the message to send, after the tracer has seen its trace.
 func (t *remoteTarget) outgoing(env envelope) any {
 	if t.ask != nil {
-		return t.ask.truthfulAnswer(env.msg)
+		return t.ask.custody.truthfulAnswer(env.msg)
 	}
 	if t.sys.tracer == nil {
 		return env.msg
@@ -87,7 +86,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 func (t *remoteTarget) answer(msg any) {
 	if t.ask != nil {
 		t.ask.noteAnswer(t.sys, msg)
-		t.ask.answered.Store(true)
+		t.ask.custody.note(askstate.Answer)
 		t.sys.remoteRefs.stripeOf(&t.loc).answered(&t.loc)
 	}
 }

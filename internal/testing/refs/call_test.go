@@ -177,3 +177,31 @@ func TestAnAskFollowsItsRequestToTheNextNode(t *testing.T) {
 		require.ErrorContains(t, *result, "node a:2551")
 	})
 }
+
+func TestAForwarderAnswersAfterAPanicOnAnotherNode(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: 500 * time.Microsecond})
+		d := newDepot(simulated{w}, namedKind("remote actor"), 4)
+		for _, addr := range []string{d.front.System().Addr(), "b:2551"} {
+			var mayAnswer actor.Latch
+			d.nodes[addr].Do(func() {
+				sys := d.nodes[addr].System()
+				_, err := sys.Spawn("mirror", func() actor.Actor {
+					return actor.Func(func(ctx *actor.Context) {
+						ctx.Forward(sys.RefAt("a:2551", "/user/receiver"))
+						sys.Executor().Wait(&mayAnswer)
+						ctx.Reply(true)
+					})
+				})
+				require.NoError(t, err)
+			})
+			d.to = actor.Narrow[Parcel](d.front.System().RefAt(addr, "/user/mirror"))
+			result := d.askLater(context.Background(), panicParcel)
+			*result = context.Canceled // until the ask has ended
+			w.Run(2 * time.Second)
+			d.nodes[addr].Do(func() { mayAnswer.Open() })
+			w.Run(time.Second)
+			require.NoError(t, *result, addr)
+		}
+	})
+}
