@@ -18,9 +18,9 @@ type abandonedError struct {
 	panicked *PanicError // nil unless a panic is the cause
 }
 
-func (e *abandonedError) Error() string {
-	return "no answer can come, and the request is perhaps done: " + e.cause
-}
+const abandonedPrefix = "no answer can come, and the request is perhaps done: "
+
+func (e *abandonedError) Error() string { return abandonedPrefix + e.cause }
 
 func (e *abandonedError) Unwrap() []error {
 	all := []error{ErrTimeout, context.DeadlineExceeded}
@@ -52,12 +52,18 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	}
 	c.endForward()
 	o := &orphan{ask: c.from, handler: c.asHandler()}
-	if s := a.custody.Load(); !s.EndsWith(o.handler) || s.Holder() == askstate.Lent && !inCallback {
-		return
-	}
 	o.err = &abandonedError{cause: "its handler has failed"}
 	c.sys.contain("describing a failure", func() { o.err.describe(failure) }) // the methods of failure are user code
-	if c.accepted == 0 && !hasEndHook(c.actor) {
+	s := a.custody.Load()
+	staysOpen := !s.EndsWith(o.handler) || s.Holder() == askstate.Lent && !inCallback
+	waitsForSupervisor := c.accepted > 0 || hasEndHook(c.actor)
+	if staysOpen || waitsForSupervisor || s.Forwarders() > 0 {
+		reportCause(o.ask, o.err.cause)
+	}
+	if staysOpen {
+		return
+	}
+	if !waitsForSupervisor {
 		o.fail()
 		return
 	}

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -18,6 +19,20 @@ func explained(p *process, msg any, err error) error {
 	search := causeSearch{msg: untraced(msg), refsLeft: causeRefsMax}
 	if cause := search.at(p); cause != nil {
 		return fmt.Errorf("%w: %w", err, cause)
+	}
+	return err
+}
+
+// noteFailure records the first failure of a handler after which the ask may stay open.
+func (r *reply) noteFailure(cause string) {
+	r.update(func(s *scopeState) { s.failure = cmp.Or(s.failure, &cause) })
+}
+
+// withFailure adds the recorded failure to a timeout. The failure is only text, so the error keeps its class.
+func (r *reply) withFailure(err error) error {
+	_, late := errors.AsType[*timeoutError](err)
+	if s := r.state.Load(); late && s != nil && s.failure != nil {
+		return fmt.Errorf("%w: %s", err, *s.failure)
 	}
 	return err
 }

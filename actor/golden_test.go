@@ -34,6 +34,7 @@ func TestGoldenMessages(t *testing.T) {
 		{Failure{Err: &DeadLetterError{Reason: DropBackpressure}}, "06" + "19" + hex.EncodeToString([]byte("dead letter: backpressure")) + "020107"},
 		{Failure{Err: &PanicError{Value: "x"}}, "00" + "08" + hex.EncodeToString([]byte("panic: x")) + "0300"},
 		{askMoved{nodeKey{"a:1", 2}, nodeKey{"b:1", 3}}, "03613a31" + "0000000000000002" + "03623a31" + "0000000000000003"},
+		{askHandlerFailed{"bug"}, "03627567"},
 		{askCancelled{far.Location()}, farBytes},
 		{PoisonPill{}, ""},
 		{Kill{}, ""},

@@ -1,6 +1,8 @@
 package actor
 
 import (
+	"strings"
+
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/opaque"
@@ -14,11 +16,13 @@ type (
 	askMoved struct{ from, to nodeKey }
 	// askCancelled tells the node that has a request that the asker has given up.
 	askCancelled struct{ ask Location }
+	// askHandlerFailed tells an asker about a failure after which the ask may stay open.
+	askHandlerFailed struct{ cause string }
 )
 
 func isNotice(msg any) bool {
 	switch msg.(type) {
-	case askMoved, askCancelled:
+	case askMoved, askCancelled, askHandlerFailed:
 		return true
 	}
 	return false
@@ -61,6 +65,24 @@ func reportMove(ask *process, to *remoteTarget) {
 	}
 }
 
+// causeLink is a [Link] that knows whether its node understands askHandlerFailed.
+type causeLink interface{ TakesCauses() bool }
+
+// reportCause gives an unanswered ask the failure that its timeout will name.
+func reportCause(ask *process, cause string) {
+	if isAnswered(ask) {
+		return
+	}
+	switch asker := ask.t.(type) {
+	case *reply:
+		asker.noteFailure(cause)
+	case *remoteTarget:
+		if link, ok := asker.link.(causeLink); ok && link.TakesCauses() {
+			_, _ = asker.link.Send(askHandlerFailed{cause}, PID{}, false)
+		}
+	}
+}
+
 // noticePath is the path of an ask that can't exist.
 const noticePath = tempPrefix + "0"
 
@@ -85,13 +107,22 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 			cancelAsk(s.RefOf(m.ask).p)
 		}
 		return true
+	case askHandlerFailed:
+		if r := s.askNumbered(number); r != nil {
+			r.noteFailure(m.cause)
+		}
+		return true
 	case Failure: // another copy of the request may still be answered
 		remote, _ := m.Err.(*RemoteError)
 		if remote == nil || !remote.abandoned {
 			return false
 		}
 		r := s.askNumbered(number)
-		return r != nil && (!r.custody.isTracked() || r.custody.Load().IsHandled()) // release 0.5 abandons forwarded asks too
+		staysOpen := r != nil && (!r.custody.isTracked() || r.custody.Load().IsHandled()) // release 0.5 abandons forwarded asks too
+		if staysOpen {
+			r.noteFailure(strings.TrimPrefix(remote.Text, abandonedPrefix))
+		}
+		return staysOpen
 	}
 	return false
 }
@@ -151,5 +182,15 @@ func (m askCancelled) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *askCancelled) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.ask = readLocation(r)
+	return r.Err()
+}
+
+func (m askHandlerFailed) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendString(b, boundedText(m.cause)), nil
+}
+
+func (m *askHandlerFailed) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.cause = boundedText(r.String())
 	return r.Err()
 }

@@ -47,6 +47,13 @@ const (
 	factsMax = 32
 )
 
+func boundedText(text string) string {
+	if len(text) > errorTextMax {
+		return strings.ToValidUTF8(text[:errorTextMax], "")
+	}
+	return text
+}
+
 // Facts are what the wire form says about an error besides its text and first code. The
 // numbers are on the wire.
 const (
@@ -79,10 +86,7 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	if len(codes) > 0 {
 		first, codes = codes[0], codes[1:]
 	}
-	text := f.Err.Error()
-	if len(text) > errorTextMax {
-		text = strings.ToValidUTF8(text[:errorTextMax], "")
-	}
+	text := boundedText(f.Err.Error())
 	b = wire.AppendUvarint(b, first)
 	b = wire.AppendString(b, text)
 	b = appendOutcome(b, f.Err, text)

@@ -22,6 +22,7 @@ func registerMessages(reg *codec.Registry) error {
 		codec.Register[selected](reg, "troupe.actor.selected.v1", codec.PermissionSelect),
 		codec.Register[Terminated](reg, "troupe.actor.Terminated.v1", codec.PermissionMember),
 		codec.Register[askMoved](reg, "troupe.actor.askMoved.v1", codec.HighPriority),
+		codec.Register[askHandlerFailed](reg, "troupe.actor.askHandlerFailed.v1", codec.HighPriority),
 		codec.Register[askCancelled](reg, "troupe.actor.askCancelled.v1", codec.HighPriority),
 		codec.Register[PID](reg, "troupe.actor.PID.v1"),
 	)

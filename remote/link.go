@@ -237,6 +237,12 @@ func (l *link) TakesNotices() (takes, known bool) {
 	return known && present.Can.Features&proto.FeatureNotices != 0, known
 }
 
+// TakesCauses reports whether the node is known to take the report that a handler of its ask has failed.
+func (l *link) TakesCauses() bool {
+	takes, _ := l.TakesNotices()
+	return takes && l.peer.known.Load().present.Can.Features&proto.FeatureCauses != 0
+}
+
 // Arrivals is behind actor.Arrivals.
 func (l *link) Arrivals() uint64 { return l.peer.arrivals.Load() }
 

@@ -20,7 +20,7 @@ import (
 // actor at all. All others need a permission. A new message belongs either here or there.
 var harmless = map[string]bool{
 	"troupe.actor.Failure.v1": true, "troupe.actor.Identify.v1": true, "troupe.actor.ActorIdentity.v1": true, "troupe.actor.PID.v1": true,
-	"troupe.actor.askMoved.v1": true, "troupe.actor.askCancelled.v1": true, // like an answer, they need the ask's secret number
+	"troupe.actor.askMoved.v1": true, "troupe.actor.askCancelled.v1": true, "troupe.actor.askHandlerFailed.v1": true, // like an answer, they need the ask's secret number
 	"troupe.router.Broadcast.v1": true, "troupe.router.Keyed.v1": true,
 }
 

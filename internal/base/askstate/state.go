@@ -82,7 +82,8 @@ const (
 //   - Untracked and [State.IsAnswered] are final.
 //   - Only the failure of the single holder ends an ask early; see [State.EndsWith].
 func (s State) Step(e Event, by Handler) State {
-	switch holder := s.Holder(); e {
+	holder := s.Holder()
+	switch e {
 	case Handle:
 		return s.takenBy(by) | handled
 	case Convert:

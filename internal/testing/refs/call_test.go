@@ -16,15 +16,19 @@ import (
 
 // callRecord is what the receivers have seen of the parcels of this file. Only the simulator runs these parcels.
 type callRecord struct {
-	metadata string
-	trace    actor.Trace
-	worksOn  string // the address of the node
-	cause    error  // with which the work has ended
+	metadata    string
+	trace       actor.Trace
+	worksOn     string // the address of the node
+	readsSender bool   // before a panic
+	cause       error  // with which the work has ended
 }
 
 func (c *callRecord) receive(ctx *actor.Context, m Parcel) {
 	switch m.N {
 	case panicParcel:
+		if c.readsSender {
+			ctx.Sender()
+		}
 		panic("a bug")
 	case carryParcel:
 		c.metadata, c.trace = actor.MetadataOf(ctx).String(), ctx.Trace()
@@ -130,6 +134,21 @@ func (d *depot) survivesPanics(w *simtest.World) {
 		_, err := actor.Ask(actor.WithAskTimeout(context.Background(), 2*time.Second), d.to, d.next(0))
 		require.NoError(d.T(), err, "a healthy request, after the eighth backoff of up to 1 s")
 	})
+}
+
+func TestTheTimeoutOfAnAskThatStayedOpenNamesThePanic(t *testing.T) {
+	// Neither a client nor the asker in another zone has a connection to the handler's node.
+	skips := func(kind refKind, client bool) bool { return kind.silent || kind.zoned || client }
+	forEachCall(t, skips, func(_ *simtest.World, d *depot, _ bool) { d.namesThePanicInATimeout() })
+}
+
+func (d *depot) namesThePanicInATimeout() {
+	d.call.readsSender = true
+	var err error
+	d.sender.Do(func() { _, err = actor.Ask(context.Background(), d.to, Parcel{N: panicParcel}) })
+	require.ErrorIs(d.T(), err, actor.ErrTimeout)
+	require.ErrorContains(d.T(), err, "deadline exceeded): its handler has failed: panic: a bug")
+	require.Equal(d.T(), troupe.Statuses{}.Of(actor.ErrTimeout), troupe.Statuses{}.Of(err))
 }
 
 func TestAnAskEndsWhenTheNodeWithItsRequestIsRemoved(t *testing.T) {

@@ -76,6 +76,8 @@ const (
 	FeatureS2 Features = 1 << 1
 	// FeatureNotices: the node reports that it has passed the request of an ask on, and takes such reports and cancellations.
 	FeatureNotices Features = 1 << 3
+	// FeatureCauses: the node takes the report that a handler of its open ask has failed.
+	FeatureCauses Features = 1 << 4
 )
 
 // Sizes of names, in bytes.
