@@ -9,15 +9,18 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
@@ -96,5 +99,52 @@ func TestAnIDThatNoStoreAcceptsIsRefusedWithoutAFailure(t *testing.T) {
 		}
 		require.Zero(t, node.System().Failures())
 		require.ErrorIs(t, bonuses.Begin(t.Context(), "\xff", Account{}), sharding.ErrInvalidID)
+	})
+}
+
+// limitedCharge is a request of which two may be open on each node.
+type limitedCharge struct{ actor.Returns[bool] }
+
+func (limitedCharge) RequestTraits() actor.RequestTraits { return actor.RequestTraits{OpenMax: 2} }
+
+type slowCharger struct{}
+
+func (slowCharger) Receive(ctx *actor.Context, m limitedCharge) {
+	answer := actor.ReplyLater(ctx, m)
+	ctx.System().Clock().AfterFunc(2*time.Second, func() { answer.Reply(true) })
+}
+
+func TestAFixedLimitAppliesOnEachHostBeforeAnEntityStarts(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond})
+		chargers, started := map[*actor.System]*troupe.Entities[limitedCharge]{}, 0
+		nodes := troupetest.Simulate(w, func(n *troupe.Node) (err error) {
+			registered := codec.Register[limitedCharge](n.System().Registry(), "test.limitedCharge")
+			chargers[n.System()], err = troupe.Sharded(n, "charger", func(*troupe.Entity) actor.Receiver[limitedCharge] {
+				started++
+				return slowCharger{}
+			})
+			return errors.Join(registered, err)
+		}).Fleet(2)
+		w.Run(30 * time.Second)
+		sys := nodes[0].System()
+		for round := range 3 {
+			answered, refused := 0, 0
+			started = 0
+			charge := func(id string) {
+				_, err := actor.Ask(context.Background(), chargers[sys].Ref(id), limitedCharge{})
+				if err == nil {
+					answered++
+				} else if errors.Is(err, actor.ErrOverloaded) && troupe.NotDone(err) {
+					refused++
+				}
+			}
+			for i := range 40 {
+				nodes[0].Do(func() { sys.Executor().Go(func() { charge(fmt.Sprint(round, "-", i)) }) })
+			}
+			w.Run(10 * time.Second)
+			require.Equal(w.T(), []int{4, 36}, []int{answered, refused})
+		}
+		require.Equal(w.T(), 4, started, "in the last round")
 	})
 }
