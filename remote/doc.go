@@ -16,7 +16,8 @@
 //   - System messages (watch, unwatch, terminated, stop) between two incarnations arrive exactly
 //     once and in order, or one of the incarnations is declared gone. Terminated comes after the
 //     messages that the actor had sent before. A burst waits for room in a window of 128 KiB, without
-//     blocking its senders, so a million watches may begin or end at once.
+//     blocking its senders, so a million watches may begin or end at once. An unwatch cancels a watch that
+//     still waits, and neither is sent.
 //   - A watcher gets exactly one Terminated for each watched incarnation, even if its node dies, restarts
 //     or is quarantined.
 //   - An incarnation of a node is identified by its uid. Messages for one incarnation are never

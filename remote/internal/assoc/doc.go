@@ -8,6 +8,7 @@
 //   - System messages are delivered exactly once and in order between two incarnations, or
 //     one of the two is declared gone.
 //   - A burst of system messages waits for room in the window. Only the window is ever ahead of a heartbeat.
+//     An unwatch cancels a watch that still waits, and neither is sent.
 //   - Who lives at an address is decided by asking that address, never by a delayed message.
 //   - Everything that waits has a deadline and a bound.
 //
@@ -18,4 +19,4 @@
 // argument: the shell calls [Association.Tick] when [Association.Next] says so.
 package assoc
 
-// Reading order: association, lane, system, window, heartbeat, silence, leave, disuse, deadline, effect.
+// Reading order: association, lane, system, window, backlog, heartbeat, silence, leave, disuse, deadline, effect.

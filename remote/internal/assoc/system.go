@@ -40,12 +40,14 @@ func (a *Association) Acknowledged() uint64 { return a.out.acked }
 
 // HasDelayedStops reports whether a stop that had to wait for the window is unacknowledged. The end of this node
 // ends all its watches in both directions, but doesn't replace a stop.
-func (a *Association) HasDelayedStops() bool { return a.out.delayedStop > a.out.acked }
+func (a *Association) HasDelayedStops() bool {
+	return a.out.backlog.stops > 0 || a.out.delayedStop > a.out.acked
+}
 
 // IsHolding reports whether a system message waits for messages on other lanes.
 func (a *Association) IsHolding() bool { return len(a.held) > 0 }
 
-// Send sends a system message exactly once and in order, or ends the incarnation.
+// Send sends a system message exactly once and in order, or ends the incarnation. An unwatch cancels a watch in the backlog instead.
 func (a *Association) Send(now time.Time, m proto.SystemFrame) {
 	switch {
 	case m.ToUID != 0 && a.isGone(m.ToUID):

@@ -15,13 +15,13 @@ import (
 type outWindow struct {
 	acked   uint64    // the number of the last acknowledged message
 	kept    frames    // the window, from acked+1 on
-	backlog frames    // the messages after the window; empty if the window is empty
+	backlog backlog   // the messages after the window; empty if the window is empty
 	resent  int       // times that messages were sent again without progress
 	nacked  bool      // a gap after acked has been answered
 	dueAt   time.Time // of the next resending
 	movedAt time.Time // the last time that an acknowledgement removed something, or the first message was kept
 
-	delayedStop uint64 // the number of the last stop that had no room in the window
+	delayedStop uint64 // the number of the last stop that has entered the window from the backlog
 }
 
 // frames is a queue of encoded messages.
@@ -37,7 +37,7 @@ func (q *frames) push(frame []byte) {
 	q.bytes += len(frame)
 }
 
-func (q *frames) pop() []byte {
+func (q *frames) pop() {
 	frame := q.all[0]
 	q.all[0] = nil
 	q.all = q.all[1:]
@@ -45,7 +45,6 @@ func (q *frames) pop() []byte {
 	if len(q.all) == 0 {
 		q.all = nil
 	}
-	return frame
 }
 
 // WindowLimits limit the unacknowledged system messages to one incarnation.
@@ -67,29 +66,34 @@ func (lim WindowLimits) overflows(bytes int, silence time.Duration) bool {
 
 func (w *outWindow) unacknowledged() int { return w.kept.len() + w.backlog.len() }
 
-// push numbers a message and keeps it. It returns the frame to write, or nil if the message has joined the backlog.
+// push keeps a message. It returns the frame to write, or nil if the message has gone to the backlog.
 func (w *outWindow) push(now time.Time, lim WindowLimits, m proto.SystemFrame) []byte {
 	if w.kept.len() == 0 {
 		w.moved(now, lim)
 	}
-	m.Seq = w.acked + uint64(w.unacknowledged()) + 1
-	frame := proto.AppendSystem(make([]byte, 0, estimatedSize(m)), m)
-	if w.backlog.len() == 0 && w.fits(lim, frame) {
-		w.kept.push(frame)
-		return frame
+	if w.backlog.len() == 0 {
+		if body := m.Body(); w.fits(lim, body) {
+			return w.enter(body)
+		}
 	}
-	w.backlog.push(frame)
-	if m.Kind == wire.SystemStop {
-		w.delayedStop = m.Seq
-	}
+	w.backlog.push(m)
 	return nil
 }
+
+// enter numbers a message, adds the message to the window, and returns its frame.
+func (w *outWindow) enter(body proto.SystemBody) []byte {
+	frame := body.AppendFrame(make([]byte, 0, body.FrameSizeMax()), w.lastSeq()+1)
+	w.kept.push(frame)
+	return frame
+}
+
+func (w *outWindow) lastSeq() uint64 { return w.acked + uint64(w.kept.len()) }
 
 // estimatedSize returns the size of a message's frame, with enough room for typical numbers.
 func estimatedSize(m proto.SystemFrame) int { return 36 + len(m.ToPath) + len(m.FromPath) }
 
-func (w *outWindow) fits(lim WindowLimits, frame []byte) bool {
-	return w.kept.len() == 0 || w.kept.len() < lim.Count && w.kept.bytes+len(frame) <= lim.Bytes
+func (w *outWindow) fits(lim WindowLimits, body proto.SystemBody) bool {
+	return w.kept.len() == 0 || w.kept.len() < lim.Count && w.kept.bytes+body.FrameSizeMax() <= lim.Bytes
 }
 
 func (w *outWindow) moved(now time.Time, lim WindowLimits) {
@@ -100,7 +104,7 @@ func (w *outWindow) moved(now time.Time, lim WindowLimits) {
 // ack removes everything up to seq, and returns the frames that enter the window from the backlog. Numbers that were
 // never sent are ignored.
 func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) (entered [][]byte) {
-	if seq <= w.acked || seq > w.acked+uint64(w.kept.len()) {
+	if seq <= w.acked || seq > w.lastSeq() {
 		return nil
 	}
 	for ; w.acked < seq; w.acked++ {
@@ -108,8 +112,12 @@ func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) (entered []
 	}
 	w.moved(now, lim)
 	before := w.kept.len()
-	for w.backlog.len() > 0 && w.fits(lim, w.backlog.all[0]) {
-		w.kept.push(w.backlog.pop())
+	for w.backlog.len() > 0 && w.fits(lim, w.backlog.first()) {
+		body := w.backlog.pop()
+		w.enter(body)
+		if body.Kind() == wire.SystemStop {
+			w.delayedStop = w.lastSeq()
+		}
 	}
 	return w.kept.all[before:]
 }

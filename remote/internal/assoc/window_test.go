@@ -1,6 +1,7 @@
 package assoc
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
@@ -105,4 +107,63 @@ func TestTheGoodbyeOvertakesWatchesButNoStop(t *testing.T) {
 		require.NotRegexp(t, "goodbye|left", s.do(line), line)
 	}
 	require.Equal(t, "write control goodbye", s.do("ack 7 21"))
+}
+
+func TestChurnOfWatchesDoesNotGrowTheBacklog(t *testing.T) {
+	s := withBurst(t, true)
+	for watcher := range uint64(10_000) {
+		for _, kind := range []byte{wire.SystemWatch, wire.SystemUnwatch} {
+			s.a.Send(s.now, proto.SystemFrame{Kind: kind, ToUID: 7, ToPath: "/t", FromPath: "/f", FromID: watcher + 1})
+		}
+	}
+	require.Empty(t, Text(s.a.Effects()))
+	require.Equal(t, 20, s.a.Unacknowledged())
+}
+
+// watchModel is what a node knows after a sequence of system messages.
+type watchModel struct {
+	watches [4][4]bool // by watcher and watched actor
+	stops   []uint64
+}
+
+func (m *watchModel) apply(f proto.SystemFrame) {
+	if f.Kind == wire.SystemStop {
+		m.stops = append(m.stops, f.ToID)
+		return
+	}
+	m.watches[f.FromID][f.ToID] = f.Kind == wire.SystemWatch
+}
+
+func TestCancelledWatchesLeaveTheReceiverWithTheSendersState(t *testing.T) {
+	lim, now := WindowLimits{Count: 3, Bytes: 1000}, time.Unix(1000, 0)
+	header := len(proto.BeginFrame(nil, proto.KindSystem))
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var w outWindow
+		var sender, receiver watchModel
+		deliver := func() {
+			f, err := proto.ReadSystem(w.kept.all[0][header:])
+			require.NoError(t, err)
+			require.Equal(t, w.acked+1, f.Seq)
+			receiver.apply(f)
+			w.ack(now, lim, f.Seq)
+		}
+		for range 300 {
+			f := proto.SystemFrame{Kind: wire.SystemWatch, FromID: random.Uint64N(4), ToID: random.Uint64N(4)}
+			if random.IntN(10) == 0 {
+				f.Kind = wire.SystemStop
+			} else if sender.watches[f.FromID][f.ToID] {
+				f.Kind = wire.SystemUnwatch
+			}
+			sender.apply(f)
+			w.push(now, lim, f)
+			if random.IntN(3) == 0 {
+				deliver()
+			}
+		}
+		for w.unacknowledged() > 0 {
+			deliver()
+		}
+		require.Equal(t, sender, receiver, "seed %d", seed)
+	}
 }

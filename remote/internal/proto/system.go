@@ -1,6 +1,8 @@
 package proto
 
 import (
+	"encoding/binary"
+
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -25,10 +27,29 @@ type SystemFrame struct {
 }
 
 // AppendSystem appends the frame of a system message.
-func AppendSystem(b []byte, s SystemFrame) []byte {
+func AppendSystem(b []byte, s SystemFrame) []byte { return s.Body().AppendFrame(b, s.Seq) }
+
+// SystemBody is an encoded system message without its sequence number.
+type SystemBody string
+
+// Kind returns the message's [SystemFrame].Kind.
+func (s SystemBody) Kind() byte { return s[0] }
+
+// FrameSizeMax returns the size of the message's frame with the largest sequence number.
+func (s SystemBody) FrameSizeMax() int { return HeaderSize + 1 + binary.MaxVarintLen64 + len(s) }
+
+// AppendFrame appends the message's frame.
+func (s SystemBody) AppendFrame(b []byte, seq uint64) []byte {
 	start := len(b)
 	b = BeginFrame(b, KindSystem)
-	b = wire.AppendUvarint(b, s.Seq)
+	b = wire.AppendUvarint(b, seq)
+	b = append(b, s...)
+	return EndFrame(b, start)
+}
+
+// Body encodes all fields but Seq.
+func (s SystemFrame) Body() SystemBody {
+	b := make([]byte, 0, 256) // on the stack
 	b = append(b, s.Kind)
 	b = wire.AppendUvarint(b, s.After)
 	b = wire.AppendUint64(b, s.ToUID)
@@ -39,7 +60,7 @@ func AppendSystem(b []byte, s SystemFrame) []byte {
 	b = wire.AppendUvarint(b, s.FromID)
 	b = wire.AppendUvarint(b, uint64(s.Lane))
 	b = wire.AppendUvarint(b, s.AfterLarge)
-	return EndFrame(b, start)
+	return SystemBody(b)
 }
 
 // ReadSystem reads the fields of a system message.
