@@ -16,8 +16,12 @@ func (s *System) askForCaller(ctx context.Context, to *process, msg any, now tim
 	if !ofRequest {
 		return s.askOutside(ctx, to, msg, now, wait)
 	}
-	if caller.BeginAsk(to) {
-		defer caller.EndAsk(to)
+	receiver := soleReceiver(to, msg)
+	if receiver == nil {
+		return s.askOutside(ctx, to, msg, now, wait)
+	}
+	if caller.BeginAsk(receiver) {
+		defer caller.EndAsk(receiver)
 		return s.askOutside(ctx, to, msg, now, wait)
 	}
 	if stats := askStatsOf(to); stats != nil {
@@ -25,4 +29,22 @@ func (s *System) askForCaller(ctx context.Context, to *process, msg any, now tim
 	}
 	s.dropBecause(PID{p: to}, msg, PID{}, DropOverloaded, errPortShare)
 	return nil, &DeadLetterError{Reason: DropOverloaded, Cause: errPortShare}
+}
+
+// soleReceiver returns the ref of the one actor or entity that gets a message. It returns nil for a router, which stands for a whole service.
+func soleReceiver(to *process, msg any) *process {
+	if to == nil {
+		return nil
+	}
+	t, virtual := to.t.(*virtualTarget)
+	if !virtual {
+		return to
+	}
+	switch traits := t.ref.Traits(); {
+	case traits.Picker != nil:
+		return nil
+	case traits.ByMessage:
+		return traits.Locator.LocalActor(untraced(msg)).p
+	}
+	return to
 }

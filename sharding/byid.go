@@ -33,9 +33,9 @@ func (x *extractor) Send(e ref.Envelope) (*actor.Latch, error) {
 	return host.Retry(x.send(e.Plain(), host.MessageFor("", e)))
 }
 
-func (x *extractor) Traits() ref.Traits { return ref.Traits{Locator: x} }
+func (x *extractor) Traits() ref.Traits { return ref.Traits{Locator: x, ByMessage: true} }
 
-// LocalActor lets package actor find cycles of asks.
+// LocalActor lets package actor find cycles of asks, and count the askers of each entity.
 func (x *extractor) LocalActor(msg any) actor.PID {
 	if x.accepts(msg) {
 		if id, err := x.extract(msg); err == nil {

@@ -60,6 +60,8 @@ type Traits[PID any] struct {
 	Picker Picker[PID]
 	// Locator lets the runtime find cycles of asks.
 	Locator Locator[PID]
+	// ByMessage says that each message names its receiver, whose ref Locator returns on any node.
+	ByMessage bool
 	// Canceller learns when an asker of the ref gives up.
 	Canceller Canceller[PID]
 	// AskStats collects the latencies of asks to the ref.

@@ -6,7 +6,7 @@
 //   - A [Port] bounds open requests and streams. A request beyond a limit is refused before its handler runs.
 //   - With [PortConfig].Now, requests that merely wait leave their places, and some connections, to requests of other routes.
 //   - With [PortConfig].Callers, the requests that wait for one actor leave places and connections to all other requests. A
-//     request with parallel asks counts for the first of them.
+//     request with parallel asks counts once for each of their receivers.
 //   - Probes are never refused, and an eighth of the connections stays free for probes and refusals.
 package httpserver
 

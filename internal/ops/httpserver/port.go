@@ -97,7 +97,7 @@ type ticket struct {
 	path, kind     uint64
 	began          time.Time
 	recent         *list.Element
-	receiver       any // of the ask that the request waits for; nil: no ask is counted
+	asks           map[any]int // the open asks that the port counts, by receiver
 	ownsConnection bool
 	isWaiting      bool
 	isStream       bool

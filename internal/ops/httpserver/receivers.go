@@ -6,8 +6,12 @@ import "github.com/troupe-go/troupe/internal/base/overload"
 // tell them apart. So the port counts its requests by the receivers that they wait for, and refuses the asks for one receiver before it
 // has to refuse requests.
 
-// askersPerFree is how many requests may wait for one receiver for each place or connection that is still free.
-const askersPerFree = 2
+// A port is nearly full when less than one in so many places, or connections, is free. Connections need the larger reserve, because
+// refusalByWaiting begins at an eighth.
+const (
+	placesPerReserved      = 8
+	connectionsPerReserved = 6
+)
 
 var _ overload.Caller = (*ticket)(nil)
 
@@ -19,19 +23,24 @@ func (p *Port) noteLoad() {
 	}
 }
 
-// BeginAsk implements overload.Caller. A request counts once, for the receiver of its first open ask. Streams don't count.
+// BeginAsk implements overload.Caller. A request counts once for each receiver of its open asks. Streams don't count.
 func (t *ticket) BeginAsk(receiver any) bool {
 	p := t.port
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if t.receiver != nil || t.isStream || t.returned {
+	if t.isStream || t.returned {
 		return true
 	}
-	if !p.hasRoomFor(t, receiver) {
-		return false
+	if t.asks[receiver] == 0 {
+		if !p.hasRoomFor(t, receiver) {
+			return false
+		}
+		p.countAskerOf(receiver, t, 1)
 	}
-	t.receiver = receiver
-	p.countAsker(t, 1)
+	if t.asks == nil {
+		t.asks = map[any]int{}
+	}
+	t.asks[receiver]++
 	return true
 }
 
@@ -39,8 +48,13 @@ func (t *ticket) BeginAsk(receiver any) bool {
 func (t *ticket) EndAsk(receiver any) {
 	t.port.mu.Lock()
 	defer t.port.mu.Unlock()
-	if t.receiver == receiver {
-		t.port.forgetAsker(t)
+	switch open := t.asks[receiver]; open {
+	case 0: // the request has ended, or is a stream
+	case 1:
+		delete(t.asks, receiver)
+		t.port.countAskerOf(receiver, t, -1)
+	default:
+		t.asks[receiver] = open - 1
 	}
 }
 
@@ -50,38 +64,41 @@ type askers struct {
 	placed int // those that still have their places
 }
 
-// countAsker adds n to the counts of the request's receiver, if it has one. The caller holds the lock.
+// countAsker adds n to the counts of all receivers that a request waits for. The caller holds the lock.
 func (p *Port) countAsker(t *ticket, n int) {
-	if t.receiver == nil {
-		return
+	for receiver := range t.asks { //det:ok the counts are independent
+		p.countAskerOf(receiver, t, n)
 	}
-	same := p.byReceiver[t.receiver]
+}
+
+func (p *Port) countAskerOf(receiver any, t *ticket, n int) {
+	same := p.byReceiver[receiver]
 	same.all += n
 	if !t.isWaiting {
 		same.placed += n
 	}
 	if same.all == 0 {
-		delete(p.byReceiver, t.receiver)
+		delete(p.byReceiver, receiver)
 	} else {
-		p.byReceiver[t.receiver] = same
+		p.byReceiver[receiver] = same
 	}
 }
 
 func (p *Port) forgetAsker(t *ticket) {
 	p.countAsker(t, -1)
-	t.receiver = nil
+	t.asks = nil
 }
 
-// hasRoomFor reports whether another request may wait for a receiver. Each condition holds earlier than its counterpart for all requests of
-// a kind. The caller holds the lock.
+// hasRoomFor reports whether another request may wait for a receiver. In a port that is nearly full, a receiver gets no more than remains
+// free. Each condition holds earlier than its counterpart for all requests of a kind. The caller holds the lock.
 func (p *Port) hasRoomFor(t *ticket, receiver any) bool {
 	same, most := p.byReceiver[receiver], p.cfg.Limits.Requests
 	switch {
 	case same.all < leastDerived:
 		return true
-	case same.placed/askersPerFree > most-p.requests:
+	case most-p.requests < min(same.placed, most/placesPerReserved):
 		return false
-	case t.ownsConnection && same.all/askersPerFree > p.freeConnections():
+	case t.ownsConnection && p.freeConnections() < min(same.all, p.cfg.Limits.Connections/connectionsPerReserved):
 		return false
 	case same.all >= most:
 		return !p.hasLessFreeThanOneIn(2)

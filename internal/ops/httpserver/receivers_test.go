@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/base/overload"
@@ -17,9 +18,12 @@ import (
 func askThrough(t *testing.T, p *Port, n int, gap time.Duration, receiver string) int {
 	before := p.Stats().Requests
 	handler := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if caller := r.Context().Value(overload.CallerKey{}).(overload.Caller); caller.BeginAsk(receiver) {
+		caller := r.Context().Value(overload.CallerKey{}).(overload.Caller)
+		caller.BeginAsk(r) // a parallel ask, which outlives the request
+		if caller.BeginAsk(receiver) {
 			defer caller.EndAsk(receiver)
-			caller.BeginAsk(receiver) // a request counts once, and its end releases an ask that outlives it
+			assert.True(t, caller.BeginAsk(receiver), "a request counts once for a receiver")
+			caller.EndAsk(receiver)
 			<-t.Context().Done()
 		}
 	})
@@ -39,8 +43,8 @@ func TestOneReceiverLeavesRoomForRequestsOfTheSameKind(t *testing.T) {
 		want        int
 	}{
 		"all is free":                  {Unlimited, 40, time.Second, 400},
-		"places are low":               {Unlimited, 40, 0, 100},
-		"connections are low":          {240, 40, time.Second, 140},
+		"places are low":               {Unlimited, 40, 0, 132},
+		"connections are low":          {240, 40, time.Second, 170},
 		"half of the memory is in use": {Unlimited, 60, time.Second, 150},
 		"memory is low":                {Unlimited, 70, time.Second, 50},
 	} {
@@ -49,7 +53,7 @@ func TestOneReceiverLeavesRoomForRequestsOfTheSameKind(t *testing.T) {
 			p.cfg.Now, p.cfg.Memory, p.cfg.Callers = time.Now, &memory{limit: 100, live: c.live}, &overload.Callers{}
 			synctest.Test(t, func(t *testing.T) {
 				require.InDelta(t, c.want, askThrough(t, p, 400, c.gap, "hot"), 2)
-				require.Equal(t, 20, askThrough(t, p, 20, 0, "other"))
+				require.Equal(t, 15, askThrough(t, p, 15, 0, "other"))
 				require.True(t, p.cfg.Callers.Many.Load())
 			})
 			require.Zero(t, p.Stats().Refused)
@@ -57,4 +61,16 @@ func TestOneReceiverLeavesRoomForRequestsOfTheSameKind(t *testing.T) {
 			require.False(t, p.cfg.Callers.Many.Load())
 		})
 	}
+}
+
+func TestSeveralHotReceiversLeaveRoomTogether(t *testing.T) {
+	p := newPort(Limits{Connections: 480, Requests: 240})
+	p.cfg.Now = time.Now
+	synctest.Test(t, func(t *testing.T) {
+		for i := range 600 {
+			askThrough(t, p, 1, time.Second, fmt.Sprint("hot", i%5))
+		}
+		require.Equal(t, 10, askThrough(t, p, 10, 0, "other"))
+	})
+	require.Zero(t, p.Stats().Refused)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
@@ -49,6 +50,47 @@ func TestAHotEntityLeavesThePortToOtherEntities(t *testing.T) {
 			}
 			open.Wait()
 			require.Positive(t, refused.Load())
+		})
+	}
+}
+
+func TestABurstForARefWithManyReceiversMayFillThePort(t *testing.T) {
+	newClerk := func() actor.Receiver[Booking] { return clerk{desk: &counterDesk{}} }
+	for title, newRef := range map[string]func(*troupe.Node) (actor.Ref[Booking], error){
+		"workers": func(n *troupe.Node) (actor.Ref[Booking], error) {
+			return troupe.Workers(n, "clerk", "", newClerk, troupe.WorkersConfig{PerNode: 50})
+		},
+		"a pool": func(n *troupe.Node) (actor.Ref[Booking], error) {
+			return router.PoolTyped(n.System(), "clerk", 50, newClerk, router.RoundRobin{})
+		},
+		"entities by id": func(n *troupe.Node) (actor.Ref[Booking], error) {
+			clerks, err := troupe.Sharded(n, "clerk", func(*troupe.Entity) actor.Receiver[Booking] { return newClerk() })
+			if err != nil {
+				return actor.Ref[Booking]{}, err
+			}
+			var next atomic.Int64
+			return clerks.ByID(func(Booking) string { return fmt.Sprint(next.Add(1)) }), nil
+		},
+	} {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var cfg troupetest.Config
+				cfg.Settings.System = actor.Config{Memory: &statesMemory{}, Logger: slog.New(slog.DiscardHandler)}
+				node := troupetest.Start(t, func(n *troupe.Node) error {
+					require.NoError(t, n.Register(troupe.Named[Booking]("test.Booking.v1")))
+					clerks, err := newRef(n)
+					require.NoError(t, err)
+					return n.Serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						booked, err := actor.Ask(r.Context(), clerks, Booking{})
+						troupe.Statuses{}.Respond(w, r, booked, err)
+					}))
+				}, cfg)
+				var open sync.WaitGroup
+				for i := range 750 { // the port has 762 places
+					open.Go(func() { assert.Equal(t, http.StatusOK, node.Request("POST", fmt.Sprint("/book/", i), "").Status) })
+				}
+				open.Wait()
+			})
 		})
 	}
 }
