@@ -45,6 +45,10 @@ func (m *processMemory) InUse() int64 {
 
 func (m *processMemory) AfterCollections(f func() bool) { memory.AfterCollections(f) }
 
+func (m *processMemory) ReserveHeadroom() { memory.ReserveHeadroom() }
+
+func (m *processMemory) ReleaseHeadroom() { memory.ReleaseHeadroom() }
+
 func (m *processMemory) read() (needed int64, collections uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -3,18 +3,8 @@ package memory
 import (
 	"math"
 	"runtime"
-	"runtime/debug"
 	"runtime/metrics"
 )
-
-// Limit returns the memory limit of this process in bytes, as set by GOMEMLIMIT or
-// debug.SetMemoryLimit; 0: there is no limit.
-func Limit() int64 {
-	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
-		return limit
-	}
-	return 0
-}
 
 // The runtime metrics. All memory that isn't released counts towards the limit.
 const (

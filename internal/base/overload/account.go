@@ -91,6 +91,7 @@ type Queue struct {
 	opaque atomic.Int64 // the part of held that is in Account.opaque
 	// heapBefore is the least live heap since the queue's backlog began; 0: unknown.
 	heapBefore atomic.Int64
+	flooded    atomic.Bool // the queue has reserved headroom
 }
 
 // Held returns how many bytes the queue holds.
@@ -126,6 +127,7 @@ func (a *Account) isWithinLimit(q *Queue, n int64) bool {
 // isWithinHeap applies the rules of the heap.
 func (a *Account) isWithinHeap(q *Queue, n int64, opaque bool) bool {
 	h, b := &a.Heap, a.backlogOf(q, n, opaque, !a.chosen)
+	h.noteFlood(q, b)
 	fits := func() bool { return !h.isTooLarge(b) && (b.held == n || !h.exhausted.Load()) }
 	if fits() {
 		return true
@@ -143,9 +145,6 @@ func (a *Account) backlogOf(q *Queue, n int64, opaque, mayFlood bool) backlog {
 	if opaque {
 		b.opaque = max(a.opaque.Load()-q.opaque.Load(), 0) + b.held
 		most = max(h.limit/1024, b.opaque/8)
-		if h.rising.Load() {
-			most = max(h.limit/(8*unseenPerByte), b.opaque/8)
-		}
 	}
 	h.watch(b, most)
 	if b.heapBefore == 0 || h.live.Load() < b.heapBefore {
@@ -207,6 +206,9 @@ func (a *Account) Release(q *Queue, n int64) {
 	}
 	if left == 0 && q.heapBefore.Load() != 0 {
 		q.heapBefore.Store(0)
+	}
+	if left == 0 {
+		a.Heap.endFlood(q)
 	}
 	used := a.used.Add(shared - n)
 	a.Heap.shrunk(used)

@@ -1,34 +1,39 @@
 package overload
 
-// Go's collector lets a heap grow to twice its live size, up to the limit, and that limit covers neither the executable nor the
-// kernel's buffers. So a process stops a flood long before its live heap is tight.
+// A flood is refused when the live heap is tight. Go's collector would let garbage fill the rest of the limit, which covers neither the
+// executable nor the kernel's buffers. So a process keeps headroom during a flood. That costs processor time, and never a message.
 
-const (
-	// outsideBytes is the allowance for memory that Go's runtime doesn't count.
-	outsideBytes = 32 << 20
-	// unseenPerByte bounds the memory that each counted byte of a flood is charged with. It protects a short backlog beside growing states.
-	unseenPerByte = 256
-)
+// processBytes is what a node needs beside a backlog: its executable, its own heap, and room for garbage. Above a limit of 192 MiB, a tight
+// heap leaves more.
+const processBytes = 64 << 20
 
-// floodLevel returns the live heap that leaves room for as much garbage, and for the memory outside the runtime.
-func (h *Heap) floodLevel() int64 {
-	outside := min(max(outsideBytes, h.limit/8), h.limit/3)
-	return (h.limit - outside) / 2
-}
-
-// isFlood reports whether a queue has to stop at a live heap. From the flood level on, a queue may hold what all queues leave of a quarter of
-// the memory, and at least a thirty-second. So a single queue always gets an eighth. Bytes that no size explains may belong to states, and
-// count half.
-func (h *Heap) isFlood(b backlog, live int64) bool {
-	if h.process == nil || !b.mayFlood || live < h.floodLevel() {
+// exceedsProcess reports whether the sizes of a queue's own messages leave the process too little, and the live heap confirms those sizes.
+// Two fifths of the memory always fit.
+func (h *Heap) exceedsProcess(b backlog, live int64) bool {
+	if h.process == nil || !b.mayFlood {
 		return false
 	}
-	gained := max(live-b.heapBefore, 0)
-	own, all := min(b.held, gained), min(b.used, gained)
-	if b.opaque > 0 {
-		unseen := min(gained-all, min(b.opaque, gained)*unseenPerByte) / 2
-		own += b.partOf(unseen)
-		all += unseen
+	return min(b.held, live-b.heapBefore) > max(h.limit-processBytes, h.limit/5*2)
+}
+
+// noteFlood reserves headroom once a queue holds a sixteenth of the memory, or the heap has gained as much during the queue's backlog.
+func (h *Heap) noteFlood(q *Queue, b backlog) {
+	gained := h.live.Load() - b.heapBefore
+	if h.process == nil || max(b.held, gained) < h.limit/16 || q.flooded.Load() {
+		return
 	}
-	return own > max(h.limit/4-all, h.limit/32)
+	h.process.ReserveHeadroom()
+	if q.flooded.Swap(true) { // another sender was faster
+		h.process.ReleaseHeadroom()
+	}
+	if q.held.Load() == 0 { // no release may follow
+		h.endFlood(q)
+	}
+}
+
+// endFlood releases the headroom of a queue that is empty.
+func (h *Heap) endFlood(q *Queue) {
+	if q.flooded.Load() && q.flooded.Swap(false) {
+		h.process.ReleaseHeadroom()
+	}
 }

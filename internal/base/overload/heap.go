@@ -15,7 +15,7 @@ type Memory interface {
 
 // The levels of the live heap, in percent of the memory's limit.
 const (
-	tightPercent   = 67 // a lower level refuses only floods; see floodLevel
+	tightPercent   = 67 // a lower level refuses only in a small process; see exceedsProcess
 	crowdedPercent = 75 // idle entities give way
 	fullPercent    = 85 // the queues leave the rest to the node's other work
 	shortPercent   = 90 // further growth exhausts the memory
@@ -164,7 +164,7 @@ func (b backlog) partOf(bytes int64) int64 {
 // gained during its backlog. When no room is left, all queues together may still hold a thirty-second of the memory.
 func (h *Heap) isTooLarge(b backlog) bool {
 	live, least := h.live.Load(), h.limit/32
-	if h.isFlood(b, live) {
+	if h.exceedsProcess(b, live) {
 		return true
 	}
 	if live < h.level(tightPercent) {

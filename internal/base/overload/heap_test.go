@@ -1,6 +1,7 @@
 package overload_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -38,10 +39,15 @@ type fakeProcess struct {
 	fakeMemory
 	garbage   int64
 	collected func() bool
+	reserved  int
+	limit     int64 // 0: memoryLimit
 }
 
+func (p *fakeProcess) Limit() int64                   { return cmp.Or(p.limit, memoryLimit) }
 func (p *fakeProcess) InUse() int64                   { return p.held + p.garbage }
 func (p *fakeProcess) AfterCollections(f func() bool) { p.collected = f }
+func (p *fakeProcess) ReserveHeadroom()               { p.reserved++ }
+func (p *fakeProcess) ReleaseHeadroom()               { p.reserved-- }
 
 type (
 	lookup  struct{ Table []byte }
@@ -198,54 +204,56 @@ func TestFlowControlFollowsTheHeap(t *testing.T) {
 }
 
 // processWith returns the account of a process that holds some percent of its memory.
-func processWith(held, chosen int64) (*overload.Account, *fakeMemory) {
+func processWith(held int64) (*overload.Account, *fakeProcess) {
 	p := &fakeProcess{fakeMemory: fakeMemory{held: percent(held), live: percent(held)}}
-	return overload.NewAccountIn(p, func() time.Time { return p.now }, chosen), &p.fakeMemory
+	return overload.NewAccountIn(p, func() time.Time { return p.now }, 0), p
 }
 
-func TestAFloodLeavesAProcessRoomForGarbage(t *testing.T) {
-	for _, size := range []int64{100, 10 << 10, 1 << 20} {
-		messages := map[string]any{"a slice": lookup{make([]byte, size)}, "a declared size": sized{int(size)}}
-		if size < 1<<20 {
-			messages["a map"] = keyed{}
-		}
-		for title, msg := range messages {
-			a, m := processWith(8, 0)
-			fill(a, m, msg, size+overload.MessageOverhead, 1e6)
-			require.Greater(t, m.held, percent(33), "%s of %d bytes", title, size)
-			require.Less(t, m.held, percent(41), "%s of %d bytes", title, size)
-			require.Len(t, fill(a, m, sized{10_000}, 10_000, 100), 100, "a neighbour")
-		}
-	}
-}
-
-func TestSimultaneousFloodsShareTheRoomOfOneFlood(t *testing.T) {
-	a, m := processWith(8, 0)
-	var queues [6]overload.Queue
-	for i := range 10_000 {
-		if a.TakeFor(&queues[i%len(queues)], 10_000, sized{10_000}, 10_000) {
-			m.held += 10_000
-		}
-	}
-	require.Less(t, m.held, percent(41))
-}
-
-func TestBacklogsOfAProcessThatAreNoFloods(t *testing.T) {
+func TestBacklogsThatAProcessHasRoomFor(t *testing.T) {
+	const count = 10_000
 	for title, c := range map[string]struct {
-		held, chosen, grows int64
-		msg                 any
+		limit, chosen, grows int64
+		msg                  any
 	}{
-		"a tenth beside large states":           {held: 50, grows: 10, msg: sized{memoryLimit / 200}},
-		"shared data":                           {held: 50, msg: sized{10 << 20}},
-		"a short backlog beside growing states": {held: 10, grows: 50, msg: keyed{}},
-		"within a chosen limit":                 {held: 10, chosen: 2 * memoryLimit, grows: 50, msg: sized{memoryLimit / 40}},
+		"maps beside a growing cache":     {grows: percent(64), msg: keyed{}},
+		"pointers beside a growing cache": {grows: percent(64), msg: node{Next: &node{}}},
+		"a third beside a growing cache":  {grows: percent(64), msg: sized{memoryLimit / 3 / count}},
+		"shared data":                     {msg: sized{10 << 20}},
+		"within a chosen limit":           {chosen: 2 * memoryLimit, grows: percent(50), msg: sized{memoryLimit / 2 / count}},
+		"most of a larger memory":         {limit: 256 << 20, grows: 160 << 20, msg: sized{160 << 20 / count}},
 	} {
-		a, m := processWith(c.held, c.chosen)
-		require.Len(t, fill(a, m, c.msg, percent(c.grows)/20, 20), 20, title)
+		p := &fakeProcess{limit: c.limit}
+		a := overload.NewAccountIn(p, func() time.Time { return p.now }, c.chosen)
+		require.Equal(t, count, len(fill(a, &p.fakeMemory, c.msg, c.grows/count, count)), title)
 	}
 }
 
-func TestHundredsOfSmallMapsBesideAGrowingCacheAreNoFlood(t *testing.T) {
-	a, m := processWith(10, 0)
-	require.Len(t, fill(a, m, keyed{}, percent(45)/500, 500), 500)
+func TestAFloodLeavesASmallProcessRoomForItsExecutable(t *testing.T) {
+	a, p := processWith(8)
+	fill(a, &p.fakeMemory, sized{10_000}, 10_000, 1e6)
+	require.Greater(t, p.held, percent(48))
+	require.Less(t, p.held, percent(55))
+}
+
+func TestAFloodReservesHeadroomUntilItsQueueIsEmpty(t *testing.T) {
+	for _, size := range []int64{200, 10 << 10, 1 << 20} {
+		for title, msg := range map[string]any{"a slice": lookup{make([]byte, size)}, "a map": keyed{}, "a pointer": private{&lookup{}}} {
+			a, p := processWith(8)
+			charges := fill(a, &p.fakeMemory, msg, size+overload.MessageOverhead, 1e6)
+			require.Less(t, p.held, percent(78), "%s of %d bytes", title, size)
+			require.Len(t, fill(a, &p.fakeMemory, sized{10_000}, 10_000, 100), 100, "a neighbour")
+			for _, c := range charges[1:] {
+				c.Release()
+			}
+			require.Equal(t, 1, p.reserved, "%s of %d bytes", title, size)
+			charges[0].Release()
+			require.Zero(t, p.reserved)
+		}
+	}
+}
+
+func TestASmallBacklogInASteadyHeapReservesNoHeadroom(t *testing.T) {
+	a, p := processWith(70)
+	require.Len(t, fill(a, &p.fakeMemory, keyed{}, 100, 5000), 5000)
+	require.Zero(t, p.reserved)
 }

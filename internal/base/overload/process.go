@@ -12,6 +12,9 @@ type ProcessMemory interface {
 	InUse() int64
 	// AfterCollections calls f after each collection, until f returns false.
 	AfterCollections(f func() (again bool))
+	// ReserveHeadroom keeps garbage from filling the limit, until each call has had its ReleaseHeadroom.
+	ReserveHeadroom()
+	ReleaseHeadroom()
 }
 
 // trend tells a heap that rises from a heap that only has garbage. The collector's own schedule is too coarse for a flood: the heap doubles
@@ -74,7 +77,7 @@ func (h *Heap) needsCollection(b backlog) bool {
 		return false
 	}
 	inUse := h.process.InUse()
-	return h.mayBeTight(inUse) || inUse > h.live.Load()+h.limit/32 && h.isFlood(b, inUse)
+	return h.mayBeTight(inUse) || inUse > h.live.Load()+h.limit/32 && h.exceedsProcess(b, inUse)
 }
 
 func (h *Heap) mayBeTight(inUse int64) bool {

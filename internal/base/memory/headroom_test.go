@@ -1,0 +1,37 @@
+package memory
+
+import (
+	"math"
+	"runtime/debug"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func runtimeLimit() int64 { return debug.SetMemoryLimit(-1) }
+
+func TestHeadroomLastsUntilTheLastRelease(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(30 << 30))
+	ReserveHeadroom()
+	ReserveHeadroom()
+	ReleaseHeadroom()
+	require.Equal(t, int64(20<<30), runtimeLimit())
+	require.Equal(t, int64(30<<30), Limit())
+	ReleaseHeadroom()
+	require.Equal(t, int64(30<<30), runtimeLimit())
+}
+
+func TestHeadroomAdoptsTheLimitThatTheProgramSets(t *testing.T) {
+	defer debug.SetMemoryLimit(runtimeLimit())
+	for declared, lowered := range map[int64]int64{60 << 30: 40 << 30, math.MaxInt64: math.MaxInt64, 1 << 10: 1 << 10} {
+		debug.SetMemoryLimit(30 << 30)
+		l := softLimit{meter: NewMeter()} // the test reports the collections
+		l.reserve()
+		debug.SetMemoryLimit(declared)
+		require.True(t, l.noteCollection())
+		require.Equal(t, lowered, runtimeLimit())
+		l.release()
+		require.Equal(t, declared, runtimeLimit())
+		require.False(t, l.noteCollection())
+	}
+}
