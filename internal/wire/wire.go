@@ -181,6 +181,11 @@ func (r *Reader) String() string { return string(r.Bytes()) }
 
 // Bytes reads a length and that many bytes. The result aliases the input.
 func (r *Reader) Bytes() []byte {
+	if rest := r.buf[r.off:]; r.err == nil && len(rest) > 0 && rest[0] < 0x80 && int(rest[0]) < len(rest) { // most names and bodies
+		end := 1 + int(rest[0])
+		r.off += end
+		return rest[1:end:end]
+	}
 	n := r.Uvarint()
 	if r.err != nil {
 		return nil
