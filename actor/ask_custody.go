@@ -74,6 +74,15 @@ func (r response) has(flag response) bool { return r&flag != 0 }
 // asHandler identifies the actor's current incarnation.
 func (c *cell) asHandler() askstate.Handler { return askstate.HandlerOf(c.id, c.incarnation) }
 
+// mayBeAsk is a quick test that excludes the senders of most tells: nobody, and local actors.
+func mayBeAsk(from *process) bool {
+	if from == nil {
+		return false
+	}
+	_, isActor := from.t.(*cell)
+	return !isActor
+}
+
 // noteQueued is called when a message enters a mailbox. from may be nil.
 func noteQueued(from *process) {
 	if from != nil {

@@ -55,7 +55,9 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 // deliverFrom is deliver for a message that another cell sends on its turn. If the
 // receiver was idle, the worker that runs the sender queues it.
 func (c *cell) deliverFrom(env envelope, w *worker) {
-	noteQueued(env.from)
+	if mayBeAsk(env.from) { // saves the call
+		noteQueued(env.from)
+	}
 	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
 		w.sent()
