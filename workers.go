@@ -53,6 +53,10 @@ type WorkersConfig struct {
 // The workers take jobs only while their longest recent or running job would fit twice into the time for finishing.
 // When the last node leaves, the nodes that still take jobs share the rest.
 //
+// With the default logic, a node that takes no more jobs hands the jobs in its queue over to the nodes that stay. Those jobs may
+// run after later messages of their sender. Keyed and stashed jobs stay with their worker. If no node stays, the workers go on while a
+// job begins within each timeout of the phase: within the stop budget, half of the time until the deadline of Stop, and 2 minutes.
+//
 // # Which worker gets a job
 //
 // By default, a job goes to a free worker on any node. The workers of a node share one queue, and each node reports
@@ -118,12 +122,14 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 		pools.Proven, pools.Closing = fitness.Latch(n.cluster), &actor.Latch{}
 		timeout := n.System().PhaseTimeout(actor.PhaseClusterExiting)
 		pools.FinishTime = func() time.Duration { return min(timeout, timeForJobs(n.System())) }
+		var backlog workpool.Backlog
+		pools.Attach = func(b workpool.Backlog) { backlog = b }
 		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
 			return none, err
 		}
-		finish := func(context.Context) error { return finishWorkers(n.cluster, pool.PID(), name, pools.Closing) }
+		finish := func(context.Context) error { return finishWorkers(n.cluster, pool.PID(), name, pools.Closing, backlog) }
 		if _, err := transit.AddStopTask(n.System(), actor.PhaseClusterExiting, "finish the work of workers "+name, finish); err != nil {
 			return none, err
 		}
@@ -153,8 +159,8 @@ func routerName(workers string) string { return workers + "-router" }
 const routerCheckEvery = 100 * time.Millisecond
 
 // finishWorkers waits until the routers of the reachable members have sent their last messages to this node. Then it
-// stops the pool behind those messages. Routers with waiting jobs go on sending until closing opens.
-func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *actor.Latch) error {
+// stops the pool behind those messages. Routers with waiting jobs go on sending until closing opens. backlog may be nil.
+func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *actor.Latch, backlog workpool.Backlog) error {
 	sys, view := cl.System(), cl.State()
 	linger := min(sys.PhaseTimeout(actor.PhaseClusterExiting), timeForJobs(sys)/2)
 	limit := sys.Clock().AfterFunc(linger, func() { closing.Open() })
@@ -183,10 +189,35 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *ac
 			done.Add(1)
 		}
 	})
+	if backlog != nil && view.SelfMember().Status == membership.Exiting {
+		clearBacklog(sys, backlog, routerPath, what)
+	}
 	closing.Open()
 	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
 		return stopWorkers(ctx, pool)
 	})
+}
+
+// clearBacklog lets a leaving pool start its waiting jobs while the pool lingers, and hands the rest over. Handing over at once would
+// give the last node all jobs if all nodes stop. Jobs that no node takes run here, until only the time for finishing remains.
+func clearBacklog(sys *actor.System, backlog workpool.Backlog, routerPath, what string) {
+	timeout := sys.PhaseTimeout(actor.PhaseClusterExiting)
+	end := sys.Clock().Now().Add(timeForJobs(sys) - timeout)
+	started := func() uint64 {
+		_, load := backlog.State()
+		return load.Started
+	}
+	workThenHandOver := func(continues func(workpool.Fitness) bool) {
+		isDone := func() bool {
+			f, load := backlog.State()
+			return load.Waiting == 0 || f.State == workpool.Failing || !continues(f)
+		}
+		transit.Await(context.Background(), sys, transit.Transfer{What: what, IsDone: isDone, Progress: started, Stall: timeout})
+		done, sent := backlog.HandOver(routerPath)
+		transit.Await(context.Background(), sys, transit.Transfer{What: what, Done: done, Progress: sent, Finite: true})
+	}
+	workThenHandOver(func(f workpool.Fitness) bool { return f.Lingers })
+	workThenHandOver(func(workpool.Fitness) bool { return sys.Clock().Now().Before(end) })
 }
 
 // timeForJobs returns how long a stopping node may spend on jobs that it hasn't taken yet. Half of the time until the deadline

@@ -111,6 +111,8 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 		a.stopIfDrained(ctx)
 	case sourceDrained:
 		stopSelf(ctx)
+	case handOverRequest:
+		m.done.Open()
 	case retireDue:
 		drainRoutee(m.ref)
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:

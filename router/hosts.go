@@ -48,6 +48,8 @@ func (a *routerActor) receiveWorkPool(ctx *actor.Context) (handled bool) {
 		a.reviewHosts(ctx)
 	case backlogPassed:
 		a.endLingering(ctx)
+	case handOverRequest:
+		a.takeOver(m)
 	case reportsOverdue:
 		if a.probing {
 			a.beginGroup(ctx)

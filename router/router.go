@@ -181,6 +181,9 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 		if closing := cfg.workers.Closing; closing != nil {
 			closing.Notify(routing.reporter.wake)
 		}
+		if attach := cfg.workers.Attach; attach != nil && routing.queue != nil {
+			attach(poolBacklog{routing})
+		}
 	}
 	if d := routing.dispatcher; d != nil {
 		if _, err := transit.AddStopTask(sys, actor.PhaseBeforeClusterShutdown, "pass on the jobs of router "+name, d.handOver); err != nil {

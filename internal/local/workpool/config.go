@@ -19,8 +19,19 @@ type Config struct {
 	Closing *actor.Latch
 	// FinishTime returns how long a pool has for its jobs if Closing opens now. It may be nil.
 	FinishTime func() time.Duration
+	// Attach gets the backlog of a pool that has a shared queue, before the pool's spawn returns. It may be nil, and needs FinishTime.
+	Attach func(Backlog)
 	// IsLeaving tells a group whether the node of a pool is leaving gracefully, and is reachable. It may be nil.
 	IsLeaving func(pool actor.PID) bool
+}
+
+// Backlog is the shared queue of a pool, for the stop task of the pool's node. The methods are safe for concurrent use.
+type Backlog interface {
+	// State returns what the pool would report now.
+	State() (Fitness, Load)
+	// HandOver passes the waiting jobs without a key to a router on this node, if that router has working pools, and only
+	// on other nodes. The latch opens when the jobs have been sent, or if they stay; sent counts the jobs.
+	HandOver(routerPath string) (done *actor.Latch, sent func() uint64)
 }
 
 // Option is a router.Option that embeds a [Config].

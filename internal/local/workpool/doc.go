@@ -11,6 +11,7 @@
 //   - A pool that fails clearly more jobs than another pool gets at most its equal share, and is never ejected.
 //   - A pool whose node leaves gets no keys, and only jobs that it has room for, unless the router or all pools stop.
 //     Even then, a router sends no more jobs than the pool expects to finish.
+//   - A pool that has stopped lingering hands its waiting jobs over to the pools that stay; see [Backlog].
 //   - An idle cluster with fit pools sends no messages.
 //   - A lost message never loses a job. [Hosts.Overdue] repeats the queries on whose answers jobs may wait.
 package workpool

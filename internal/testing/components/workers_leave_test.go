@@ -1,0 +1,64 @@
+package components_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/testkit/simtest"
+)
+
+// earnAdvance runs asynchronous chores, after which the hosts take many chores in advance.
+func (s *workshop) earnAdvance(front *simtest.Node) {
+	s.intercept = func(ctx *actor.Context, _ Chore) bool {
+		actor.Go(ctx, func(context.Context) (int, error) { return 0, nil }, func(int, error) {})
+		return true
+	}
+	s.tell(front, 1, 300, 0)
+	s.Run(2 * time.Second)
+	s.intercept = nil
+}
+
+func TestJobsInAdvanceSurviveALeave(t *testing.T) {
+	for name, c := range map[string]struct {
+		jobs, leaving int
+		takes, gap    time.Duration
+	}{
+		"long jobs":          {30, 1, 8 * time.Second, 0},
+		"many jobs":          {240, 1, time.Second, 0},
+		"two hosts in a row": {60, 2, 3 * time.Second, 9 * time.Second},
+		"all hosts":          {24, 3, 3 * time.Second, 0},
+		"all hosts in a row": {24, 3, 3 * time.Second, 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+				front, hosts := s.open("a", "b", "c")
+				s.earnAdvance(front)
+				var results []error
+				for n := range c.jobs {
+					front.Go(func() {
+						ctx := actor.WithAskTimeout(context.Background(), time.Hour)
+						_, err := actor.Ask(ctx, s.refs[front.Addr()], Chore{N: n, Takes: c.takes})
+						results = append(results, err)
+					})
+				}
+				w.Run(100 * time.Millisecond)
+				for _, host := range hosts[:c.leaving] {
+					w.Stop(host)
+					w.Run(c.gap)
+				}
+				w.Until("all asks have ended", 5*time.Minute, simtest.That(func() bool { return len(results) == c.jobs }))
+				for _, err := range results {
+					require.NoError(w.T(), err)
+				}
+				require.Equal(w.T(), c.jobs, s.finished())
+				w.Run(15 * time.Second)
+			})
+		})
+	}
+}
