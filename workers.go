@@ -34,6 +34,7 @@ type WorkersConfig struct {
 	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
 	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s. After a panic
 	// in the handling of an ask, the backoff is at most 1 s, and at most an eighth of the ask's remaining time.
+	// A waiting ask with less time shortens the backoff further.
 	// With a resizer, a bounded mailbox or a priority mailbox, the default logic chooses nodes in turn, and on
 	// each node the shortest mailbox.
 	Options []router.Option
@@ -77,7 +78,8 @@ type WorkersConfig struct {
 //   - Under a lasting overload, the sender's node sheds asks, unless the workers have actor.ShedAsks(false).
 //   - Nodes get jobs in turn, and shed load themselves, if more than 4,096 jobs or 4 MiB wait, or if an ask has waited
 //     for 90 % of its time while the sender's node sheds nothing or other senders keep all nodes full. That lasts until
-//     all jobs have found room for 2 s.
+//     all jobs have found room for 2 s. Nodes also get jobs in turn if all workers keep restarting while an ask waits
+//     behind asks with more time.
 //
 // # Which nodes get jobs
 //

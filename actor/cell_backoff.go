@@ -1,6 +1,10 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/restart"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/base/restart"
+)
 
 // noteHandled is called when a handler or a continuation has returned. An ask that has been answered or forwarded resets the
 // backoff. An ask that waits for work or in the stash doesn't, because its panic may be yet to come.
@@ -26,8 +30,27 @@ func (c *cell) notePanic(failure error) {
 	found := restart.Panic{AfterAnswer: c.status.hasServed()}
 	if a := askScopeOf(c.from); a != nil && !c.isOwnAsk(c.from) {
 		found.InAsk, found.Remaining = true, a.deadline.Sub(c.sys.clock.Now())
+		c.noteWaitingAsks(&found)
 	}
 	p.circumstances = &found
+}
+
+// noteWaitingAsks records the asks in the stash, the mailbox and the shared queue.
+func (c *cell) noteWaitingAsks(p *restart.Panic) {
+	now, position := c.sys.clock.Now(), 0
+	note := func(env envelope) (more bool) {
+		if a := askScopeOf(env.from); a != nil {
+			p.NoteWaiting(a.deadline.Sub(now), position)
+		}
+		position++
+		return position < restart.LookAhead
+	}
+	if visitAll(note, c.extras().stash) {
+		c.mailbox.visit(note)
+	}
+	if c.spec.consumer != nil {
+		c.spec.consumer.VisitAsks(func(deadline time.Time, behind int) { p.NoteWaiting(deadline.Sub(now), position+behind) })
+	}
 }
 
 func panicOf(failure error) restart.Panic {

@@ -320,6 +320,20 @@ func (m *mailbox) length() int {
 	return b.length()
 }
 
+// visit calls fn for the waiting messages, under a lock, until fn returns false. Only the consumer may call it.
+func (m *mailbox) visit(fn func(envelope) bool) {
+	if m.hasFirst && !fn(m.first) {
+		return
+	}
+	if m.special != nil {
+		m.special.visit(fn)
+	} else if b := m.buffer.Load(); b != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.visit(fn)
+	}
+}
+
 // rest reports whether the consumer holds messages. Only the consumer may call it.
 func (m *mailbox) rest() bool {
 	if m.hasFirst {

@@ -175,3 +175,26 @@ func (b *buffer) appendTo(all []envelope) []envelope {
 	}
 	return append(all, b.in...)
 }
+
+// visit calls fn for the waiting messages, oldest first, until fn returns false.
+func (b *buffer) visit(fn func(envelope) bool) {
+	more := visitAll(fn, b.out[b.next:])
+	if more && b.long != nil {
+		more = visitAll(fn, b.long.rest()...) && visitAll(fn, b.long.filled...)
+	}
+	if more {
+		visitAll(fn, b.in)
+	}
+}
+
+// visitAll calls fn for the messages of the segments, and reports whether fn has always returned true.
+func visitAll(fn func(envelope) bool, parts ...[]envelope) bool {
+	for _, segment := range parts {
+		for _, env := range segment {
+			if !fn(env) {
+				return false
+			}
+		}
+	}
+	return true
+}

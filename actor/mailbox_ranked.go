@@ -470,3 +470,16 @@ func (c *cell) awaitRoom(deadline time.Time, ask bool, w *worker) bool {
 	c.mailbox.special.leave(room)
 	return true
 }
+
+// visit calls fn for the users' messages until fn returns false. The order is that of the heap, and so only approximate.
+func (q *priorityQueue) visit(fn func(envelope) bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, part := range [][]ranked{q.front, q.ranked} {
+		for _, r := range part {
+			if !fn(r.envelope) {
+				return
+			}
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
@@ -38,7 +39,9 @@ type dispatcher struct {
 
 	// The lock of the router's hosts guards the rest.
 	overloadedUntil time.Time
-	ending          int // while it is positive, nothing waits: the node, the router or the last pool is about to stop
+	lastDeadline    time.Time // the latest deadline of the asks that have waited
+	urgentUntil     time.Time // the latest deadline of the urgent asks among those asks
+	ending          int       // while it is positive, nothing waits: the node, the router or the last pool is about to stop
 }
 
 // heldMessage is a message in the dispatcher's queue.
@@ -68,10 +71,11 @@ func newDispatcher(r *routingRef, name string) *dispatcher {
 // Backlog implements contract.Consumer, so that metrics show the waiting messages in the router actor's mailbox.
 func (d *dispatcher) Backlog() int { return d.queue.Len() }
 
-func (*dispatcher) Started(error) {}
-func (*dispatcher) Failed()       {}
-func (*dispatcher) Busy()         {}
-func (*dispatcher) Idle(_, _ int) {}
+func (*dispatcher) Started(error)                  {}
+func (*dispatcher) Failed()                        {}
+func (*dispatcher) VisitAsks(func(time.Time, int)) {}
+func (*dispatcher) Busy()                          {}
+func (*dispatcher) Idle(_, _ int)                  {}
 
 // put passes a message on, or keeps it. Its results are those of routingRef.Send.
 func (d *dispatcher) put(e ref.Envelope, c courier) (retry *actor.Latch, err error) {
@@ -117,12 +121,34 @@ func (d *dispatcher) hold(e ref.Envelope) (retry *actor.Latch, err error) {
 		d.overloaded()
 	}
 	if isAsk {
+		d.noteDeadline(clock.Now(), deadline)
 		m.late = clock.AfterFunc(m.timeout-m.timeout/10, func() { d.router.sys.Executor().Go(d.late) })
 	}
 	if retry, err = d.queue.Pass(m, e.Patient); err != nil {
 		d.forget(m)
 	}
 	return retry, err
+}
+
+// noteDeadline records an ask that begins to wait.
+func (d *dispatcher) noteDeadline(now, deadline time.Time) {
+	h := d.router.hosts
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if deadline.After(d.lastDeadline) {
+		d.lastDeadline = deadline
+	} else if deadline.After(d.urgentUntil) && restart.IsUrgent(deadline.Sub(now), d.lastDeadline.Sub(now)) {
+		d.urgentUntil = deadline
+	}
+}
+
+// mayHold reports whether jobs may wait for a free worker. An urgent ask can shorten the workers' backoff only in a pool's
+// queue. The caller holds the lock of the hosts.
+func (d *dispatcher) mayHold(now time.Time) bool {
+	if d.ending > 0 || now.Before(d.overloadedUntil) {
+		return false
+	}
+	return !now.Before(d.urgentUntil) || !d.router.hosts.AllBackOff()
 }
 
 func (d *dispatcher) forget(m heldMessage) {
@@ -182,7 +208,7 @@ func (d *dispatcher) pass(e ref.Envelope) (retry *actor.Latch, err error) {
 	now, h := r.sys.Clock().Now(), r.hosts
 	h.mu.Lock()
 	pool, query := h.Choose(now, workpool.MayWait)
-	if pool.IsZero() && (d.ending > 0 || now.Before(d.overloadedUntil)) {
+	if pool.IsZero() && !d.mayHold(now) {
 		d.overloadedUntil = now.Add(overloadEnd)
 		urgency := workpool.Overflow
 		if d.ending > 0 {

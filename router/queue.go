@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/workpool"
 )
@@ -70,7 +71,14 @@ type worker struct {
 }
 
 // Started implements contract.Consumer.
-func (w *worker) Started(err error) { w.router.reporter.started(w, err) }
+func (w *worker) Started(err error) {
+	if q := w.router.queue; q != nil {
+		q.mu.Lock()
+		q.outcomes.NoteStart()
+		q.mu.Unlock()
+	}
+	w.router.reporter.started(w, err)
+}
 
 // Busy implements contract.Consumer.
 func (w *worker) Busy() {
@@ -122,6 +130,21 @@ func (w *worker) Backlog() int {
 		return 0
 	}
 	return (len(q.waiting) + n - 1 - i) / n // the shares add up to the queue's length
+}
+
+// VisitAsks implements contract.Consumer.
+func (w *worker) VisitAsks(fn func(deadline time.Time, behind int)) {
+	q := w.router.queue
+	if q == nil {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for i, it := range q.waiting[:min(len(q.waiting), restart.LookAhead)] {
+		if deadline, isAsk := actor.AskDeadline(it.sent.From); isAsk {
+			fn(deadline, i/max(len(q.workers), 1))
+		}
+	}
 }
 
 // put gives an item to its workers, or queues the item. Its results are those of routingRef.Send.
@@ -377,6 +400,7 @@ func (q *queue) load(now time.Time, finishTime time.Duration) *workpool.Load {
 	defer q.mu.Unlock()
 	l := &workpool.Load{Workers: len(q.workers), Idle: len(q.idle), Waiting: len(q.waiting), Service: q.service, Started: q.started}
 	l.FailedPercent = q.outcomes.FailedPercent()
+	l.BacksOff = q.outcomes.BacksOff(l.Workers)
 	l.Capacity = q.jobTimes.Capacity(l.Workers, q.oldestJobAge(now), finishTime)
 	for _, w := range q.idle {
 		if w.open == 0 {

@@ -2,6 +2,7 @@ package contract
 
 import (
 	"context"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/base/askstats"
 	"github.com/troupe-go/troupe/internal/base/restart"
@@ -158,4 +159,7 @@ type Consumer interface {
 	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics count that
 	// share as part of the mailbox.
 	Backlog() int
+	// VisitAsks calls fn, under a lock, for the asks among the queue's first restart.LookAhead messages. behind is the actor's
+	// share of the messages ahead of the ask.
+	VisitAsks(fn func(deadline time.Time, behind int))
 }

@@ -7,4 +7,6 @@
 //     backoff for tells, or a backoff that the program has chosen.
 //   - With a default backoff, the delay after a panic in an ask is a fraction of that ask's remaining time. It is at most a second,
 //     so a caller that repeats a bad request doesn't lock out other callers.
+//   - A waiting ask with less time than the failed ask shortens that delay, down to 10 ms, so that the waiting ask gets its turn
+//     even if all messages ahead of it panic. No waiting ask shortens the backoff for tells.
 package restart

@@ -1,6 +1,9 @@
 package restart
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// askDelayMin and askDelayMax bound the default delay after a panic in an ask. The maximum is a fraction of the default
@@ -9,7 +12,18 @@ const (
 	// askTimeDivisor limits that delay to a fraction of the ask's remaining time. The asks behind a series of bad requests
 	// would otherwise expire, and no answer would reset the backoff.
 	askTimeDivisor = 8
+	// urgentTimeDivisor limits the sum of the delays ahead of an urgent ask to a fraction of that ask's remaining time.
+	urgentTimeDivisor = 4
 )
+
+// LookAhead is the number of waiting messages in a queue among which a panic looks for urgent asks.
+const LookAhead = 1024
+
+// IsUrgent reports whether an ask that hasn't expired has clearly less time left than an ask ahead of it. The margin keeps
+// concurrent asks with one timeout from counting as urgent.
+func IsUrgent(remaining, ahead time.Duration) bool {
+	return remaining > 0 && remaining < ahead-ahead/askTimeDivisor
+}
 
 // Panic has the circumstances of a panic. The zero value also stands for any other failure.
 type Panic struct {
@@ -19,6 +33,17 @@ type Panic struct {
 	InAsk bool
 	// Remaining is the time that was left until the deadline of that ask.
 	Remaining time.Duration
+
+	urgentDelay time.Duration // the longest delay that the urgent asks allow; 0: there is no such ask
+}
+
+// NoteWaiting records an ask that waits behind so many messages. An urgent ask has to get its turn even if all those messages panic.
+func (p *Panic) NoteWaiting(remaining time.Duration, behind int) {
+	if !IsUrgent(remaining, p.Remaining) {
+		return
+	}
+	allowed := max(remaining/urgentTimeDivisor/time.Duration(behind+1), askDelayMin)
+	p.urgentDelay = min(allowed, cmp.Or(p.urgentDelay, allowed))
 }
 
 // Backoff converts to and from actor.Backoff.
@@ -42,6 +67,6 @@ func (s *Streak) Add(p Panic, configured Backoff, isDefault bool) (b Backoff, at
 		return configured, s.Failures - 1
 	}
 	s.askPanics++
-	longest := min(p.Remaining/askTimeDivisor, askDelayMax)
+	longest := min(p.Remaining/askTimeDivisor, cmp.Or(p.urgentDelay, askDelayMax), askDelayMax)
 	return Backoff{Min: askDelayMin, Max: max(askDelayMin, longest)}, s.askPanics - 1
 }

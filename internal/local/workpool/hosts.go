@@ -359,6 +359,11 @@ func (hs *Hosts) AllShed() bool {
 	return !slices.ContainsFunc(hs.candidates, func(h *host) bool { return !h.report.Sheds })
 }
 
+// AllBackOff reports whether the workers of all pools that get jobs keep restarting.
+func (hs *Hosts) AllBackOff() bool {
+	return !slices.ContainsFunc(hs.candidates, func(h *host) bool { return !h.report.BacksOff })
+}
+
 // AllHaveBacklogs reports whether jobs wait in all pools that get jobs.
 func (hs *Hosts) AllHaveBacklogs() bool {
 	return !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.report.Free >= 0 })

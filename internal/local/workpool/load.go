@@ -16,6 +16,8 @@ type Load struct {
 	FailedPercent uint8
 	// Capacity is the number of jobs, including the waiting jobs, that the pool can finish if its node leaves.
 	Capacity int64
+	// BacksOff says that the workers keep restarting.
+	BacksOff bool
 }
 
 // advanceMax limits the jobs that a pool takes in advance.
@@ -33,6 +35,7 @@ func (q Query) Report(f Fitness, l *Load) Report {
 	}
 	r.Counted, r.Free, r.Room = true, int64(l.Free-l.Waiting), int64(l.Idle-l.Waiting)+advance
 	r.FailedPercent = l.FailedPercent
+	r.BacksOff = l.BacksOff
 	r.Capacity = l.Capacity - int64(l.Waiting)
 	return r
 }

@@ -7,6 +7,8 @@ const (
 	outcomesWindow = 32
 	// recoveredAfter is the number of consecutive successes that clears the failure rate.
 	recoveredAfter = 16
+	// backsOffAfter is the number of starts of each worker, without a success, from which a pool counts as backing off.
+	backsOffAfter = 3
 	// outlierMargin is the distance from the lowest failure rate at which a pool is an outlier, in percentage points.
 	outlierMargin = 20
 	// cappedWaitMax is how long jobs wait beside the free workers of outliers while no other pool has room. Then the pools get
@@ -19,7 +21,14 @@ type Outcomes struct {
 	rate      float64
 	samples   int // at most outcomesWindow
 	successes int // consecutive, at most recoveredAfter
+	starts    int // of workers, since the latest success
 }
+
+// NoteStart counts a start or restart of a worker.
+func (o *Outcomes) NoteStart() { o.starts++ }
+
+// BacksOff reports whether the workers of a pool keep restarting.
+func (o *Outcomes) BacksOff(workers int) bool { return o.starts >= backsOffAfter*workers }
 
 // Fail counts a job that has failed.
 func (o *Outcomes) Fail() {
@@ -30,6 +39,7 @@ func (o *Outcomes) Fail() {
 // Succeed counts a job that has ended without a failure.
 func (o *Outcomes) Succeed() {
 	o.add(0)
+	o.starts = 0
 	o.successes = min(o.successes+1, recoveredAfter)
 	if o.successes == recoveredAfter {
 		o.rate = 0

@@ -38,6 +38,8 @@ type Report struct {
 	FailedPercent uint8
 	// Capacity is the number of further jobs that the pool can finish if its node leaves. Release 0.5 doesn't send it.
 	Capacity int64
+	// BacksOff says that the workers keep restarting. Release 0.5 doesn't send it.
+	BacksOff bool
 }
 
 // Fitness says whether a pool should get jobs.
@@ -98,7 +100,8 @@ func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault), m.Sheds)
 	b = wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room)
 	b = wire.AppendBool(append(b, m.FailedPercent), m.Lingers)
-	return wire.AppendVarint(b, m.Capacity), nil
+	b = wire.AppendVarint(b, m.Capacity)
+	return wire.AppendBool(b, m.BacksOff), nil
 }
 
 // DecodeWire reads the wire form.
@@ -109,6 +112,7 @@ func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
 	if r.Len() > 0 {
 		m.FailedPercent, m.Lingers, m.Capacity = r.Byte(), r.Bool(), r.Varint()
+		m.BacksOff = r.Bool()
 	}
 	return r.Err()
 }

@@ -80,9 +80,12 @@ func TestKeysWaitForWorkersThatAreStarting(t *testing.T) {
 var golden = []wiretest.Message{
 	{Name: "troupe.workers.Query.v1", Value: Query{Cursor: Cursor{1, 2, 3}, Horizon: 4}, Bytes: "0102030800"},
 	{
-		Name:  "troupe.workers.Report.v1",
-		Value: Report{Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, true}, Counted: true, Free: -1, Room: 2, FailedPercent: 9, Capacity: 3},
-		Bytes: "0102030201017801010104090106",
+		Name: "troupe.workers.Report.v1",
+		Value: Report{
+			Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, true}, Counted: true, Free: -1, Room: 2,
+			FailedPercent: 9, Capacity: 3, BacksOff: true,
+		},
+		Bytes: "010203020101780101010409010601",
 	},
 }
 

@@ -22,12 +22,14 @@ type fragile struct {
 	persistence.Effects[int, ChoreDone]
 	outage bool
 	style  string
+	panics int
 }
 
 type ChoreDone struct{}
 
 func (f *fragile) check(m Chore) {
 	if f.outage || m.Fails {
+		f.panics++
 		panic(errNoDatabase)
 	}
 }
@@ -155,5 +157,56 @@ func TestARepeatedBadCommandLocksOutNoOtherCaller(t *testing.T) {
 		}
 		s.Run(5 * time.Second)
 		require.Equal(s.T(), 3, s.answered)
+	})
+}
+
+func TestPatientBadCommandsMakeNoOtherAskExpire(t *testing.T) {
+	for name, pause := range map[string]time.Duration{"a batch": 0, "a series": 200 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			forEachFragile(t, withDefaultBackoff, func(s *fragileService) {
+				for range 60 {
+					s.ask(Chore{Fails: true}, time.Minute)
+					s.Run(pause)
+				}
+				for range 5 {
+					s.Run(2 * time.Second)
+					s.ask(Chore{}, 5*time.Second)
+				}
+				s.Run(5 * time.Second)
+				require.Equal(s.T(), 5, s.answered)
+			})
+		})
+	}
+}
+
+func TestPatientBadJobsMakeNoAskExpireOnTheSendersNode(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, _ := s.open("a", "b")
+		s.intercept = func(_ *actor.Context, m Chore) bool {
+			if m.Takes > 0 {
+				panic(errNoDatabase)
+			}
+			return false
+		}
+		s.askAtOnce(front, 60, time.Second)
+		w.Run(3 * time.Second)
+		_, err := s.ask(front)
+		require.NoError(w.T(), err)
+	})
+}
+
+func TestPollsDoNotShortenTheBackoffForTells(t *testing.T) {
+	forEachFragile(t, withDefaultBackoff, func(s *fragileService) {
+		s.node.Do(func() {
+			for range 100 {
+				s.ref.Tell(Chore{Fails: true})
+			}
+		})
+		for range 10 {
+			s.ask(Chore{}, time.Second)
+			s.Run(200 * time.Millisecond)
+		}
+		require.InDelta(s.T(), 6, s.panics, 4)
 	})
 }
