@@ -69,9 +69,10 @@ type WorkersConfig struct {
 //   - A [router.ToAll] comes after the sender's earlier jobs and before the later jobs.
 //   - If several routers choose one free worker at the same moment, the extra job waits for that node's next free worker.
 //   - A node whose recent failure rate is 20 percentage points above another node's gets at most its equal share of each
-//     sender's jobs. A job fails if its worker fails, or answers with an [actor.Failure]. If only such nodes have had free
-//     workers for 1 to 3 s, all nodes get jobs in turn.
-//   - If jobs are shorter than a few round trips, a node gets some jobs in advance.
+//     sender's jobs. A job fails if its worker fails, or if an [actor.Failure] answers the job on the worker's node. If only such
+//     nodes have had free workers for 1 to 3 s, all nodes get jobs in turn.
+//   - If jobs are shorter than a few round trips, a node gets some jobs in advance. In each burst, its lead over other nodes
+//     starts at four jobs, and doubles with each round trip.
 //   - A worker with a stash, or with calls of actor.Go or actor.AskThen, gets a job only if no worker is entirely
 //     free. A stashed job stays with its worker, so once a worker has stashed during a call, such workers get jobs only
 //     after their node has started none for a second.

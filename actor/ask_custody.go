@@ -117,6 +117,9 @@ func (c *cell) noteForward(from *process) {
 		return
 	}
 	c.noteOwed(from)
+	if c.spec.consumer != nil {
+		c.followAnswer(from)
+	}
 	if from == c.from && c.response.has(responded) {
 		untrack(from)
 	} else {

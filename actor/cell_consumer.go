@@ -31,12 +31,12 @@ func (c *cell) sharedBacklog() int {
 
 // reportAnswer tells the consumer of an answer that is a failure. It is safe on every goroutine.
 func (c *cell) reportAnswer(to *process, answer any) {
-	if a := askScopeOf(to); a == nil || a.consumer() == nil { // otherwise the ask reports its answer
+	if a := askScopeOf(to); a == nil || a.consumer() != c.spec.consumer { // otherwise the ask reports its answer
 		reportFailure(c.spec.consumer, answer)
 	}
 }
 
-// followAnswer makes an ask report its answer to the consumer, because the handler may answer through the asker's ref.
+// followAnswer makes an ask report its answer to the consumer, because the handler has passed on the request or taken the asker's ref.
 func (c *cell) followAnswer(asker *process) {
 	if a := askScopeOf(asker); a != nil && a.consumer() == nil {
 		a.update(func(s *scopeState) { s.consumer = c.spec.consumer })

@@ -47,6 +47,7 @@ type queue struct {
 	// For reports.
 	started   uint64
 	startedAt time.Time     // of the latest item
+	endedAt   time.Time     // of the latest job
 	service   time.Duration // a moving average; 0: unknown
 	outcomes  workpool.Outcomes
 	jobTimes  workpool.JobTimes
@@ -57,17 +58,18 @@ type worker struct {
 	router *routingRef
 
 	// The queue's lock guards the rest.
-	pid     actor.PID
-	member  bool // it is in queue.workers
-	listed  bool // it is in queue.idle
-	resting bool // its latest turn has left it idle
-	open    int  // stashed messages and asynchronous calls
-	calls   int  // the asynchronous calls among them
-	outbox  []item
-	sending bool      // a goroutine empties the outbox
-	since   time.Time // when it got its current item, if the pool reports
-	jobAt   time.Time // like since, but set until the asynchronous calls have ended too
-	jobs    int       // without a key, whose outcome hasn't been counted, if the pool reports
+	pid      actor.PID
+	member   bool // it is in queue.workers
+	listed   bool // it is in queue.idle
+	resting  bool // its latest turn has left it idle
+	open     int  // stashed messages and asynchronous calls
+	calls    int  // the asynchronous calls among them
+	outbox   []item
+	sending  bool      // a goroutine empties the outbox
+	since    time.Time // when it got its current item, if the pool reports
+	jobAt    time.Time // like since, but set until the asynchronous calls have ended too
+	jobs     int       // without a key, whose outcome hasn't been counted, if the pool reports
+	presumed int       // jobs since its latest key or broadcast that count as successes, although a failure may still answer them
 }
 
 // Started implements contract.Consumer.
@@ -114,6 +116,9 @@ func (w *worker) Failed() {
 	if w.jobs > 0 {
 		w.jobs--
 		q.outcomes.Fail()
+	} else if w.presumed > 0 {
+		w.presumed--
+		q.outcomes.FailLate()
 	}
 }
 
@@ -251,7 +256,9 @@ func (q *queue) advance(due []*worker) []*worker {
 // place puts an item into the outboxes of its workers, unless the item has to wait for a free worker.
 func (q *queue) place(it item, due []*worker) (_ []*worker, placed bool) {
 	for _, pid := range it.to {
-		due = q.give(q.workerAt(pid), it, due)
+		w := q.workerAt(pid)
+		w.presumed = 0
+		due = q.give(w, it, due)
 	}
 	if it.to != nil {
 		return due, true
@@ -264,6 +271,7 @@ func (q *queue) place(it item, due []*worker) (_ []*worker, placed bool) {
 		q.started++
 		w.jobs++
 		q.startedAt = q.router.sys.Clock().Now()
+		q.notePause(q.startedAt)
 		w.since, w.jobAt = q.startedAt, q.startedAt
 	}
 	return q.give(w, it, due), true
@@ -374,7 +382,7 @@ func (q *queue) measure(w *worker) {
 	now := q.router.sys.Clock().Now()
 	if w.calls == 0 {
 		q.jobTimes.Add(now, now.Sub(w.jobAt))
-		w.jobAt = time.Time{}
+		w.jobAt, q.endedAt = time.Time{}, now
 	}
 	if w.since.IsZero() {
 		return
@@ -387,10 +395,18 @@ func (q *queue) measure(w *worker) {
 	q.service += (sample - q.service) / 8
 }
 
+// notePause is called before a job starts. It tells the outcomes if the pool has had no job for some time.
+func (q *queue) notePause(now time.Time) {
+	if now.Sub(q.endedAt) >= workpool.PauseMin && !slices.ContainsFunc(q.workers, func(w *worker) bool { return !w.jobAt.IsZero() }) {
+		q.outcomes.NotePause()
+	}
+}
+
 // countSuccesses counts the jobs that an idle worker has finished without a failure.
 func (q *queue) countSuccesses(w *worker) {
 	for ; w.jobs > w.open; w.jobs-- {
 		q.outcomes.Succeed()
+		w.presumed++
 	}
 }
 
@@ -399,7 +415,7 @@ func (q *queue) load(now time.Time, finishTime time.Duration) *workpool.Load {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := &workpool.Load{Workers: len(q.workers), Idle: len(q.idle), Waiting: len(q.waiting), Service: q.service, Started: q.started}
-	l.FailedPercent = q.outcomes.FailedPercent()
+	l.FailedPercent, l.Outdated = q.outcomes.FailedPercent(), q.outcomes.IsOutdated()
 	l.BacksOff = q.outcomes.BacksOff(l.Workers)
 	l.Capacity = q.jobTimes.Capacity(l.Workers, q.oldestJobAge(now), finishTime)
 	for _, w := range q.idle {

@@ -9,6 +9,7 @@
 //
 //   - A pool that doesn't know the protocol counts as fit, and gets its round-robin share.
 //   - A pool that fails clearly more jobs than another pool gets at most its equal share, and is never ejected.
+//   - In a burst, a pool gets only a few more jobs in advance than other pools, until it has reported on the first jobs.
 //   - A pool whose node leaves gets no keys, and only jobs that it has room for, unless the router or all pools stop.
 //     Even then, a router sends no more jobs than the pool expects to finish.
 //   - A pool that has stopped lingering hands its waiting jobs over to the pools that stay; see [Backlog].

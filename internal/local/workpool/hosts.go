@@ -1,7 +1,7 @@
 package workpool
 
 import (
-	"math"
+	"cmp"
 	"slices"
 	"time"
 
@@ -36,6 +36,7 @@ type host struct {
 	report    Report
 	sent      Cursor
 	share     share
+	burst     burst
 	lingering bool // its node leaves
 
 	asking  bool // the latest query has no answer yet
@@ -99,7 +100,7 @@ func (hs *Hosts) Linger(pool actor.PID) {
 func (hs *Hosts) ask(now time.Time, h *host) Request {
 	h.sent.Query++
 	h.asking, h.askedAt = true, now
-	q := Query{Router: hs.Router, Cursor: h.sent, Horizon: horizonTrips * min(h.trips[0], h.trips[1])}
+	q := Query{Router: hs.Router, Cursor: h.sent, Horizon: h.horizon()}
 	return Request{To: h.pool, Query: q, First: h.contact == unknown}
 }
 
@@ -111,14 +112,31 @@ func (hs *Hosts) askIfNeeded(now time.Time, h *host) Request {
 	return hs.ask(now, h)
 }
 
-func (h *host) grade() Grade { return h.report.Grade(h.sent.Jobs - h.report.Jobs) }
+func (h *host) horizon() time.Duration { return horizonTrips * min(h.trips[0], h.trips[1]) }
+
+// unconfirmed returns the number of jobs that the pool's latest report doesn't account for.
+func (h *host) unconfirmed() uint64 { return h.sent.Jobs - h.report.Jobs }
+
+func (h *host) grade() Grade { return h.report.Grade(h.unconfirmed()) }
+
+// gradeWithinLead is the grade of a pool, but Full if a job in advance would exceed the pool's lead. A query is under way then.
+func (hs *Hosts) gradeWithinLead(h *host) Grade {
+	grade, lead := h.grade(), h.burst.lead(h.report.Jobs)
+	if grade != HasRoom || h.unconfirmed() < lead {
+		return grade
+	}
+	if slices.ContainsFunc(hs.candidates, func(other *host) bool { return other.unconfirmed()+lead <= h.unconfirmed() }) {
+		return Full
+	}
+	return grade
+}
 
 // declines reports whether a pool gets no further job because its node leaves.
 func (h *host) declines(u Urgency) bool {
 	if !h.lingering {
 		return false
 	}
-	canFinish := h.report.Lingers && h.report.Capacity > int64(h.sent.Jobs-h.report.Jobs)
+	canFinish := h.report.Lingers && h.report.Capacity > int64(h.unconfirmed())
 	return !canFinish || u != Final && h.grade() == Full
 }
 
@@ -143,7 +161,7 @@ func (hs *Hosts) Reported(now time.Time, r Report) (next Request, changed bool) 
 		h.fitAt = now
 	}
 	changed = h.contact != reporting || r.Fitness != h.report.Fitness || r.Counted != h.report.Counted
-	rateChanged := r.FailedPercent != h.report.FailedPercent
+	rateChanged := r.FailedPercent != h.report.FailedPercent || r.Outdated != h.report.Outdated
 	h.contact, h.report = reporting, r
 	if changed {
 		hs.elect()
@@ -246,16 +264,22 @@ func (hs *Hosts) elect() {
 	hs.findOutliers()
 }
 
+// findOutliers compares the pools with the best pool that stays. That pool has to take any job, so it is never an outlier.
 func (hs *Hosts) findOutliers() {
-	lowest := uint8(math.MaxUint8)
+	var best *host
 	for _, h := range hs.candidates {
-		if !h.lingering { // some pool that stays has to take any job
-			lowest = min(lowest, h.report.FailedPercent)
+		if !h.lingering && (best == nil || h.failsLessThan(best)) {
+			best = h
 		}
 	}
 	for _, h := range hs.candidates {
-		h.share.judge(h.report.FailedPercent, lowest)
+		h.share.outlier = best != nil && h != best && isOutlier(h.report, best.report)
 	}
+}
+
+func (h *host) failsLessThan(other *host) bool {
+	a, b := h.report, other.report
+	return cmp.Or(cmp.Compare(a.currentPercent(), b.currentPercent()), cmp.Compare(a.FailedPercent, b.FailedPercent)) < 0
 }
 
 // Preferred returns the pools that should get jobs, or keys.
@@ -322,6 +346,7 @@ func (hs *Hosts) Choose(now time.Time, u Urgency) (pool actor.PID, next Request)
 	if !h.report.Counted {
 		return h.pool, Request{}
 	}
+	h.burst.add(now, h.sent.Jobs, h.horizon())
 	h.sent.Jobs++
 	return h.pool, hs.askIfNeeded(now, h)
 }
@@ -339,7 +364,7 @@ func (hs *Hosts) advanceTurn(chosen *host, skipped int) {
 
 // isCappedTooLong is called for a job that has found no room. It reports whether only outliers have had room for cappedWaitMax.
 func (hs *Hosts) isCappedTooLong(now time.Time) bool {
-	if !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.grade() != Full && !h.declines(MayWait) }) {
+	if !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.share.outlier && h.grade() != Full && !h.declines(MayWait) }) {
 		return false
 	}
 	if hs.cappedAt.IsZero() {
@@ -378,7 +403,10 @@ func (hs *Hosts) firstWithRoom(u Urgency) (skipped int, found bool) {
 		if !h.share.permits(hs.jobs) || h.declines(u) {
 			continue
 		}
-		if grade := h.grade(); inTurn || grade < best && h.report.Counted {
+		if !inTurn && (h.grade() >= best || !h.report.Counted) {
+			continue
+		}
+		if grade := hs.gradeWithinLead(h); inTurn || grade < best {
 			best, skipped = grade, i
 		}
 		inTurn = false

@@ -18,6 +18,8 @@ type Load struct {
 	Capacity int64
 	// BacksOff says that the workers keep restarting.
 	BacksOff bool
+	// Outdated says that no job has failed since the pool's latest pause.
+	Outdated bool
 }
 
 // advanceMax limits the jobs that a pool takes in advance.
@@ -34,10 +36,18 @@ func (q Query) Report(f Fitness, l *Load) Report {
 		advance = int64(min(float64(l.Workers)*float64(q.Horizon)/float64(l.Service), advanceMax))
 	}
 	r.Counted, r.Free, r.Room = true, int64(l.Free-l.Waiting), int64(l.Idle-l.Waiting)+advance
-	r.FailedPercent = l.FailedPercent
+	r.FailedPercent, r.Outdated = l.FailedPercent, l.Outdated
 	r.BacksOff = l.BacksOff
 	r.Capacity = l.Capacity - int64(l.Waiting)
 	return r
+}
+
+// currentPercent returns the failure rate with which other pools are compared. An outage that may be over excuses no other pool.
+func (r Report) currentPercent() uint8 {
+	if r.Outdated {
+		return 0
+	}
+	return r.FailedPercent
 }
 
 // Grade says how soon a pool would start another job. Lower is better.

@@ -16,12 +16,16 @@ const (
 	cappedWaitMax = time.Second
 )
 
+// PauseMin is the time without jobs after which the failure rate of a pool is outdated.
+const PauseMin = time.Second
+
 // Outcomes is the moving average of a pool's failures. The zero value has no outcomes.
 type Outcomes struct {
 	rate      float64
 	samples   int // at most outcomesWindow
 	successes int // consecutive, at most recoveredAfter
 	starts    int // of workers, since the latest success
+	outdated  bool
 }
 
 // NoteStart counts a start or restart of a worker.
@@ -33,8 +37,20 @@ func (o *Outcomes) BacksOff(workers int) bool { return o.starts >= backsOffAfter
 // Fail counts a job that has failed.
 func (o *Outcomes) Fail() {
 	o.add(1)
-	o.successes = 0
+	o.successes, o.outdated = 0, false
 }
+
+// FailLate turns a success into a failure, because the answer has come after the worker's part of the job.
+func (o *Outcomes) FailLate() {
+	o.rate = min(o.rate+1/float64(o.samples), 1)
+	o.successes, o.outdated = 0, false
+}
+
+// NotePause says that the pool has had no job for [PauseMin].
+func (o *Outcomes) NotePause() { o.outdated = true }
+
+// IsOutdated reports whether no job has failed since the latest pause.
+func (o *Outcomes) IsOutdated() bool { return o.outdated }
 
 // Succeed counts a job that has ended without a failure.
 func (o *Outcomes) Succeed() {
@@ -61,8 +77,9 @@ type share struct {
 	nextJob uint64 // the first job that an outlier may get
 }
 
-// judge compares the pool's percentage of failures with the lowest percentage. So the best pool is never an outlier.
-func (s *share) judge(failed, lowest uint8) { s.outlier = int(failed)-int(lowest) >= outlierMargin }
+func isOutlier(r, best Report) bool {
+	return int(r.FailedPercent)-int(best.currentPercent()) >= outlierMargin
+}
 
 func (s *share) permits(job uint64) bool { return !s.outlier || job >= s.nextJob }
 
@@ -72,3 +89,24 @@ func (s *share) take(job uint64, pools int) {
 		s.nextJob = max(s.nextJob+uint64(pools), job+1)
 	}
 }
+
+// leadMin is the lead with which a pool begins a burst.
+const leadMin = 4
+
+// burst is a series of jobs for one pool, without a gap of a horizon. A pool's room comes from earlier jobs, and says nothing about
+// the outcome of this burst. So the pool's lead in unconfirmed jobs starts small and doubles with each report, like TCP's slow start.
+type burst struct {
+	first  uint64 // the pool's jobs before the burst
+	lastAt time.Time
+}
+
+// add counts a job that follows so many jobs.
+func (b *burst) add(now time.Time, jobs uint64, horizon time.Duration) {
+	if now.Sub(b.lastAt) > horizon {
+		b.first = jobs
+	}
+	b.lastAt = now
+}
+
+// lead returns how many more unconfirmed jobs than any other pool a pool may have, when it has confirmed so many jobs.
+func (b *burst) lead(confirmed uint64) uint64 { return leadMin + confirmed - min(b.first, confirmed) }

@@ -40,6 +40,8 @@ type Report struct {
 	Capacity int64
 	// BacksOff says that the workers keep restarting. Release 0.5 doesn't send it.
 	BacksOff bool
+	// Outdated says that no job has failed since the pool's latest pause. Release 0.5 doesn't send it.
+	Outdated bool
 }
 
 // Fitness says whether a pool should get jobs.
@@ -101,7 +103,7 @@ func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room)
 	b = wire.AppendBool(append(b, m.FailedPercent), m.Lingers)
 	b = wire.AppendVarint(b, m.Capacity)
-	return wire.AppendBool(b, m.BacksOff), nil
+	return wire.AppendBool(wire.AppendBool(b, m.BacksOff), m.Outdated), nil
 }
 
 // DecodeWire reads the wire form.
@@ -112,7 +114,7 @@ func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
 	if r.Len() > 0 {
 		m.FailedPercent, m.Lingers, m.Capacity = r.Byte(), r.Bool(), r.Varint()
-		m.BacksOff = r.Bool()
+		m.BacksOff, m.Outdated = r.Bool(), r.Bool()
 	}
 	return r.Err()
 }

@@ -85,7 +85,7 @@ var golden = []wiretest.Message{
 			Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, true}, Counted: true, Free: -1, Room: 2,
 			FailedPercent: 9, Capacity: 3, BacksOff: true,
 		},
-		Bytes: "010203020101780101010409010601",
+		Bytes: "01020302010178010101040901060100",
 	},
 }
 

@@ -22,6 +22,18 @@ var errNoDatabase = errors.New("the database is down")
 
 func replyFailure(ctx *actor.Context, _ Chore) { ctx.Reply(actor.Failure{Err: errNoDatabase}) }
 
+// inChild returns a handler that forwards its chore to a child.
+func inChild(handle func(*actor.Context, Chore)) func(*actor.Context, Chore) {
+	child := actor.Func(func(ctx *actor.Context) { handle(ctx, ctx.Message().(Chore)) })
+	return func(ctx *actor.Context, _ Chore) {
+		if ctx.Child("child").IsZero() {
+			_, err := ctx.Spawn("child", func() actor.Actor { return child })
+			ctx.Fail(err)
+		}
+		ctx.Forward(ctx.Child("child"))
+	}
+}
+
 // breakHosts makes hosts fail so many of ten chores at once. The result counts the chores of each host.
 func (s *workshop) breakHosts(hosts []*simtest.Node, ofTen int, fail func(*actor.Context, Chore)) map[string]int {
 	got := map[string]int{}
@@ -59,6 +71,10 @@ func TestAFailingHostGetsAtMostItsEqualShare(t *testing.T) {
 	inCallback := func(ctx *actor.Context, m Chore) {
 		actor.Await(ctx, func(context.Context) (int, error) { return 0, nil }, func(int, error) { replyFailure(ctx, m) })
 	}
+	byLateResponder := func(ctx *actor.Context, m Chore) {
+		responder := actor.ReplyLater(ctx, m)
+		ctx.System().Clock().AfterFunc(100*time.Microsecond, func() { responder.Fail(errNoDatabase) })
+	}
 	for name, c := range map[string]struct {
 		fail          func(*actor.Context, Chore)
 		broken, ofTen int
@@ -68,6 +84,9 @@ func TestAFailingHostGetsAtMostItsEqualShare(t *testing.T) {
 		"Reply":              {replyFailure, 1, 10, []int{0}, false},
 		"Sender":             {bySender, 1, 10, []int{0}, false},
 		"a Responder":        {byResponder, 1, 10, []int{0}, false},
+		"a late Responder":   {byLateResponder, 1, 10, []int{0}, false},
+		"Forward":            {inChild(replyFailure), 1, 10, []int{0}, false},
+		"a child's panic":    {inChild(byPanic), 1, 10, []int{0}, false},
 		"a callback":         {inCallback, 1, 10, []int{0}, false},
 		"panics in asks":     {byPanic, 1, 8, []int{0}, false},
 		"panics in tells":    {byPanic, 1, 10, []int{0}, true},
@@ -122,12 +141,36 @@ func TestAFastHostIsCappedOnlyWhileItFailsMoreThanOthers(t *testing.T) {
 		}
 		require.Greater(w.T(), jobsOfFast(hosts...), 350, "all hosts fail")
 		require.Greater(w.T(), jobsOfFast(), 350, "no host fails")
-		s.intercept = nil
-		s.tell(front, 1, 100, 100*time.Millisecond) // the slow host has had too few jobs to clear its failure rate
-		w.Run(5 * time.Second)
 		require.Less(w.T(), jobsOfFast(hosts[0]), 220, "the fast host fails")
 		require.Greater(w.T(), jobsOfFast(), 350, "the fast host has recovered")
 	})
+}
+
+func TestEarlierJobsGiveAFailingHostNoLargerShare(t *testing.T) {
+	for name, before := range map[string]func(*workshop, []*simtest.Node){
+		"it was the only quick host": func(s *workshop, hosts []*simtest.Node) { s.breakHosts(hosts[:1], 10, func(*actor.Context, Chore) {}) },
+		"all hosts have failed": func(s *workshop, hosts []*simtest.Node) {
+			s.breakHosts(hosts, 10, func(ctx *actor.Context, m Chore) {
+				require.NoError(s.T(), await.Sleep(context.Background(), ctx.System(), m.Takes))
+				replyFailure(ctx, m)
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{})
+				front, hosts := s.open("a", "b")
+				before(s, hosts)
+				s.tell(front, 1, 200, 20*time.Millisecond)
+				w.Run(3 * time.Second)
+				got := s.breakHosts(hosts[:1], 10, replyFailure)
+				s.tell(front, 1, 400, 100*time.Millisecond)
+				w.Run(10 * time.Second)
+				require.Equal(w.T(), 400, sumOfChores(got))
+				require.Less(w.T(), got[hosts[0].Addr()], 220, "a half, and the jobs before the first report")
+			})
+		})
+	}
 }
 
 func TestKeysStayWithAFailingHost(t *testing.T) {
