@@ -109,58 +109,46 @@ func TestTheLineOfAFailureHasItsTrace(t *testing.T) {
 	require.Regexp(t, `"trace":"of-a-callback".*actor failed`, log.String())
 }
 
-func TestAChainOfTimersDoesNotKeepTheFirstCallersMetadata(t *testing.T) {
-	const carried = "tenant=acme trace-1"
+func TestMetadataPassesThroughEightTimersInARow(t *testing.T) {
+	const endless = 20
 	for name, c := range map[string]struct {
-		set   func(*actor.Context)
-		later string
+		set                     func(ctx *actor.Context, n int)
+		withMetadata, withTrace int // ticks
 	}{
-		"After":         {func(ctx *actor.Context) { ctx.After(time.Second, "tick") }, " "},
-		"AfterKey":      {func(ctx *actor.Context) { ctx.AfterKey("key", time.Second, "tick") }, " "},
-		"in a callback": {func(ctx *actor.Context) { afterSleep(ctx, time.Second, func() { ctx.After(0, "tick") }) }, " "},
-		"WithTrace":     {func(ctx *actor.Context) { ctx.After(0, actor.WithTrace("tick", ctx.Trace())) }, " trace-1"},
-		"Propagate":     {func(ctx *actor.Context) { ctx.Schedule(actor.Schedule{Propagate: true}, "tick") }, carried},
+		"equal messages":     {func(ctx *actor.Context, _ int) { ctx.After(0, "tick") }, 8, 8},
+		"different messages": {func(ctx *actor.Context, n int) { ctx.After(0, n) }, 8, 8},
+		"a key":              {func(ctx *actor.Context, _ int) { ctx.AfterKey("key", 0, "tick") }, 8, 8},
+		"a callback":         {func(ctx *actor.Context, n int) { afterSleep(ctx, time.Second, func() { ctx.After(0, n) }) }, 8, 8},
+		"a tell":             {func(ctx *actor.Context, _ int) { ctx.Tell(ctx.Self(), "set") }, 8, 8},
+		"TellContext":        {func(ctx *actor.Context, _ int) { ctx.Self().TellContext(ctx, "set") }, 8, 8},
+		"WithTrace":          {func(ctx *actor.Context, n int) { ctx.After(0, actor.WithTrace(n, ctx.Trace())) }, 8, endless},
+		"Propagate":          {func(ctx *actor.Context, n int) { ctx.Schedule(actor.Schedule{Propagate: true}, n) }, endless, endless},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCallWorld(t, actor.Config{}, func(w callWorld) {
-				seen, handled := make(chan string, 4), 0
+				var ticks, lastMetadata, lastTrace int
+				done := make(chan struct{})
 				pid := w.spawn(func(ctx *actor.Context) {
-					seen <- actor.MetadataOf(ctx).String() + " " + string(ctx.Trace())
-					handled++
-					if handled < cap(seen) {
-						c.set(ctx)
-					}
-				})
-				pid.TellContext(withMetadata(t, w.Context(), "tenant", "acme"), actor.WithTrace("request", "trace-1"))
-				require.Equal(w, []string{carried, carried, c.later, c.later}, []string{<-seen, <-seen, <-seen, <-seen})
-			})
-		})
-	}
-}
-
-func TestMetadataPassesThroughTimersUntilTheyLoop(t *testing.T) {
-	type numbered struct{ n int }
-	for name, c := range map[string]struct {
-		set   func(ctx *actor.Context, n int)
-		ticks int // with metadata
-	}{
-		"a counter in the message": {func(ctx *actor.Context, n int) { ctx.After(0, numbered{n}) }, 8},
-		"two timers in turn":       {func(ctx *actor.Context, n int) { ctx.AfterKey(n%2, 0, "tick") }, 2},
-		"a counter in the key":     {func(ctx *actor.Context, n int) { ctx.AfterKey(n, 0, "tick") }, 8},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inCallWorld(t, actor.Config{}, func(w callWorld) {
-				ticks, handled := make(chan int, 1), 0
-				pid := w.spawn(func(ctx *actor.Context) {
-					if actor.MetadataOf(ctx).Get("tenant") == "" || handled > 20 {
-						ticks <- handled - 1
+					if ctx.Message() == "set" {
+						ctx.After(0, "tick")
 						return
 					}
-					handled++
-					c.set(ctx, handled)
+					if actor.MetadataOf(ctx).Get("tenant") == "acme" {
+						lastMetadata = ticks
+					}
+					if ctx.Trace() == "trace-1" {
+						lastTrace = ticks
+					}
+					if ticks == endless {
+						close(done)
+						return
+					}
+					ticks++
+					c.set(ctx, ticks)
 				})
-				pid.TellContext(withMetadata(t, w.Context(), "tenant", "acme"), "request")
-				require.Equal(w, c.ticks, <-ticks)
+				pid.TellContext(withMetadata(t, w.Context(), "tenant", "acme"), actor.WithTrace("request", "trace-1"))
+				<-done
+				require.Equal(w, []int{c.withMetadata, c.withTrace}, []int{lastMetadata, lastTrace})
 			})
 		})
 	}

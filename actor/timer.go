@@ -24,7 +24,8 @@ type Schedule struct {
 	// one, and missed ticks are not made up for.
 	FixedRate bool
 	// Propagate makes every tick carry the [Trace] and the [Metadata] of the message that is being handled, even if the
-	// timer repeats or is set again from its own tick. Set it for the retries of one request. Default false.
+	// timer repeats. The timer doesn't count towards the limit of eight timers in a row; see [Context.Schedule]. Set Propagate for
+	// the retries or steps of one request. Default false.
 	Propagate bool
 }
 
@@ -34,10 +35,8 @@ type Schedule struct {
 // stash.
 //
 // A single tick carries the [Trace] and the [Metadata] of the message that is being handled now.
-// A loop outlives the request that has started it, so these ticks carry only what [Schedule].Propagate or [WithTrace]
-// gives them: repeated ticks, and the tick of a timer that is set again from its own tick, directly or through other
-// timers. A timer is identified by its key, or else by its message's type, integers, strings and booleans. A chain of
-// more than eight timers counts as a loop. A loop that passes through a tell isn't recognised.
+// A loop outlives the request that has started it, so both pass through at most eight timers in a row on a node, whatever
+// messages lie between those timers. Later ticks, and repeated ticks, carry only what [Schedule].Propagate or [WithTrace] gives them.
 func (c *Context) Schedule(s Schedule, msg any) TimerHandle {
 	c.onTurn()
 	if s.Every > 0 {
@@ -139,7 +138,6 @@ type timer struct {
 	key      any
 	msg      any
 	carried  wire.Carried
-	chain    *timerChain // ends with this timer; may be nil
 	every    time.Duration
 	due      time.Time // time of the next tick, at a fixed rate
 	call     Timer
@@ -179,15 +177,8 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 		ts.byKey = map[any]*timer{}
 	}
 	ts.started++
-	var chain *timerChain
-	if s.Every == 0 && !c.x.carried.IsZero() {
-		chain = c.x.currentChain().extend(s.Key, untraced(msg))
-	}
-	if s.Propagate || chain != nil {
-		msg = c.x.carried.On(msg)
-	}
-	msg, carried := wire.Split(msg)
-	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, carried: carried, chain: chain, every: s.Every}
+	msg, carried := wire.Split(s.inherit(c.x.carried).On(msg))
+	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, carried: carried, every: s.Every}
 	if s.FixedRate {
 		t.due = c.sys.clock.Now().Add(s.First)
 	}
@@ -199,12 +190,19 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	return TimerHandle{t}
 }
 
-// currentChain returns the chain of the timer to whose tick the current handler or continuation belongs, or nil.
-func (x *extras) currentChain() *timerChain {
-	if t, isTick := x.origin.(*timer); isTick {
-		return t.chain
+// timersInARowMax is the number of timers through which a trace and metadata pass without Schedule.Propagate.
+const timersInARowMax = 8
+
+// inherit returns what the ticks carry if the current message carries c.
+func (s Schedule) inherit(c wire.Carried) wire.Carried {
+	switch {
+	case s.Propagate:
+		return c
+	case s.Every != 0 || c.Timers >= timersInARowMax:
+		return wire.Carried{}
 	}
-	return nil
+	c.Timers++
+	return c
 }
 
 func (t *timer) arm(d time.Duration) {

@@ -60,8 +60,13 @@ func (c *Context) Trace() Trace {
 // current message, for example with the trace of a new span. Empty means no trace.
 func (c *Context) SetTrace(t Trace) {
 	c.onTurn()
-	if t != "" || c.cell.x != nil {
-		c.cell.extras().carried.Trace = t.bounded()
+	if t == "" && c.cell.x == nil {
+		return
+	}
+	carried := &c.cell.extras().carried
+	carried.Trace = t.bounded()
+	if carried.IsZero() {
+		carried.Timers = 0
 	}
 }
 
@@ -77,7 +82,7 @@ func (c *Context) carry(msg any) any {
 func (c *cell) arrive(msg any) any {
 	m, ok := msg.(*traced)
 	if ok {
-		c.extras().carried = wire.Carried{Trace: m.Trace, Metadata: m.Metadata}
+		c.extras().carried = wire.Carried{Trace: m.Trace, Metadata: m.Metadata, Timers: m.Timers}
 		return m.Msg
 	}
 	if c.x != nil && !c.x.carried.IsZero() {

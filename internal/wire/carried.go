@@ -6,6 +6,8 @@ import "cmp"
 type Carried struct {
 	Trace    string
 	Metadata Metadata
+	// Timers counts the timers that have passed the trace and the metadata on. It isn't sent to other nodes.
+	Timers uint8
 }
 
 // IsZero reports whether there is nothing to pass on.
@@ -22,19 +24,20 @@ func (c Carried) On(msg any) any {
 func (c Carried) wrap(msg any) any {
 	own, wrapped := msg.(*Traced)
 	if !wrapped {
-		return &Traced{Msg: msg, Trace: c.Trace, Metadata: c.Metadata}
+		return &Traced{Msg: msg, Trace: c.Trace, Metadata: c.Metadata, Timers: c.Timers}
 	}
 	merged := Traced{Msg: own.Msg, Trace: cmp.Or(own.Trace, c.Trace), Metadata: cmp.Or(own.Metadata, c.Metadata)}
 	if merged.Trace == own.Trace && merged.Metadata == own.Metadata {
 		return msg
 	}
+	merged.Timers = max(own.Timers, c.Timers)
 	return new(merged)
 }
 
 // Split is the inverse of [Carried.On].
 func Split(msg any) (plain any, c Carried) {
 	if m, ok := msg.(*Traced); ok {
-		return m.Msg, Carried{m.Trace, m.Metadata}
+		return m.Msg, Carried{m.Trace, m.Metadata, m.Timers}
 	}
 	return msg, Carried{}
 }
