@@ -14,8 +14,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/opaque"
-	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
@@ -98,10 +98,8 @@ func (n *Node) newPort() *httpserver.Port {
 	chosen := httpserver.Limits{Connections: h.ConnectionsMax, Requests: h.RequestsMax}
 	cfg := httpserver.PortConfig{
 		Name: portName, Limits: httpserver.ResourcesOf(memory.Limit()).Service(chosen), Memory: memory, Random: n.System().Rand("http"),
-		Refuse: func(w http.ResponseWriter, r *http.Request) { Statuses{}.Respond(w, r, nil, errPortFull) },
-	}
-	if account, err := actor.Extension(n.System(), overload.Unlimited[*actor.System]); err == nil { // otherwise the system has ended
-		cfg.Callers = &account.Callers
+		Refuse:  func(w http.ResponseWriter, r *http.Request) { Statuses{}.Respond(w, r, nil, errPortFull) },
+		Callers: &access.System(n.System()).Account.Callers,
 	}
 	if h.RequestsMax <= 0 { // a chosen limit may protect something other than memory
 		cfg.Now = n.System().Clock().Now

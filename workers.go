@@ -13,11 +13,10 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/local/workpool"
 	"github.com/troupe-go/troupe/router"
@@ -146,7 +145,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 
 // workerDefaults returns the options of a worker that [WorkersConfig].Options may override.
 func workerDefaults(sys *actor.System) router.RouteeOptions {
-	supervise := ref.RuntimeOf(sys).DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second})
+	supervise := access.System(sys).Supervision.DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second})
 	return router.RouteeOptions{supervise.(actor.SpawnOption), actor.ShedAsks(true)}
 }
 
@@ -226,7 +225,7 @@ func clearBacklog(sys *actor.System, backlog workpool.Backlog, routerPath, what 
 // timeForJobs returns how long a stopping node may spend on jobs that it hasn't taken yet. Half of the time until the deadline
 // of Stop's caller remains for the later phases.
 func timeForJobs(sys *actor.System) time.Duration {
-	b, _ := actor.Extension(sys, budget.New[*actor.System]) // the system has created it
+	b := access.System(sys).Budget
 	if left := b.UntilDeadline(sys.Clock().Now()); left > 0 {
 		return min(transit.Remaining(sys), left/2)
 	}

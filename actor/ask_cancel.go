@@ -71,7 +71,7 @@ func followCaller(asker *process, cancel func(cause error)) (stop func()) {
 	}
 }
 
-// OnCancel implements contract.Runtime.
+// OnCancel implements handle.Asks.
 func (runtimeOf) OnCancel(asker PID, f func()) {
 	if a := askScopeOf(asker.p); a != nil {
 		ending.AfterFunc(a.custody.cancellation(), f)

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/internal/base/contract"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // explained adds to the error of a wait for p what this node knows about the cause of the delay. msg
@@ -62,10 +61,8 @@ func (s *causeSearch) at(p *process) error {
 			// As text: the asker must not mistake the actor's failure for the outcome of its request.
 			return fmt.Errorf("the actor has failed and hasn't been restarted yet: %v", cause)
 		}
-		if proxies, _ := Extension(p.sys, lifecycle.NewProxies[*System]); proxies != nil {
-			if proxy, ok := proxies.Reporter(PID{p: &t.process}).(contract.Explainer[PID]); ok {
-				return s.behind(proxy)
-			}
+		if proxy, ok := p.sys.proxies.Load(&t.process); ok {
+			return s.behind(proxy.(contract.Explainer[PID]))
 		}
 	case *virtualTarget:
 		return s.behind(t.ref)
@@ -76,6 +73,9 @@ func (s *causeSearch) at(p *process) error {
 	}
 	return nil
 }
+
+// AddProxy implements handle.Asks.
+func (r runtimeOf) AddProxy(proxy PID, e contract.Explainer[PID]) { r.sys.proxies.Store(proxy.p, e) }
 
 // behind is at for a ref that passes messages on.
 func (s *causeSearch) behind(ref contract.Explainer[PID]) error {

@@ -60,10 +60,10 @@ func panicOf(failure error) restart.Panic {
 	return restart.Panic{}
 }
 
-// PanicOf implements contract.Runtime.
+// PanicOf implements handle.Supervision.
 func (runtimeOf) PanicOf(failure error) restart.Panic { return panicOf(failure) }
 
-// DefaultSupervision implements contract.Runtime.
+// DefaultSupervision implements handle.Supervision.
 func (runtimeOf) DefaultSupervision(b restart.Backoff) any {
 	return Supervise{Backoff: Backoff(b), isDefault: true}
 }

@@ -9,10 +9,6 @@ import (
 // visitor implements lifecycle.Visitor.
 type visitor struct{}
 
-func (s *System) offerVisitor() {
-	_, _ = Extension(s, func(*System) (lifecycle.Visitor[PID], error) { return visitor{}, nil }) // creation can't fail
-}
-
 // visited returns the cell of a local actor, or nil.
 func visited(actor PID) *cell {
 	if actor.p == nil {

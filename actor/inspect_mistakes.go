@@ -23,7 +23,6 @@ func (s *System) reportMistakes() {
 		}
 		line.Msg(text)
 	}
-	_, _ = Extension(s, func(*System) (*mistake.Reporter, error) { return &s.mistakes.Reporter, nil }) // it can't fail
 }
 
 // actorHooks returns the optional methods of an actor.

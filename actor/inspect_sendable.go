@@ -43,7 +43,6 @@ func (s *System) checkSendable() {
 		return
 	}
 	s.sendable = &sendableCheck{sys: s, requests: map[sentRequest]string{}, replies: map[replyRoute]string{}, reported: map[reflect.Type]bool{}}
-	_, _ = Extension(s, func(*System) (sendable.Check, error) { return s.sendable.request, nil }) // it can't fail
 }
 
 // request is the system's sendable.Check.

@@ -24,11 +24,10 @@ func (e overBudget) Unwrap() []error { return []error{e.error, ErrOverloaded} }
 // Config.MailboxBytes, or 0 if there is no limit.
 func (s *System) MailboxBytes() int64 { return s.account.Used() }
 
-// openAccount creates the account of bytes, and offers it to Troupe's other packages.
+// openAccount creates the account of bytes.
 func (s *System) openAccount(chosen int64) {
 	s.account = overload.NewAccountIn(s.memory, s.clock.Now, chosen)
 	s.limited = s.account.Limit() > 0
-	_, _ = Extension(s, func(*System) (*overload.Account, error) { return s.account, nil }) // it can't fail
 }
 
 // sizeOf returns what a waiting message costs, or 0 if there is no limit. It may call the message's [Sizer], so it

@@ -1,10 +1,6 @@
 package actor
 
-import (
-	"context"
-
-	"github.com/troupe-go/troupe/internal/base/contract"
-)
+import "context"
 
 // TellOrRetry is [Ref.TellFrom] for a forwarder that keeps the message while the connection or buffer on its way is
 // full. In that case it returns a latch, which opens when the caller should try again. It returns no latch once the
@@ -80,13 +76,6 @@ func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 		}
 		p.sys.exec.Wait(retry)
 	}
-}
-
-// runtimeOf implements contract.Runtime.
-type runtimeOf struct{ sys *System }
-
-func (s *System) offerRuntime() {
-	_, _ = Extension(s, func(*System) (contract.Runtime[PID], error) { return runtimeOf{s}, nil }) // creation can't fail
 }
 
 func (runtimeOf) Tell(to PID, e refEnvelope) error {

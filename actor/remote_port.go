@@ -142,7 +142,7 @@ func (p *Port) NodeGone(addr string, uid uint64) {
 	runtimeOf{p.sys}.NodeEnded(addr, uid, wire.NodeEnd{})
 }
 
-// NodeEnded implements contract.Runtime.
+// NodeEnded implements handle.Asks.
 func (r runtimeOf) NodeEnded(addr string, uid uint64, end wire.NodeEnd) {
 	r.sys.remoteWatches.gone(addr, uid)
 	r.sys.abandonAsks(nodeKey{addr, uid}, end)

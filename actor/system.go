@@ -81,6 +81,7 @@ type System struct {
 	notices     notices
 	sendable    *sendableCheck // nil: none
 	mistakes    mistakes
+	proxies     opaque.Map // from an actor's process to its contract.Explainer
 	standIns    opaque.Map // from an actor's process to that of the stand-in in front of the actor
 }
 
@@ -116,10 +117,8 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
 	s.provideGates(cfg.TenantKey)
-	s.shutdown.budget, _ = Extension(s, budget.New[*System]) // creation can't fail
+	s.shutdown.budget = &budget.Budget{}
 	s.openAccount(cfg.MailboxBytes)
-	s.offerRuntime()
-	s.offerVisitor()
 	s.remoteWatches.clock, s.remoteWatches.pacer = s.clock, pace.New(s.clock)
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
@@ -140,6 +139,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s.random = rand.New(&lockedSource{src: s.source("supervisor")})
 	s.checkSendable()
 	s.reportMistakes()
+	s.registerHandle()
 	s.grow()
 	return s, nil
 }

@@ -150,7 +150,7 @@ func carriedByAsk(ctx context.Context, request any) any {
 	return carried.On(request)
 }
 
-// Carried implements contract.Runtime. Its callers take any context.Context, so an actor's Context may be on another goroutine.
+// Carried implements handle.Refs. Its callers take any context.Context, so an actor's Context may be on another goroutine.
 func (r runtimeOf) Carried(ctx context.Context) wire.Carried {
 	if _, isOwn := turnOf(ctx); isOwn && insideTurn() {
 		return r.sys.carriedBy(ctx)

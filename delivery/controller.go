@@ -11,10 +11,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/base/handle"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/sendable"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Register registers the messages of this package. [NewProducer], [NewEntityProducer],
@@ -46,7 +46,7 @@ func newID(sys *actor.System) (uint64, error) {
 // change the state; only its actor sends messages, so that they stay in order.
 type controller struct {
 	sys           *actor.System
-	runtime       contract.Runtime[actor.PID]
+	refs          handle.Refs[actor.PID]
 	pid           actor.PID
 	typ           messageType
 	producers     *producers
@@ -92,13 +92,13 @@ func newController[M any](parent actor.Spawner, name string, settings core.Setti
 	typ := typeOf[M](sys)
 	settings.Source, settings.Type = d.ID, typ.goName()
 	c := &controller{sys: sys, typ: typ, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
-	c.resends, c.runtime = resends{}, ref.RuntimeOf(sys)
-	c.bytes.account, _ = actor.Extension(sys, overload.Unlimited)
+	c.resends, c.refs = resends{}, access.System(sys).Refs
+	c.bytes.account = access.System(sys).Account
 	if c.producers, err = producersOf(sys); err != nil {
 		return nil, err
 	}
 	if entities != nil {
-		c.sendable, _ = actor.Extension(sys, sendable.Off)
+		c.sendable = access.System(sys).Sendable
 	}
 	if d.Store != nil {
 		c.queue = &queue{cfg: d}
@@ -167,7 +167,7 @@ func (c *controller) check(entity string, msg any) (err error) {
 // item returns a message with the trace and the metadata of ctx.
 func (c *controller) item(ctx context.Context, entity string, msg any) core.Item {
 	item := core.Item{Entity: entity, Msg: msg}
-	if carried := c.runtime.Carried(ctx); !carried.IsZero() {
+	if carried := c.refs.Carried(ctx); !carried.IsZero() {
 		item.Carried = new(carried)
 	}
 	return item

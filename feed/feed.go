@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/local/transit"
@@ -54,7 +54,7 @@ func start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Confi
 	if err != nil {
 		return nil, err
 	}
-	account, _ := actor.Extension(sys, overload.Unlimited)
+	account := access.System(sys).Account
 	f := &Feed{m: newMember(&shared{settings: cfg.settings(), sys: sys, account: account}, newDestination(entities, cfg))}
 	first, err := feeds.Start(cfg.Name, started.Settings{}, func() (_ *Feed, err error) {
 		f.removeTask, err = transit.AddStopTask(sys, actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stopWithNode)

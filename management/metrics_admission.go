@@ -2,12 +2,12 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // ofAdmission adds which types are limited, and whether more nodes would help.
 func (m *metrics) ofAdmission(sys *actor.System) {
-	gates, _ := actor.Extension(sys, admission.None) // creation can't fail
+	gates := access.System(sys).Gates
 	var demands []Sample
 	scaleOut := 0.0
 	for _, r := range gates.Reports(sys.Clock().Now()) {

@@ -6,12 +6,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/mistake"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {
-	reporter, _ := actor.Extension(sys, mistake.None) // it can't fail
-	return reporter
+	return access.System(sys).Mistakes
 }
 
 // The functions that find a behaviour's optional methods; see [mistake.HookOf].

@@ -8,7 +8,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/internal/local/directory"
-	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // CountTopics returns the number of topics that have subscribers on any node. Those whose only
@@ -59,7 +58,7 @@ func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (hea
 		key := directory.NewKey(s.Registry(), directory.Topic, topic, messages)
 		counted, err := count(ctx, s, key)
 		if err == nil && counted.Nodes > 0 {
-			heard, err = true, publish(s, key, msg, ref.RuntimeOf(s).Carried(ctx))
+			heard, err = true, publish(s, key, msg, carriedBy(ctx, s))
 		}
 		if err != nil {
 			return heard, fmt.Errorf("publish to %q: %w", topic, err)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/directory"
-	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -32,7 +32,7 @@ func (t Topic[M]) Publish(s *actor.System, msg M) error {
 
 // PublishContext is Publish for a message that carries the trace and the metadata of ctx; see [actor.Ref.TellContext].
 func (t Topic[M]) PublishContext(ctx context.Context, s *actor.System, msg M) error {
-	return publish(s, t.key(s), msg, ref.RuntimeOf(s).Carried(ctx))
+	return publish(s, t.key(s), msg, carriedBy(ctx, s))
 }
 
 // Subscribe makes ref receive the published messages until it unsubscribes or stops. The
@@ -138,4 +138,11 @@ func count(ctx context.Context, s *actor.System, key directory.Key) (directory.C
 		return actor.AskAs[directory.Counted](ctx, custom, any(directory.Count{Key: key.Text()}))
 	}
 	return d.Count(ctx, key)
+}
+
+// carriedBy returns the trace and the metadata of ctx. Inlined into a generic method, it would expose the handle's types to users' packages.
+//
+//go:noinline
+func carriedBy(ctx context.Context, s *actor.System) wire.Carried {
+	return access.System(s).Refs.Carried(ctx)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -493,7 +493,7 @@ func (p *peer) ended(e assoc.Ended) {
 			}
 		}
 	}
-	ref.RuntimeOf(p.node.sys).NodeEnded(p.addr, e.UID, wire.NodeEnd{
+	access.System(p.node.sys).Asks.NodeEnded(p.addr, e.UID, wire.NodeEnd{
 		ReportsMoves: was.UID == e.UID && was.Can.Features&proto.FeatureNotices != 0,
 		NothingWaits: !p.hasWaitingMessages(),
 	})

@@ -339,7 +339,7 @@ func (a *routerActor) spawn(ctx *actor.Context) error {
 	opts := a.cfg.routeeOptions
 	if a.ref.queue != nil || a.ref.reporter != nil {
 		w = &worker{router: a.ref}
-		opts = append(slices.Clip(opts), a.ref.runtime.ConsumerOption(w).(actor.SpawnOption))
+		opts = append(slices.Clip(opts), a.ref.runtime.Supervision.ConsumerOption(w).(actor.SpawnOption))
 	}
 	a.ref.reporter.add(w)
 	ref, err := ctx.Spawn("routee-"+strconv.Itoa(a.names), a.cfg.routee, opts...)

@@ -126,21 +126,21 @@ func spillTargets(picker Picker, candidates []actor.PID) []actor.PID {
 // full connections to the memory of this node. For a pool of this node, the mailboxes of its routees decide.
 func (r *routingRef) isReady(routee actor.PID) bool {
 	if !routee.IsLocal() {
-		return r.runtime.IsReady(routee)
+		return r.runtime.Refs.IsReady(routee)
 	}
 	found, isRouter := r.routers.byPath.Load(routee.Path())
 	if !isRouter {
-		return r.runtime.IsReady(routee)
+		return r.runtime.Refs.IsReady(routee)
 	}
 	inner := found.(*routingRef)
 	t := inner.table.Load()
-	if t == nil || !r.runtime.IsReady(inner.actor) {
+	if t == nil || !r.runtime.Refs.IsReady(inner.actor) {
 		return false
 	}
 	if t.dispatch == queued {
 		return inner.queue.isEmpty()
 	}
-	return len(t.routees) > 0 && !slices.ContainsFunc(t.routees, func(routee actor.PID) bool { return !r.runtime.IsReady(routee) })
+	return len(t.routees) > 0 && !slices.ContainsFunc(t.routees, func(routee actor.PID) bool { return !r.runtime.Refs.IsReady(routee) })
 }
 
 // routers is the extension that has the running routers of a system.

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
@@ -59,7 +60,7 @@ func (m heldMessage) isForAnyWorker() bool {
 
 func newDispatcher(r *routingRef, name string) *dispatcher {
 	d := &dispatcher{router: r, shedder: shedder{router: r, name: name}}
-	d.account, _ = actor.Extension(r.sys, overload.Unlimited) // creation can't fail
+	d.account = access.System(r.sys).Account
 	d.queue = forward.New(forward.Config[heldMessage]{
 		System: r.sys, Max: outletMax, Gauges: &d.gauges,
 		Drop:   func(m heldMessage, reason actor.DropReason) error { return r.refuse(m.Envelope, reason) },

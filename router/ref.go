@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
@@ -29,7 +30,7 @@ import (
 // the router stops, the messages in its mailbox become dead letters like those of any actor.
 // Buffering ends when the router actor opens the ref, or ends.
 type routingRef struct {
-	runtime    ref.Runtime
+	runtime    *access.SystemHandle
 	routers    *routers
 	sys        *actor.System
 	self       actor.PID // the ref that users hold

@@ -8,8 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/local/workpool"
@@ -157,7 +156,7 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 		return fail(err)
 	}
 	routing := &routingRef{sys: sys, source: cfg.source, check: sendableCheck(sys, name, cfg.source)}
-	routing.runtime, routing.routers, routing.buffered = ref.RuntimeOf(sys), routersOf(sys), routing.newBuffer()
+	routing.runtime, routing.routers, routing.buffered = access.System(sys), routersOf(sys), routing.newBuffer()
 	_, routing.poolSource = cfg.source.(poolSource)
 	routerOptions := cfg.routerOptions
 	if _, isContext := parent.(*actor.Context); isContext || parent == sys || parent == sys.Internal() { // a group supervises its members itself
@@ -165,7 +164,7 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 	}
 	routing.addParts(cfg)
 	if routing.dispatcher != nil {
-		routerOptions = append(slices.Clip(routerOptions), routing.runtime.ConsumerOption(routing.dispatcher).(actor.SpawnOption))
+		routerOptions = append(slices.Clip(routerOptions), routing.runtime.Supervision.ConsumerOption(routing.dispatcher).(actor.SpawnOption))
 	}
 	routing.mu.Lock() // makes the router actor's first turn wait until the fields are set
 	defer routing.mu.Unlock()
@@ -199,7 +198,7 @@ func (r *routingRef) addParts(cfg config) {
 	if cfg.sharesQueue() {
 		balancing, _ := cfg.logic.(Balancing)
 		r.queue = &queue{router: r, max: balancing.QueueMax}
-		r.queue.account, _ = actor.Extension(r.sys, overload.Unlimited) // creation can't fail
+		r.queue.account = access.System(r.sys).Account
 	}
 	switch {
 	case cfg.workers == nil:
@@ -265,7 +264,7 @@ type distributedSource interface{ Distributed() bool }
 // sendableCheck returns what shows a router's messages to the system's check. It is nil if the system
 // has no check, or the source has only the routees that the program has given it.
 func sendableCheck(sys *actor.System, name string, source Source) func(msg any, from actor.PID) {
-	check, _ := actor.Extension(sys, sendable.Off)
+	check := access.System(sys).Sendable
 	var distributed func() bool
 	switch s := source.(type) {
 	case distributedSource:

@@ -17,10 +17,10 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -97,7 +97,7 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 		m.core.Stopped(ctx.Now())
 		m.epoch.Store(nil)
 	}
-	m.check, _ = actor.Extension(ctx.System(), sendable.Off)
+	m.check = access.System(ctx.System()).Sendable
 	m.precondition = owner.PreconditionOf(ctx.System(), m.name)
 	m.subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
@@ -437,7 +437,7 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	next, direct, ok := m.core.Successor()
 	if !ok {
 		m.proxy.requeue(ctx, l.unhandled...)
-		p := ref.RuntimeOf(ctx.System()).PanicOf(failure)
+		p := access.System(ctx.System()).Supervision.PanicOf(failure)
 		delay := m.core.StoppedBy(ctx.Now(), p)
 		if p.InAsk { // the delay may be much shorter than a tick
 			ctx.After(delay, restartDue{})

@@ -13,9 +13,9 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	readiness "github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
@@ -201,9 +201,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		sys.StopActor(pid)
 		return fail(err)
 	}
-	if proxies, err := actor.Extension(sys, lifecycle.NewProxies[*actor.System]); err == nil {
-		proxies.Add(pid, &s.diagnosis)
-	}
+	access.System(sys).Asks.AddProxy(pid, &s.diagnosis)
 	cl.Audit().Add("singleton "+c.Name, s.claims)
 	s.front.manager = pid
 	return entry{c.inForce(s), pid, ref.New(sys, pid.Path(), &s.front)}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Overflow says what [Emitter.Emit] does with a full buffer.
@@ -70,7 +71,7 @@ type Emitter[T any] struct {
 func NewEmitter[T any](ctx *actor.Context, _ Request[T], cfg EmitterConfig) *Emitter[T] {
 	cfg.Buffer = cmp.Or(cfg.Buffer, emitterBuffer)
 	e := &Emitter[T]{cfg: cfg, sys: ctx.System(), self: ctx.Self()}
-	e.account, _ = actor.Extension(e.sys, overload.Unlimited)
+	e.account = access.System(e.sys).Account
 	pid, err := e.start(ctx)
 	if err != nil {
 		err = fmt.Errorf("stream.NewEmitter: %w", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
@@ -38,7 +39,7 @@ func newInlet(sys *actor.System, peer actor.PID, o streamOptions, broken func(er
 		return nil, actor.PID{}, err
 	}
 	in := &inlet{port: port{sys: sys}, stats: &h.stats.Consumers, broken: broken}
-	in.account, _ = actor.Extension(sys, overload.Unlimited)
+	in.account = access.System(sys).Account
 	in.receiver = flow.NewReceiver(o.windowWithin(in.account.Limit(), int64(in.stats.Open.Add(1))))
 	pid, err := h.start(&endpoint{side: in, peer: peer, expiry: o.expiry}, &in.port)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
@@ -172,7 +172,7 @@ func (o *outlet[T]) connect(local bool) {
 	if local {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		account, _ := actor.Extension(o.sys, overload.Unlimited)
+		account := access.System(o.sys).Account
 		sizeOf := sizerOf[T](&account.Sizes)
 		o.sizeOf = sizeOf
 		if o.check != nil {

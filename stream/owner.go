@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
@@ -45,7 +45,7 @@ func (o owner) registrationCheck() func(element any) {
 	if !inTurn {
 		return nil
 	}
-	check, _ := actor.Extension(o.sys, sendable.Off[*actor.System])
+	check := access.System(o.sys).Sendable
 	if check == nil || !strings.HasPrefix(turn.Self().Path(), "/system/") {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -77,7 +78,7 @@ func start(sys *actor.System, cfg Config) (*Gateway, error) {
 		return nil, err
 	}
 	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]uint64{}}
-	g.account, _ = actor.Extension(sys, overload.Unlimited)
+	g.account = access.System(sys).Account
 	if err := g.start(); err != nil {
 		g.stopHelpers()
 		if g.listener != nil {

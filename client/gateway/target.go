@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
@@ -220,11 +221,11 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 	if retry == nil {
 		return nil, err
 	}
-	runtime := ref.RuntimeOf(p.sys)
+	runtime := access.System(p.sys)
 	other := func(i int) actor.PID { return refs[(first+1+i)%len(refs)].PID() }
 	return ref.Choice{
 		Count:   len(refs) - 1,
-		IsReady: func(i int) bool { return runtime.IsReady(other(i)) },
+		IsReady: func(i int) bool { return runtime.Refs.IsReady(other(i)) },
 		Send:    func(i int) (*actor.Latch, error) { return ref.Pass(other(i), e) },
 	}.SpillOrWait(p.sys.Clock(), retry)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // The limits of a transfer; package handoff documents them.
@@ -79,7 +79,7 @@ func Decode(sys *actor.System, s State, b []byte) error {
 	if s.variable == nil {
 		return nil
 	}
-	if check, _ := actor.Extension(sys, sendable.Off); check != nil { // a test with one node never encodes the state
+	if check := access.System(sys).Sendable; check != nil { // a test with one node never encodes the state
 		check("the successor of an actor with warm state", s.variable.load(), actor.PID{})
 	}
 	if len(b) == 0 {

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/dbusage"
 	"github.com/troupe-go/troupe/internal/local/directory"
@@ -114,9 +115,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 			f.unreachableZones = append(f.unreachableZones, cmp.Or(z.Name, `""`))
 		}
 	}
-	account, _ := actor.Extension(sys, overload.Unlimited)
+	account := access.System(sys).Account
 	f.work.refusals, _ = account.Current(f.now)
-	gates, _ := actor.Extension(sys, admission.None)
+	gates := access.System(sys).Gates
 	f.work.bottlenecks = gates.Reports(f.now)
 	most := sys.Config().MailboxBytes
 	f.work.unbounded = most < 0 || most == 0 && sys.Memory().Limit() == 0

@@ -20,7 +20,7 @@ type Stage struct {
 // Task identifies a task of a stage.
 type Task struct{ Stage, Name string }
 
-// Budget is the extension of a system that knows how much time its stop has left. The zero value belongs to a system
+// Budget knows how much time the stop of a system has left. The zero value belongs to a system
 // that runs. A Budget is safe for concurrent use.
 type Budget struct {
 	mu          sync.Mutex
@@ -36,9 +36,6 @@ type Budget struct {
 	waits     int // see BeginWait
 	cutOff    []string
 }
-
-// New makes the extension. S is *actor.System.
-func New[S any](S) (*Budget, error) { return &Budget{}, nil }
 
 // SetSilence records how long the failure detector lets a node be silent.
 func (b *Budget) SetSilence(d time.Duration) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/askstats"
-	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -107,7 +106,7 @@ type Canceller[PID any] interface {
 	CancelAsk(asker PID)
 }
 
-// Explainer is the part of [Ref] that an actor in front of other actors implements too; see lifecycle.Proxies.
+// Explainer is the part of [Ref] that an actor in front of other actors implements too; see handle.Asks.
 type Explainer[PID any] interface {
 	Explain(msg any) Explanation[PID]
 }
@@ -121,28 +120,6 @@ type Explanation[PID any] struct {
 
 // Own is the actor.Handler that carries one of Troupe's own refs into actor.System.NewRef.
 type Own[PID, Latch any] interface{ Contract() Ref[PID, Latch] }
-
-// Runtime is the extension through which package actor serves Troupe's own refs.
-type Runtime[PID any] interface {
-	// Tell sends a message, and blocks while the way is full.
-	Tell(to PID, e Envelope[PID]) error
-	// IsReady reports whether a receiver is known to keep up: its connection works, or its mailbox is short.
-	IsReady(to PID) bool
-	// ConsumerOption returns the actor.SpawnOption that makes one actor report to c.
-	ConsumerOption(c Consumer) any
-	// Carried returns the trace and the metadata of the messages that are sent with a context.
-	Carried(ctx context.Context) wire.Carried
-	// NodeEnded is actor.Port.NodeGone with the facts that let further asks fail.
-	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
-	// Shed refuses an ask for lack of time, as actor.ShedAsks does.
-	Shed(to PID, msg any, asker PID, cause string)
-	// OnCancel calls f if an asker gives up before its deadline. f must not block.
-	OnCancel(asker PID, f func())
-	// PanicOf returns the circumstances of an actor's failure, or the zero value if the failure is no panic.
-	PanicOf(failure error) restart.Panic
-	// DefaultSupervision returns the actor.SpawnOption for restarts with a backoff that the program hasn't chosen.
-	DefaultSupervision(b restart.Backoff) any
-}
 
 // Consumer follows an actor that takes its work from a queue outside its mailbox. The methods must not block, and
 // all but Failed and Backlog run on the actor's turns.

@@ -46,7 +46,7 @@ type Activity struct {
 	WorkBegan time.Time
 }
 
-// Visitor is an extension of every system.
+// Visitor shows a host its actors from outside their turns.
 type Visitor[P any] interface {
 	// Visit calls f on the turn of a local actor, ahead of the mailbox. It doesn't call f if the actor stops first.
 	Visit(actor P, f func(Turn[P]))

@@ -1,8 +1,8 @@
 // Package mistake recognizes common mistakes in a program's actors, and reports each once per type.
 //
-// Every system has a [Reporter] as an extension:
+// Every system has a [Reporter] in its handle:
 //
-//	reporter, _ := actor.Extension(sys, mistake.None)
+//	reporter := access.System(sys).Mistakes
 package mistake
 
 // Read reporter.go, hook.go, request.go.

@@ -33,11 +33,6 @@ type key struct {
 	typ  reflect.Type
 }
 
-// None is the constructor of the extension for a system that has no Reporter.
-func None[System any](System) (*Reporter, error) {
-	return &Reporter{Warn: func(Kind, reflect.Type, string) {}}, nil
-}
-
 // Seen reports whether the mistake was already reported for the type.
 func (r *Reporter) Seen(kind Kind, typ reflect.Type) bool {
 	_, seen := r.seen.Load(key{kind, typ})

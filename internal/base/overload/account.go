@@ -43,9 +43,6 @@ func NewAccountIn(memory Memory, now func() time.Time, chosen int64) *Account {
 	return a
 }
 
-// Unlimited is the argument of actor.Extension that returns the account of a system. S is *actor.System.
-func Unlimited[S any](S) (*Account, error) { return NewAccount(0), nil }
-
 // Grain returns how many bytes every queue may hold, unless the memory is exhausted.
 // The grain is 1 KiB for limits from 1 to 64 MiB, and grows or shrinks with the limit beyond them.
 func (a *Account) Grain() int64 { return a.grain }

@@ -9,9 +9,6 @@ import (
 // describes the recipient, such as `singleton "clock"`. sender is an actor.PID.
 type Check func(component string, msg, sender any)
 
-// Off is the constructor of the extension in a system that checks nothing.
-func Off[System any](System) (Check, error) { return nil, nil }
-
 // IsOwn reports whether a type belongs to Troupe. If such a type isn't registered, as events
 // aren't, it never leaves the process.
 func IsOwn(typ reflect.Type) bool {

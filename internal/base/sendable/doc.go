@@ -3,7 +3,7 @@
 //
 // A component gets the system's [Check] when it starts:
 //
-//	check, _ := actor.Extension(sys, sendable.Off)
+//	check := access.System(sys).Sendable
 //
 // The Check is nil outside tests, so a message costs one comparison.
 package sendable

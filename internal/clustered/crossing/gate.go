@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
@@ -62,7 +63,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 		}
 		_ = from.TellFrom(reply, actor.PID{}) // a drop is counted
 	})
-	ref.RuntimeOf(r.sys).OnCancel(from, func() {
+	access.System(r.sys).Asks.OnCancel(from, func() {
 		cancelled.Store(true)
 		promise.Fail(context.Canceled)
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Directory has the services and topics that one system knows. It is safe for concurrent use.
@@ -52,7 +53,7 @@ func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durab
 // Of returns the directory of a system.
 func Of(sys *actor.System) (*Directory, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*Directory, error) {
-		check, _ := actor.Extension(sys, sendable.Off)
+		check := access.System(sys).Sendable
 		d := &Directory{
 			sys: sys, check: check, random: sys.Rand("receptionist"),
 			types:   matcher{sys.Registry(), map[goName]bool{}},

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
@@ -79,10 +80,10 @@ func (m *delivery) spill(full *actor.Latch, chosen target, key Key, r reach) (re
 	}
 	d.mu.Unlock()
 	others = slices.DeleteFunc(others, func(t target) bool { return t == chosen || t.ref.IsZero() })
-	runtime := ref.RuntimeOf(d.sys)
+	runtime := access.System(d.sys)
 	return ref.Choice{
 		Count:   len(others),
-		IsReady: func(i int) bool { return runtime.IsReady(others[i].ref) },
+		IsReady: func(i int) bool { return runtime.Refs.IsReady(others[i].ref) },
 		Send:    func(i int) (*actor.Latch, error) { return m.try(others[i]) },
 	}.SpillOrWait(d.sys.Clock(), full)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -50,7 +51,7 @@ type entry[T Message] struct {
 // New returns a queue that holds.
 func New[T Message](cfg Config[T]) *Queue[T] {
 	q := &Queue[T]{cfg: cfg}
-	q.account, _ = actor.Extension(cfg.System, overload.Unlimited) // creation can't fail
+	q.account = access.System(cfg.System).Account
 	if cfg.Gauges == nil {
 		q.cfg.Gauges = &Gauges{}
 	}

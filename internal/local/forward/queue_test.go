@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -67,7 +68,7 @@ func newFixture(t *testing.T) *fixture {
 		require.NoError(t, f.sys.Stop(context.Background()))
 	})
 	f.asker = ask.PID()
-	f.account, _ = actor.Extension(f.sys, overload.Unlimited)
+	f.account = access.System(f.sys).Account
 	return f
 }
 

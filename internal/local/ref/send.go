@@ -1,24 +1,14 @@
 package ref
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // ErrClientBehind accompanies the latch of a client's actor, for which a topic doesn't wait.
 var ErrClientBehind = fmt.Errorf("%w: the client is behind", actor.ErrBackpressure)
-
-// Runtime is what package actor does for Troupe's own refs.
-type Runtime = contract.Runtime[actor.PID]
-
-// RuntimeOf returns the runtime of a system.
-func RuntimeOf(sys *actor.System) Runtime {
-	r, _ := actor.Extension(sys, func(*actor.System) (Runtime, error) { return nil, errors.ErrUnsupported }) // every system has one
-	return r
-}
 
 // Pass sends a message on to any ref, in the mode of its envelope. Its results are those of [contract.Ref.Send].
 func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
@@ -38,5 +28,5 @@ func Tell(to actor.PID, e Envelope) error {
 	if retry == nil {
 		return err
 	}
-	return RuntimeOf(to.System()).Tell(to, e)
+	return access.System(to.System()).Refs.Tell(to, e)
 }

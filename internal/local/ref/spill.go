@@ -18,7 +18,7 @@ const (
 type Choice struct {
 	// Count is the number of receivers. The search begins at the receiver with the index First.
 	Count, First int
-	// IsReady reports whether a receiver keeps up; see [contract.Runtime.IsReady].
+	// IsReady reports whether a receiver keeps up; see handle.Refs.
 	IsReady func(i int) bool
 	// Send passes the message to a receiver, for a patient sender.
 	Send func(i int) (retry *actor.Latch, err error)

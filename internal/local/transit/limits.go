@@ -5,15 +5,13 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/budget"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Max is how long a transfer may move if no budget is stated. It also limits a request whose answer follows a transfer.
 const Max = 2 * time.Minute
 
-func budgetOf(sys *actor.System) *budget.Budget {
-	b, _ := actor.Extension(sys, budget.New[*actor.System]) // the system has created it
-	return b
-}
+func budgetOf(sys *actor.System) *budget.Budget { return access.System(sys).Budget }
 
 // Limit returns an upper bound for the duration of a transfer that begins now.
 func Limit(sys *actor.System) time.Duration {

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 const kind mistake.Kind = "unregistered"
@@ -17,7 +18,7 @@ func Report(sys *actor.System, err error) bool {
 	if !ok || missing.Type == nil {
 		return false
 	}
-	reporter, _ := actor.Extension(sys, mistake.None) // it can't fail
+	reporter := access.System(sys).Mistakes
 	reporter.Report(kind, missing.Type, "message can't be sent to another node: %v", err)
 	return true
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/restart"
-	refs "github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -61,7 +61,7 @@ func (f *fragile) Decide(_ int, m Chore) persistence.Effect[int, ChoreDone] {
 func (*fragile) Evolve(count int, _ ChoreDone) int { return count + 1 }
 
 func (f *fragile) start(n *troupe.Node) (ref actor.Ref[Chore], err error) {
-	byDefault := refs.RuntimeOf(n.System()).DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}).(actor.Supervise)
+	byDefault := access.System(n.System()).Supervision.DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}).(actor.Supervise)
 	var all *troupe.Entities[Chore]
 	switch f.style {
 	case "an entity":

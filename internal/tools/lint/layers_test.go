@@ -82,7 +82,7 @@ var layers = map[string]int{
 // layerOf returns the entry for a package's folder.
 func layerOf(dir string) (entry string, ok bool) {
 	// These packages lie between actor and the packages in its folder.
-	for _, name := range []string{"asker", "await", "backpressure", "contain", "directory", "forward", "ref"} {
+	for _, name := range []string{"access", "asker", "await", "backpressure", "contain", "directory", "forward", "ref"} {
 		if within(dir, "internal/local/"+name) {
 			return "actor", true
 		}

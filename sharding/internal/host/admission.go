@@ -1,13 +1,13 @@
 package host
 
 import (
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // openGate finds the gate that limits the open asks of all entities of the type on this node.
 func (b *buffer) openGate() {
-	b.gates, _ = actor.Extension(b.sys, admission.None) // creation can't fail
+	b.gates = access.System(b.sys).Gates
 	b.gate = b.gates.Gate(b.sys.Clock().Now(), b.name, true)
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/restart"
-	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // terminated decides what happens after an entity's actor has stopped. failure is why it was
@@ -29,7 +29,7 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 		asks = r.noteFailure(failure)
 		switch {
 		case failure != nil:
-			delay = sh.backoff(now, r, ref.RuntimeOf(ctx.System()).PanicOf(failure))
+			delay = sh.backoff(now, r, access.System(ctx.System()).Supervision.PanicOf(failure))
 			sh.counters.failed.Add(1)
 		case sh.remembered != nil && !r.done && r.state != passivating:
 			delay = sh.backoff(now, r, restart.Panic{}) // it has stopped by itself but is remembered, so it starts again

@@ -2,7 +2,6 @@ package host
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -14,9 +13,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/askstats"
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/contain"
@@ -89,11 +88,11 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 		t.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
 	}
 	t.relief.enabled = s.PassivateAfter > 0 && s.Store == nil
-	t.account, _ = actor.Extension(sys, overload.Unlimited)
+	t.account = access.System(sys).Account
 	t.starts.clock, t.pacer = sys.Clock(), pace.New(sys.Clock())
-	t.visitor, _ = actor.Extension(sys, func(*actor.System) (lifecycle.Visitor[actor.PID], error) { return nil, errors.ErrUnsupported }) // every system has one
+	t.visitor = access.System(sys).Visitor
 	t.openGate()
-	t.check, _ = actor.Extension(sys, sendable.Off)
+	t.check = access.System(sys).Sendable
 	return t
 }
 

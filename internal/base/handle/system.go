@@ -1,0 +1,69 @@
+package handle
+
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/budget"
+	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// System is the handle of an actor system, and the only extension that package actor registers. Its fields never change, and
+// their values are safe for concurrent use.
+type System[PID any] struct {
+	Refs        Refs[PID]
+	Asks        Asks[PID]
+	Supervision Supervision
+	// Visitor shows hosts their actors.
+	Visitor lifecycle.Visitor[PID]
+
+	// Account counts the bytes of queued messages.
+	Account *overload.Account
+	// Gates limit the open asks under overload.
+	Gates *admission.Node
+	// Budget divides the time of the system's stop.
+	Budget *budget.Budget
+
+	// Mistakes reports the mistakes in a program's actors.
+	Mistakes *mistake.Reporter
+	// Sendable is nil outside tests.
+	Sendable sendable.Check
+}
+
+// Refs serves the components that pass messages on.
+type Refs[PID any] interface {
+	// Tell sends a message, and blocks while the way is full.
+	Tell(to PID, e contract.Envelope[PID]) error
+	// IsReady reports whether a receiver is known to keep up: its connection works, or its mailbox is short.
+	IsReady(to PID) bool
+	// Carried returns the trace and the metadata of the messages that are sent with a context.
+	Carried(ctx context.Context) wire.Carried
+}
+
+// Asks lets components follow and end the asks of others.
+type Asks[PID any] interface {
+	// Shed refuses an ask for lack of time, as actor.ShedAsks does.
+	Shed(to PID, msg any, asker PID, cause string)
+	// OnCancel calls f if an asker gives up before its deadline. f must not block.
+	OnCancel(asker PID, f func())
+	// NodeEnded is actor.Port.NodeGone with the facts that let further asks fail.
+	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
+	// AddProxy makes e explain the timeouts of asks to a local actor that passes messages on, and lives as long as its system.
+	AddProxy(proxy PID, e contract.Explainer[PID])
+}
+
+// Supervision serves the components that start and restart a program's actors.
+type Supervision interface {
+	// PanicOf returns the circumstances of an actor's failure, or the zero value if the failure is no panic.
+	PanicOf(failure error) restart.Panic
+	// DefaultSupervision returns the actor.SpawnOption for restarts with a backoff that the program hasn't chosen.
+	DefaultSupervision(b restart.Backoff) any
+	// ConsumerOption returns the actor.SpawnOption that makes one actor report to c.
+	ConsumerOption(c contract.Consumer) any
+}
