@@ -9,11 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// releaser implements askoutcome.Releaser. It is one word, and so needs no allocation.
-type releaser struct{ c *cell }
-
-func (r releaser) Release() {
-	track(r.c.from, askstate.Release, r.c.asHandler())
+// releaseRequest records that the actor's handling of the current request has had no effect.
+func (c *cell) releaseRequest() {
+	track(c.from, askstate.Release, c.asHandler())
 }
 
 // truthful returns an error of the ask in a form that claims no more than is known about the request.

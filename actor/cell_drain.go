@@ -153,10 +153,7 @@ func (c *cell) countWork(k *continuation) {
 	}
 }
 
-// doneMarker is the lifecycle.Marker of a cell.
-type doneMarker struct{ c *cell }
-
-func (m doneMarker) MarkDone() { m.c.extras().done = true }
+func (t hostedTurn) MarkDone() { t.c.extras().done = true }
 
 // unmarkDone takes back MarkDone if env comes from outside of the actor and its children.
 func (c *cell) unmarkDone(env envelope) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -58,7 +59,7 @@ func TestDrainWaitsForAcceptedWorkOnly(t *testing.T) {
 	type step = func(*actor.Context)
 	var spin step
 	spin = func(ctx *actor.Context) { ctx.Tell(ctx.Self(), spin) }
-	markDone := func(ctx *actor.Context) { ctx.Value(lifecycle.MarkerKey{}).(lifecycle.Marker).MarkDone() }
+	markDone := func(ctx *actor.Context) { access.Turn(ctx).Hosted().MarkDone() }
 	second := func(ctx *actor.Context) { sleepThen(ctx, time.Second, func() {}) }
 	for name, c := range map[string]struct {
 		start    step

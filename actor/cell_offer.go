@@ -3,6 +3,7 @@ package actor
 import (
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
@@ -50,6 +51,13 @@ func offerTo(to target, env envelope) error {
 
 func (c *cell) blocksSenders() bool {
 	return c.mailbox.special != nil && c.mailbox.special.Overflow == BlockSender
+}
+
+func (t hostedTurn) Room() lifecycle.Room {
+	if !t.c.blocksSenders() {
+		return nil
+	}
+	return mailboxRoom(t)
 }
 
 // mailboxRoom is the lifecycle.Room of a cell that blocks senders.

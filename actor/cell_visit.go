@@ -18,7 +18,7 @@ func visited(actor PID) *cell {
 	return c
 }
 
-func (visitor) Visit(actor PID, f func(lifecycle.Turn[PID])) {
+func (visitor) Visit(actor PID, f func(lifecycle.Hosted[PID])) {
 	if c := visited(actor); c != nil {
 		c.signal(signal{kind: signalVisit, then: &continuation{fn: func() { f(hostedTurn{c}) }}})
 	}
@@ -44,10 +44,8 @@ func (visitor) Outranks(actor PID, msg any) bool {
 	return c != nil && c.mailbox.special != nil && c.mailbox.special.outranksMarker(msg)
 }
 
-// hostedTurn is the lifecycle.Turn of a cell.
+// hostedTurn is the lifecycle.Hosted of a cell.
 type hostedTurn struct{ c *cell }
-
-func (t hostedTurn) Self() PID { return PID{p: &t.c.process} }
 
 func (t hostedTurn) Activity() lifecycle.Activity {
 	c := t.c

@@ -66,7 +66,7 @@ func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
 func (c *cell) lend() wire.Carried {
 	c.response |= responded
 	c.noteLaterAnswer(true)
-	return carrier{c}.Carried()
+	return c.currentCarried()
 }
 
 // Reply sends the answer.

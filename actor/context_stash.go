@@ -23,7 +23,7 @@ func (c *Context) Stash() error {
 		return ErrStashed
 	}
 	cell.response |= responded
-	releaser{cell}.Release() // the handling is postponed
+	cell.releaseRequest() // the handling is postponed
 	notePassedOn(cell.from)
 	full := len(x.stash) >= cell.spec.stashMax
 	overBudget := !full && !cell.chargeStash()

@@ -251,8 +251,8 @@ type guardianActor struct{}
 
 func (guardianActor) Receive(ctx *Context) {
 	if m, ok := ctx.Message().(selected); ok {
-		releaser{ctx.cell}.Release()
-		_, _ = ctx.cell.sys.deliverSelected(m, ctx.peekSender(), carrier{ctx.cell}.Carried(), false)
+		ctx.cell.releaseRequest()
+		_, _ = ctx.cell.sys.deliverSelected(m, ctx.peekSender(), ctx.cell.currentCarried(), false)
 		return
 	}
 	ctx.cell.sys.unhandled(ctx)

@@ -91,20 +91,12 @@ func (c *cell) arrive(msg any) any {
 	return msg
 }
 
-// carrier implements carry.Carrier. It is one word, and so needs no allocation.
-type carrier struct{ c *cell }
-
-func (r carrier) Carried() wire.Carried {
-	if r.c.x == nil {
+// currentCarried returns the trace and the metadata of the message being handled.
+func (c *cell) currentCarried() wire.Carried {
+	if c.x == nil {
 		return wire.Carried{}
 	}
-	return r.c.x.carried
-}
-
-func (r carrier) SetCarried(carried wire.Carried) {
-	if r.c.x != nil || !carried.IsZero() {
-		r.c.extras().carried = carried
-	}
+	return c.x.carried
 }
 
 // contextTracer is a [Tracer] that finds the spans of its library in a context.
@@ -119,7 +111,7 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 		return s.carriedIn(ctx)
 	}
 	own.onTurn()
-	carried := carrier{own.cell}.Carried()
+	carried := own.cell.currentCarried()
 	if ctx != context.Context(own) {
 		carried.Metadata = cmp.Or(carry.In(ctx).Metadata, carried.Metadata)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -165,7 +165,7 @@ func (c *consumer) Receive(ctx *actor.Context) {
 
 // passCarried moves the trace and the metadata of a batch from another node to its messages.
 func passCarried(ctx *actor.Context, batch core.Items) {
-	carrier := carry.CarrierOf(ctx)
+	carrier := access.Turn(ctx)
 	if carrier.Carried().IsZero() {
 		return
 	}

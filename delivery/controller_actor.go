@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/base/callback"
-	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -50,7 +50,7 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 }
 
 func (c controllerActor) Receive(ctx *actor.Context) {
-	carry.CarrierOf(ctx).SetCarried(wire.Carried{}) // the items that this turn sends have their own
+	access.Turn(ctx).SetCarried(wire.Carried{}) // the items that this turn sends have their own
 	switch m := ctx.Message().(type) {
 	case wakeUp:
 		c.update(ctx, func() { c.wakePending = false })

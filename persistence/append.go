@@ -7,12 +7,13 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // append appends events and calls then with the result on a turn of the actor. Messages wait
 // meanwhile. Pass the error to [inDoubtIfSilent].
 func (s *storage) append(ctx *actor.Context, events []Event, then func(any, error)) {
-	admission.WaitsIn(ctx, admission.InJournal)
+	access.Turn(ctx).WaitsIn(admission.InJournal)
 	journal, ok := s.cfg.Journal.(Submitter)
 	if !ok {
 		actor.Await(ctx, func(c context.Context) (any, error) { return s.appendAndWait(c, events) }, then)

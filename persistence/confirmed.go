@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
@@ -150,7 +150,7 @@ func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positi
 	var written actor.Latch
 	var failure error // valid once written is open
 	// The next record must not reach an incarnation that is ending, whose failure would be blamed on that record.
-	forget := ctx.Value(lifecycle.IncarnationKey{}).(lifecycle.Incarnation).OnEnd(func(bool, error) {
+	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) {
 		written.Notify(func() { record.ReleaseLast(failure) })
 	})
 	actor.Await(ctx, func(c context.Context) (confirmed, error) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -385,7 +385,7 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
 		c.record.Fail(err) // the program is at fault, not the record
 	default:
-		askoutcome.Release(ctx)
+		access.Turn(ctx).Release()
 		c.plan, c.delivery = refusal(err), false
 		e.replyWithoutEvents(ctx, c)
 	}
@@ -398,7 +398,7 @@ func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error)
 	case c.record != nil:
 		c.record.Fail(err)
 	case !asker.Peek(ctx).IsZero():
-		askoutcome.Release(ctx) // the store's error says whether the command had an effect
+		access.Turn(ctx).Release() // the store's error says whether the command had an effect
 		ctx.Reply(actor.Failure{Err: err})
 	}
 	e.fail(ctx, err)

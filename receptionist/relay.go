@@ -2,7 +2,7 @@ package receptionist
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
@@ -16,5 +16,5 @@ func (a relayActor) Receive(ctx *actor.Context) {
 		ctx.Unhandled()
 		return
 	}
-	a.dir.Relayed(m.Key, carry.FromTurn(ctx, m.Msg))
+	a.dir.Relayed(m.Key, access.Turn(ctx).Carry(m.Msg))
 }

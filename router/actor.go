@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
@@ -324,13 +323,13 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 	all := a.table.toAll != nil && a.table.toAll.matches(withoutKey(msg))
 	_, broadcast := msg.(Broadcast)
 	if !all && !broadcast { // the refusal of one routee proves nothing about the others
-		askoutcome.Release(ctx)
+		access.Turn(ctx).Release()
 	}
 	if !all && !broadcast && a.table.dispatch == asking {
 		a.openSession(ctx, msg, asker.Peek(ctx))
 		return
 	}
-	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: carry.FromTurn(ctx, msg), From: asker.Peek(ctx)}, a.courier())
+	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: access.Turn(ctx).Carry(msg), From: asker.Peek(ctx)}, a.courier())
 }
 
 func (a *routerActor) spawn(ctx *actor.Context) error {

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/workpool"
 )
@@ -118,7 +118,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:
 	case workpool.Query, workpool.Report, reportDue, stallCheck, reportsOverdue, reviewDue, backlogPassed:
 	default:
-		askoutcome.Release(ctx)
+		access.Turn(ctx).Release()
 		ctx.System().Drop(a.ref.self, withoutKey(m), asker.Peek(ctx), actor.DropStopped)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -39,7 +39,7 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		refuse(fmt.Errorf("%w: %d are open", ErrBusy, sessionsMax))
 		return
 	}
-	s := &session{ref: a.ref, msg: a.table.forRoutee(msg), carried: carry.CarrierOf(ctx).Carried(), asker: asker, routees: a.table.candidates}
+	s := &session{ref: a.ref, msg: a.table.forRoutee(msg), carried: access.Turn(ctx).Carried(), asker: asker, routees: a.table.candidates}
 	switch l := a.cfg.logic.(type) {
 	case ScatterGather:
 		s.within = cmp.Or(l.Within, withinDefault)
@@ -85,7 +85,7 @@ type (
 
 // PreStart asks the first routee, or all of them.
 func (s *session) PreStart(ctx *actor.Context) error {
-	carry.CarrierOf(ctx).SetCarried(s.carried) // timers inherit it
+	access.Turn(ctx).SetCarried(s.carried) // timers inherit it
 	ctx.After(s.within, timeUp{})
 	s.ask(ctx)
 	return nil

@@ -10,8 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
@@ -225,7 +224,7 @@ func (f forwarder) Receive(ctx *actor.Context) {
 		host.Passivate(ctx)
 		return
 	}
-	askoutcome.Release(ctx)
-	m := host.Message{Msg: carry.FromTurn(ctx, ctx.Message()), From: asker.Peek(ctx)}
+	access.Turn(ctx).Release()
+	m := host.Message{Msg: access.Turn(ctx).Carry(ctx.Message()), From: asker.Peek(ctx)}
 	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // if dropped, it is already counted
 }

@@ -12,8 +12,6 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
@@ -135,7 +133,7 @@ func (m *manager) Salvage(end lifecycle.End[actor.PID]) {
 // Receive handles the protocol, changes of the membership, and messages of users.
 func (m *manager) Receive(ctx *actor.Context) {
 	now, handled := ctx.Now(), 0
-	askoutcome.Release(ctx) // only the instance handles requests
+	access.Turn(ctx).Release() // only the instance handles requests
 	switch msg := ctx.Message().(type) {
 	case cluster.Change:
 		m.members(ctx, msg.View)
@@ -155,7 +153,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
 		m.core.Message(now, msg)
 	case carried:
-		m.proxy.accept(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: asker.Peek(ctx)})
+		m.proxy.accept(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: asker.Peek(ctx)})
 	case unhandled, succession, passOn, successionEnded, successionDue:
 		m.receiveSuccession(ctx)
 	case flush:
@@ -190,7 +188,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		if m.check != nil {
 			m.check("singleton "+m.name, msg, asker.Peek(ctx))
 		}
-		m.proxy.deliver(ctx, envelope{msg: carry.FromTurn(ctx, msg), from: asker.Peek(ctx)})
+		m.proxy.deliver(ctx, envelope{msg: access.Turn(ctx).Carry(msg), from: asker.Peek(ctx)})
 		if m.proxy.buffer.Len() == 1 {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
@@ -477,7 +475,7 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
 		m.front.moved.Add(1)
-		m.proxy.inherit(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: asker.Peek(ctx)})
+		m.proxy.inherit(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: asker.Peek(ctx)})
 	case succession:
 		if !m.core.HasRun() { // else the state is older than that of this node's instance
 			m.predecessor = &msg

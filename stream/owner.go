@@ -23,11 +23,11 @@ type owner struct {
 }
 
 func (o owner) incarnation() (lifecycle.Incarnation, bool) {
-	if _, inTurn := o.ctx.(*actor.Context); !inTurn {
+	turn, inTurn := o.ctx.(*actor.Context)
+	if !inTurn {
 		return nil, false
 	}
-	life, ok := o.ctx.Value(lifecycle.IncarnationKey{}).(lifecycle.Incarnation)
-	return life, ok
+	return access.Turn(turn).Incarnation(), true
 }
 
 // values returns the context whose values the functions of the stream see.

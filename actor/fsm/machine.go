@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Definition describes a finite state machine: an actor that handles messages depending
@@ -201,7 +201,7 @@ func (m *Machine[S, D]) notify(who actor.PID, msg, key any) {
 		m.Tell(who, msg) // a dead letter
 		return
 	}
-	_ = who.Offer(overload.Notice{Msg: carry.FromTurn(m.Context, msg), Key: key}, m.Self()) // a drop has been counted
+	_ = who.Offer(overload.Notice{Msg: access.Turn(m.Context).Carry(msg), Key: key}, m.Self()) // a drop has been counted
 }
 
 func (m *Machine[S, D]) subscribe(who actor.PID) {

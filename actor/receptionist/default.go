@@ -4,8 +4,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
@@ -47,10 +46,10 @@ func (r receptionist) Receive(ctx *actor.Context) {
 		ctx.Reply(page)
 	case SendService:
 		if m.All {
-			d.Broadcast(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), asker.Peek(ctx))
+			d.Broadcast(directory.ParseText(m.Key), access.Turn(ctx).Carry(m.Message), asker.Peek(ctx))
 		} else {
-			askoutcome.Release(ctx)
-			d.Send(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), asker.Peek(ctx))
+			access.Turn(ctx).Release()
+			d.Send(directory.ParseText(m.Key), access.Turn(ctx).Carry(m.Message), asker.Peek(ctx))
 		}
 	default:
 		if !d.Receive(ctx) {

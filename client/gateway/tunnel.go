@@ -6,8 +6,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
@@ -78,7 +78,7 @@ func (t *tunnel) releaseSenders() {
 
 // pass sends a message to the client, once its buffer has room. Later messages wait in the mailbox.
 func (t *tunnel) pass(ctx *actor.Context, msg any) {
-	askoutcome.Release(ctx)
+	access.Turn(ctx).Release()
 	if retry := t.session.awaitRoom(); retry != nil {
 		t.holding = &heldMessage{msg, asker.Peek(ctx)}
 		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {

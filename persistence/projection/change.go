@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -25,7 +25,7 @@ const changesMax = 1000
 func (p *projection) request(ctx *actor.Context, command Command) {
 	c := change{command: command, who: ctx.Sender()}
 	if len(p.changes) >= changesMax {
-		askoutcome.Release(ctx)
+		access.Turn(ctx).Release()
 		p.answer(ctx, c, fmt.Errorf("%w: %d other commands wait", persistence.ErrUnavailable, len(p.changes)))
 		return
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -97,7 +97,7 @@ func (s *sharing) PostStop(ctx *actor.Context) {
 
 // Receive passes a [WaitFor] or a [CatchUp] on.
 func (s *sharing) Receive(ctx *actor.Context, command Command) {
-	askoutcome.Release(ctx) // waiting changes nothing
+	access.Turn(ctx).Release() // waiting changes nothing
 	switch m := command.(type) {
 	case WaitFor:
 		s.wait(ctx, m)

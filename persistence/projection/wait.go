@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/spread"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -39,7 +39,7 @@ var errNotYet = fmt.Errorf("%w: the journal doesn't yield it yet", persistence.E
 
 // wait answers the sender when an event has been handled, or all events if event is nil.
 func (p *projection) wait(ctx *actor.Context, event *persistence.Position) {
-	askoutcome.Release(ctx) // waiting changes nothing
+	access.Turn(ctx).Release() // waiting changes nothing
 	s := &search{event: event, who: ctx.Sender()}
 	s.until, _ = ctx.Deadline()
 	now := ctx.Now()

@@ -1,7 +1,6 @@
 package askoutcome
 
 import (
-	"context"
 	"errors"
 
 	"github.com/troupe-go/troupe/codec"
@@ -34,17 +33,3 @@ var Refusals = []error{
 var LeaseRefusals = []error{named("lease.Held"), named("lease.Changed")}
 
 func named(name string) error { return codec.NewError("troupe."+name, name) }
-
-// ReleaserKey is the key under which an actor.Context has a [Releaser] as a value.
-type ReleaserKey struct{}
-
-// Releaser belongs to the turn of its actor.
-type Releaser interface{ Release() }
-
-// Release says that the actor's handling of the current request has had no effect. ctx is the actor.Context of the turn.
-// Call Release before the request is passed on or refused. If another actor has handled the request before, Release does nothing.
-func Release(ctx context.Context) {
-	if r, ok := ctx.Value(ReleaserKey{}).(Releaser); ok {
-		r.Release()
-	}
-}

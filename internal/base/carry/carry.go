@@ -30,19 +30,3 @@ func (c *Context) Value(key any) any {
 	}
 	return c.Context.Value(key)
 }
-
-// CarrierKey is the key under which an actor.Context has a [Carrier] as a value.
-type CarrierKey struct{}
-
-// Carrier has what an actor passes on from the message that it handles. The methods belong to the actor's turn.
-type Carrier interface {
-	Carried() wire.Carried
-	// SetCarried is like actor.Context.SetTrace.
-	SetCarried(wire.Carried)
-}
-
-// CarrierOf returns the Carrier of an actor.Context.
-func CarrierOf(turn context.Context) Carrier { return turn.Value(CarrierKey{}).(Carrier) }
-
-// FromTurn returns msg with all that the current message of an actor.Context carries.
-func FromTurn(turn context.Context, msg any) any { return CarrierOf(turn).Carried().On(msg) }

@@ -28,7 +28,7 @@ type Envelope[PID any] struct {
 	Msg  any
 	From PID
 	// Origin is the context of an ask of this node, and nil for other messages. If an actor asks, in its turn or in
-	// actor.Go, Origin has the actor's PID under lifecycle.OriginKey.
+	// actor.Go, Origin names the actor under handle.OriginKey.
 	Origin context.Context
 	// Patient says that the sender keeps the message while a connection or buffer is full.
 	Patient bool

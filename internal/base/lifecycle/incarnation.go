@@ -6,9 +6,6 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// IncarnationKey is the key under which an actor.Context has an [Incarnation] as a value.
-type IncarnationKey struct{}
-
 // Incarnation is the life of an actor until it restarts or stops. Its methods belong to the actor's turn.
 type Incarnation interface {
 	// Values returns a context with the values of the current message, such as its span.

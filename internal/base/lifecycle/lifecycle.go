@@ -51,7 +51,7 @@ type End[P any] struct {
 	Failure error
 	// Handled says that the actor has taken a message from its mailbox.
 	Handled bool
-	// Done says that the actor has called [Marker.MarkDone], and has handled no message of another
+	// Done says that the actor has called [Hosted.MarkDone], and has handled no message of another
 	// actor since. Ticks, and messages of its children and of itself, don't count.
 	Done bool
 	// Messages are the stash and then the mailbox, without what was sent to the actor's adapters. Only a [Migrant]
@@ -70,25 +70,6 @@ type Message[P any] struct {
 
 // Salvaged is what observers see an actor handle, after its end, in place of a message that it has passed on.
 type Salvaged struct{}
-
-// MarkerKey is the key under which an actor.Context has a [Marker] as a value.
-type MarkerKey struct{}
-
-// Marker belongs to the turn of its actor.
-type Marker interface {
-	// MarkDone says that the actor has nothing left to do; see [End.Done].
-	MarkDone()
-}
-
-// SenderKey is the key under which an actor.Context has the actor.PID of the current message's sender; see asker.Peek.
-type SenderKey struct{}
-
-// OriginKey is the key under which the context of an ask has the actor.PID of the actor that waits for the answer.
-type OriginKey struct{}
-
-// CallerKey is the key under which the context of an actor's ask has the uid of a node, if the actor asks while it handles an
-// ask from that node. On the actor's own node, only the asks of actors count.
-type CallerKey struct{}
 
 // Recoverable says whether an actor loses nothing when it stops, because its next incarnation recovers its state. A receiver declares that
 // by beginning with a field of this type, at any depth. A method would be compiled again for each instance of a generic receiver.

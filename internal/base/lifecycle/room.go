@@ -2,10 +2,6 @@ package lifecycle
 
 import "time"
 
-// RoomKey is the key under which an actor.Context has a [Room] as a value, if its mailbox has
-// actor.BlockSender.
-type RoomKey struct{}
-
 // Room lets a proxy that delivers under a lock wait for a full mailbox without that lock. It is safe
 // for concurrent use.
 type Room interface {

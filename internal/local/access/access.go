@@ -13,3 +13,9 @@ func System(sys *actor.System) *SystemHandle {
 	h, _ := actor.Extension[*SystemHandle](sys, nil) // actor.NewSystem has registered the handle
 	return h
 }
+
+// TurnHandle is the handle of an actor's turn.
+type TurnHandle = handle.Turn[actor.PID]
+
+// Turn returns the handle of a turn.
+func Turn(ctx *actor.Context) TurnHandle { return ctx.Value(handle.TurnKey{}).(TurnHandle) }

@@ -2,7 +2,7 @@ package asker
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -11,7 +11,7 @@ func Is(sender actor.PID) bool { return wire.IsAskPath(sender.Location().Path) }
 
 // Peek is actor.Context.Sender for a caller that only examines the sender, or passes it on with the request. The runtime keeps
 // track of the request, so an ask still ends when its handler fails or its node is gone.
-func Peek(ctx *actor.Context) actor.PID { return ctx.Value(lifecycle.SenderKey{}).(actor.PID) }
+func Peek(ctx *actor.Context) actor.PID { return access.Turn(ctx).PeekSender() }
 
 // Refuse makes a message a dead letter. If its sender is an ask, the ask fails with cause.
 func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason actor.DropReason, cause error) {

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
@@ -86,7 +86,7 @@ func (d *Directory) Receive(ctx *actor.Context) bool {
 	case actor.Terminated:
 		d.terminated(m.Ref)
 	case Publish:
-		d.Broadcast(ParseText(m.Key), carry.FromTurn(ctx, m.Message), asker.Peek(ctx))
+		d.Broadcast(ParseText(m.Key), access.Turn(ctx).Carry(m.Message), asker.Peek(ctx))
 	case Count:
 		ctx.Reply(d.count(ParseText(m.Key)))
 	case CountAll:

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
@@ -25,7 +26,7 @@ type Message struct {
 	ID   string
 	Msg  any
 	From actor.PID
-	// Origin is the context of an ask from this node; see lifecycle.OriginKey. It may be nil.
+	// Origin is the context of an ask from this node; see handle.OriginKey. It may be nil.
 	Origin context.Context
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
@@ -116,7 +117,7 @@ func (b *buffer) senderOf(m Message) Sender {
 		return s
 	}
 	s.Dependent, s.Outside = b.stopping.stopOf(m.Origin) == limitedStop, b.stopping.isFromOutside(m.Origin)
-	if uid, _ := m.Origin.Value(lifecycle.CallerKey{}).(uint64); uid != 0 {
+	if uid := access.CallerOf(m.Origin); uid != 0 {
 		s.Caller = move.SourceOf(uid)
 	}
 	return s

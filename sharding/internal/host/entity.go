@@ -6,10 +6,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/admission"
-	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -83,7 +83,7 @@ type observer interface {
 	started(ctx *actor.Context, r *record)
 	recovered(r *record)
 	moves() bool
-	mayFollow(r *record, turn lifecycle.Turn[actor.PID], marker lifecycle.Drain, atMarker bool) bool
+	mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool
 	stopped(r *record)
 	salvage(r *record, end lifecycle.End[actor.PID])
 }
@@ -241,7 +241,7 @@ func (r *record) PreStart(ctx *actor.Context) error {
 // sees the messages of an entity that has called Become.
 func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 	if !h.leased() {
-		askoutcome.Release(ctx)
+		access.Turn(ctx).Release()
 		ctx.System().Drop(ctx.Self(), msg, asker.Peek(ctx), actor.DropStopped)
 		return
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -318,7 +319,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	if r.recoverable && !s.counters.recoverable.Load() {
 		s.counters.recoverable.Store(true)
 	}
-	if room, ok := ctx.Value(lifecycle.RoomKey{}).(lifecycle.Room); ok {
+	if room := access.Turn(ctx).Hosted().Room(); room != nil {
 		r.rareFields().room = room
 		room.Admit(true)
 		defer room.Admit(false)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/flow"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 )
@@ -28,9 +28,7 @@ func Passivate(ctx *actor.Context) {
 	if !isShard(ctx.Parent()) {
 		return
 	}
-	if m, ok := ctx.Value(lifecycle.MarkerKey{}).(lifecycle.Marker); ok {
-		m.MarkDone()
-	}
+	access.Turn(ctx).Hosted().MarkDone()
 	_ = ctx.Parent().TellFrom(passivateMe{}, ctx.Self()) // not with Tell: it's no part of the message's trace
 }
 

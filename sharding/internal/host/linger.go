@@ -131,7 +131,7 @@ func (sh *shard) advanceMoves(ctx *actor.Context, in move.Input) {
 	for i, r := range running {
 		switch {
 		case effects[i].Has(move.Inspect):
-			sh.visitor.Visit(actors[i], func(turn lifecycle.Turn[actor.PID]) { turn.Report(marker) })
+			sh.visitor.Visit(actors[i], func(turn lifecycle.Hosted[actor.PID]) { turn.Report(marker) })
 		case effects[i].Has(move.Cut):
 			sh.cut(ctx, r.id, actors[i])
 			late = append(late, r.id)
@@ -146,7 +146,7 @@ func (sh *shard) advanceMoves(ctx *actor.Context, in move.Input) {
 
 // cut stops an entity after its current message. If that cancels work, the entity's state may be incomplete, and doesn't follow.
 func (sh *shard) cut(ctx *actor.Context, id string, entity actor.PID) {
-	sh.visitor.Visit(entity, func(turn lifecycle.Turn[actor.PID]) {
+	sh.visitor.Visit(entity, func(turn lifecycle.Hosted[actor.PID]) {
 		if doing := turn.Activity(); doing.Awaits || doing.Works && !doing.WorksOnlyForReads {
 			sh.states.release(id)
 		}

@@ -59,7 +59,7 @@ func (v *mover) step(r *record, now time.Time, in move.Input) move.Effects {
 }
 
 // observe takes the report of an entity, on the entity's turn, and returns whether the entity has to stop.
-func (v *mover) observe(r *record, turn lifecycle.Turn[actor.PID], atMarker, hasNextHost bool) (stop bool) {
+func (v *mover) observe(r *record, turn lifecycle.Hosted[actor.PID], atMarker, hasNextHost bool) (stop bool) {
 	now, in := v.now(), move.Observed{Activity: turn.Activity(), AtMarker: atMarker, HasNextHost: hasNextHost}
 	in.OnlyTicks = atMarker && in.HasBacklog && turn.HasOnlyTicks()
 	if first := v.beginning(r); r.rare == nil && first.Step(now, in) == move.Stop {

@@ -122,7 +122,7 @@ func (t *Table) hostedSets() (sets []*entitySet) {
 // can tell. The caller holds the route's lock.
 func (t *Table) passivateIfIdle(s *entitySet, r *record) {
 	pid, lastUsed := r.pid, r.lastUsed
-	t.visitor.Visit(pid, func(turn lifecycle.Turn[actor.PID]) {
+	t.visitor.Visit(pid, func(turn lifecycle.Hosted[actor.PID]) {
 		isNeeded := turn.Activity().HasTimers || turn.OwesAnswer()
 		s.mu.Lock()
 		defer s.mu.Unlock()

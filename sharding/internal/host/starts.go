@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // Starts has the fields of core.Starts, which documents them.
@@ -57,6 +57,5 @@ func (s *starts) end(r *record, succeeded bool) {
 
 // isRecovering reports whether the PreStart of an entity has made it wait.
 func isRecovering(ctx *actor.Context) bool {
-	turn, ok := ctx.Value(lifecycle.TurnKey{}).(lifecycle.Turn[actor.PID])
-	return ok && turn.Activity().Awaits
+	return access.Turn(ctx).Hosted().Activity().Awaits
 }

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // stoppingShards is the extension of a system that knows its shards that hand off, of all shardings.
@@ -50,7 +50,7 @@ func (s *stoppingShards) stopOf(origin context.Context) shardStop {
 	if origin == nil || s.count.Load() == 0 {
 		return noStop
 	}
-	for p := askerOf(origin).Path(); len(p) > len(RegionRoot); p = path.Dir(p) {
+	for p := access.AskerOf(origin).Path(); len(p) > len(RegionRoot); p = path.Dir(p) {
 		if stop, known := s.stops.Load(p); known {
 			return stop.(shardStop)
 		}
@@ -60,16 +60,5 @@ func (s *stoppingShards) stopOf(origin context.Context) shardStop {
 
 // isFromOutside reports whether no actor has asked with a context. It looks only while shards hand off. origin may be nil.
 func (s *stoppingShards) isFromOutside(origin context.Context) bool {
-	return origin != nil && s.count.Load() > 0 && askerOf(origin).IsZero()
-}
-
-// askerOf returns the actor from whose turn or work a context is derived, or the zero PID.
-func askerOf(origin context.Context) actor.PID {
-	if asker, ok := origin.Value(lifecycle.OriginKey{}).(actor.PID); ok {
-		return asker
-	}
-	if turn, ok := origin.Value(lifecycle.TurnKey{}).(lifecycle.Turn[actor.PID]); ok {
-		return turn.Self()
-	}
-	return actor.PID{}
+	return origin != nil && s.count.Load() > 0 && access.AskerOf(origin).IsZero()
 }

@@ -35,12 +35,12 @@ func (s *entitySet) moves() bool {
 }
 
 // MayFollow implements lifecycle.Migrant.
-func (r *record) MayFollow(turn lifecycle.Turn[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
+func (r *record) MayFollow(turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
 	return r.home.observer.mayFollow(r, turn, marker, atMarker)
 }
 
 // mayFollow takes the lock, and reports whether a moving entity stops now.
-func (s *entitySet) mayFollow(r *record, turn lifecycle.Turn[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
+func (s *entitySet) mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !marker.IsCancelled() && s.mover.observe(r, turn, atMarker, s.remnant.hasCollector(s.mover.now()))

@@ -2,14 +2,13 @@ package lifecycle
 
 import "time"
 
-// TurnKey is the key under which an actor.Context has a [Turn] as a value.
-type TurnKey struct{}
-
-// Turn shows a host what one of its actors is doing. The methods belong to the turn of that actor. P is actor.PID.
-type Turn[P any] interface {
-	// Self returns the actor. Unlike the other methods, it is safe on every goroutine.
-	Self() P
+// Hosted shows a host what one of its actors is doing. The methods belong to the turn of that actor. P is actor.PID.
+type Hosted[P any] interface {
 	Activity() Activity
+	// Room returns nil unless the mailbox has actor.BlockSender.
+	Room() Room
+	// MarkDone says that the actor has nothing left to do; see [End.Done].
+	MarkDone()
 	// OwesAnswer reports whether an asker still waits whose request a [Recoverer] has stashed, kept, or forwarded within the node.
 	OwesAnswer() bool
 	// Report makes a [Migrant] report now and from now on, even if it hasn't reached the marker yet.
@@ -49,7 +48,7 @@ type Activity struct {
 // Visitor shows a host its actors from outside their turns.
 type Visitor[P any] interface {
 	// Visit calls f on the turn of a local actor, ahead of the mailbox. It doesn't call f if the actor stops first.
-	Visit(actor P, f func(Turn[P]))
+	Visit(actor P, f func(Hosted[P]))
 	// IsWorking reports whether a local actor has accepted work that a [Drain] would wait for. It is safe on every goroutine.
 	IsWorking(actor P) bool
 	// IsAwaiting reports whether a local actor takes no messages at present, as during actor.Await. It is safe on every goroutine.
@@ -66,7 +65,7 @@ type Visitor[P any] interface {
 type Migrant[P any] interface {
 	// MayFollow is called when the actor takes a [Drain] that is a marker from its mailbox, and from then on after each message
 	// and each result of work. If it returns true, the actor stops before its next message.
-	MayFollow(turn Turn[P], marker Drain, atMarker bool) bool
+	MayFollow(turn Hosted[P], marker Drain, atMarker bool) bool
 }
 
 // Recoverer is a [Salvager] that learns when the actor.Await of its PreStart has ended. It may get further calls.

@@ -1,0 +1,32 @@
+package actor
+
+import (
+	gates "github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/handle"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// turnHandle implements handle.Turn. It is one word, like the values that it returns, and so needs no allocation.
+type turnHandle struct{ ctx *Context }
+
+var _ handle.Turn[PID] = turnHandle{}
+
+func (t turnHandle) Actor() PID     { return t.ctx.Self() }
+func (t turnHandle) Caller() uint64 { return callerOf(t.ctx.asker()) }
+
+func (t turnHandle) PeekSender() PID       { return t.ctx.peekSender() }
+func (t turnHandle) Release()              { t.ctx.cell.releaseRequest() }
+func (t turnHandle) WaitsIn(p gates.Place) { t.ctx.cell.noteWait(p) }
+
+func (t turnHandle) Carried() wire.Carried { return t.ctx.cell.currentCarried() }
+func (t turnHandle) Carry(msg any) any     { return t.Carried().On(msg) }
+
+func (t turnHandle) SetCarried(carried wire.Carried) {
+	if c := t.ctx.cell; c.x != nil || !carried.IsZero() {
+		c.extras().carried = carried
+	}
+}
+
+func (t turnHandle) Incarnation() lifecycle.Incarnation { return incarnation(t) }
+func (t turnHandle) Hosted() lifecycle.Hosted[PID]      { return hostedTurn{t.ctx.cell} }
