@@ -72,7 +72,8 @@ func (c *cell) forgetCancelledDrain() {
 
 // passesPill reports whether the PoisonPill that has just left the mailbox goes to Receive.
 func (c *cell) passesPill() bool {
-	_, receives := hooks(c.actor).(lifecycle.PillReceiver)
+	host, hosted := hooks(c.actor).(lifecycle.Host[PID])
+	receives := hosted && host.HostKind() == lifecycle.SelfDraining
 	if receives && c.spec.mailboxMax > 0 {
 		c.mailbox.ownGone()
 	}
@@ -175,8 +176,8 @@ func (c *cell) isFromFamily(env envelope) bool {
 // salvage closes the mailbox, offers the messages that the actor hasn't handled to its last
 // incarnation, and returns those that are left.
 func (c *cell) salvage(last Actor) []envelope {
-	s := salvagerIn(last)
-	if s == nil {
+	host := hostOf(last)
+	if host == nil || host.HostKind() == lifecycle.SelfDraining {
 		return c.leftovers()
 	}
 	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0}
@@ -193,7 +194,7 @@ func (c *cell) salvage(last Actor) []envelope {
 		}
 	}
 	var rest []envelope
-	_, migrates := s.(lifecycle.Migrant[PID])
+	migrates := host.HostKind() == lifecycle.Entity
 	for i, env := range c.leftovers() {
 		_, adapts := untraced(env.msg).(*adapted)
 		switch own := env.from == &c.process; {
@@ -207,7 +208,7 @@ func (c *cell) salvage(last Actor) []envelope {
 			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, From: PID{p: env.from}, Stashed: i < stashed})
 		}
 	}
-	s.Salvage(end)
+	host.Salvage(end)
 	for _, m := range end.Messages {
 		env := (envelope{msg: m.Msg, from: m.From.p})
 		if m.Own {
@@ -220,20 +221,6 @@ func (c *cell) salvage(last Actor) []envelope {
 		}
 	}
 	return rest
-}
-
-// salvagerIn returns the Salvager among an actor and those that it wraps, or nil.
-func salvagerIn(a Actor) lifecycle.Salvager[PID] {
-	for {
-		switch h := hooks(a).(type) {
-		case lifecycle.Salvager[PID]:
-			return h
-		case interface{ Wrapped() Actor }:
-			a = h.Wrapped()
-		default:
-			return nil
-		}
-	}
 }
 
 func isDrain(msg any) bool {

@@ -18,6 +18,7 @@ import (
 
 // drainee runs the functions that it is sent, stashes numbers, and records its end.
 type drainee struct {
+	lifecycle.BaseHost[actor.PID]
 	start func(*actor.Context)
 	end   chan lifecycle.End[actor.PID]
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
-// The host of a lifecycle.Migrant decides when the actor stops. The cell only reports what the actor is doing.
+// In a move, the lifecycle.Host decides when the actor stops. The cell only reports what the actor is doing.
 
 // beginMove makes the actor report to its host, unless the actor drains already.
 func (c *cell) beginMove(marker lifecycle.Drain) {
@@ -37,8 +37,8 @@ func (c *cell) reportToHost() {
 }
 
 func (c *cell) mayFollow(marker lifecycle.Drain, atMarker bool) bool {
-	m, ok := salvagerIn(c.actor).(lifecycle.Migrant[PID])
-	return ok && m.MayFollow(hostedTurn{c}, marker, atMarker)
+	host := hostOf(c.actor)
+	return host != nil && host.MayFollow(hostedTurn{c}, marker, atMarker)
 }
 
 // noteWorkInMove records accepted work that a moving actor begins in the background.

@@ -6,6 +6,23 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
+// hostOf returns the host among an actor and the actors that it wraps, or nil. a may be nil.
+func hostOf(a Actor) lifecycle.Host[PID] {
+	for {
+		switch h := hooks(a).(type) {
+		case lifecycle.Host[PID]:
+			return h
+		case wrapper: // such as a test kit's
+			if isNil(h) {
+				return nil
+			}
+			a = h.Wrapped()
+		default:
+			return nil
+		}
+	}
+}
+
 // visitor implements lifecycle.Visitor.
 type visitor struct{}
 
@@ -64,8 +81,8 @@ func (t hostedTurn) Activity() lifecycle.Activity {
 
 // noteRecovery tells the actor's host that a call of Await in the background has ended.
 func (c *cell) noteRecovery() {
-	if r, ok := salvagerIn(c.actor).(lifecycle.Recoverer); ok {
+	if host := hostOf(c.actor); host != nil && host.HostKind() == lifecycle.Entity {
 		c.extras().recovered = true
-		r.Recovered(lifecycle.RecovererMark{})
+		host.Recovered()
 	}
 }

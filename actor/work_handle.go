@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // WorkOptions are the options of [GoWith].
@@ -96,7 +95,7 @@ func (c *cell) endCause() error {
 	if c.phase != stopped {
 		return errWorkRestarted
 	}
-	if m, ok := salvagerIn(c.actor).(lifecycle.Mover); ok && c.x.cause == nil && m.Moves(lifecycle.MoverMark{}) {
+	if host := hostOf(c.actor); host != nil && c.x.cause == nil && host.Moves() {
 		return ErrMoved
 	}
 	return errWorkStopped

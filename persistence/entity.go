@@ -49,7 +49,16 @@ type entity struct {
 //go:noinline
 func (e *entity) init(cfg *settings, behaviour typedBehaviour, hooks any, durableState bool) {
 	e.store = storage{cfg: *cfg, behaviour: behaviour, hooks: hooks, durableState: durableState}
-	e.store.recoverable = lifecycle.Recoverable(!cfg.partial())
+}
+
+// durability says whether a recovery restores the whole state.
+//
+//go:noinline
+func (e *entity) durability() lifecycle.Durability {
+	if e.store.cfg.partial() {
+		return lifecycle.Volatile
+	}
+	return lifecycle.Recoverable
 }
 
 // start checks the configuration, and begins the recovery.

@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/mistake"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
@@ -98,6 +99,9 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 
 // Signal passes the signals of the runtime to the behaviour.
 func (a *eventSourced[S, C, E]) Signal(ctx *actor.Context, sig any) { a.entity.runtimeSignal(ctx, sig) }
+
+// Durability tells sharding whether the entity may be passivated for memory.
+func (a *eventSourced[S, C, E]) Durability() lifecycle.Durability { return a.entity.durability() }
 
 // Behaviour returns the user's behaviour, for tools that name the actor after it.
 func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }

@@ -6,7 +6,6 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
@@ -15,8 +14,7 @@ import (
 // storage is the part of an [entity] that never changes after its start: where and how the entity is stored. Work
 // outside the actor's turns may be abandoned and outlive the actor, so it gets only the storage and its own copies.
 type storage struct {
-	recoverable  lifecycle.Recoverable // must be the first field of the actor
-	durableState bool                  // each event is a whole state, see [NewState]
+	durableState bool // each event is a whole state, see [NewState]
 	cfg          settings
 	behaviour    typedBehaviour
 	hooks        any // the user's behaviour, for the optional interfaces that it may implement

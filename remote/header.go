@@ -30,7 +30,7 @@ type draft struct {
 // receiver returns the unit within which msg keeps its order.
 func (d *draft) receiver(msg any) queue.Receiver {
 	if m, ok := msg.(wire.Addressed); ok {
-		return queue.Receiver{Path: d.order, Key: m.ReceiverKey(wire.AddressedMark{})}
+		return queue.Receiver{Path: d.order, Key: string(m.ReceiverKey())}
 	}
 	return queue.Receiver{Path: d.order}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
@@ -49,6 +50,7 @@ func (b *respawnBackoff) spawned(now time.Time) {
 // routerActor is the router's actor. It supervises the routees of a pool, follows the source of a
 // group, and publishes the table by which senders route.
 type routerActor struct {
+	lifecycle.BaseHost[actor.PID]
 	ref *routingRef
 	cfg config
 
@@ -65,6 +67,8 @@ type routerActor struct {
 	weight   func(actor.PID) float64 // of a Weighted router; nil until its source has published
 	cancels  []func()                // unsubscribe from the sources
 }
+
+var _ lifecycle.Host[actor.PID] = (*routerActor)(nil)
 
 func newRouterActor(r *routingRef, cfg config) *routerActor {
 	return &routerActor{ref: r, cfg: cfg, outlets: outlets{router: r}}

@@ -45,9 +45,9 @@ func (r *routingRef) requestDrain(from actor.PID) error {
 	return r.actor.TellFrom(actor.PoisonPill{}, from) // passes the bound of a full mailbox
 }
 
-// ReceivesPill makes the router drain also after a PoisonPill that was sent to its actor, as one from
+// HostKind makes the router drain also after a PoisonPill that was sent to its actor, as one from
 // another node is.
-func (*routerActor) ReceivesPill(lifecycle.PillReceiverMark) {}
+func (*routerActor) HostKind() lifecycle.HostKind { return lifecycle.SelfDraining }
 
 // drain begins to drain, as soon as all earlier messages are routed.
 func (a *routerActor) drain(ctx *actor.Context) {

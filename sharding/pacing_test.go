@@ -29,10 +29,11 @@ type crowd struct {
 }
 
 type crowdMember struct {
-	lifecycle.Recoverable
 	crowd *crowd
 	used  time.Time
 }
+
+func (*crowdMember) Durability() lifecycle.Durability { return lifecycle.Recoverable }
 
 func (m *crowdMember) PreStart(*actor.Context) error {
 	c := m.crowd
@@ -62,7 +63,7 @@ func (m *crowdMember) PostStop(ctx *actor.Context) {
 // start starts a node whose entities belong to the crowd.
 func (c *crowd) start(w *world, change func(*sharding.Config[command])) *node {
 	n := w.start("a:1", func(cfg *sharding.Config[command]) {
-		cfg.New = func(*sharding.Entity) actor.Receiver[command] { return &crowdMember{Recoverable: true, crowd: c} }
+		cfg.New = func(*sharding.Entity) actor.Receiver[command] { return &crowdMember{crowd: c} }
 		change(cfg)
 	})
 	w.AwaitUp(20 * time.Second)

@@ -85,14 +85,17 @@ func (l *life) wrap(a incarnation) actor.Actor {
 	if err := warm.Decode(l.sys, a.state, inherited); err != nil {
 		l.sys.Log().Warn().Str("singleton", l.name).Err(err).Msg("the state of the former instance can't be used; the instance starts cold")
 	}
-	return &instance{a, l}
+	return &instance{incarnation: a, life: l}
 }
 
 // instance is the actor around the user's receiver.
 type instance struct {
+	lifecycle.BaseHost[actor.PID]
 	incarnation
 	life *life
 }
+
+var _ lifecycle.Host[actor.PID] = (*instance)(nil)
 
 // Wrapped makes actor.Inspect show the inner actor.
 func (i *instance) Wrapped() actor.Actor { return i.Actor }
@@ -137,5 +140,5 @@ func (i *instance) Salvage(end lifecycle.End[actor.PID]) {
 	}
 }
 
-// Moves implements lifecycle.Mover.
-func (i *instance) Moves(lifecycle.MoverMark) bool { return i.life.moves.Load() }
+// Moves implements lifecycle.Host.
+func (i *instance) Moves() bool { return i.life.moves.Load() }

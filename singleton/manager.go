@@ -56,6 +56,7 @@ func (s *setup) claims() []audit.Claim {
 // manager is the actor that every node has for a singleton. It drives the core, runs the instance
 // when it is this node's turn, and hosts the proxy.
 type manager struct {
+	lifecycle.BaseHost[actor.PID]
 	*setup
 	check sendable.Check // nil outside tests
 	proxy proxy
@@ -83,6 +84,8 @@ type manager struct {
 	leaves     owner.Leaves
 	handedOver bool // this node leaves, and runs no instance any more
 }
+
+var _ lifecycle.Host[actor.PID] = (*manager)(nil)
 
 func newManager(s *setup) *manager {
 	return &manager{setup: s, proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax}}

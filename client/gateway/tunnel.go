@@ -15,6 +15,7 @@ import (
 // tunnel stands for an actor of a client. What it gets travels to that actor. The cluster
 // can't reach the client in any other way.
 type tunnel struct {
+	lifecycle.BaseHost[actor.PID]
 	session *session
 	to      []byte      // the location of the actor, in the client's own words
 	topic   core.Target // what the actor hears; empty: it gets answers
@@ -29,6 +30,8 @@ type tunnel struct {
 	peer actor.PID // the other end, if the tunnel leads to the endpoint of a stream
 	busy bool      // it has passed on something since then
 }
+
+var _ lifecycle.Host[actor.PID] = (*tunnel)(nil)
 
 // tunnelIdle is the time between two checks whether a tunnel is in use.
 const tunnelIdle = 30 * time.Second

@@ -5,11 +5,11 @@ package wire
 // own receiver. Any other message to that path follows all of them.
 type Addressed interface {
 	// ReceiverKey returns the receiver's key, which isn't empty.
-	ReceiverKey(AddressedMark) string
+	ReceiverKey() ReceiverKey
 }
 
-// AddressedMark keeps programs from implementing [Addressed].
-type AddressedMark struct{}
+// ReceiverKey names one of the receivers that share a path. Programs can't name the type, so their messages are never [Addressed].
+type ReceiverKey string
 
 // Behind makes Msg follow all earlier messages to Path on its receiver's node, as if it were sent there. It is for
 // markers that say "this was my last message". Send it to other nodes only.

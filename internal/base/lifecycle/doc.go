@@ -2,4 +2,4 @@
 // host without losing accepted work. Package actor implements them; programs can't name them.
 package lifecycle
 
-// Reading order: lifecycle.go, room.go, incarnation.go, hosted.go.
+// Reading order: lifecycle.go, host.go, room.go, incarnation.go, hosted.go.

@@ -9,9 +9,9 @@ type Hosted[P any] interface {
 	Room() Room
 	// MarkDone says that the actor has nothing left to do; see [End.Done].
 	MarkDone()
-	// OwesAnswer reports whether an asker still waits whose request a [Recoverer] has stashed, kept, or forwarded within the node.
+	// OwesAnswer reports whether an asker still waits whose request a recovered entity has stashed, kept, or forwarded within the node.
 	OwesAnswer() bool
-	// Report makes a [Migrant] report now and from now on, even if it hasn't reached the marker yet.
+	// Report makes an entity report to [Host.MayFollow] now and from now on, even if it hasn't reached the marker yet.
 	Report(marker Drain)
 	// IgnoreTimerWork makes the work that timers and watches begin from now on background work, as during any other [Drain].
 	IgnoreTimerWork(marker Drain)
@@ -60,22 +60,3 @@ type Visitor[P any] interface {
 	// when the last marker arrived. It is safe on every goroutine.
 	Outranks(actor P, msg any) bool
 }
-
-// Migrant is a [Salvager] whose host decides when it stops for a move to another node.
-type Migrant[P any] interface {
-	// MayFollow is called when the actor takes a [Drain] that is a marker from its mailbox, and from then on after each message
-	// and each result of work. If it returns true, the actor stops before its next message.
-	MayFollow(turn Hosted[P], marker Drain, atMarker bool) bool
-}
-
-// Recoverer is a [Salvager] that learns when the actor.Await of its PreStart has ended. It may get further calls.
-type Recoverer interface{ Recovered(RecovererMark) }
-
-// RecovererMark keeps programs from implementing [Recoverer].
-type RecovererMark struct{}
-
-// Mover is a [Salvager] that knows whether it stops because it goes to another node.
-type Mover interface{ Moves(MoverMark) bool }
-
-// MoverMark keeps programs from implementing [Mover].
-type MoverMark struct{}

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"reflect"
 	"sync/atomic"
 	"time"
 )
@@ -16,34 +15,19 @@ type Drain struct {
 	// Within is how long the actor may go on once Drain has reached the head of its mailbox. With
 	// 0 there is no limit, and the sender has to stop the actor if it takes too long.
 	Within time.Duration
-	// StashWithin is how long a stash alone keeps the actor running, for a [Salvager] that passes
+	// StashWithin is how long a stash alone keeps the actor running, for a [Host] that passes
 	// the stash on. 0 means as long as Within.
 	StashWithin time.Duration
 	// Cancelled takes the Drain back when it is set, unless the actor has begun to stop. It may be nil,
 	// and must be nil if Within is set.
 	Cancelled *atomic.Bool
-	// Marker leaves it to the host of a [Migrant] when the actor stops. Such a Drain has no time limits, and doesn't come
+	// Marker leaves it to the [Host] when the actor stops. Such a Drain has no time limits, and doesn't come
 	// again by itself.
 	Marker bool
 }
 
 // IsCancelled reports whether the Drain was taken back.
 func (d Drain) IsCancelled() bool { return d.Cancelled != nil && d.Cancelled.Load() }
-
-// PillReceiver is an actor that gets an actor.PoisonPill in Receive, because it has more to finish than
-// its mailbox. It has to stop itself then.
-type PillReceiver interface{ ReceivesPill(PillReceiverMark) }
-
-// PillReceiverMark keeps programs from implementing [PillReceiver].
-type PillReceiverMark struct{}
-
-// Salvager is an actor that can pass on the messages that it hasn't handled when it stops. P is
-// actor.PID.
-type Salvager[P any] interface {
-	// Salvage is called after PostStop, when the mailbox is closed, and before the parent hears of
-	// the end.
-	Salvage(End[P])
-}
 
 // End describes the end of an actor.
 type End[P any] struct {
@@ -54,7 +38,7 @@ type End[P any] struct {
 	// Done says that the actor has called [Hosted.MarkDone], and has handled no message of another
 	// actor since. Ticks, and messages of its children and of itself, don't count.
 	Done bool
-	// Messages are the stash and then the mailbox, without what was sent to the actor's adapters. Only a [Migrant]
+	// Messages are the stash and then the mailbox, without what was sent to the actor's adapters. Only the host of entities
 	// gets what it has sent to itself. Those that Salvage doesn't take become dead letters.
 	Messages []Message[P]
 }
@@ -70,16 +54,3 @@ type Message[P any] struct {
 
 // Salvaged is what observers see an actor handle, after its end, in place of a message that it has passed on.
 type Salvaged struct{}
-
-// Recoverable says whether an actor loses nothing when it stops, because its next incarnation recovers its state. A receiver declares that
-// by beginning with a field of this type, at any depth. A method would be compiled again for each instance of a generic receiver.
-type Recoverable bool
-
-// IsRecoverable reports whether a receiver is a pointer to a struct that begins with a true [Recoverable].
-func IsRecoverable(receiver any) bool {
-	v := reflect.Indirect(reflect.ValueOf(receiver))
-	for v.Kind() == reflect.Struct && v.NumField() > 0 {
-		v = v.Field(0)
-	}
-	return v.Kind() == reflect.Bool && v.Type() == reflect.TypeFor[Recoverable]() && v.Bool()
-}

@@ -49,11 +49,11 @@ func IsPrivate(t reflect.Type) bool { return originOf(t) == private }
 func IsPaced(msg any) bool {
 	v := reflect.ValueOf(msg)
 	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
-		if f := v.Field(i); isAny(f.Type()) && !f.IsNil() && f.Elem().Type().Implements(reflect.TypeFor[Paced]()) {
+		if f := v.Field(i); isAny(f.Type()) && !f.IsNil() && f.Elem().Type().Implements(reflect.TypeFor[pacedMessage]()) {
 			return true
 		}
 	}
-	_, paced := msg.(Paced)
+	_, paced := msg.(pacedMessage)
 	return paced
 }
 
@@ -78,11 +78,12 @@ func isOwn(v reflect.Value, withPublic bool, carriers int) bool {
 func isAny(t reflect.Type) bool { return t.Kind() == reflect.Interface && t.NumMethod() == 0 }
 
 // Paced marks work that frees memory when it is done, and whose sender waits for that before it sends more. Such work is
-// never refused for lack of memory. A message implements Paced; the ref of a sender has the trait Paced.
-type Paced interface{ PacesItself(PacedMark) }
+// never refused for lack of memory. A message embeds Paced; the ref of a sender has the trait Paced.
+type Paced struct{}
 
-// PacedMark keeps programs from implementing [Paced].
-type PacedMark struct{}
+func (Paced) paced() {}
+
+type pacedMessage interface{ paced() }
 
 // Notice wraps a notification for Offer of a ref. A local actor gets the notification even if its mailbox is full.
 type Notice struct {

@@ -39,13 +39,12 @@ type Item struct {
 
 // Batch is the oldest records of one log that an entity hasn't confirmed. Nobody changes Items.
 type Batch struct {
+	overload.Paced // a feed has one batch on its way to an entity
+
 	// Log identifies one partition as read by one feed.
 	Log   string
 	Items []Item
 }
-
-// PacesItself implements overload.Paced: a feed has one batch on its way to an entity.
-func (Batch) PacesItself(overload.PacedMark) {}
 
 // Result answers a Batch.
 type Result struct {

@@ -11,7 +11,7 @@ func (b *buffer) openGate() {
 	b.gate = b.gates.Gate(b.sys.Clock().Now(), b.name, true)
 }
 
-// AdmissionGate implements admission.Member.
+// AdmissionGate implements lifecycle.Host.
 func (r *record) AdmissionGate() *admission.Gate { return r.home.gate }
 
 // admitsStart reports whether a message may start its entity. Otherwise the message is an ask that has been refused, because

@@ -222,6 +222,11 @@ func (r *record) newActor() actor.Actor {
 	return r
 }
 
+var _ lifecycle.Host[actor.PID] = (*record)(nil)
+
+// HostKind implements lifecycle.Host.
+func (*record) HostKind() lifecycle.HostKind { return lifecycle.Entity }
+
 // Wrapped makes actor.Inspect show the inner actor.
 func (r *record) Wrapped() actor.Actor { return r.Actor }
 
@@ -265,5 +270,5 @@ func (r *record) PostStop(ctx *actor.Context) {
 	r.Actor = nil // a ref may cache the record for long
 }
 
-// Recovered implements lifecycle.Recoverer.
-func (r *record) Recovered(lifecycle.RecovererMark) { r.home.observer.recovered(r) }
+// Recovered implements lifecycle.Host.
+func (r *record) Recovered() { r.home.observer.recovered(r) }

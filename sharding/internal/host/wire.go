@@ -85,7 +85,7 @@ func readSender(b []byte) Sender {
 }
 
 // ReceiverKey implements wire.Addressed: a large message delays only its own entity.
-func (e Envelope) ReceiverKey(wire.AddressedMark) string { return e.ID }
+func (e Envelope) ReceiverKey() wire.ReceiverKey { return wire.ReceiverKey(e.ID) }
 
 // AppendWire appends the entity's id, the hops, the message with its type name, and the sender.
 func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {

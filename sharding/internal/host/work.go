@@ -24,8 +24,8 @@ func (sh *shard) works(r *record, now time.Time) bool {
 	return now.Before(work.until) && now.Sub(work.seen) < sh.settings.PassivateAfter
 }
 
-// Moves implements lifecycle.Mover.
-func (r *record) Moves(lifecycle.MoverMark) bool { return r.home.observer.moves() }
+// Moves implements lifecycle.Host.
+func (r *record) Moves() bool { return r.home.observer.moves() }
 
 // moves takes the lock, and reports whether the shard is handed off.
 func (s *entitySet) moves() bool {
@@ -34,7 +34,7 @@ func (s *entitySet) moves() bool {
 	return s.stopping
 }
 
-// MayFollow implements lifecycle.Migrant.
+// MayFollow implements lifecycle.Host.
 func (r *record) MayFollow(turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
 	return r.home.observer.mayFollow(r, turn, marker, atMarker)
 }
