@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/logging"
 )
 
 // draining is the state of an actor that has received a lifecycle.Drain.
@@ -82,7 +83,7 @@ func (c *cell) passesPill() bool {
 
 // endDrain stops an actor whose time for draining is over.
 func (c *cell) endDrain(within time.Duration) {
-	if due, unlogged := c.sys.logLimiter.take(logSource{kind: logEnds, name: "drain"}, c.sys.clock.Now()); due {
+	if due, unlogged := c.sys.logLimiter.Take(logging.Source{Kind: logging.Ends, Name: "drain"}, c.sys.clock.Now()); due {
 		c.sys.Log().Warn().Str("actor", c.path()).Stringer("within", within).Func(unlogged).
 			Msg("actor is stopped, although it hasn't finished its work in time; its calls of actor.Go and actor.AskThen are cancelled")
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -72,15 +71,11 @@ func (c *Context) Now() time.Time { return c.cell.sys.clock.Now() }
 // Prefer [Context.Slog], unless the program already uses zerolog.
 func (c *Context) Log() *zerolog.Logger {
 	c.onTurn()
-	x, now := c.cell.extras(), opaque.Load(&c.cell.sys.logging.now)
-	if x.log == nil || x.log.of != now {
-		x.log = c.cell.sys.logOf(now, c.cell.path())
+	x, log := c.cell.extras(), &c.cell.sys.logging
+	if !log.IsCurrent(x.log) {
+		x.log = log.ForActor(c.cell.path())
 	}
-	if x.carried.Trace == "" {
-		return &x.log.log
-	}
-	log := x.log.from.logger(traceField(x.carried.Trace))
-	return &log
+	return x.log.Logger(x.carried.Trace)
 }
 
 // Tell sends msg with the actor as its sender. See [Ref.Tell].

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/logging"
 )
 
 func reasonOf(err error) DropReason {
@@ -220,7 +221,7 @@ func isMessageEvent(msg any) bool {
 func (s *System) unhandled(c *Context) {
 	s.counters.unhandled.Add(1)
 	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.peekSender(), Message: c.cell.msg})
-	if ok, unlogged := s.logLimiter.take(c.cell.logSource(logUnhandled), s.clock.Now()); ok {
+	if ok, unlogged := s.logLimiter.Take(c.cell.logSource(logging.Unhandled), s.clock.Now()); ok {
 		s.Log().Debug().Str("actor", c.cell.path()).Str("type", typeName(c.cell.msg)).Func(unlogged).Msg("unhandled message")
 	}
 	if !isMessageEvent(c.cell.msg) {

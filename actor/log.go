@@ -1,238 +1,69 @@
 package actor
 
 import (
-	"bytes"
-	"cmp"
-	"context"
-	"encoding/json"
-	"fmt"
 	"log/slog"
-	"maps"
-	"os"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
-const stackField = "stack"
+// Log returns the system's logger. Don't keep it: [System.SetLogLevel] replaces it.
+// Prefer [System.Slog], unless the program already uses zerolog.
+func (s *System) Log() *zerolog.Logger { return s.logging.Logger() }
 
-// checkLogger reports an error if Config.Logger has an unsupported type or is a nil
-// pointer.
-func checkLogger(l any) error {
-	switch l := l.(type) {
-	case nil, zerolog.Logger:
-		return nil
-	case *zerolog.Logger, *slog.Logger:
-		if isNil(l) {
-			return fmt.Errorf("Config.Logger is a nil %T: leave it out for the default", l)
-		}
-		return nil
-	}
-	return fmt.Errorf("Config.Logger is a %T: must be a *slog.Logger, a *zerolog.Logger or a zerolog.Logger", l)
+// Slog returns the system's log as a *slog.Logger. Unlike [System.Log], the logger follows
+// [System.SetLogLevel], so it may be kept.
+func (s *System) Slog() *slog.Logger { return s.logging.Slog("", "") }
+
+// Slog returns the actor's log as a *slog.Logger, which adds the actor's path to each line, and the
+// trace of the message that is being handled, if it has one. The logger follows
+// [System.SetLogLevel], and may be kept and used on any goroutine, such as that of [Go].
+func (c *Context) Slog() *slog.Logger {
+	c.onTurn()
+	return c.cell.sys.logging.Slog(c.cell.path(), string(c.Trace()))
 }
 
-func checkLogLevels(levels map[string]zerolog.Level) error {
-	if len(levels) > logLevelsMax {
-		return fmt.Errorf("Config.LogLevels has %d paths; %d may have a level", len(levels), logLevelsMax)
-	}
-	for _, path := range slices.Sorted(maps.Keys(levels)) {
-		if !strings.HasPrefix(path, "/") {
-			return fmt.Errorf("Config.LogLevels has %.100q: want the path of an actor, such as /user/shop, or / for everything", path)
-		}
-	}
-	return nil
+// LevelFromSlog converts a level of log/slog for [System.SetLogLevel], [System.FollowLog] and
+// Config.LogLevels. A level between two named levels becomes the lower one, and a level below
+// debug becomes trace.
+func LevelFromSlog(level slog.Level) zerolog.Level { return slogbridge.Level(level) }
+
+// SetLogLevel changes the level of the log at once: for the whole system if path is empty,
+// otherwise for what the actor with this path, such as "/user/shop", and those below it write
+// to their [Context.Log]. [zerolog.Disabled] turns the log off, and [zerolog.NoLevel] takes
+// back what was set. The longest path wins.
+//
+// The level replaces the one that Config.Logger came with, also that of a log/slog handler,
+// unless the handler itself drops lines in Handle. Loggers that the program has derived from
+// [System.Log] or [Context.Log] keep theirs. At most 100 paths can have a level.
+func (s *System) SetLogLevel(path string, level zerolog.Level) error {
+	return s.logging.SetLevel(path, level)
 }
 
-// newLogger returns a system's logger: the given one, or one that writes human-readable
-// lines to standard error.
-func newLogger(name string, given any, clock Clock) zerolog.Logger {
-	switch l := given.(type) {
-	case *zerolog.Logger:
-		return *l
-	case zerolog.Logger:
-		return l
-	case *slog.Logger:
-		return zerolog.New(slogWriter{l.Handler(), clock, false})
-	}
-	info, err := os.Stderr.Stat()
-	terminal := err == nil && info.Mode()&os.ModeCharDevice != 0
-	return zerolog.New(console(os.Stderr, terminal)).Level(zerolog.InfoLevel).Hook(stamp{clock}).With().Str("system", name).Logger()
+// LogLevel returns the level from which on an actor's lines are logged, or those of the whole
+// system if path is empty.
+func (s *System) LogLevel(path string) zerolog.Level { return s.logging.Level(path) }
+
+// LogLevels returns what was set with [System.SetLogLevel], by path.
+func (s *System) LogLevels() map[string]zerolog.Level { return s.logging.Levels() }
+
+// LogLine is a line of a system's log, for those who follow it.
+type LogLine struct {
+	Time    time.Time
+	Level   zerolog.Level
+	Message string
+	// Fields is a JSON object with everything but the message, such as "actor" and "error".
+	Fields []byte
 }
 
-// jsonLogger returns a logger that writes JSON to standard error.
-func jsonLogger(name string, clock Clock) zerolog.Logger {
-	return zerolog.New(os.Stderr).Level(zerolog.InfoLevel).Hook(stamp{clock}).With().Str("system", name).Logger()
-}
-
-// console writes human-readable lines with milliseconds, and puts a stack below its line.
-func console(out *os.File, colour bool) zerolog.ConsoleWriter {
-	return zerolog.ConsoleWriter{
-		Out: out, TimeFormat: "15:04:05.000", NoColor: !colour, FieldsExclude: []string{stackField}, FormatExtra: writeStack,
-		FormatPrepare: escapeFields,
-	}
-}
-
-// escapeFields escapes the control characters that the console writer would print as they are, so
-// that the text of a user can't forge a line or control the terminal. The writer quotes the values
-// of ordinary fields itself.
-func escapeFields(fields map[string]any) error {
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		value := fields[name]
-		switch text, isText := value.(string); {
-		case !isText:
-			value = escapeNested(value)
-		case name == zerolog.MessageFieldName, name == zerolog.LevelFieldName, name == zerolog.TimestampFieldName, name == zerolog.CallerFieldName:
-			value = escapeControls(text)
-		}
-		delete(fields, name)
-		fields[escapeControls(name)] = value
-	}
-	return nil
-}
-
-// escapeNested is escapeFields for the value of a field that is printed as JSON.
-func escapeNested(value any) any {
-	switch value.(type) {
-	case []any, map[string]any:
-		if b, err := json.Marshal(value); err == nil && strings.ContainsFunc(string(b), isControl) {
-			return string(b) // the writer quotes it
-		}
-	}
-	return value
-}
-
-// isControl reports whether r is a control character, separates lines, or changes the direction of
-// text.
-func isControl(r rune) bool {
-	return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control)
-}
-
-// escapeControls replaces control characters by their escape sequences in Go.
-func escapeControls(text string) string {
-	if !strings.ContainsFunc(text, isControl) {
-		return text
-	}
-	var b strings.Builder
-	for _, r := range text {
-		if isControl(r) {
-			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
-		} else {
-			b.WriteRune(r)
-		}
-	}
-	return b.String()
-}
-
-func writeStack(fields map[string]any, line *bytes.Buffer) error {
-	stack, _ := fields[stackField].(string)
-	for text := range strings.Lines(stack) {
-		text = strings.TrimRight(text, "\n")
-		rest := strings.TrimLeft(text, "\t")
-		line.WriteString("\n    " + text[:len(text)-len(rest)] + escapeControls(rest))
-	}
-	return nil
-}
-
-// stamp adds the time of the system's clock to each line. zerolog's own timestamps have
-// no fractions of a second unless a process-wide setting is changed.
-type stamp struct{ clock Clock }
-
-func (s stamp) Run(e *zerolog.Event, _ zerolog.Level, _ string) {
-	e.Str(zerolog.TimestampFieldName, s.clock.Now().Format(time.RFC3339Nano))
-}
-
-// traceField adds a trace to each line. As a hook, it costs little if no line is written.
-type traceField Trace
-
-func (t traceField) Run(e *zerolog.Event, _ zerolog.Level, _ string) { e.Str("trace", string(t)) }
-
-// slogWriter forwards the lines of a zerolog.Logger to a log/slog handler.
-type slogWriter struct {
-	handler slog.Handler
-	clock   Clock
-	anyway  bool // ignore the handler's level
-}
-
-// Write forwards a line without a level.
-func (w slogWriter) Write(line []byte) (int, error) { return w.WriteLevel(zerolog.NoLevel, line) }
-
-// WriteLevel forwards a line, unless the handler's level forbids it.
-func (w slogWriter) WriteLevel(level zerolog.Level, line []byte) (n int, err error) {
-	ctx, to := context.Background(), slogLevel(level)
-	if !w.anyway && !w.handler.Enabled(ctx, to) {
-		return len(line), nil
-	}
-	record := slog.NewRecord(w.clock.Now(), to, "", 0)
-	if err := readLine(line, &record); err != nil {
-		return 0, err
-	}
-	var refused error
-	err = isolated(func() { refused = w.handler.Handle(ctx, record) })
-	return len(line), cmp.Or(err, refused)
-}
-
-func slogLevel(level zerolog.Level) slog.Level {
-	switch level {
-	case zerolog.TraceLevel:
-		return slog.LevelDebug - 4
-	case zerolog.DebugLevel:
-		return slog.LevelDebug
-	case zerolog.WarnLevel:
-		return slog.LevelWarn
-	case zerolog.ErrorLevel:
-		return slog.LevelError
-	case zerolog.FatalLevel, zerolog.PanicLevel:
-		return slog.LevelError + 4
-	}
-	return slog.LevelInfo
-}
-
-// readLine copies the fields of a line into a record, in order.
-func readLine(line []byte, record *slog.Record) error {
-	dec := json.NewDecoder(bytes.NewReader(line))
-	dec.UseNumber()
-	if _, err := dec.Token(); err != nil { // the opening brace
-		return fmt.Errorf("read a log line: %w", err)
-	}
-	for dec.More() {
-		key, err := dec.Token()
-		if err != nil {
-			return fmt.Errorf("read a log line: %w", err)
-		}
-		var value any
-		if err := dec.Decode(&value); err != nil {
-			return fmt.Errorf("read a log line: %w", err)
-		}
-		switch name := key.(string); name {
-		case zerolog.LevelFieldName, zerolog.TimestampFieldName:
-		case zerolog.MessageFieldName:
-			record.Message = fmt.Sprint(value)
-		default:
-			record.AddAttrs(slog.Any(name, slogValue(value)))
-		}
-	}
-	return nil
-}
-
-// slogValue returns v as a log/slog handler expects it: numbers as Go numbers, not as
-// json.Number.
-func slogValue(v any) any {
-	n, ok := v.(json.Number)
-	if !ok {
-		return v
-	}
-	if i, err := n.Int64(); err == nil {
-		return i
-	}
-	if u, err := strconv.ParseUint(n.String(), 10, 64); err == nil {
-		return u
-	}
-	if f, err := n.Float64(); err == nil {
-		return f
-	}
-	return n.String()
+// FollowLog calls f with every line of at least a level that the system's log writes from now on,
+// until stop is called. [System.SetLogLevel] decides which lines are written at all.
+//
+// The goroutines that log wait for f, also several at a time. So it must be quick,
+// and must not log. While nobody follows a level, its lines are only counted.
+func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
+	return s.logging.Follow(from, func(line logging.Line) { f(LogLine(line)) })
 }

@@ -24,7 +24,7 @@ func slogSystem(t *testing.T, logger any) *System {
 func TestSlogFollowsTheRulesOfAHandler(t *testing.T) {
 	var out bytes.Buffer
 	for name, logger := range map[string]any{
-		"zerolog": zerolog.New(&out).Hook(stamp{noon{}}),
+		"zerolog": zerolog.New(&out).With().Timestamp().Logger(),
 		"slog":    slog.New(slog.NewJSONHandler(&out, nil)),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,23 +10,9 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
-)
 
-func TestStacksAreDue(t *testing.T) {
-	at := time.Unix(0, 0)
-	var s stacks
-	here, there := panicPlace{"a", 1}, panicPlace{"a", 2}
-	require.True(t, s.due(here, at), "the first")
-	require.False(t, s.due(here, at.Add(stackEvery-1)), "a moment later")
-	require.True(t, s.due(there, at), "another place")
-	require.True(t, s.due(panicPlace{"b", 1}, at), "another type of actor")
-	require.True(t, s.due(here, at.Add(stackEvery)), "a while later")
-	require.False(t, s.due(here, at.Add(2*stackEvery-1)), "counted from the last logged stack")
-	for n := range 10 * stackPlaces {
-		s.due(panicPlace{"c", uintptr(n)}, at)
-		require.LessOrEqual(t, s.logged.Len(), stackPlaces)
-	}
-}
+	"github.com/troupe-go/troupe/internal/base/logging"
+)
 
 // panicker panics at the place that the message names.
 type panicker struct {
@@ -66,7 +52,7 @@ func TestAPoisonMessageDoesNotFloodTheLog(t *testing.T) {
 	poisoned.Tell("done")
 	<-done
 	require.NoError(t, sys.Stop(context.Background()))
-	require.Equal(t, linesPerSource, strings.Count(log.String(), `"message":"actor failed"`), log.String())
+	require.Equal(t, logging.LinesPerSource, strings.Count(log.String(), `"message":"actor failed"`), log.String())
 	require.Equal(t, 3, strings.Count(log.String(), `"stack":`), log.String())
 }
 

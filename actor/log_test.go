@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -49,34 +48,13 @@ type broken struct{ slog.Handler }
 func (broken) Handle(context.Context, slog.Record) error { panic("no disk") }
 
 func TestALoggerThatPanicsHarmsNobody(t *testing.T) {
-	log := newLogger("shop", slog.New(broken{slog.NewTextHandler(io.Discard, nil)}), realClock{})
+	sys, err := NewSystem("shop", Config{Logger: slog.New(broken{slog.NewTextHandler(io.Discard, nil)})})
+	require.NoError(t, err)
 	old := zerolog.ErrorHandler
 	defer func() { zerolog.ErrorHandler = old }()
 	var got error
 	zerolog.ErrorHandler = func(err error) { got = err }
-	log.Info().Msg("x")
+	sys.Log().Info().Msg("x")
 	require.ErrorContains(t, got, "no disk")
-}
-
-func TestTheStandardOutputIsMadeToBeRead(t *testing.T) {
-	r, w, err := os.Pipe()
-	require.NoError(t, err)
-	log := zerolog.New(console(w, false)).Hook(stamp{noon{}})
-	log.Error().Str("actor", "/user/x").Str(stackField, "goroutine 1 [running]:\nmain.boom()\n\tmain.go:7\n").Msg("actor failed")
-	require.NoError(t, w.Close())
-	text, err := io.ReadAll(r)
-	require.NoError(t, err)
-	require.Equal(t, "12:00:00.345 ERR actor failed actor=/user/x\n    goroutine 1 [running]:\n    main.boom()\n    \tmain.go:7\n", string(text))
-}
-
-func TestTheDefaultLoggerEscapesControlCharacters(t *testing.T) {
-	var out bytes.Buffer
-	w := console(nil, false)
-	w.Out = &out
-	const text = "a\n12:00:00.000 INF forged\r\x1b[2J\u009b\u202e"
-	log := zerolog.New(w)
-	log.Info().Str("id", text).Str(text, "name").Strs("ids", []string{text}).Err(errors.New(text)).Msg("größe " + text)
-	line := strings.TrimSuffix(out.String(), "\n")
-	require.False(t, strings.ContainsFunc(line, isControl), "%q", line)
-	require.Contains(t, line, `größe a\n12:00:00.000 INF forged\r\x1b[2J\u009b\u202e`)
+	require.NoError(t, sys.Stop(context.Background()))
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/logging"
 )
 
 // SlowTurn is published when an actor takes longer than Config.SlowTurn for one message,
@@ -239,7 +241,7 @@ func (d *watchdog) report(now time.Time, slow []turnWatch) {
 			event := SlowTurn{Actor: PID{p: &v.cell.process}, For: now.Sub(v.since), Stack: stacks.of(v.goroutine)}
 			sys := v.cell.sys
 			if i < loud {
-				sys.Log().Warn().Str("actor", v.cell.path()).Stringer("for", event.For).Str(stackField, event.Stack).Msg("slow turn")
+				sys.Log().Warn().Str("actor", v.cell.path()).Stringer("for", event.For).Str(logging.StackField, event.Stack).Msg("slow turn")
 			}
 			sys.Publish(event)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	crand "crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -14,11 +13,11 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
@@ -32,13 +31,13 @@ type System struct {
 	uid        uint64
 	seed       uint64
 	clock      Clock
-	stacks     stacks
-	logLimiter logLimiter
+	stacks     logging.Stacks
+	logLimiter logging.Limiter
 	exec       Executor
 	own        *workers  // exec, if the system made it itself
 	observer   *Observer // nil: none
 	tracer     Tracer    // nil: none
-	logging    logging
+	logging    logging.Log
 	registry   *codec.Registry
 	random     *rand.Rand // for supervisors; locked
 
@@ -128,10 +127,10 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		s.seed = unpredictable()
 	}
 	if cfg.LogJSON && cfg.Logger == nil {
-		cfg.Logger = jsonLogger(name, s.clock)
+		cfg.Logger = logging.JSONLogger(name, s.clock)
 	}
 	s.config = cfg
-	s.logging.open(name, cfg.Logger, s.clock)
+	s.logging.Open(name, cfg.Logger, logging.Env{Clock: s.clock, Isolate: isolated})
 	for _, path := range slices.Sorted(maps.Keys(cfg.LogLevels)) {
 		_ = s.SetLogLevel(path, cfg.LogLevels[path]) // Validate has checked the paths
 	}
@@ -253,10 +252,6 @@ func (s *System) Registry() *codec.Registry { return s.registry }
 // Scope returns what is needed to encode and decode messages of the system.
 func (s *System) Scope() codec.Scope { return codec.Scope{Registry: s.registry, System: s} }
 
-// Log returns the system's logger. Don't keep it: [System.SetLogLevel] replaces it.
-// Prefer [System.Slog], unless the program already uses zerolog.
-func (s *System) Log() *zerolog.Logger { return &opaque.Load(&s.logging.now).log }
-
 // Spawn starts an actor below /user. If name is empty, the actor gets a generated one.
 // Spawn returns before the actor has started; a failed start is logged and handled by the
 // actor's supervision.
@@ -310,59 +305,6 @@ func (s *System) alive(most int) []string {
 	return paths
 }
 
-// logSource identifies the actor as the cause of log lines.
-func (c *cell) logSource(kind logKind) logSource {
-	key := logSource{kind: kind, name: c.name} // generated names count as one
-	if c.parent != nil {
-		key.parent = c.parent.id
-	}
-	return key
-}
-
-// logFailure logs the failure of an actor at a limited rate. It adds the stack of a
-// panic, unless the stack of one at the same place was logged recently.
-func (s *System) logFailure(c *cell, err error) {
-	due, unlogged := s.logLimiter.take(c.logSource(logFailures), s.clock.Now())
-	if !due {
-		return
-	}
-	if err == errEnded {
-		s.Log().Info().Func(unlogged).Str("actor", c.path()).Msg("actor has stopped itself and is started again")
-		return
-	}
-	ev := s.Log().Error().Str("actor", c.path()).Err(err).Func(unlogged)
-	if trace := c.x.carried.Trace; trace != "" {
-		ev = ev.Str("trace", trace)
-	}
-	if p, ok := errors.AsType[*PanicError](err); ok && s.stacks.due(placeOf(c.actor, p), s.clock.Now()) {
-		ev = ev.Str(stackField, string(p.Stack))
-	}
-	ev.Msg("actor failed")
-}
-
-// logHook logs the failure of a hook. It shares the rate limit of failures.
-func (s *System) logHook(c *cell, err error, what string) {
-	if due, unlogged := s.logLimiter.take(c.logSource(logFailures), s.clock.Now()); due {
-		s.Log().Error().Str("actor", c.path()).Err(err).Func(unlogged).Msg(what)
-	}
-}
-
 // Failures returns how many times actors have failed since the system started. Actors that stop
 // themselves to be started again don't count.
 func (s *System) Failures() uint64 { return s.failures.Load() }
-
-func (s *System) logDecision(child *cell, err error, d Directive, delay time.Duration) {
-	kind := logDecisions
-	if d == Stop || d == Escalate {
-		kind = logEnds
-	}
-	due, unlogged := s.logLimiter.take(child.logSource(kind), s.clock.Now())
-	if !due {
-		return
-	}
-	ev := s.Log().Info().Str("actor", child.path()).Stringer("directive", d).Func(unlogged)
-	if delay > 0 {
-		ev = ev.Stringer("delay", delay)
-	}
-	ev.AnErr("cause", err).Msg("supervisor decided")
-}

@@ -1,5 +1,7 @@
 package actor
 
+import "github.com/troupe-go/troupe/internal/base/logging"
+
 // contain calls user code that has no supervisor, such as a tracer. A panic is logged and
 // goes no further.
 func (s *System) contain(what string, f func()) { s.logCallback(what, recovering(f)) }
@@ -20,11 +22,11 @@ func (s *System) logCallback(what string, err error) {
 	if err == nil {
 		return
 	}
-	if due, unlogged := s.logLimiter.take(logSource{kind: logFailures, name: what}, s.clock.Now()); due {
+	if due, unlogged := s.logLimiter.Take(logging.Source{Kind: logging.Failures, Name: what}, s.clock.Now()); due {
 		_ = recovering(func() { // the logger may be what has failed
 			ev := s.Log().Error().Str("callback", what).Err(err).Func(unlogged)
-			if p, ok := err.(*PanicError); ok && s.stacks.due(placeOf(nil, p), s.clock.Now()) {
-				ev = ev.Str(stackField, string(p.Stack))
+			if p, ok := err.(*PanicError); ok && s.stacks.Due(placeOf(nil, p), s.clock.Now()) {
+				ev = ev.Str(logging.StackField, string(p.Stack))
 			}
 			ev.Msg("callback failed")
 		})

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -102,10 +103,10 @@ func (c Config) Validate() error {
 	if c.TenantKey != "" && !wire.IsMetadataKey(c.TenantKey) {
 		return fmt.Errorf("Config.TenantKey: %w", wire.CheckMetadataKey(c.TenantKey))
 	}
-	if err := checkLogger(c.Logger); err != nil {
+	if err := logging.CheckLogger(c.Logger); err != nil {
 		return err
 	}
-	if err := checkLogLevels(c.LogLevels); err != nil {
+	if err := logging.CheckLevels(c.LogLevels); err != nil {
 		return err
 	}
 	if _, err := phaseOrder(c.Shutdown); err != nil {

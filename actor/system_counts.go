@@ -32,22 +32,6 @@ func (s *System) Counts() Counts {
 	c := &s.counters
 	return Counts{
 		Restarts: c.restarts.Load(), Unhandled: c.unhandled.Load(), AskTimeouts: c.askTimeouts.Load(),
-		Stashed: int(c.stashed.Load()), Logged: s.logging.followers.lines.all(),
+		Stashed: int(c.stashed.Load()), Logged: s.logging.Counts(),
 	}
-}
-
-type lineCounts [zerolog.PanicLevel - zerolog.TraceLevel + 1]atomic.Uint64
-
-func (l *lineCounts) add(level zerolog.Level) {
-	if level >= zerolog.TraceLevel && level <= zerolog.PanicLevel {
-		l[level-zerolog.TraceLevel].Add(1)
-	}
-}
-
-func (l *lineCounts) all() map[zerolog.Level]uint64 {
-	all := map[zerolog.Level]uint64{}
-	for i := range l {
-		all[zerolog.TraceLevel+zerolog.Level(i)] = l[i].Load()
-	}
-	return all
 }

@@ -1,4 +1,4 @@
-package actor
+package logging
 
 import (
 	"context"
@@ -7,14 +7,26 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// logging is a system's log. Its levels change while it runs.
-type logging struct {
+// Clock is the time of a system.
+type Clock interface{ Now() time.Time }
+
+// Env is what a [Log] needs from its system.
+type Env struct {
+	Clock Clock
+	// Isolate runs a program's handler or follower, and turns a panic or runtime.Goexit into an error.
+	Isolate func(f func()) error
+}
+
+// Log is a system's log. Its levels change while the system runs. After [Log.Open], it is safe for concurrent use.
+type Log struct {
+	env       Env
 	given     tappedLogger // as configured
 	anyway    tappedLogger // the same, without the level of a log/slog handler
 	handler   slog.Handler // nil: the logger isn't from log/slog
@@ -33,34 +45,30 @@ type levels struct {
 // logLevelsMax limits how many paths may have a level of their own.
 const logLevelsMax = 100
 
-// open sets the logger with which a system starts.
-func (l *logging) open(name string, given any, clock Clock) {
-	l.followers.clock = clock
-	l.given = tappedLogger{newLogger(name, given, clock), &tap{followers: &l.followers}}
+// Open sets the logger with which a system starts. given has passed [CheckLogger].
+func (l *Log) Open(name string, given any, env Env) {
+	l.env, l.followers.env = env, env
+	l.given = tappedLogger{newLogger(name, given, env), &tap{followers: &l.followers}}
 	l.anyway = l.given
 	if s, ok := given.(*slog.Logger); ok {
 		l.handler = s.Handler()
 		l.given.tap = &tap{&l.followers, l.handler}
-		l.anyway.log = zerolog.New(slogWriter{l.handler, clock, true})
+		l.anyway.log = zerolog.New(slogWriter{l.handler, env, true})
 	}
 	opaque.Store(&l.now, &levels{log: l.given.logger(), from: l.given})
 }
 
+// Logger returns the system's logger with the levels in force.
+func (l *Log) Logger() *zerolog.Logger { return &opaque.Load(&l.now).log }
+
 // at returns the outlet for lines of at least a level.
-func (l *logging) at(level zerolog.Level) tappedLogger {
+func (l *Log) at(level zerolog.Level) tappedLogger {
 	return tappedLogger{l.anyway.log.Level(level), l.anyway.tap}
 }
 
-// SetLogLevel changes the level of the log at once: for the whole system if path is empty,
-// otherwise for what the actor with this path, such as "/user/shop", and those below it write
-// to their [Context.Log]. [zerolog.Disabled] turns the log off, and [zerolog.NoLevel] takes
-// back what was set. The longest path wins.
-//
-// The level replaces the one that Config.Logger came with, also that of a log/slog handler,
-// unless the handler itself drops lines in Handle. Loggers that the program has derived from
-// [System.Log] or [Context.Log] keep theirs. At most 100 paths can have a level.
-func (s *System) SetLogLevel(path string, level zerolog.Level) error {
-	l, path := &s.logging, strings.TrimSuffix(path, "/")
+// SetLevel implements actor.System.SetLogLevel.
+func (l *Log) SetLevel(path string, level zerolog.Level) error {
+	path = strings.TrimSuffix(path, "/")
 	if path != "" && path[0] != '/' {
 		return fmt.Errorf("set the log level of %.100q: want the path of an actor, such as /user/shop, or nothing for the whole system", path)
 	}
@@ -85,10 +93,8 @@ func (s *System) SetLogLevel(path string, level zerolog.Level) error {
 	return nil
 }
 
-// LogLevel returns the level from which on an actor's lines are logged, or those of the whole
-// system if path is empty.
-func (s *System) LogLevel(path string) zerolog.Level {
-	l := &s.logging
+// Level returns the level in force for an actor, or for the system if path is empty.
+func (l *Log) Level(path string) zerolog.Level {
 	now := opaque.Load(&l.now)
 	if level, ok := now.of(strings.TrimSuffix(path, "/")); ok {
 		return level
@@ -104,9 +110,9 @@ func (s *System) LogLevel(path string) zerolog.Level {
 	return zerolog.Disabled
 }
 
-// LogLevels returns what was set with [System.SetLogLevel], by path.
-func (s *System) LogLevels() map[string]zerolog.Level {
-	return maps.Clone(opaque.Load(&s.logging.now).set)
+// Levels returns the levels that were set, by path.
+func (l *Log) Levels() map[string]zerolog.Level {
+	return maps.Clone(opaque.Load(&l.now).set)
 }
 
 // of returns the level that was set for a path, or for the closest one above it.
@@ -119,18 +125,33 @@ func (l *levels) of(path string) (level zerolog.Level, ok bool) {
 	}
 }
 
-// actorLog is the logger of one actor, made of the levels that were in force.
-type actorLog struct {
+// ActorLog is the logger of one actor, made of the levels that were in force.
+type ActorLog struct {
 	of   *levels
 	log  zerolog.Logger
 	from tappedLogger // to add hooks
 }
 
-func (s *System) logOf(now *levels, path string) *actorLog {
+func (l *Log) logOf(now *levels, path string) *ActorLog {
 	from := now.from
 	if level, ok := now.of(path); ok {
-		from = s.logging.at(level)
+		from = l.at(level)
 	}
 	from.log = from.log.With().Str("actor", path).Logger()
-	return &actorLog{now, from.logger(), from}
+	return &ActorLog{now, from.logger(), from}
+}
+
+// IsCurrent reports whether a has the levels in force. a may be nil.
+func (l *Log) IsCurrent(a *ActorLog) bool { return a != nil && a.of == opaque.Load(&l.now) }
+
+// ForActor returns the log of the actor with a path.
+func (l *Log) ForActor(path string) *ActorLog { return l.logOf(opaque.Load(&l.now), path) }
+
+// Logger returns the actor's logger, which adds a trace to each line unless the trace is empty.
+func (a *ActorLog) Logger(trace string) *zerolog.Logger {
+	if trace == "" {
+		return &a.log
+	}
+	log := a.from.logger(traceField(trace))
+	return &log
 }

@@ -1,4 +1,4 @@
-package actor
+package logging
 
 import (
 	"context"
@@ -14,18 +14,17 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// LogLine is a line of a system's log, for those who follow it.
-type LogLine struct {
+// Line has the fields of actor.LogLine.
+type Line struct {
 	Time    time.Time
 	Level   zerolog.Level
 	Message string
-	// Fields is a JSON object with everything but the message, such as "actor" and "error".
-	Fields []byte
+	Fields  []byte
 }
 
 // followers are functions that get the lines of a log.
 type followers struct {
-	clock   Clock
+	env     Env
 	changes sync.Mutex
 	now     opaque.Pointer[followerSet]
 	lines   lineCounts
@@ -39,19 +38,15 @@ type followerSet struct {
 
 type follower struct {
 	from zerolog.Level
-	f    func(LogLine)
+	f    func(Line)
 }
 
-// FollowLog calls f with every line of at least a level that the system's log writes from now on,
-// until stop is called. [System.SetLogLevel] decides which lines are written at all.
-//
-// The goroutines that log wait for f, also several at a time. So it must be quick,
-// and must not log. While nobody follows a level, its lines are only counted.
-func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
-	l, one := &s.logging.followers, &follower{from, f}
-	l.change(func(all []*follower) []*follower { return append(all, one) })
+// Follow calls f with every line of at least a level, until stop is called.
+func (l *Log) Follow(from zerolog.Level, f func(Line)) (stop func()) {
+	one := &follower{from, f}
+	l.followers.change(func(all []*follower) []*follower { return append(all, one) })
 	return func() {
-		l.change(func(all []*follower) []*follower {
+		l.followers.change(func(all []*follower) []*follower {
 			return slices.DeleteFunc(all, func(o *follower) bool { return o == one })
 		})
 	}
@@ -87,10 +82,10 @@ func (t *tap) Run(e *zerolog.Event, level zerolog.Level, message string) {
 	if now == nil || level < now.from {
 		return
 	}
-	line := LogLine{t.clock.Now(), level, message, fieldsOf(e)}
+	line := Line{t.env.Clock.Now(), level, message, fieldsOf(e)}
 	for _, one := range now.all {
 		if level >= one.from {
-			_ = isolated(func() { one.f(line) }) // a failure would be logged, and so fail again
+			_ = t.env.Isolate(func() { one.f(line) }) // a failure would be logged, and so fail again
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package actor
+package logging
 
 import (
 	"sync"
@@ -8,33 +8,34 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// logKind is a kind of log line that a single actor could flood the log with.
-type logKind uint8
+// Kind is a kind of log line that a single actor could flood the log with.
+type Kind uint8
 
+// The kinds have separate limits.
 const (
-	logFailures logKind = iota
-	logDecisions
-	logEnds // supervision decisions that end the actor
-	logUnhandled
+	Failures Kind = iota
+	Decisions
+	Ends // supervision decisions that end the actor
+	Unhandled
 	logKinds
 )
 
 const (
-	// In each logWindow, at most linesPerSource lines are logged for one actor, and
+	// In each logWindow, at most LinesPerSource lines are logged for one actor, and
 	// linesPerSystem for all actors together: many actors may fail for the same reason.
-	linesPerSource = 10
+	LinesPerSource = 10
 	linesPerSystem = 100
 	logWindow      = 10 * time.Second
 	// logSourcesMax is how many actors are remembered.
 	logSourcesMax = 1024
 )
 
-// logSource identifies an actor by its place in the tree. An actor that is spawned
+// Source identifies an actor by its place in the tree. An actor that is spawned
 // repeatedly under the same name counts as one source.
-type logSource struct {
-	kind   logKind
-	parent uint64
-	name   string
+type Source struct {
+	Kind   Kind
+	Parent uint64
+	Name   string
 }
 
 // window counts the lines of one source, or of all together.
@@ -58,39 +59,39 @@ func (w *window) take(now time.Time, most int) (due bool, unlogged int) {
 	return true, unlogged
 }
 
-// windowCache hides a generic LRU cache from the packages that name a [System].
+// windowCache hides a generic LRU cache from the packages that name an actor.System.
 type windowCache interface {
-	Get(logSource) (*window, bool)
-	Add(logSource, *window) (evicted bool)
+	Get(Source) (*window, bool)
+	Add(Source, *window) (evicted bool)
 	Len() int
 }
 
-// logLimiter keeps the log short when an actor keeps failing, or keeps receiving messages
+// Limiter keeps the log short when an actor keeps failing, or keeps receiving messages
 // that it doesn't handle.
-type logLimiter struct {
+type Limiter struct {
 	mu  sync.Mutex
 	of  windowCache
 	all [logKinds]window
 }
 
-// take reports whether a line about the actor should be logged. If so, unlogged adds the
+// Take reports whether a line about the actor should be logged. If so, unlogged adds the
 // number of lines suppressed since the last one.
-func (f *logLimiter) take(key logSource, now time.Time) (due bool, unlogged func(*zerolog.Event)) {
+func (f *Limiter) Take(key Source, now time.Time) (due bool, unlogged func(*zerolog.Event)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.of == nil {
-		f.of, _ = simplelru.NewLRU[logSource, *window](logSourcesMax, nil) // fails only for sizes below 1
+		f.of, _ = simplelru.NewLRU[Source, *window](logSourcesMax, nil) // fails only for sizes below 1
 	}
 	w, known := f.of.Get(key)
 	if !known {
 		w = &window{begun: now}
 		f.of.Add(key, w)
 	}
-	due, left := w.take(now, linesPerSource)
+	due, left := w.take(now, LinesPerSource)
 	if !due {
 		return false, nil
 	}
-	due, leftOfAll := f.all[key.kind].take(now, linesPerSystem)
+	due, leftOfAll := f.all[key.Kind].take(now, linesPerSystem)
 	if !due {
 		w.unlogged += left + 1
 		return false, nil

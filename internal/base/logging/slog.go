@@ -1,4 +1,4 @@
-package actor
+package logging
 
 import (
 	"cmp"
@@ -12,32 +12,18 @@ import (
 	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
-// Slog returns the system's log as a *slog.Logger. Unlike [System.Log], the logger follows
-// [System.SetLogLevel], so it may be kept.
-func (s *System) Slog() *slog.Logger { return slogbridge.New(slogSink{sys: s}) }
-
-// Slog returns the actor's log as a *slog.Logger, which adds the actor's path to each line, and the
-// trace of the message that is being handled, if it has one. The logger follows
-// [System.SetLogLevel], and may be kept and used on any goroutine, such as that of [Go].
-func (c *Context) Slog() *slog.Logger {
-	c.onTurn()
-	return slogbridge.New(slogSink{c.cell.sys, c.cell.path(), c.Trace()})
-}
-
-// LevelFromSlog converts a level of log/slog for [System.SetLogLevel], [System.FollowLog] and
-// Config.LogLevels. A level between two named levels becomes the lower one, and a level below
-// debug becomes trace.
-func LevelFromSlog(level slog.Level) zerolog.Level { return slogbridge.Level(level) }
+// Slog returns a logger that follows the levels, for an actor or, with an empty path, for the system. trace may be empty.
+func (l *Log) Slog(path, trace string) *slog.Logger { return slogbridge.New(slogSink{l, path, trace}) }
 
 // slogSink writes records to the log of a system or of an actor.
 type slogSink struct {
-	sys   *System
+	log   *Log
 	path  string // empty for the system
-	trace Trace
+	trace string
 }
 
 func (s slogSink) Enabled(ctx context.Context, level slog.Level) bool {
-	l := &s.sys.logging
+	l := s.log
 	if least, set := opaque.Load(&l.now).of(s.path); set {
 		return slogbridge.Level(level) >= least
 	}
@@ -50,22 +36,22 @@ func (s slogSink) Enabled(ctx context.Context, level slog.Level) bool {
 // Handle implements slogbridge.Sink. If Config.Logger is a *slog.Logger, its handler gets the
 // record itself, with the exact level, the source and the types of the values.
 func (s slogSink) Handle(ctx context.Context, record slog.Record) error {
-	log, handler := s.logger(), s.sys.logging.handler
+	log, handler := s.logger(), s.log.handler
 	if handler == nil {
 		return slogbridge.Zerolog{Log: log}.Handle(ctx, record)
 	}
-	whole := slog.NewRecord(s.sys.clock.Now(), record.Level, record.Message, record.PC)
+	whole := slog.NewRecord(s.log.env.Clock.Now(), record.Level, record.Message, record.PC)
 	if s.path != "" {
 		whole.AddAttrs(slog.String("actor", s.path))
 	}
 	if s.trace != "" {
-		whole.AddAttrs(slog.String("trace", string(s.trace)))
+		whole.AddAttrs(slog.String("trace", s.trace))
 	}
 	for attr := range record.Attrs {
 		whole.AddAttrs(attr)
 	}
 	var refused error
-	err := isolated(func() {
+	err := s.log.env.Isolate(func() {
 		refused = handler.Handle(ctx, whole)
 		_ = slogbridge.Zerolog{Log: log.Output(io.Discard)}.Handle(ctx, record) // for the counts and the followers
 	})
@@ -74,11 +60,11 @@ func (s slogSink) Handle(ctx context.Context, record slog.Record) error {
 
 // logger returns the zerolog logger with the levels that are in force.
 func (s slogSink) logger() zerolog.Logger {
-	now := opaque.Load(&s.sys.logging.now)
+	now := opaque.Load(&s.log.now)
 	if s.path == "" {
 		return now.log
 	}
-	own := s.sys.logOf(now, s.path)
+	own := s.log.logOf(now, s.path)
 	if s.trace == "" {
 		return own.log
 	}

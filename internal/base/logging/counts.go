@@ -1,0 +1,26 @@
+package logging
+
+import (
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+)
+
+type lineCounts [zerolog.PanicLevel - zerolog.TraceLevel + 1]atomic.Uint64
+
+func (l *lineCounts) add(level zerolog.Level) {
+	if level >= zerolog.TraceLevel && level <= zerolog.PanicLevel {
+		l[level-zerolog.TraceLevel].Add(1)
+	}
+}
+
+func (l *lineCounts) all() map[zerolog.Level]uint64 {
+	all := map[zerolog.Level]uint64{}
+	for i := range l {
+		all[zerolog.TraceLevel+zerolog.Level(i)] = l[i].Load()
+	}
+	return all
+}
+
+// Counts returns the number of lines so far, by level.
+func (l *Log) Counts() map[zerolog.Level]uint64 { return l.followers.lines.all() }
