@@ -134,7 +134,7 @@ func (s *System) callObserver(a *Activity) {
 // observe shows a message to the observer's Send and returns the one to deliver.
 func (s *System) observe(to *process, env envelope) (envelope, error) {
 	if s.sendable != nil {
-		env.msg = s.sendable.sending(to, env)
+		env.msg = s.checkReply(to, env)
 	}
 	if s.observer.Send == nil || isDrain(env.msg) {
 		return env, nil
@@ -176,7 +176,7 @@ func (c *cell) observeHandling(env envelope, own bool) {
 	}
 	_, msg := plain(PID{}, env.msg)
 	if c.sys.sendable != nil {
-		c.sys.sendable.handling(&c.process, env.from, msg)
+		c.sys.sendable.Handling(&c.process, env.from, msg)
 	}
 	c.sys.act(Activity{Kind: ActivityHandled, Actor: PID{p: &c.process}, Other: PID{p: env.from}, Message: msg, Own: own})
 }

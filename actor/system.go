@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 // System is a tree of actors with everything they share. Make one with [NewSystem]; a
@@ -78,7 +79,7 @@ type System struct {
 	types       actorTypes
 	backlogs    backlogs
 	notices     notices
-	sendable    *sendableCheck // nil: none
+	sendable    *sendable.Checker // nil: none
 	mistakes    mistakes
 	proxies     opaque.Map // from an actor's process to its contract.Explainer
 	standIns    opaque.Map // from an actor's process to that of the stand-in in front of the actor

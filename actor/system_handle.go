@@ -13,7 +13,7 @@ func (s *System) registerHandle() {
 		Account: s.account, Gates: &s.gates.Node, Budget: s.shutdown.budget, Mistakes: &s.mistakes.Reporter,
 	}
 	if s.sendable != nil {
-		h.Sendable = s.sendable.request
+		h.Sendable = s.checkSent
 	}
 	_, _ = Extension(s, func(*System) (*handle.System[PID], error) { return h, nil }) // creation can't fail
 }

@@ -1,5 +1,5 @@
-// Package sendable connects the components that may run on other nodes to the check behind
-// actor.Observer.Unsendable.
+// Package sendable is the check behind actor.Observer.Unsendable: it finds the messages, replies and errors that
+// couldn't be encoded if their component ran on another node.
 //
 // A component gets the system's [Check] when it starts:
 //
