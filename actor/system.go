@@ -15,13 +15,13 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/base/shutdown"
 )
 
 // System is a tree of actors with everything they share. Make one with [NewSystem]; a
@@ -73,7 +73,7 @@ type System struct {
 	counters    counters
 	askLimits   askLimits
 	suspended   suspendedActors
-	shutdown    shutdown
+	shutdown    *shutdown.Coordinator
 	gone        Latch
 	life        *ending.Context // ends after gone has opened
 	types       actorTypes
@@ -115,9 +115,8 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		temps: newTemps(stripesFor(cfg), cfg.Seed), askLimits: make(askLimits, stripesFor(cfg)),
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
-	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
+	s.life = ending.New()
 	s.provideGates(cfg.TenantKey)
-	s.shutdown.budget = &budget.Budget{}
 	s.openAccount(cfg.MailboxBytes)
 	s.remoteWatches.clock, s.remoteWatches.pacer = s.clock, pace.New(s.clock)
 	if s.exec == nil {
@@ -131,6 +130,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		cfg.Logger = logging.JSONLogger(name, s.clock)
 	}
 	s.config = cfg
+	s.shutdown = s.newShutdown(order)
 	s.logging.Open(name, cfg.Logger, logging.Env{Clock: s.clock, Isolate: isolated})
 	for _, path := range slices.Sorted(maps.Keys(cfg.LogLevels)) {
 		_ = s.SetLogLevel(path, cfg.LogLevels[path]) // Validate has checked the paths

@@ -9,7 +9,7 @@ func core(dir string) bool {
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence", "internal/local", "internal/wire",
 		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/roster",
 		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/opaque", "internal/base/overload", "internal/base/phi",
-		"internal/base/logging", "internal/base/sendable",
+		"internal/base/logging", "internal/base/sendable", "internal/base/shutdown",
 		"internal/base/budget", "internal/base/pace", "internal/base/secret", "internal/warm",
 	} {
 		if within(dir, tree) {

@@ -1,0 +1,171 @@
+package shutdown
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/base/budget"
+)
+
+// Phase has the settings of a phase; see actor.PhaseConfig.
+type Phase struct {
+	Timeout time.Duration
+	// Reserve is the time that earlier phases leave for this phase.
+	Reserve          time.Duration
+	Disabled, Strict bool
+}
+
+// Config describes the shutdown of a system.
+type Config struct {
+	// Order has the names of all phases; see [Order].
+	Order []string
+	// Describe returns the settings of a phase.
+	Describe func(name string) Phase
+	// StopBudget and StopTimeout are those of actor.Config.
+	StopBudget, StopTimeout time.Duration
+}
+
+// The budget of a stop reserves these times for what follows the phases.
+const (
+	actorsReserve = time.Second
+	StoresReserve = time.Second // for the program, which closes its stores when Stop has returned
+)
+
+// Coordinator runs the phases of one system. It is safe for concurrent use.
+type Coordinator struct {
+	sys      System
+	cfg      Config
+	budget   *budget.Budget
+	held     Latch // the shutdown has waited for a hold
+	finished Latch // all phases have run
+
+	mu      sync.Mutex             // guards the fields below
+	tasks   map[string][]*stopTask // by phase
+	past    map[string]bool
+	begun   bool
+	reason  string
+	failure error
+	holds   []hold
+}
+
+// New returns the coordinator of a running system.
+func New(sys System, cfg Config) *Coordinator {
+	return &Coordinator{
+		sys: sys, cfg: cfg, budget: &budget.Budget{}, held: sys.NewLatch(), finished: sys.NewLatch(),
+		tasks: map[string][]*stopTask{}, past: map[string]bool{},
+	}
+}
+
+// Budget returns the budget that the phases share.
+func (c *Coordinator) Budget() *budget.Budget { return c.budget }
+
+// Has reports whether a phase exists.
+func (c *Coordinator) Has(phase string) bool { return slices.Contains(c.cfg.Order, phase) }
+
+type stopTask struct {
+	shutdown *Coordinator
+	phase    string
+	name     string
+	run      func(context.Context) error
+}
+
+// cancel removes the task if it hasn't started, and reports whether it did.
+func (t *stopTask) cancel() bool {
+	c := t.shutdown
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.Index(c.tasks[t.phase], t)
+	if i < 0 {
+		return false
+	}
+	c.tasks[t.phase] = slices.Delete(slices.Clone(c.tasks[t.phase]), i, i+1)
+	return true
+}
+
+// Add adds a task to an existing phase, unless the phase has begun.
+func (c *Coordinator) Add(phase, name string, run func(context.Context) error) (cancel func() bool, added bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.past[phase] {
+		return nil, false
+	}
+	t := &stopTask{shutdown: c, phase: phase, name: name, run: run}
+	c.tasks[phase] = append(c.tasks[phase], t)
+	return t.cancel, true
+}
+
+// Begin runs the phases in the background, and then stops the actors. It returns false if the shutdown has begun before.
+func (c *Coordinator) Begin(reason string) bool { return c.BeginAt(c.cfg.Order[0], reason) }
+
+// BeginAt is Begin that skips the phases before an existing phase.
+func (c *Coordinator) BeginAt(from, reason string) bool {
+	order := c.cfg.Order[slices.Index(c.cfg.Order, from):]
+	c.mu.Lock()
+	if c.begun {
+		c.mu.Unlock()
+		return false
+	}
+	c.begun, c.reason = true, reason
+	c.budget.Begin(c.sys.Now(), c.cfg.StopBudget, c.reserveFor(order))
+	c.mu.Unlock()
+	c.sys.Log().Info().Str("reason", reason).Msg("system is stopping")
+	c.sys.Go(func() {
+		for _, p := range order {
+			err := c.runPhase(p)
+			c.awaitHolds()
+			if err != nil {
+				c.fail(err)
+				break
+			}
+		}
+		c.budget.Enter(budget.Stage{Timeout: c.cfg.StopTimeout, Reserve: actorsReserve, Later: StoresReserve})
+		c.finished.Open()
+		c.sys.StopActors()
+	})
+	return true
+}
+
+// OnFinished calls f when the phases have ended. f must not block.
+func (c *Coordinator) OnFinished(f func()) { c.finished.Notify(f) }
+
+func (c *Coordinator) fail(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failure = err
+}
+
+// Status is the progress of a shutdown.
+type Status struct {
+	Begun  bool
+	Reason string
+	// Failure is the error of the strict phase that has ended the phases early, or nil.
+	Failure error
+}
+
+// Status returns the current progress.
+func (c *Coordinator) Status() Status {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Status{Begun: c.begun, Reason: c.reason, Failure: c.failure}
+}
+
+// reserveFor returns the time to reserve for those of some phases that have tasks, and for what follows the last phase.
+// The caller holds mu.
+func (c *Coordinator) reserveFor(phases []string) time.Duration {
+	sum := actorsReserve + StoresReserve
+	for _, p := range phases {
+		if phase := c.cfg.Describe(p); len(c.tasks[p]) > 0 && !phase.Disabled {
+			sum += phase.Reserve
+		}
+	}
+	return sum
+}
+
+// stageOf returns a phase as a stage of the budget. The caller holds mu.
+func (c *Coordinator) stageOf(p string) budget.Stage {
+	phase := c.cfg.Describe(p)
+	later := c.cfg.Order[slices.Index(c.cfg.Order, p)+1:]
+	return budget.Stage{Name: p, Timeout: phase.Timeout, Reserve: phase.Reserve, Later: c.reserveFor(later)}
+}
