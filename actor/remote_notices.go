@@ -186,11 +186,11 @@ func (m *askCancelled) DecodeWire(_ codec.Scope, b []byte) error {
 }
 
 func (m askHandlerFailed) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendString(b, boundedText(m.cause)), nil
+	return wire.AppendString(b, wire.BoundedErrorText(m.cause)), nil
 }
 
 func (m *askHandlerFailed) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.cause = boundedText(r.String())
+	m.cause = wire.BoundedErrorText(r.String())
 	return r.Err()
 }

@@ -32,7 +32,7 @@ type RemoteError struct {
 	Text   string
 	causes []error
 
-	abandoned bool // see factAbandoned
+	abandoned bool // see wire.FactAbandoned
 }
 
 // Error returns the text of the original error.
@@ -40,34 +40,6 @@ func (e *RemoteError) Error() string { return e.Text }
 
 // Unwrap returns the errors that errors.Is and errors.As recognise.
 func (e *RemoteError) Unwrap() []error { return e.causes }
-
-const (
-	errorTextMax = 4 << 10
-	// factsMax bounds the number of facts about an error that are read.
-	factsMax = 32
-)
-
-func boundedText(text string) string {
-	if len(text) > errorTextMax {
-		return strings.ToValidUTF8(text[:errorTextMax], "")
-	}
-	return text
-}
-
-// Facts are what the wire form says about an error besides its text and first code. The
-// numbers are on the wire.
-const (
-	factSentinel  = 1 // the code of a further sentinel
-	factDropped   = 2 // a DeadLetterError with this reason; for an answer a second byte follows
-	factPanic     = 3 // a PanicError
-	factNamed     = 4 // the registered error with this name
-	factRefused   = 5 // the error looks like a refusal, and no handler has passed it on
-	factHandled   = 6 // a handler has had the request; the next fact says so to release 0.4, and is skipped
-	factAbandoned = 7 // the failure isn't an answer of the handler, but the report that the handler has failed
-)
-
-// inDoubtName is the name of the error with which release 0.4 stops taking a refusal for proof.
-const inDoubtName = "troupe.persistence.InDoubt"
 
 // AppendWire appends the code of the error's first sentinel, its text, and further facts
 // about it.
@@ -86,29 +58,28 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	if len(codes) > 0 {
 		first, codes = codes[0], codes[1:]
 	}
-	text := boundedText(f.Err.Error())
-	b = wire.AppendUvarint(b, first)
-	b = wire.AppendString(b, text)
+	text := wire.BoundedErrorText(f.Err.Error())
+	b = wire.AppendFailure(b, first, text)
 	b = appendOutcome(b, f.Err, text)
 	for _, code := range codes {
-		b = appendFact(b, factSentinel, wire.AppendUvarint(nil, code))
+		b = wire.AppendFact(b, wire.FactSentinel, wire.AppendUvarint(nil, code))
 	}
 	if letter, ok := errors.AsType[*DeadLetterError](f.Err); ok {
-		b = appendFact(b, factDropped, letter.fact())
+		b = wire.AppendFact(b, wire.FactDropped, letter.fact())
 	}
 	if _, ok := errors.AsType[*PanicError](f.Err); ok {
-		b = appendFact(b, factPanic, nil)
+		b = wire.AppendFact(b, wire.FactPanic, nil)
 	}
 	if _, ok := f.Err.(*abandonedError); ok {
-		b = appendFact(b, factAbandoned, nil)
+		b = wire.AppendFact(b, wire.FactAbandoned, nil)
 	}
 	if s.Registry != nil {
 		for _, name := range s.Registry.ErrorNames(f.Err) {
-			b = appendFact(b, factNamed, []byte(name))
+			b = wire.AppendFact(b, wire.FactNamed, []byte(name))
 		}
 	}
 	if outage.Database(f.Err) && !errors.Is(f.Err, outage.ErrDatabase) { // the errors of drivers don't travel
-		b = appendFact(b, factNamed, []byte(outage.DatabaseName))
+		b = wire.AppendFact(b, wire.FactNamed, []byte(outage.DatabaseName))
 	}
 	return b, nil
 }
@@ -119,12 +90,11 @@ func appendOutcome(b []byte, err error, text string) []byte {
 	case !looksRefused(err):
 		return b
 	case errors.Is(err, askoutcome.ErrHandled):
-		b = appendFact(b, factHandled, nil)
-		return appendFact(b, factNamed, []byte(inDoubtName))
+		return wire.AppendHandled(b)
 	case isBareDeadLetter(err, text):
 		return b
 	}
-	return appendFact(b, factRefused, nil)
+	return wire.AppendFact(b, wire.FactRefused, nil)
 }
 
 // isBareDeadLetter reports whether an error is the runtime's report of a dead letter. In all releases, an ask adds its
@@ -156,35 +126,18 @@ func (e *DeadLetterError) fact() []byte {
 	return []byte{byte(e.Reason)}
 }
 
-func appendFact(b []byte, kind byte, value []byte) []byte {
-	return wire.AppendBytes(append(b, kind), value)
-}
-
 // DecodeWire reads what AppendWire wrote; Err is a [*RemoteError].
 func (f *Failure) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	e := &RemoteError{}
-	code := r.Uvarint()
-	e.Text = r.String()
+	code, text := r.Failure()
+	e := &RemoteError{Text: text}
 	e.sentinel(code)
-	var refused, handled bool
-	for n := 0; n < factsMax && r.Len() > 0 && r.Err() == nil; n++ {
-		switch kind, value := r.Byte(), r.Bytes(); {
-		case r.Err() != nil:
-		case kind == factRefused:
-			refused = true
-		case kind == factHandled:
-			handled = true
-			_, _ = r.Byte(), r.Bytes()
-		default:
-			e.fact(s.Registry, kind, value)
-		}
-	}
+	outcome := r.Facts(func(kind byte, value []byte) { e.fact(s.Registry, kind, value) })
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("failure: %w", err)
 	}
 	// Releases before 0.5 don't say whether a handler has passed the error on.
-	if handled || !refused && looksRefused(e) && !isBareDeadLetter(e, e.Text) {
+	if outcome.Handled || !outcome.Refused && looksRefused(e) && !isBareDeadLetter(e, e.Text) {
 		e.causes = append(e.causes, askoutcome.ErrHandled)
 	}
 	f.Err = e
@@ -200,15 +153,15 @@ func (e *RemoteError) sentinel(code uint64) {
 // fact adds what a fact says about the error. Unknown facts are skipped.
 func (e *RemoteError) fact(reg *codec.Registry, kind byte, value []byte) {
 	switch {
-	case kind == factSentinel:
+	case kind == wire.FactSentinel:
 		e.sentinel(wire.NewReader(value).Uvarint())
-	case kind == factDropped && len(value) > 0:
+	case kind == wire.FactDropped && len(value) > 0:
 		e.causes = append(e.causes, &DeadLetterError{Reason: DropReason(value[0]), Answer: len(value) > 1})
-	case kind == factPanic:
+	case kind == wire.FactPanic:
 		e.causes = append(e.causes, &PanicError{Value: e.Text})
-	case kind == factAbandoned:
+	case kind == wire.FactAbandoned:
 		e.abandoned = true
-	case kind == factNamed && reg != nil:
+	case kind == wire.FactNamed && reg != nil:
 		e.causes = append(e.causes, reg.ErrorNamed(string(value)))
 	}
 }

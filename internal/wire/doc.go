@@ -1,6 +1,6 @@
 // Package wire appends and reads the primitive values of Troupe's own protocols: fixed
 // and variable integers, strings and byte slices. It also has what package actor and those
-// that connect processes have to agree on: kinds of system messages, paths of asks, traces and metadata.
+// that connect processes have to agree on: kinds of system messages, paths of asks, failures, traces and metadata.
 //
 // Guarantees:
 //
@@ -21,4 +21,4 @@
 // bytes: never compare or hash received bytes, only decoded values.
 package wire
 
-// Reading order: wire, printable, askpath, system, metadata, traced, carried, order, node_end.
+// Reading order: wire, printable, askpath, system, metadata, traced, carried, order, node_end, failure.
