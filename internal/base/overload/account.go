@@ -124,7 +124,9 @@ func (a *Account) isWithinLimit(q *Queue, n int64) bool {
 // isWithinHeap applies the rules of the heap.
 func (a *Account) isWithinHeap(q *Queue, n int64, opaque bool) bool {
 	h, b := &a.Heap, a.backlogOf(q, n, opaque, !a.chosen)
-	h.noteFlood(q, b)
+	if !a.chosen {
+		h.noteFlood(q, b)
+	}
 	fits := func() bool { return !h.isTooLarge(b) && (b.held == n || !h.exhausted.Load()) }
 	if fits() {
 		return true

@@ -252,6 +252,14 @@ func TestAFloodReservesHeadroomUntilItsQueueIsEmpty(t *testing.T) {
 	}
 }
 
+func TestAChosenLimitLeavesTheLimitOfTheRuntimeAlone(t *testing.T) {
+	_, p := processWith(8)
+	a := overload.NewAccountIn(p, func() time.Time { return p.now }, memoryLimit)
+	fill(a, &p.fakeMemory, keyed{}, 10<<10, 1e6)
+	require.Greater(t, p.held, percent(50))
+	require.Zero(t, p.reserved)
+}
+
 func TestASmallBacklogInASteadyHeapReservesNoHeadroom(t *testing.T) {
 	a, p := processWith(70)
 	require.Len(t, fill(a, &p.fakeMemory, keyed{}, 100, 5000), 5000)
