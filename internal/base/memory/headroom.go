@@ -8,11 +8,16 @@ import (
 
 // softLimit manages the runtime's memory limit, which all systems of a process share.
 type softLimit struct {
-	mu           sync.Mutex
-	declared     int64 // by the program
-	applied      int64 // in the runtime, when it was last read or set
+	mu sync.Mutex
+	limits
+	replaced     limits // when the program has last replaced a lowered limit
 	reservations int
 	meter        *Meter // nil unless collections are followed
+}
+
+type limits struct {
+	declared int64 // by the program
+	applied  int64 // in the runtime, when it was last read or set
 }
 
 var processLimit softLimit
@@ -69,10 +74,18 @@ func (l *softLimit) noteCollection() (again bool) {
 	return true
 }
 
-// read adopts a limit that the program has set in the meantime. The caller holds the lock.
+// read adopts a limit that the program has set in the meantime. If the program has restored a lowered limit, the declared limit of that
+// time applies again. The caller holds the lock.
 func (l *softLimit) read() {
-	if current := debug.SetMemoryLimit(-1); current != l.applied {
-		l.declared, l.applied = current, current
+	switch current := debug.SetMemoryLimit(-1); current {
+	case l.applied:
+	case l.replaced.applied:
+		l.limits, l.replaced = l.replaced, limits{}
+	default:
+		if l.applied != l.declared {
+			l.replaced = l.limits
+		}
+		l.limits = limits{declared: current, applied: current}
 	}
 }
 
@@ -81,8 +94,7 @@ func (l *softLimit) apply() {
 	l.read()
 	limit := l.declared
 	if l.reservations > 0 && limit < math.MaxInt64 {
-		needed, _ := l.meter.Needed()
-		free := max(limit-needed, 0)
+		free := max(limit-l.meter.unreleasable(), 0)
 		limit -= min(free/3*2, limit/3)
 	}
 	if limit == l.applied {

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"math"
+	"runtime"
 	"runtime/debug"
 	"testing"
 
@@ -34,4 +35,33 @@ func TestHeadroomAdoptsTheLimitThatTheProgramSets(t *testing.T) {
 		require.Equal(t, declared, runtimeLimit())
 		require.False(t, l.noteCollection())
 	}
+}
+
+func TestAProgramCanSaveAndRestoreALoweredLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(30 << 30))
+	l := softLimit{meter: NewMeter()}
+	l.reserve()
+	saved := debug.SetMemoryLimit(90 << 30)
+	l.noteCollection()
+	debug.SetMemoryLimit(saved)
+	l.release()
+	require.Equal(t, int64(30<<30), runtimeLimit())
+}
+
+func TestHeadroomAllowsForAFragmentedHeap(t *testing.T) {
+	const spans = 96 << 20
+	objects := make([]*[1024]byte, spans/1024)
+	for i := range objects {
+		objects[i] = new([1024]byte)
+	}
+	for i := 0; i < len(objects); i += 2 {
+		objects[i] = nil
+	}
+	runtime.GC()
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20))
+	l := softLimit{meter: NewMeter()}
+	l.reserve()
+	defer l.release()
+	require.Greater(t, runtimeLimit(), int64(spans))
+	runtime.KeepAlive(objects)
 }

@@ -38,6 +38,12 @@ func (m *Meter) Needed() (bytes int64, collections uint64) {
 	return m.outsideHeap() + m.at(5), uint64(m.at(6))
 }
 
+// unreleasable returns the bytes of [Meter.Needed] and the gaps between objects, which the runtime also counts against its limit.
+func (m *Meter) unreleasable() int64 {
+	needed, _ := m.Needed()
+	return needed + m.at(3)
+}
+
 // InUse returns the bytes of [Meter.Needed] and all that was allocated since the last collection, or hasn't been freed yet.
 func (m *Meter) InUse() int64 {
 	metrics.Read(m.samples)
