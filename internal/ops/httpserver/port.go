@@ -72,14 +72,14 @@ type Port struct {
 	recent        list.List      // of their tickets, the oldest first; empty without cfg.Now
 	waiting       int            // requests that have given up their places
 	waitingByKind map[uint64]int
-	byReceiver    map[any]askers
+	byReceiver    map[askerKey]askers
 	streams       int
 	refused       [refusals]uint64
 }
 
 // NewPort returns a port without requests.
 func NewPort(cfg PortConfig) *Port {
-	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}, waitingByKind: map[uint64]int{}, byReceiver: map[any]askers{}}
+	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}, waitingByKind: map[uint64]int{}, byReceiver: map[askerKey]askers{}}
 }
 
 // Guard is [NewGate] with the limit of the port, whose figures then include the connections.

@@ -58,7 +58,13 @@ func (t *ticket) EndAsk(receiver any) {
 	}
 }
 
-// askers are the requests that wait for one receiver.
+// askerKey includes the kind of the requests, so that long polls leave room for the request that ends them.
+type askerKey struct {
+	receiver any
+	kind     uint64
+}
+
+// askers are the requests of one kind that wait for one receiver.
 type askers struct {
 	all    int
 	placed int // those that still have their places
@@ -72,15 +78,16 @@ func (p *Port) countAsker(t *ticket, n int) {
 }
 
 func (p *Port) countAskerOf(receiver any, t *ticket, n int) {
-	same := p.byReceiver[receiver]
+	key := askerKey{receiver, t.kind}
+	same := p.byReceiver[key]
 	same.all += n
 	if !t.isWaiting {
 		same.placed += n
 	}
 	if same.all == 0 {
-		delete(p.byReceiver, receiver)
+		delete(p.byReceiver, key)
 	} else {
-		p.byReceiver[receiver] = same
+		p.byReceiver[key] = same
 	}
 }
 
@@ -92,7 +99,7 @@ func (p *Port) forgetAsker(t *ticket) {
 // hasRoomFor reports whether another request may wait for a receiver. In a port that is nearly full, a receiver gets no more than remains
 // free. Each condition holds earlier than its counterpart for all requests of a kind. The caller holds the lock.
 func (p *Port) hasRoomFor(t *ticket, receiver any) bool {
-	same, most := p.byReceiver[receiver], p.cfg.Limits.Requests
+	same, most := p.byReceiver[askerKey{receiver, t.kind}], p.cfg.Limits.Requests
 	switch {
 	case same.all < leastDerived:
 		return true

@@ -16,6 +16,10 @@ import (
 
 // askThrough starts n requests with different paths, which wait for a receiver until the test ends. It returns how many requests wait.
 func askThrough(t *testing.T, p *Port, n int, gap time.Duration, receiver string) int {
+	return askUnder(t, p, "/orders/", n, gap, receiver)
+}
+
+func askUnder(t *testing.T, p *Port, prefix string, n int, gap time.Duration, receiver string) int {
 	before := p.Stats().Requests
 	handler := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		caller := r.Context().Value(overload.CallerKey{}).(overload.Caller)
@@ -28,7 +32,7 @@ func askThrough(t *testing.T, p *Port, n int, gap time.Duration, receiver string
 		}
 	})
 	for i := range n {
-		go p.Serve(httptest.NewRecorder(), httptest.NewRequest("POST", fmt.Sprint("/orders/", receiver, i), nil), handler)
+		go p.Serve(httptest.NewRecorder(), httptest.NewRequest("POST", fmt.Sprint(prefix, receiver, i), nil), handler)
 		synctest.Wait()
 		time.Sleep(gap)
 	}
@@ -54,6 +58,7 @@ func TestOneReceiverLeavesRoomForRequestsOfTheSameKind(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				require.InDelta(t, c.want, askThrough(t, p, 400, c.gap, "hot"), 2)
 				require.Equal(t, 15, askThrough(t, p, 15, 0, "other"))
+				require.Equal(t, 1, askUnder(t, p, "/publish/", 1, 0, "hot"), "a request of another kind")
 				require.True(t, p.cfg.Callers.Many.Load())
 			})
 			require.Zero(t, p.Stats().Refused)
