@@ -130,8 +130,7 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 
 // callAndList is call for appends of which some are the first of their ids. The statements of a batch are one transaction.
 func (w *writer) callAndList(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
-	var events eventColumns
-	var ids []string
+	events, ids := newEventColumns(len(appends)), make([]string, 0, len(appends))
 	for _, r := range appends {
 		events.add(r.Write.id, r.Write.epoch, r.Write.events)
 		if isFirst(r) {

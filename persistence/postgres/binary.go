@@ -70,6 +70,13 @@ func appendBytes[T string | []byte](b []byte, v T) []byte {
 	return append(binary.BigEndian.AppendUint32(b, uint32(len(v))), v...)
 }
 
+func appendBytea(b, v []byte) []byte {
+	if v == nil {
+		return appendNull(b)
+	}
+	return appendBytes(b, v)
+}
+
 func appendText(b []byte, v pgtype.Text) []byte {
 	if !v.Valid {
 		return appendNull(b)

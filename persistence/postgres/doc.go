@@ -45,6 +45,6 @@ package postgres
 // Read store.go, connect.go, custom.go, budget.go, pool.go, pool_group.go, full.go,
 // outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
 // append.go, claims.go, takeover.go,
-// transaction.go, delete.go, import.go, row.go, binary.go, read.go, prefetch.go, query.go, prepared.go, history.go,
+// transaction.go, delete.go, import.go, row.go, binary.go, array.go, read.go, prefetch.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,
 // health.go, idle.go, trim.go, certificate.go, config.go, database.go, driver.go, sqldb.go, errors.go.

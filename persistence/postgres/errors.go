@@ -52,8 +52,7 @@ var advice = map[string]string{
 
 // code returns the server's code of err, or an empty text if err isn't from the server.
 func code(err error) string {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}
 	return ""

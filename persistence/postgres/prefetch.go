@@ -43,7 +43,8 @@ type prefetched struct {
 
 // queuePrefetch queues the reads for the claims among writes. It must follow all writes of the transaction.
 func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
-	byID := map[string]*prefetched{}
+	byID := make(map[string]*prefetched, len(writes))
+	noSnapshot := &persistence.Snapshot{} // never changes
 	var snapshotIDs, eventIDs []string
 	var first, last []int64
 	var afterSnapshot []bool
@@ -63,7 +64,7 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 		}
 		byID[w.id], p.tail = p, paging.Page{Known: true, Highest: h.Highest, DeletedTo: h.DeletedTo}
 		if p.request.Snapshot {
-			p.snapshot, snapshotIDs = &persistence.Snapshot{}, append(snapshotIDs, w.id)
+			p.snapshot, snapshotIDs = noSnapshot, append(snapshotIDs, w.id)
 		}
 		if h.Highest > h.DeletedTo {
 			from := h.DeletedTo + 1

@@ -13,6 +13,7 @@ const unpreparedKey = "troupe.unprepared"
 // send sends a batch. On a direct connection the server parses each statement once. Behind a pooler, the
 // text is sent each time. If the error is [forgotten], the transaction is rolled back and can be repeated.
 func send(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) error {
+	useArrayCodecs(conn.TypeMap())
 	err := prepare(ctx, conn, b)
 	if err == nil {
 		err = conn.SendBatch(ctx, b).Close()

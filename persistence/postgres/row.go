@@ -16,11 +16,20 @@ import (
 const epochBytes = 24
 
 // encodeEpoch returns bytes that sort in the order of epochs.
-func encodeEpoch(e actor.Epoch) []byte {
-	b := make([]byte, 0, epochBytes)
+func encodeEpoch(e actor.Epoch) []byte { return appendEpoch(make([]byte, 0, epochBytes), e) }
+
+func appendEpoch(b []byte, e actor.Epoch) []byte {
 	b = binary.BigEndian.AppendUint64(b, e.Cluster)
 	b = binary.BigEndian.AppendUint64(b, e.Node)
 	return binary.BigEndian.AppendUint64(b, e.Count)
+}
+
+// epochBuffer is memory that many encoded epochs share.
+type epochBuffer []byte
+
+func (b *epochBuffer) encode(e actor.Epoch) []byte {
+	*b = appendEpoch(*b, e)
+	return (*b)[len(*b)-epochBytes:]
 }
 
 func decodeEpoch(b []byte) (actor.Epoch, error) {
@@ -61,29 +70,39 @@ func notNull(p []byte) []byte {
 func bounded(seq uint64) int64 { return int64(min(seq, persistence.SeqMax)) }
 
 // eventColumns has the columns of many events as arrays, so that one statement can insert
-// them all. The driver encodes flat arrays without reflection.
+// them all.
 type eventColumns struct {
 	ids, names, kinds []string
 	seqs, crcs        []int64
-	epochs, payloads  pgtype.FlatArray[[]byte]
-	times             pgtype.FlatArray[pgtype.Int8]
-	tags              pgtype.FlatArray[pgtype.Text] // array literals: PostgreSQL has no arrays of arrays with different lengths
+	epochs, payloads  [][]byte
+	times             []pgtype.Int8
+	tags              []pgtype.Text // array literals: PostgreSQL has no arrays of arrays with different lengths
 	slices            []int16
 
-	stamp   []byte // the encoded epoch of the last event: most events of a process have the same one
-	stamped actor.Epoch
+	encoded epochBuffer // for epochs
+}
+
+// newEventColumns returns columns with room for n events.
+func newEventColumns(n int) eventColumns {
+	return eventColumns{
+		ids: make([]string, 0, n), names: make([]string, 0, n), kinds: make([]string, 0, n),
+		seqs: make([]int64, 0, n), crcs: make([]int64, 0, n), epochs: make([][]byte, 0, n), payloads: make([][]byte, 0, n),
+		times: make([]pgtype.Int8, 0, n), tags: make([]pgtype.Text, 0, n), slices: make([]int16, 0, n),
+		encoded: make(epochBuffer, 0, n*epochBytes),
+	}
 }
 
 func (c *eventColumns) add(id string, epoch actor.Epoch, events []persistence.Event) {
-	if c.stamp == nil || c.stamped != epoch {
-		c.stamp, c.stamped = encodeEpoch(epoch), epoch
+	if len(events) == 0 {
+		return
 	}
+	encodedEpoch := c.encoded.encode(epoch)
 	kind, slice := persistence.KindOf(id), int16(persistence.SliceOf(id))
 	for _, e := range events {
 		e.PersistenceID, e.Epoch = id, epoch
 		c.ids = append(c.ids, id)
 		c.seqs = append(c.seqs, bounded(e.Seq))
-		c.epochs = append(c.epochs, c.stamp)
+		c.epochs = append(c.epochs, encodedEpoch)
 		c.names = append(c.names, e.Name)
 		c.payloads = append(c.payloads, notNull(e.Payload))
 		c.times = append(c.times, encodeTime(e.Time))
@@ -105,7 +124,7 @@ func (c *eventColumns) reset() {
 	*c = eventColumns{
 		ids: c.ids[:0], names: c.names[:0], kinds: c.kinds[:0], seqs: c.seqs[:0], crcs: c.crcs[:0],
 		epochs: c.epochs[:0], payloads: c.payloads[:0], times: c.times[:0], tags: c.tags[:0], slices: c.slices[:0],
-		stamp: c.stamp, stamped: c.stamped,
+		encoded: c.encoded[:0],
 	}
 }
 

@@ -48,7 +48,7 @@ func (w *writer) open(ctx context.Context, conn *pgx.Conn, ids []string) (*trans
 		w.rowID = row
 	}
 	tx, err := begin(ctx, conn, &pgx.Batch{}, w.cfg, w.rowID, ids)
-	if err != nil {
+	if err != nil || len(tx.former) == 0 {
 		return tx, err
 	}
 	if former := tx.otherClaimants(); len(former) > 0 {

@@ -114,8 +114,9 @@ type transaction struct {
 // The heads of former writers aren't valid: these writers may still append.
 func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer pgtype.UUID, ids []string) (*transaction, error) {
 	tx := &transaction{conn: conn, cfg: cfg, writer: writer, ids: ids, heads: make(map[string]*head, len(ids))}
-	for _, id := range ids {
-		tx.heads[id] = &head{}
+	heads := make([]head, len(ids))
+	for i, id := range ids {
+		tx.heads[id] = &heads[i]
 	}
 	queueBegin(b, cfg)
 	b.Queue(fixedPlansSQL)
@@ -138,19 +139,18 @@ func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer
 func (tx *transaction) sql(text string) string { return qualify(text, tx.cfg.schema()) }
 
 func (tx *transaction) scanHeads(rows pgx.Rows) error {
-	var id string
-	var known, deletedTo *int64 // nil: there is no head, or it is locked
-	var fence []byte
+	var id, fence pgtype.DriverBytes // valid until the next row
+	var known, deletedTo pgtype.Int8 // NULL: there is no head, or it is locked
 	var writer pgtype.UUID
 	var locked, unpurged bool
 	_, err := pgx.ForEachRow(rows, []any{&id, &known, &deletedTo, &fence, &writer, &locked, &unpurged}, func() error {
-		h := tx.heads[id]
+		h := tx.heads[string(id)]
 		h.locked, h.unpurged = locked, unpurged
-		if known == nil {
+		if !known.Valid {
 			return nil
 		}
 		epoch, err := decodeEpoch(fence)
-		h.Head, h.writer, h.stored = persistence.Head{Highest: uint64(*known), DeletedTo: uint64(*deletedTo), Fence: epoch}, writer, true
+		h.Head, h.writer, h.stored = persistence.Head{Highest: uint64(known.Int64), DeletedTo: uint64(deletedTo.Int64), Fence: epoch}, writer, true
 		return err
 	})
 	return err
@@ -158,10 +158,10 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 
 // scanLast raises the heads to the last events that are stored.
 func (tx *transaction) scanLast(rows pgx.Rows) error {
-	var id string
+	var id pgtype.DriverBytes
 	var seq int64
 	_, err := pgx.ForEachRow(rows, []any{&id, &seq}, func() error {
-		h := tx.heads[id]
+		h := tx.heads[string(id)]
 		h.Highest = max(h.Highest, uint64(seq))
 		return nil
 	})
@@ -221,7 +221,7 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 	for _, w := range writes {
 		count += len(w.events)
 	}
-	var events eventColumns
+	events := newEventColumns(count)
 	var deletedIDs []string
 	var deletedTo []int64
 	for _, w := range writes {
@@ -255,7 +255,7 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 }
 
 func (tx *transaction) writeHeads(b *pgx.Batch) {
-	var inserted, updated headColumns
+	inserted, updated := headColumns{most: len(tx.ids)}, headColumns{most: len(tx.ids)}
 	var removed []string
 	for _, id := range tx.ids {
 		h := tx.heads[id]
@@ -286,16 +286,22 @@ func (tx *transaction) writeHeads(b *pgx.Batch) {
 }
 
 type headColumns struct {
+	most               int // heads for which the first one makes room
 	ids                []string
 	highest, deletedTo []int64
 	fences             [][]byte
+	encoded            epochBuffer // for fences
 }
 
 func (c *headColumns) add(id string, h persistence.Head) {
+	if c.ids == nil {
+		c.ids, c.highest, c.deletedTo = make([]string, 0, c.most), make([]int64, 0, c.most), make([]int64, 0, c.most)
+		c.fences, c.encoded = make([][]byte, 0, c.most), make(epochBuffer, 0, c.most*epochBytes)
+	}
 	c.ids = append(c.ids, id)
 	c.highest = append(c.highest, bounded(h.Highest))
 	c.deletedTo = append(c.deletedTo, bounded(h.DeletedTo))
-	c.fences = append(c.fences, encodeEpoch(h.Fence))
+	c.fences = append(c.fences, c.encoded.encode(h.Fence))
 }
 
 func (c *headColumns) args() []any { return []any{c.ids, c.highest, c.deletedTo, c.fences} }

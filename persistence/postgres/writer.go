@@ -58,7 +58,7 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 		w.answer(batch, explain(mapDeadline(err)))
 		return
 	}
-	var live []*request
+	live := make([]*request, 0, len(batch))
 	for _, r := range batch {
 		switch {
 		case tx.heads[r.Write.id].locked:
@@ -149,7 +149,7 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 // returns an error, it has answered none.
 func (w *writer) applyAndCommit(ctx context.Context, tx *transaction, live []*request) error {
 	refusals := make([]error, len(live))
-	var writes []*write
+	writes := make([]*write, 0, len(live))
 	for i, r := range live {
 		refusals[i] = tx.apply(r.Write)
 		if refusals[i] == nil {
