@@ -1,7 +1,9 @@
 package persistence
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -18,8 +20,9 @@ type write struct {
 	next    statePointer // the state after events
 	outcome outcome      // without a key unless the command is remembered
 
-	outcomeAt int    // the place in batch that is reserved for outcome
-	few       [2]any // spares most commands an allocation for events
+	outcomeAt int      // the place in batch that is reserved for outcome
+	few       [2]any   // spares most commands an allocation for events
+	single    [1]Event // and another for batch
 }
 
 // batch is the events of one append. It numbers each event once, when the event is added.
@@ -57,7 +60,7 @@ func (w *write) reserveOutcome() {
 //	tail        events… [earlier commands] [command] [checkpoint] last event; see tail.go
 //	deletion    Deleted [earlier commands] [command] [all positions]
 func (e *entity) build(ctx *actor.Context, w *write) (err error) {
-	w.batch = batch{after: e.seq, time: ctx.Now(), events: make([]Event, 0, len(w.plan.events))}
+	w.batch = batch{after: e.seq, time: ctx.Now(), events: slices.Grow(w.single[:0], len(w.plan.events))}
 	w.events = w.few[:0]
 	switch {
 	case w.plan.deletes:
@@ -148,13 +151,14 @@ func (e *entity) encode(ctx *actor.Context, w *write, events []any) error {
 	return nil
 }
 
-// roomMax is the most room that an event gets before it is encoded.
-const roomMax = 4096
+// The room that an event gets before it is encoded, in bytes: for the first event of an incarnation, and at most.
+const roomFirst, roomMax = 128, 4096
 
 // payloadOf returns the stored form of an event.
 func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload []byte, err error) {
 	store := &e.store
-	name, payload, err = store.cfg.Adapters.appendTo(make([]byte, 0, e.room+fields.MarkSize), store.sys.Scope(), event)
+	room := make([]byte, 0, cmp.Or(e.room, roomFirst)+fields.MarkSize)
+	name, payload, err = store.cfg.Adapters.appendTo(room, store.sys.Scope(), event)
 	if err != nil {
 		return "", nil, fmt.Errorf("encode event: %w", err)
 	}
