@@ -69,10 +69,10 @@ func (e *entity) start(ctx *actor.Context) error {
 		return err
 	}
 	e.store.checkHooks()
-	begin := func(c context.Context, done func(recovered, error)) {
+	begin := func(c context.Context, done func(*recovered, error)) {
 		e.store.beginRecovery(provisional.With(c, &e.claim), done)
 	}
-	actor.AwaitCall(ctx, begin, func(r recovered, err error) { e.recovered(ctx, &r, err) })
+	actor.AwaitCall(ctx, begin, func(r *recovered, err error) { e.recovered(ctx, r, err) })
 	return nil
 }
 
@@ -86,6 +86,9 @@ func (e *entity) stop() {
 // recovered gives each part what the recovery has read for that part.
 func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	store, cfg := &e.store, &e.store.cfg
+	if r == nil { // the recovery has failed without a partial result
+		r = &recovered{}
+	}
 	if r.skipped > 0 || r.unread != nil {
 		ctx.Log().Warn().Str("id", cfg.ID).Int("snapshots", r.skipped).Uint64("used", r.snapshot).AnErr("unreadable", r.unread).
 			Msg("damaged or unreadable snapshots were passed over")

@@ -55,7 +55,7 @@ func TestAPermitIsReturned(t *testing.T) {
 	cancel()
 	var err error
 	over := make(chan struct{})
-	s.beginRecovery(stopped, func(_ recovered, e error) { err = e; close(over) })
+	s.beginRecovery(stopped, func(_ *recovered, e error) { err = e; close(over) })
 	<-over
 	require.ErrorIs(t, err, context.Canceled)
 	require.Equal(t, 1, s.cfg.Permits.free)
@@ -107,7 +107,7 @@ func TestOnlyActorsWithEventsWaitForTheDefaultPermits(t *testing.T) {
 		sys, journal := testkit.New(t), stalledReplays{NewMemory(), make(chan struct{})}
 		start := func(id string) {
 			s := startedStorage(sys, Config[int]{ID: id, Journal: journal})
-			s.beginRecovery(t.Context(), func(_ recovered, err error) { assert.NoError(t, err) })
+			s.beginRecovery(t.Context(), func(_ *recovered, err error) { assert.NoError(t, err) })
 		}
 		for n := range PermitsDefault + 5 {
 			require.NoError(t, journal.Append(t.Context(), strconv.Itoa(n), actor.Epoch{}, []Event{{Seq: 1, Name: DeletedName}}))

@@ -5,59 +5,133 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
 )
 
+// recoveryTask takes a recovery from the wait for its permit to its result, on one goroutine.
+//
+// Either that goroutine or an expired limit calls finish, never both. Once the limit has expired, the goroutine
+// is abandoned: it may still be in a call of the store, but changes no field of the task.
+type recoveryTask struct {
+	store *storage
+	ctx   context.Context
+	done  func(*recovered, error)
+	began time.Time
+
+	permits      *Permits
+	reading      *Permits // unless nil, an actor with events takes one of these permits before it reads
+	holdsReading bool
+	unshare      func() // ends the use of the default permits
+
+	limit    *idleTimeout // of the latest step
+	prefetch prefetch.Request
+}
+
 // beginRecovery waits for a permit and then recovers on a goroutine of the executor. It is work
-// for actor.AwaitCall.
-func (s *storage) beginRecovery(ctx context.Context, done func(recovered, error)) {
-	began, all := s.sys.Clock().Now(), s.counts
-	permits, over := s.cfg.Permits, func() {}
-	var reading *Permits
-	if permits == nil {
-		var shared *sharedPermits
-		shared, over = all.permits.take(s.cfg.Journal)
-		permits, reading = shared.begin, shared.read
+// for actor.AwaitCall. With an error, the result may be nil.
+func (s *storage) beginRecovery(ctx context.Context, done func(*recovered, error)) {
+	t := &recoveryTask{store: s, ctx: ctx, done: done, began: s.sys.Clock().Now(), permits: s.cfg.Permits, unshare: func() {}}
+	if t.permits == nil {
+		shared, unshare := s.counts.permits.take(s.cfg.Journal)
+		t.permits, t.reading, t.unshare = shared.begin, shared.read, unshare
 	}
-	all.waiting.Add(1)
-	permits.acquire(func() {
-		all.waiting.Add(-1)
-		all.running.Add(1)
+	if !s.cfg.partial() {
+		t.prefetch = prefetch.Request{Snapshot: s.cfg.Snapshots != nil, LastOnly: s.durableState, WithPrevious: s.durableState}
+		t.ctx = prefetch.With(ctx, &t.prefetch)
+	}
+	s.counts.waiting.Add(1)
+	t.permits.acquire(func() {
+		s.counts.waiting.Add(-1)
+		s.counts.running.Add(1)
 		s.sys.Executor().Go(func() {
-			r, err := s.recover(ctx, began, reading)
-			permits.release()
-			over()
-			all.running.Add(-1)
-			done(r, err)
+			growStack(0)
+			t.run()
 		})
 	})
 }
 
-// recover rebuilds the state: it shuts out older owners, loads the newest intact snapshot and replays the events after it. Unless
-// reading is nil, an actor with events takes one of those permits before it reads.
-func (s *storage) recover(ctx context.Context, began time.Time, reading *Permits) (r recovered, err error) {
-	if err := ctx.Err(); err != nil { // the actor stopped while this waited for its permit
-		return r, err
-	}
-	if !s.cfg.partial() {
-		ctx = prefetch.With(ctx, &prefetch.Request{Snapshot: s.cfg.Snapshots != nil, LastOnly: s.durableState, WithPrevious: s.durableState})
-	}
-	r, err = attempt(ctx, s.sys, s.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered, error) {
-		highest, err := s.claim(l)
-		if err != nil || reading != nil && highest > 0 {
-			return recovered{pending: highest}, err
+func (t *recoveryTask) run() {
+	var result *recovered
+	err := errGoexit
+	defer func() {
+		if abandoned := t.limit != nil && t.limit.end(); !abandoned {
+			t.finish(result, err)
 		}
-		return s.rebuild(l, highest)
-	})
-	if err == nil && r.pending > 0 {
-		r, err = s.rebuildWhenPermitted(ctx, r.pending, reading)
+	}()
+	defer contain.PanicAs(&err)
+	result, err = t.recover()
+}
+
+// growStack makes a new goroutine outgrow the smallest stack while it has few frames. Every call of a store needs a larger
+// stack, and the cost of growing rises with each frame. The parameter and the result keep the compiler from removing the array.
+//
+//go:noinline
+func growStack(index uint8) byte {
+	var frame [2 << 10]byte
+	return frame[index]
+}
+
+// recover rebuilds the state: it shuts out older owners, loads the newest intact snapshot and replays the events after it.
+func (t *recoveryTask) recover() (*recovered, error) {
+	if err := t.beginStep(); err != nil {
+		return nil, err
+	}
+	highest, err := t.store.claim(t.limit)
+	if err != nil {
+		return nil, err
+	}
+	if t.reading != nil && highest > 0 {
+		if abandoned := t.limit.end(); abandoned {
+			return nil, errSilent
+		}
+		t.awaitReadingPermit()
+		if err := t.beginStep(); err != nil {
+			return nil, err
+		}
+	}
+	return t.store.rebuild(t.limit, highest)
+}
+
+// beginStep starts the recovery's timeout, towards which the wait for a permit doesn't count. It returns an error
+// if the actor has stopped during that wait.
+func (t *recoveryTask) beginStep() error {
+	if err := t.ctx.Err(); err != nil {
+		return err
+	}
+	t.limit = newIdleTimeout(t.ctx, t.store.sys, t.store.cfg.recoveryTimeout(), func(err error) { t.finish(nil, err) })
+	return nil
+}
+
+func (t *recoveryTask) awaitReadingPermit() {
+	var granted actor.Latch
+	t.reading.acquire(func() { granted.Open() })
+	if !granted.IsOpen() {
+		counts := t.store.counts
+		counts.running.Add(-1)
+		counts.waiting.Add(1)
+		t.store.sys.Executor().Wait(&granted)
+		counts.waiting.Add(-1)
+		counts.running.Add(1)
+	}
+	t.holdsReading = true
+}
+
+// finish returns the permits, and passes the result on. It doesn't block.
+func (t *recoveryTask) finish(result *recovered, err error) {
+	counts := t.store.counts
+	if t.holdsReading {
+		t.reading.release()
 	}
 	if err == nil {
-		s.counts.recoveries.Add(1)
-		s.counts.replayed.Add(r.replayed)
-		s.counts.recovering.Add(int64(s.sys.Clock().Now().Sub(began)))
+		counts.recoveries.Add(1)
+		counts.replayed.Add(result.replayed)
+		counts.recovering.Add(int64(t.store.sys.Clock().Now().Sub(t.began)))
 	}
-	return r, err
+	t.permits.release()
+	t.unshare()
+	counts.running.Add(-1)
+	t.done(result, err)
 }
 
 // claim shuts out older owners if the actor will write, and returns the last event to recover.
@@ -69,30 +143,12 @@ func (s *storage) claim(l *idleTimeout) (highest uint64, err error) {
 	return s.cfg.Journal.Claim(l, s.cfg.ID, s.cfg.Epoch)
 }
 
-// rebuildWhenPermitted waits for a permit, which doesn't count towards the recovery's timeout, and then rebuilds the state.
-func (s *storage) rebuildWhenPermitted(ctx context.Context, highest uint64, p *Permits) (recovered, error) {
-	var granted actor.Latch
-	p.acquire(func() { granted.Open() })
-	if !granted.IsOpen() {
-		s.counts.running.Add(-1)
-		s.counts.waiting.Add(1)
-		s.sys.Executor().Wait(&granted)
-		s.counts.waiting.Add(-1)
-		s.counts.running.Add(1)
-	}
-	defer p.release()
-	if err := ctx.Err(); err != nil {
-		return recovered{}, err
-	}
-	return attempt(ctx, s.sys, s.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered, error) { return s.rebuild(l, highest) })
-}
-
 // rebuild reads the state after the event highest, and completes an erasure.
-func (s *storage) rebuild(l *idleTimeout, highest uint64) (recovered, error) {
+func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
 	r := newRecovery(s, l, highest)
 	err := r.restore()
 	if err == nil {
 		err = r.completeErasure()
 	}
-	return r.recovered, err
+	return &r.recovered, err
 }

@@ -15,7 +15,6 @@ import (
 type recovered struct {
 	state    statePointer
 	seq      uint64
-	pending  uint64 // the claim has found events up to this one, which are yet to be read
 	snapshot uint64 // the snapshot's event number; 0 without one
 	skipped  int    // damaged snapshots that were passed over
 	unread   error  // why the newest intact snapshot can't be read

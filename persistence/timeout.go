@@ -15,20 +15,21 @@ import (
 // system's clock.
 type idleTimeout struct {
 	context.Context
-	cancel context.CancelCauseFunc
-	clock  actor.Clock
-	sys    *actor.System // set by attempt
-	idle   time.Duration
+	cancel   context.CancelCauseFunc
+	sys      *actor.System
+	idle     time.Duration
+	onExpiry func(error) // must not block
 
 	mu           sync.Mutex
 	lastProgress time.Time   // time of the last progress
 	timer        actor.Timer // nil: the limit has ended
 	expired      bool        // ended for lack of progress
-	over         actor.Latch // opens when the limit has expired, or the work is done
 }
 
-func newIdleTimeout(parent context.Context, clock actor.Clock, idle time.Duration) *idleTimeout {
-	l := &idleTimeout{clock: clock, idle: idle, lastProgress: clock.Now()}
+// newIdleTimeout returns a limit that calls onExpiry if, and only if, [idleTimeout.end] reports an expiry.
+func newIdleTimeout(parent context.Context, sys *actor.System, idle time.Duration, onExpiry func(error)) *idleTimeout {
+	clock := sys.Clock()
+	l := &idleTimeout{sys: sys, idle: idle, onExpiry: onExpiry, lastProgress: clock.Now()}
 	l.Context, l.cancel = context.WithCancelCause(parent)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -38,7 +39,7 @@ func newIdleTimeout(parent context.Context, clock actor.Clock, idle time.Duratio
 
 // progress records progress and returns the time.
 func (l *idleTimeout) progress() time.Time {
-	now := l.clock.Now()
+	now := l.sys.Clock().Now()
 	l.mu.Lock()
 	l.lastProgress = now
 	l.mu.Unlock()
@@ -49,17 +50,25 @@ func (l *idleTimeout) progress() time.Time {
 func (l *idleTimeout) Progress() { l.progress() }
 
 func (l *idleTimeout) check() {
+	if l.expireIfIdle() {
+		l.onExpiry(l.silence())
+	}
+}
+
+// expireIfIdle ends the context, or sets the timer again if there was progress.
+func (l *idleTimeout) expireIfIdle() (expired bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch left := l.idle - l.clock.Now().Sub(l.lastProgress); {
+	switch left := l.idle - l.sys.Clock().Now().Sub(l.lastProgress); {
 	case l.timer == nil:
 	case left > 0:
-		l.timer = l.clock.AfterFunc(left, l.check)
+		l.timer = l.sys.Clock().AfterFunc(left, l.check)
 	default:
 		l.timer, l.expired = nil, true
 		l.cancel(l.silence())
-		l.over.Open()
+		return true
 	}
+	return false
 }
 
 func (l *idleTimeout) silence() error { return silentFor(l.idle) }
@@ -82,32 +91,30 @@ func (l *idleTimeout) end() (silent bool) {
 // errSilent is wrapped when the caller has stopped waiting for the store's answer.
 var errSilent = errors.New("no answer from the store")
 
+// errGoexit is the result of work in which the store has called runtime.Goexit.
+var errGoexit = errors.New("the store has ended the goroutine that called it")
+
 // attempt runs work, which calls the store, and returns its result. If work makes no
 // progress for the duration idle, the error wraps errSilent. This holds even if the store
 // ignores its context: work is then abandoned, and its result is dropped.
 func attempt[R any](parent context.Context, sys *actor.System, idle time.Duration, work func(l *idleTimeout) (R, error)) (R, error) {
-	l := newIdleTimeout(parent, sys.Clock(), idle)
-	defer l.end() // also if a simulated process dies during the wait
-	l.sys = sys
-	type result struct {
+	var call struct {
+		over  actor.Latch // opens when the limit has expired, or the work is done
 		value R
 		err   error
 	}
-	results := make(chan result, 1)
+	l := newIdleTimeout(parent, sys, idle, func(error) { call.over.Open() })
+	defer l.end() // also if a simulated process dies during the wait
 	sys.Executor().Go(func() {
-		out := result{err: errors.New("the store has ended the goroutine that called it")}
-		defer func() {
-			results <- out // never blocks: the channel is buffered
-			l.over.Open()
-		}()
-		defer contain.PanicAs(&out.err)
-		out.value, out.err = work(l)
+		call.err = errGoexit
+		defer call.over.Open()
+		defer contain.PanicAs(&call.err)
+		call.value, call.err = work(l)
 	})
-	sys.Executor().Wait(&l.over)
+	sys.Executor().Wait(&call.over)
 	if l.end() {
 		var none R
 		return none, l.silence()
 	}
-	out := <-results
-	return out.value, out.err
+	return call.value, call.err
 }
