@@ -403,8 +403,14 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 
 // stop stops the instance: now, or when it has finished the work that it has accepted.
 func (m *manager) stop(ctx *actor.Context, now bool) {
+	next, _, handsOver := m.core.Successor()
 	switch l := m.proxy.life; {
-	case l == nil: // it waits for its lease, or for the answer of its successor
+	case l == nil && !now && handsOver && m.proxy.buffer.Len() > 0:
+		if m.leasing {
+			m.release(ctx) // a late grant must not start an instance
+		}
+		m.sendUnhandled(ctx, m.proxy.buffer.Remove(nil), passOn{successor: next})
+	case l == nil: // it has failed, or waits for its lease or for the answer of its successor
 		m.endSuccession()
 		m.core.Stopped(ctx.Now())
 	case now:
@@ -445,8 +451,15 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		}
 		return
 	}
+	if endedEarly := failure != nil || m.core.Accepting(); endedEarly && !m.forced {
+		m.proxy.requeue(ctx, l.unhandled...)
+		if !m.core.Accepting() { // otherwise the core asks for the stop when all proxies have paused
+			m.stop(ctx, false)
+		}
+		return
+	}
 	s := succession{Token: m.hold.Token()}
-	if direct && failure == nil && !m.forced && (m.lease == nil || m.hold.Valid()) {
+	if direct && !m.forced && (m.lease == nil || m.hold.Valid()) {
 		var err error
 		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
@@ -456,7 +469,6 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		m.core.Stopped(ctx.Now())
 		return
 	}
-	m.succeeding = true
 	m.sendUnhandled(ctx, l.unhandled, passOn{next, s})
 }
 
@@ -508,6 +520,7 @@ func (m *manager) newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
 
 // sendUnhandled sends messages to the successor as fast as the connection takes them, and then the succession.
 func (m *manager) sendUnhandled(ctx *actor.Context, messages []envelope, then passOn) {
+	m.succeeding = true
 	self, to := ctx.Self(), managerAt(ctx.System(), then.successor, m.name)
 	for _, e := range messages {
 		_, _ = m.unsent.Push(e, false) // there is always room

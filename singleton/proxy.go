@@ -154,7 +154,7 @@ func (p *proxy) accept(ctx *actor.Context, e envelope) {
 		if p.buffer.Len() > 0 || !p.life.offer(e) {
 			p.enqueue(ctx, e, false)
 		}
-	case p.core.Oldest(): // the next instance is about to start
+	case p.core.Oldest(), p.core.Accepting(): // the next instance is about to start, or the hand-over takes the buffer along
 		p.deliver(ctx, e)
 	default:
 		refuse(ctx, p.name, e, errHandedOver)

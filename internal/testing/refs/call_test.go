@@ -2,6 +2,7 @@ package refs_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -9,7 +10,9 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/testkit/simtest"
+	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
 // This file checks, for every kind of ref, that an ask behaves like a call.
@@ -223,4 +226,52 @@ func TestAForwarderAnswersAfterAPanicOnAnotherNode(t *testing.T) {
 			require.NoError(t, *result, addr)
 		}
 	})
+}
+
+func TestASingletonThatPanicsAroundItsHandOverLosesNoMessage(t *testing.T) {
+	for _, panicEvery := range []int{1, 3, 20} {
+		simtest.Run(t, 3, func(w *simtest.World) {
+			w.SetSwarm(simtest.Swarm{LatencyBase: 2 * time.Millisecond})
+			var handled, sent []int
+			var to actor.Ref[Parcel] // of the youngest node
+			nodes := troupetest.Simulate(w, func(n *troupe.Node) (err error) {
+				registered := codec.Register[Parcel](n.System().Registry(), "test.Parcel")
+				to, err = troupe.Singleton(n, "fragile", func() actor.Receiver[Parcel] { return fragile{&handled} })
+				return errors.Join(registered, err)
+			})
+			var last *simtest.Node
+			first := nodes.Add("a")
+			for _, name := range []string{"b", "c"} {
+				w.Run(10 * time.Second)
+				last = nodes.Add(name)
+			}
+			w.Run(10 * time.Second)
+			for i := range 300 {
+				if i == 20 {
+					w.Stop(first)
+				}
+				last.Do(func() {
+					if i%panicEvery == 0 {
+						_ = to.TellFrom(Parcel{N: panicParcel}, last.System().Promise(time.Minute, func(any, error) {}).PID())
+					}
+					_ = to.TellFrom(Parcel{N: i}, last.System().Promise(time.Minute, func(any, error) {}).PID())
+				})
+				sent = append(sent, i)
+				w.Run(5 * time.Millisecond)
+			}
+			w.Run(time.Minute)
+			require.Equal(w.T(), sent, handled)
+		})
+	}
+}
+
+// fragile lists the parcels that don't make it panic.
+type fragile struct{ handled *[]int }
+
+func (f fragile) Receive(ctx *actor.Context, m Parcel) {
+	if m.N == panicParcel {
+		panic("a bug")
+	}
+	*f.handled = append(*f.handled, m.N)
+	actor.Reply(ctx, m, true)
 }

@@ -102,7 +102,7 @@ type (
 	// StartInstance starts the instance with the epoch.
 	StartInstance struct{ Epoch actor.Epoch }
 	// StopInstance stops the instance; Now means without handling the messages in its
-	// mailbox.
+	// mailbox. The manager answers with [Core.Stopped], also if there is no instance.
 	StopInstance struct{ Now bool }
 	// Route says where messages go from now on; with a zero host they wait.
 	Route struct{ Host membership.Node }
@@ -253,6 +253,9 @@ func (c *Core) advance(now time.Time) {
 	}
 	c.yieldIfStopped(now)
 	next := c.nextPhase(now)
+	if next == phaseEnded && c.servesProxies() { // their messages need a hand-over, as if an instance ran
+		next, c.running = phaseHandingOver, isRunning
+	}
 	if next == c.phase {
 		c.startIfDue(now)
 		return
@@ -278,6 +281,11 @@ func (c *Core) advance(now time.Time) {
 	case phaseEnded:
 		c.end()
 	}
+}
+
+// servesProxies reports whether proxies still send to this node, which they also do between two instances.
+func (c *Core) servesProxies() bool {
+	return len(c.clients) > 0 && (c.phase == phaseOldest || c.phase == phaseWasOldest) && !c.Roster.SelfEnded()
 }
 
 // nextPhase returns the phase that follows from everything that is known.
@@ -373,7 +381,9 @@ func (c *Core) pauseProxies(now time.Time) {
 	}
 	c.running, c.pauseBy = isPausing, now.Add(c.PauseMax)
 	c.pauseLimit = now.Add(max(pauseExtensions*c.PauseMax, c.PauseLimit))
-	c.forgetLocation(now)
+	if c.proxy.host != (membership.Node{}) {
+		c.forgetLocation(now)
+	}
 	c.paused, c.remindAt = sorted(c.clients), now.Add(c.Retry)
 	for _, n := range c.paused {
 		c.pausing[n] = true

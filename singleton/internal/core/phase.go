@@ -10,6 +10,7 @@ package core
 //	becomingOldest → younger                           an older host is Up after all
 //	oldest       → wasOldest                           this node is leaving
 //	oldest | wasOldest → handingOver                   the shutdown has reached the hand-over: proxies pause, the instance stops
+//	oldest | wasOldest → handingOver                   this node is leaving between two instances, and proxies send to it
 //	oldest       → reverted                            an older host that never handed over is back, or this node yields
 //	oldest       → younger | becomingOldest            this node yields between two instances
 //	reverted     → younger | becomingOldest            the instance has stopped

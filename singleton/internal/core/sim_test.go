@@ -198,6 +198,11 @@ func (s *sim) carryOut(n *simNode) {
 		case StartInstance:
 			s.start(n, e.Epoch)
 		case StopInstance:
+			if !n.running { // a hand-over between two instances
+				n.core.Stopped(s.Now)
+				defer s.carryOut(n)
+				continue
+			}
 			lag := s.Jitter(s.stopLag)
 			if e.Now {
 				lag = min(lag, 500*time.Millisecond)
