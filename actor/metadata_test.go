@@ -122,6 +122,7 @@ func TestMetadataPassesThroughEightTimersInARow(t *testing.T) {
 		"a tell":             {func(ctx *actor.Context, _ int) { ctx.Tell(ctx.Self(), "set") }, 8, 8},
 		"TellContext":        {func(ctx *actor.Context, _ int) { ctx.Self().TellContext(ctx, "set") }, 8, 8},
 		"WithTrace":          {func(ctx *actor.Context, n int) { ctx.After(0, actor.WithTrace(n, ctx.Trace())) }, 8, endless},
+		"WithMetadata":       {func(ctx *actor.Context, _ int) { ctx.Self().TellContext(withMetadata(t, ctx, "job", "next"), "set") }, endless, endless},
 		"Propagate":          {func(ctx *actor.Context, n int) { ctx.Schedule(actor.Schedule{Propagate: true}, n) }, endless, endless},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -112,8 +112,11 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 	}
 	own.onTurn()
 	carried := own.cell.currentCarried()
-	if ctx != context.Context(own) {
-		carried.Metadata = cmp.Or(carry.In(ctx).Metadata, carried.Metadata)
+	if ctx == context.Context(own) {
+		return carried
+	}
+	if derived := carry.In(ctx); derived.Metadata != "" {
+		carried.Metadata, carried.Timers = derived.Metadata, derived.Timers
 	}
 	return carried
 }

@@ -30,7 +30,10 @@ func (c Carried) wrap(msg any) any {
 	if merged.Trace == own.Trace && merged.Metadata == own.Metadata {
 		return msg
 	}
-	merged.Timers = max(own.Timers, c.Timers)
+	merged.Timers = own.Timers
+	if own.Metadata == "" { // the count belongs to the metadata, if there is any
+		merged.Timers = max(own.Timers, c.Timers)
+	}
 	return new(merged)
 }
 
