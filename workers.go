@@ -33,7 +33,7 @@ type WorkersConfig struct {
 	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
 	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s. After a panic
 	// in the handling of an ask, the backoff is at most 1 s, and at most an eighth of the ask's remaining time.
-	// A waiting ask with less time shortens the backoff further.
+	// A waiting ask with less time shortens the next delays further.
 	// With a resizer, a bounded mailbox or a priority mailbox, the default logic chooses nodes in turn, and on
 	// each node the shortest mailbox.
 	Options []router.Option
@@ -53,7 +53,8 @@ type WorkersConfig struct {
 // The workers take jobs only while their longest recent or running job would fit twice into the time for finishing.
 // When the last node leaves, the nodes that still take jobs share the rest.
 //
-// With the default logic, a node that takes no more jobs hands the jobs in its queue over to the nodes that stay. Those jobs may
+// With the default logic, a node that takes no more jobs works on its queue for the timeout of the phase, as long as an average job would
+// end within the stop budget and before the deadline of Stop. The node hands the remaining jobs over to the nodes that stay. Those jobs may
 // run after later messages of their sender. Keyed and stashed jobs stay with their worker. If no node stays, the workers go on while a
 // job begins within each timeout of the phase: within the stop budget, half of the time until the deadline of Stop, and 2 minutes.
 //
@@ -200,26 +201,41 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *ac
 	})
 }
 
-// clearBacklog lets a leaving pool start its waiting jobs while the pool lingers, and hands the rest over. Handing over at once would
-// give the last node all jobs if all nodes stop. Jobs that no node takes run here, until only the time for finishing remains.
+// handOverTime is the part of a stop's time limit that remains for handing jobs over.
+const handOverTime = 500 * time.Millisecond
+
+// clearBacklog lets a leaving pool start the waiting jobs that fit into its time, and hands only the rest over, because the other nodes
+// may stop or fail too. Jobs that no node takes run here, until only the time for finishing remains.
 func clearBacklog(sys *actor.System, backlog workpool.Backlog, routerPath, what string) {
 	timeout := sys.PhaseTimeout(actor.PhaseClusterExiting)
-	end := sys.Clock().Now().Add(timeForJobs(sys) - timeout)
+	began := sys.Clock().Now()
+	end := began.Add(timeForJobs(sys) - timeout)
+	limit := timeLeft(sys, 2*timeout+handOverTime) - handOverTime // a timeout for starting jobs, and a timeout for finishing
+	nextJobFits := func(load workpool.Load) bool {
+		elapsed := sys.Clock().Now().Sub(began)
+		return elapsed < timeout && load.JobTime <= min(timeout, limit-elapsed)
+	}
 	started := func() uint64 {
 		_, load := backlog.State()
 		return load.Started
 	}
-	workThenHandOver := func(continues func(workpool.Fitness) bool) {
+	workThenHandOver := func(continues func(workpool.Load) bool) {
 		isDone := func() bool {
 			f, load := backlog.State()
-			return load.Waiting == 0 || f.State == workpool.Failing || !continues(f)
+			return load.Waiting == 0 || f.State == workpool.Failing || !continues(load)
 		}
 		transit.Await(context.Background(), sys, transit.Transfer{What: what, IsDone: isDone, Progress: started, Stall: timeout})
 		done, sent := backlog.HandOver(routerPath)
 		transit.Await(context.Background(), sys, transit.Transfer{What: what, Done: done, Progress: sent, Finite: true})
 	}
-	workThenHandOver(func(f workpool.Fitness) bool { return f.Lingers })
-	workThenHandOver(func(workpool.Fitness) bool { return sys.Clock().Now().Before(end) })
+	workThenHandOver(nextJobFits)
+	workThenHandOver(func(workpool.Load) bool { return sys.Clock().Now().Before(end) })
+}
+
+// timeLeft returns as much of wanted as the stop budget and the deadline of Stop's caller allow.
+func timeLeft(sys *actor.System, wanted time.Duration) time.Duration {
+	b, now := access.System(sys).Budget, sys.Clock().Now()
+	return min(b.Allow(now, wanted), cmp.Or(b.UntilDeadline(now), wanted))
 }
 
 // timeForJobs returns how long a stopping node may spend on jobs that it hasn't taken yet. Half of the time until the deadline

@@ -417,7 +417,10 @@ func (q *queue) load(now time.Time, finishTime time.Duration) *workpool.Load {
 	l := &workpool.Load{Workers: len(q.workers), Idle: len(q.idle), Waiting: len(q.waiting), Service: q.service, Started: q.started}
 	l.FailedPercent, l.Outdated = q.outcomes.FailedPercent(), q.outcomes.IsOutdated()
 	l.BacksOff = q.outcomes.BacksOff(l.Workers)
-	l.Capacity = q.jobTimes.Capacity(l.Workers, q.oldestJobAge(now), finishTime)
+	oldest := q.oldestJobAge(now)
+	youngest := min(oldest, now.Sub(q.startedAt))
+	l.Capacity = q.jobTimes.Capacity(l.Workers, oldest, finishTime)
+	l.JobTime = max(q.jobTimes.Mean(), youngest)
 	for _, w := range q.idle {
 		if w.open == 0 {
 			l.Free++

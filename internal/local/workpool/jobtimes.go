@@ -24,6 +24,9 @@ func (t *JobTimes) Add(now time.Time, took time.Duration) {
 	t.mean += (took - t.mean) / 8
 }
 
+// Mean returns the moving average, or 0 if no job has ended.
+func (t *JobTimes) Mean() time.Duration { return t.mean }
+
 // Capacity returns how many further jobs the workers can finish within limit. oldest is the age of the oldest running job.
 // Any job may be of the longest kind, so the result is 0 unless such a job fits twice.
 func (t *JobTimes) Capacity(workers int, oldest, limit time.Duration) int64 {

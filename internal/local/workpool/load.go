@@ -10,6 +10,8 @@ type Load struct {
 	Waiting    int
 	// Service is the recent time for which a job occupies a worker; 0: unknown.
 	Service time.Duration
+	// JobTime is the expected duration of a waiting job, including its asynchronous calls.
+	JobTime time.Duration
 	// Started counts the jobs that workers have got.
 	Started uint64
 	// FailedPercent is the percentage of recent jobs that have failed.

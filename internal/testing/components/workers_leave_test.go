@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -58,6 +59,39 @@ func TestJobsInAdvanceSurviveALeave(t *testing.T) {
 				}
 				require.Equal(w.T(), c.jobs, s.finished())
 				w.Run(15 * time.Second)
+			})
+		})
+	}
+}
+
+func TestALeavingHostHandsOverOnlyTheJobsThatDoNotFit(t *testing.T) {
+	for name, c := range map[string]struct {
+		perHost, keepsMin int
+		takes, deadline   time.Duration
+	}{
+		"short jobs":          {35, 35, 200 * time.Millisecond, 9 * time.Second},
+		"too many jobs":       {70, 38, 200 * time.Millisecond, 9 * time.Second},
+		"long jobs":           {2, 2, 4 * time.Second, 12 * time.Second},
+		"a job would overrun": {3, 2, 4 * time.Second, 11 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+				front, hosts := s.open("a", "b")
+				s.earnAdvance(front)
+				leaving, kept := hosts[0].System(), 0
+				s.intercept = func(ctx *actor.Context, _ Chore) bool {
+					if ctx.System() == leaving {
+						kept++
+					}
+					return false
+				}
+				s.tell(front, 1, 2*c.perHost, c.takes)
+				w.Run(100 * time.Millisecond)
+				hosts[0].Go(func() { _ = leaving.Stop(ending.WithDeadline(leaving.Clock().Now().Add(c.deadline))) })
+				w.Until("the host has stopped", c.deadline, simtest.That(leaving.Stopped().IsOpen))
+				s.awaitFinished(2*c.perHost, time.Minute)
+				require.GreaterOrEqual(w.T(), kept, c.keepsMin)
 			})
 		})
 	}
