@@ -21,6 +21,21 @@ func (c *cell) noteServed(asker *process) {
 	}
 }
 
+// noteRestart begins an incarnation without answers. If the actor keeps restarting, its queue grows because of the backoff,
+// so the shedder's evidence of an overload is discarded.
+func (c *cell) noteRestart() {
+	if l := c.extras().load; l != nil {
+		if c.status.hasServed() {
+			l.restarts = 0
+		}
+		l.restarts++
+		if l.restarts >= restart.BacksOffAfter {
+			l.shedder = nil
+		}
+	}
+	c.status.clearServed()
+}
+
 // notePanic records the circumstances of a failure that is a panic, for the choice of the backoff.
 func (c *cell) notePanic(failure error) {
 	p, panicked := failure.(*PanicError)
@@ -30,6 +45,7 @@ func (c *cell) notePanic(failure error) {
 	found := restart.Panic{AfterAnswer: c.status.hasServed()}
 	if a := askScopeOf(c.from); a != nil && !c.isOwnAsk(c.from) {
 		found.InAsk, found.Remaining = true, a.deadline.Sub(c.sys.clock.Now())
+		found.Timeout = a.timeLimit
 		c.noteWaitingAsks(&found)
 	}
 	p.circumstances = &found

@@ -180,7 +180,11 @@ func (d *dispatcher) sheds(m heldMessage) bool {
 	h := d.router.hosts
 	h.mu.Lock()
 	due := h.AllShed() && h.HasRoom()
+	backsOff := h.AllBackOff()
 	h.mu.Unlock()
+	if backsOff {
+		d.shedder.reset()
+	}
 	return due && d.shedder.refuses(d.router.sys.Clock().Now(), m, d.queue.Len()-1)
 }
 

@@ -6,7 +6,8 @@
 //   - With a default backoff, a panic in an ask that follows an answered or refused ask has the shortest delay. No answer resets the
 //     backoff for tells, or a backoff that the program has chosen.
 //   - With a default backoff, the delay after a panic in an ask is a fraction of that ask's remaining time. It is at most a second,
-//     so a caller that repeats a bad request doesn't lock out other callers.
-//   - A waiting ask with less time than the failed ask shortens that delay, down to 10 ms, so that the waiting ask gets its turn
-//     even if all messages ahead of it panic. No waiting ask shortens the backoff for tells.
+//     so a caller that repeats a bad request doesn't lock out other callers. In the last quarter of the ask's timeout, the delay is 10 ms.
+//   - An ask that waits at the time of the panic, with less time than the failed ask, shortens that delay, down to 10 ms. A delay that is
+//     already running isn't shortened, so an ask with a timeout of about a second or less can expire during that delay.
+//   - No waiting ask shortens the backoff for tells.
 package restart

@@ -12,9 +12,14 @@ const (
 	// askTimeDivisor limits that delay to a fraction of the ask's remaining time. The asks behind a series of bad requests
 	// would otherwise expire, and no answer would reset the backoff.
 	askTimeDivisor = 8
+	// reserveDivisor gives the fraction of the ask's timeout that doesn't count as remaining. The waiting asks need time for their work.
+	reserveDivisor = 4
 	// urgentTimeDivisor limits the sum of the delays ahead of an urgent ask to a fraction of that ask's remaining time.
 	urgentTimeDivisor = 4
 )
+
+// BacksOffAfter is the number of starts without a success from which an actor counts as backing off.
+const BacksOffAfter = 3
 
 // LookAhead is the number of waiting messages in a queue among which a panic looks for urgent asks.
 const LookAhead = 1024
@@ -33,6 +38,8 @@ type Panic struct {
 	InAsk bool
 	// Remaining is the time that was left until the deadline of that ask.
 	Remaining time.Duration
+	// Timeout is the time from the arrival of that ask on this node until its deadline.
+	Timeout time.Duration
 
 	urgentDelay time.Duration // the longest delay that the urgent asks allow; 0: there is no such ask
 }
@@ -67,6 +74,7 @@ func (s *Streak) Add(p Panic, configured Backoff, isDefault bool) (b Backoff, at
 		return configured, s.Failures - 1
 	}
 	s.askPanics++
-	longest := min(p.Remaining/askTimeDivisor, cmp.Or(p.urgentDelay, askDelayMax), askDelayMax)
+	spare := p.Remaining - p.Timeout/reserveDivisor
+	longest := min(spare/askTimeDivisor, cmp.Or(p.urgentDelay, askDelayMax), askDelayMax)
 	return Backoff{Min: askDelayMin, Max: max(askDelayMin, longest)}, s.askPanics - 1
 }

@@ -1,14 +1,16 @@
 package workpool
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/base/restart"
+)
 
 const (
 	// outcomesWindow is the number of jobs over which the failure rate is averaged.
 	outcomesWindow = 32
 	// recoveredAfter is the number of consecutive successes that clears the failure rate.
 	recoveredAfter = 16
-	// backsOffAfter is the number of starts of each worker, without a success, from which a pool counts as backing off.
-	backsOffAfter = 3
 	// outlierMargin is the distance from the lowest failure rate at which a pool is an outlier, in percentage points.
 	outlierMargin = 20
 	// cappedWaitMax is how long jobs wait beside the free workers of outliers while no other pool has room. Then the pools get
@@ -32,7 +34,7 @@ type Outcomes struct {
 func (o *Outcomes) NoteStart() { o.starts++ }
 
 // BacksOff reports whether the workers of a pool keep restarting.
-func (o *Outcomes) BacksOff(workers int) bool { return o.starts >= backsOffAfter*workers }
+func (o *Outcomes) BacksOff(workers int) bool { return o.starts >= restart.BacksOffAfter*workers }
 
 // Fail counts a job that has failed.
 func (o *Outcomes) Fail() {

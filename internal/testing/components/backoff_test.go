@@ -210,3 +210,37 @@ func TestPollsDoNotShortenTheBackoffForTells(t *testing.T) {
 		require.InDelta(s.T(), 6, s.panics, 4)
 	})
 }
+
+func TestTheBackoffLeavesAWaitingAskTimeForItsWork(t *testing.T) {
+	forEachFragile(t, withDefaultBackoff, func(s *fragileService) {
+		for range 40 {
+			s.ask(Chore{Fails: true}, 5*time.Second)
+		}
+		s.Run(time.Millisecond)
+		s.ask(Chore{}, 5*time.Second)
+		s.Run(4 * time.Second)
+		require.Equal(s.T(), 1, s.answered)
+	})
+}
+
+func TestAQueueBehindABackoffIsNoOverload(t *testing.T) {
+	for name, hosts := range map[string][]string{"in the pool": {"a"}, "on the sender's node": {"a", "b"}} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{PerNode: 4 / len(hosts)})
+				front, _ := s.open(hosts...)
+				callers := &fragileService{World: w, node: front, ref: s.refs[front.Addr()]}
+				s.intercept = func(_ *actor.Context, m Chore) bool {
+					callers.check(m)
+					return false
+				}
+				for n := range 2000 {
+					callers.ask(Chore{Fails: n%20 != 0}, 5*time.Second)
+					w.Run(25 * time.Millisecond)
+				}
+				w.Run(5 * time.Second)
+				require.Equal(w.T(), 100, callers.answered)
+			})
+		})
+	}
+}
