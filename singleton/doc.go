@@ -21,7 +21,7 @@
 //     instance is unknown, messages are buffered, up to [Config].BufferMax, and Tell waits for
 //     room, as it does for a full connection. After 3 s without progress or a hand-over, the oldest messages become
 //     dead letters. A hand-over loses no message; a crash loses the messages in flight to
-//     the node.
+//     the node. If an instance has failed, and the next host leaves while it takes over, later messages may overtake the unhandled messages.
 //   - A node that is declared dead stops its instance immediately.
 //
 // # Duties

@@ -48,3 +48,35 @@ func TestWhatWasSentBeforeThePauseIsHandled(t *testing.T) {
 		require.Equal(t, []any{"early", "before the pause"}, got)
 	})
 }
+
+func TestAHostWithoutAnInstanceKeepsItsBufferFromASilentSuccessor(t *testing.T) {
+	for answers, kept := range map[bool]int{true: 0, false: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			c := core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Second, Backoff: actor.Backoff{Min: time.Hour, Max: time.Hour}})
+			m := newManager(&setup{
+				name: "clerk", core: c, bufferMax: 10, stopMax: time.Second,
+				factory: func(actor.Epoch) incarnation {
+					return incarnation{Actor: actor.Func(func(ctx *actor.Context) { ctx.Stop(ctx.Self()) })}
+				},
+				subscribe: func(actor.PID) {
+					c.Members(time.Now(), 7, []membership.Member{
+						{Node: nodeA, Status: membership.Up, UpNumber: 1}, {Node: nodeB, Status: membership.Up, UpNumber: 2},
+					})
+				},
+			})
+			pid, err := testkit.New(t).Spawn("manager", func() actor.Actor { return m })
+			require.NoError(t, err)
+			pid.Tell(core.Where{From: nodeB})
+			pid.Tell(carried{Msg: "stop"})
+			synctest.Wait()
+			pid.Tell(&owner.Leave{})
+			pid.Tell(carried{Msg: "before the pause"})
+			if answers {
+				pid.Tell(core.Paused{From: nodeB, Epoch: actor.Epoch{Cluster: 7, Node: 1, Count: 1}})
+			}
+			time.Sleep(2 * time.Second)
+			synctest.Wait()
+			require.Equal(t, kept, m.proxy.buffer.Len())
+		})
+	}
+}

@@ -69,6 +69,7 @@ type manager struct {
 	obstacle error
 
 	predecessor *succession // for the first instance on this node
+	postponed   succession  // of an instance that has ended before all proxies had paused
 	forced      bool        // the instance was stopped before it had finished its work
 	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
 
@@ -402,13 +403,9 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 
 // stop stops the instance: now, or when it has finished the work that it has accepted.
 func (m *manager) stop(ctx *actor.Context, now bool) {
-	next, _, handsOver := m.core.Successor()
 	switch l := m.proxy.life; {
-	case l == nil && !now && handsOver && m.proxy.buffer.Len() > 0:
-		if m.leasing {
-			m.release(ctx) // a late grant must not start an instance
-		}
-		m.sendUnhandled(ctx, m.proxy.buffer.Remove(nil), passOn{successor: next})
+	case l == nil && !now && m.canHandOverBuffer():
+		m.handOverBuffer(ctx)
 	case l == nil: // it has failed, or waits for its lease or for the answer of its successor
 		m.endSuccession()
 		m.core.Stopped(ctx.Now())
@@ -450,19 +447,20 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		}
 		return
 	}
+	s := succession{Token: m.hold.Token()}
+	if direct && failure == nil && !m.forced && (m.lease == nil || m.hold.Valid()) {
+		var err error
+		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
+			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
+		}
+	}
 	if endedEarly := failure != nil || m.core.Accepting(); endedEarly && !m.forced {
+		m.postponed = s
 		m.proxy.requeue(ctx, l.unhandled...)
 		if !m.core.Accepting() { // otherwise the core asks for the stop when all proxies have paused
 			m.stop(ctx, false)
 		}
 		return
-	}
-	s := succession{Token: m.hold.Token()}
-	if direct && !m.forced && (m.lease == nil || m.hold.Valid()) {
-		var err error
-		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
-			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
-		}
 	}
 	if s.State == nil && len(l.unhandled) == 0 {
 		m.core.Stopped(ctx.Now())

@@ -2,6 +2,7 @@ package singleton
 
 import (
 	"math"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -56,6 +57,24 @@ func (m *manager) newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
 			return &actor.DeadLetterError{Reason: reason}
 		},
 	})
+}
+
+// canHandOverBuffer reports whether a host without an instance has something for its successor. If that successor hasn't
+// answered the pause, it may be dead, so the buffer waits for the next instance instead.
+func (m *manager) canHandOverBuffer() bool {
+	next, _, ok := m.core.Successor()
+	return ok && !slices.Contains(m.core.Pausing(), next) && (m.proxy.buffer.Len() > 0 || m.postponed.State != nil)
+}
+
+func (m *manager) handOverBuffer(ctx *actor.Context) {
+	if m.leasing {
+		m.release(ctx) // a late grant must not start an instance
+	}
+	next, direct, _ := m.core.Successor()
+	if !direct {
+		m.postponed.State = nil
+	}
+	m.sendUnhandled(ctx, m.proxy.buffer.Remove(nil), passOn{next, m.postponed})
 }
 
 // sendUnhandled sends messages to the successor as fast as the connection takes them, and then the succession.

@@ -253,7 +253,8 @@ func (c *Core) advance(now time.Time) {
 	}
 	c.yieldIfStopped(now)
 	next := c.nextPhase(now)
-	if next == phaseEnded && c.servesProxies() { // their messages need a hand-over, as if an instance ran
+	withoutInstance := next == phaseEnded && c.servesProxies()
+	if withoutInstance { // their messages need a hand-over, as if an instance ran
 		next, c.running = phaseHandingOver, isRunning
 	}
 	if next == c.phase {
@@ -269,6 +270,9 @@ func (c *Core) advance(now time.Time) {
 	case phaseOldest:
 		c.startIfDue(now)
 	case phaseHandingOver:
+		if successor, _, ok := c.Successor(); ok && withoutInstance {
+			c.clients[successor] = true // its answer to the pause shows that it can take the messages
+		}
 		c.pauseProxies(now)
 	case phaseReverted:
 		c.pauseProxies(now)
