@@ -49,7 +49,7 @@ func arrayPlanOf(value any) (plan pgtype.EncodePlan, element uint32) {
 	return nil, 0
 }
 
-// arrayPlan encodes a []T. The driver sends a nil slice as NULL, without a plan.
+// arrayPlan encodes a []T.
 type arrayPlan[T any] struct {
 	oid     uint32
 	element func(b []byte, v T) []byte
@@ -64,5 +64,8 @@ const elementBytesTypical = 24
 
 func (p arrayPlan[T]) Encode(value any, b []byte) ([]byte, error) {
 	all := value.([]T)
+	if all == nil {
+		return nil, nil // NULL
+	}
 	return appendArray(slices.Grow(b, len(all)*elementBytesTypical), p.oid, all, p.element), nil
 }

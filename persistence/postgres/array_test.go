@@ -12,7 +12,7 @@ func TestArraysAreEncodedAsByTheDriver(t *testing.T) {
 	standard, own := pgtype.NewMap(), pgtype.NewMap()
 	useArrayCodecs(own)
 	for oid, values := range map[uint32][]any{
-		pgtype.TextArrayOID:  {[]string(nil), []string{}, []string{"", "NULL", `ä"\`}, []pgtype.Text{{}, {Valid: true}, {String: "a", Valid: true}}},
+		pgtype.TextArrayOID:  {[]string(nil), new([]string), []string{}, []string{"", "NULL", `ä"\`}, []pgtype.Text{{}, {Valid: true}, {String: "a", Valid: true}}},
 		pgtype.ByteaArrayOID: {[][]byte{nil, {}, {0, 255}, make([]byte, 1000)}},
 		pgtype.Int8ArrayOID:  {[]int64{math.MinInt64, 0, math.MaxInt64}, []pgtype.Int8{{}, {Int64: -1, Valid: true}}, []int16{1}, []int{1}},
 		pgtype.Int2ArrayOID:  {[]int16{math.MinInt16, 0, math.MaxInt16}, []int64{1}},
