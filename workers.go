@@ -192,11 +192,12 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *ac
 			done.Add(1)
 		}
 	})
+	began := sys.Clock().Now()
 	if backlog != nil && view.SelfMember().Status == membership.Exiting {
 		clearBacklog(sys, backlog, routerPath, what)
 	}
 	closing.Open()
-	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
+	return transit.Within(sys, what, timeForFinishing(sys, began), func(ctx context.Context) error {
 		return stopWorkers(ctx, pool)
 	})
 }
@@ -230,6 +231,14 @@ func clearBacklog(sys *actor.System, backlog workpool.Backlog, routerPath, what 
 	}
 	workThenHandOver(nextJobFits)
 	workThenHandOver(func(workpool.Load) bool { return sys.Clock().Now().Before(end) })
+}
+
+// timeForFinishing returns how long a stop still waits for a pool that has worked on its backlog since some time. The pool gets at least
+// the phase's timeout in all, and more only if the later phases can still meet the stop's time limit.
+func timeForFinishing(sys *actor.System, since time.Time) time.Duration {
+	timeout := sys.PhaseTimeout(actor.PhaseClusterExiting)
+	unused := timeout - sys.Clock().Now().Sub(since)
+	return max(unused, timeLeft(sys, timeout+handOverTime)-handOverTime, time.Millisecond)
 }
 
 // timeLeft returns as much of wanted as the stop budget and the deadline of Stop's caller allow.

@@ -96,3 +96,16 @@ func TestALeavingHostHandsOverOnlyTheJobsThatDoNotFit(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLastHostKeepsTheDeadlineOfItsStop(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		const deadline = 15 * time.Second
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a")
+		s.tell(front, 1, 600, 100*time.Millisecond)
+		w.Run(100 * time.Millisecond)
+		leaving := hosts[0].System()
+		hosts[0].Go(func() { _ = leaving.Stop(ending.WithDeadline(leaving.Clock().Now().Add(deadline))) })
+		w.Until("the host has stopped", deadline, simtest.That(leaving.Stopped().IsOpen))
+	})
+}
