@@ -22,14 +22,14 @@ func (c *cell) noteServed(asker *process) {
 }
 
 // noteRestart begins an incarnation without answers. If the actor keeps restarting, its queue grows because of the backoff,
-// so the shedder's evidence of an overload is discarded.
+// so the shedder's evidence of an overload is discarded, unless that evidence was complete before.
 func (c *cell) noteRestart() {
 	if l := c.extras().load; l != nil {
 		if c.status.hasServed() {
 			l.restarts = 0
 		}
 		l.restarts++
-		if l.restarts >= restart.BacksOffAfter {
+		if l.restarts >= restart.BacksOffAfter && l.shedder != nil && !l.shedder.IsOverloaded(c.sys.clock.Now()) {
 			l.shedder = nil
 		}
 	}

@@ -244,3 +244,27 @@ func TestAQueueBehindABackoffIsNoOverload(t *testing.T) {
 		})
 	}
 }
+
+func TestABriefOutageDoesNotEndLoadShedding(t *testing.T) {
+	for _, hosts := range [][]string{{"a"}, {"a", "b"}} {
+		simtest.Run(t, 1, func(w *simtest.World) {
+			s := newWorkshop(w, troupe.WorkersConfig{PerNode: 2 / len(hosts)})
+			front, _ := s.open(hosts...)
+			callers := &fragileService{World: w, node: front, ref: s.refs[front.Addr()]}
+			var outage bool
+			var left time.Duration // until the deadline of the latest job
+			s.intercept = func(ctx *actor.Context, _ Chore) bool {
+				callers.check(Chore{Fails: outage})
+				deadline, _ := ctx.Deadline()
+				left = deadline.Sub(ctx.Now())
+				return false
+			}
+			for n := range 1200 {
+				outage = n >= 1000 && n < 1025
+				callers.ask(Chore{Takes: 120 * time.Millisecond}, 5*time.Second)
+				w.Run(20 * time.Millisecond)
+			}
+			require.Greater(w.T(), left, 3500*time.Millisecond, "%d hosts", len(hosts))
+		})
+	}
+}
