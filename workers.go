@@ -57,6 +57,7 @@ type WorkersConfig struct {
 // end within the stop budget and before the deadline of Stop. The node hands the remaining jobs over to the nodes that stay. Those jobs may
 // run after later messages of their sender. Keyed and stashed jobs stay with their worker. If no node stays, the workers go on while a
 // job begins within each timeout of the phase: within the stop budget, half of the time until the deadline of Stop, and 2 minutes.
+// One more timeout follows for finishing, which ends half a second before that budget or deadline.
 //
 // # Which worker gets a job
 //
@@ -198,7 +199,11 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *ac
 	}
 	closing.Open()
 	return transit.Within(sys, what, timeForFinishing(sys, began), func(ctx context.Context) error {
-		return stopWorkers(ctx, pool)
+		pool.Tell(actor.PoisonPill{})
+		if err := transit.AwaitTermination(ctx, sys, pool); err != nil {
+			return fmt.Errorf("the workers haven't finished their messages: %w", err)
+		}
+		return nil
 	})
 }
 
@@ -268,20 +273,6 @@ func isLeaving(view membership.View, pool actor.PID) bool {
 		leaves := m.Status == membership.Leaving || m.Status == membership.Exiting
 		return leaves && m.Addr == at.Addr && m.UID == at.UID && isReachable(view, m)
 	})
-}
-
-// stopWorkers stops a pool behind its messages, and waits for its end.
-func stopWorkers(ctx context.Context, pool actor.PID) error {
-	pool.Tell(actor.PoisonPill{})
-	for {
-		err := actor.AwaitTermination(ctx, pool)
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() != nil || !errors.Is(err, actor.ErrTimeout) { // the ask timeout may be shorter than the phase
-			return fmt.Errorf("the workers haven't finished their messages: %w", err)
-		}
-	}
 }
 
 // sendsHere reports whether a router says that it has a routee on this node.

@@ -214,12 +214,12 @@ func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error
 		awaitLastMessages(ctx, sys, spawner, pauses, arrivals)
 	})
 	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
-		return stopOwned(ctx, spawner)
+		return stopOwned(ctx, sys, spawner)
 	})
 }
 
 // stopOwned stops the actors that have an owner behind their messages, and waits for their end.
-func stopOwned(ctx context.Context, spawner actor.PID) error {
+func stopOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
 	owned, err := actor.Ask(ctx, spawner, listOwned{})
 	if err != nil {
 		return err
@@ -227,10 +227,8 @@ func stopOwned(ctx context.Context, spawner actor.PID) error {
 	for _, child := range owned {
 		child.pid.Tell(lifecycle.Drain{Within: workWaitMax})
 	}
-	for len(owned) > 0 {
-		if err := actor.AwaitTermination(ctx, owned[0].pid); err == nil {
-			owned = owned[1:]
-		} else if ctx.Err() != nil || !errors.Is(err, actor.ErrTimeout) { // the ask timeout may be shorter than the phase
+	for _, child := range owned {
+		if err := transit.AwaitTermination(ctx, sys, child.pid); err != nil {
 			return fmt.Errorf("an actor that another node has started hasn't finished its work: %w", err)
 		}
 	}

@@ -2,6 +2,7 @@ package transit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -34,4 +35,16 @@ func Within(sys *actor.System, what string, timeout time.Duration, step func(con
 		b.NoteCutOff(what)
 	}
 	return err
+}
+
+// AwaitTermination waits for the end of an actor until the deadline of ctx, which is the context of a step of [Within].
+func AwaitTermination(ctx context.Context, sys *actor.System, pid actor.PID) error {
+	deadline, _ := ctx.Deadline()
+	for {
+		err := actor.AwaitTermination(ctx, pid)
+		expired := ctx.Err() != nil || !sys.Clock().Now().Before(deadline) // the timer of ctx may not have fired yet
+		if expired || !errors.Is(err, actor.ErrTimeout) {                  // the ask timeout may be shorter than the step
+			return err
+		}
+	}
 }
