@@ -10,12 +10,16 @@ type expiries struct {
 	outage  bool      // an ask of this backlog has waited for two timeouts
 }
 
+// handledMin is the number of asks in a period that shows that the actor doesn't pause.
+const handledMin = 5
+
+// The backlogs that prove an overload, in timeouts of work.
 const (
-	handledMin   = 5 // asks in a period that show that the actor of a long queue doesn't pause
-	floodBacklog = 4 // timeouts of work; the backlog of a short pause is much smaller, even if the period is untypical
+	floodBacklog  = 4   // the backlog of a short pause is much smaller, even if the period is untypical
+	outageBacklog = 0.5 // in a queue that is too short for cohorts, as when many actors share a database
 )
 
-// proveOverload adds an ask, and reports whether the backlog is floodBacklog timeouts of work, or one timeout after an outage.
+// proveOverload adds an ask, and reports whether the backlog is too large.
 func (e *expiries) proveOverload(now time.Time, h Head) bool {
 	if !h.isDeep() {
 		*e = expiries{}
@@ -31,9 +35,8 @@ func (e *expiries) proveOverload(now time.Time, h Head) bool {
 		return false
 	}
 	e.since, e.handled = now, 0
-	if length > h.Timeout/4 || handled < min(max(h.Behind/8, 1), handledMin) {
-		return false
+	if e.outage && h.Behind < longMin {
+		return handled > 0 && length < h.Timeout && h.backlogAt(handled, length) >= outageBacklog
 	}
-	backlog := h.backlogAt(handled, length)
-	return backlog >= floodBacklog || e.outage && backlog >= 1
+	return handled >= handledMin && length < h.Timeout/4 && h.backlogAt(handled, length) >= floodBacklog
 }
