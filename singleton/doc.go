@@ -42,5 +42,5 @@
 package singleton
 
 // Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
-// fitness.go (when a host yields), balancer.go (spreads projections), ref.go (makes senders wait), setup.go, manager.go, succession.go, singleton.go,
+// fitness.go (when a host yields), balancer.go (spreads projections), ref.go (makes senders wait), setup.go, succession.go, manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).

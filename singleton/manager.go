@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -71,12 +70,8 @@ type manager struct {
 	predecessor *succession // for the first instance on this node
 	postponed   succession  // of an instance that has ended before all proxies had paused
 	forced      bool        // the instance was stopped before it had finished its work
-	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
 
-	unsent *forward.Queue[envelope] // unhandled messages that wait for the connection to the successor
-
-	confirmation   *actor.Promise // takes the successor's answer; nil: none is expected
-	successionRead *actor.Latch   // opens when the successor's node has the succession; nil: none is on its way
+	transfer
 
 	arrivals   backpressure.Progress // from the nodes of the proxies that haven't paused yet
 	departures backpressure.Progress
@@ -88,11 +83,11 @@ type manager struct {
 var _ lifecycle.Host[actor.PID] = (*manager)(nil)
 
 func newManager(s *setup) *manager {
-	return &manager{setup: s, proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax}}
+	return &manager{setup: s, transfer: transfer{of: s}, proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax}}
 }
 
 func (m *manager) PreStart(ctx *actor.Context) error {
-	m.proxy.buffer, m.unsent = newBuffer(ctx.System(), ctx.Self()), m.newUnsent(ctx)
+	m.proxy.buffer, m.unsent = newBuffer(ctx.System(), ctx.Self()), newUnsent(ctx)
 	if !m.core.Idle() { // the instance stopped together with the previous manager
 		m.leasing = m.lease != nil
 		m.core.Stopped(ctx.Now())
@@ -467,6 +462,56 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		return
 	}
 	m.sendUnhandled(ctx, l.unhandled, passOn{next, s})
+}
+
+// receiveSuccession handles the messages of both ends of a succession.
+func (m *manager) receiveSuccession(ctx *actor.Context) {
+	switch msg := ctx.Message().(type) {
+	case unhandled:
+		m.front.moved.Add(1)
+		m.proxy.inherit(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: asker.Peek(ctx)})
+	case succession:
+		if !m.core.HasRun() { // else the state is older than that of this node's instance
+			m.predecessor = &msg
+		}
+		ctx.Reply(true)
+	case passOn:
+		m.passOn(ctx, msg)
+	case successionEnded:
+		m.succeeded(ctx, msg.err)
+	case successionDue:
+		m.succeeded(ctx, actor.ErrTimeout)
+	}
+}
+
+// canHandOverBuffer reports whether a host without an instance has something for its successor. If that successor hasn't
+// answered the pause, it may be dead, so the buffer waits for the next instance instead.
+func (m *manager) canHandOverBuffer() bool {
+	next, _, ok := m.core.Successor()
+	return ok && !slices.Contains(m.core.Pausing(), next) && (m.proxy.buffer.Len() > 0 || m.postponed.State != nil)
+}
+
+func (m *manager) handOverBuffer(ctx *actor.Context) {
+	if m.leasing {
+		m.release(ctx) // a late grant must not start an instance
+	}
+	next, direct, _ := m.core.Successor()
+	if !direct {
+		m.postponed.State = nil
+	}
+	m.sendUnhandled(ctx, m.proxy.buffer.Remove(nil), passOn{next, m.postponed})
+}
+
+// succeeded lets the successor start, whether it has confirmed the succession or not.
+func (m *manager) succeeded(ctx *actor.Context, err error) {
+	if !m.succeeding {
+		return
+	}
+	if err != nil {
+		ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the next node hasn't confirmed the state and the unhandled messages of the instance")
+	}
+	m.endSuccession()
+	m.core.Stopped(ctx.Now())
 }
 
 // noteTransit makes a hand-over wait longer while its messages move between nodes. It is called at each tick.
