@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261230115220-15a2ebc9c2fd
+	github.com/troupe-go/troupe v0.0.0-20261230120558-c94fbce87eba
 	google.golang.org/protobuf v1.36.12
 )
 
