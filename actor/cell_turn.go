@@ -4,21 +4,20 @@ import (
 	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Run is one turn: signals first, then messages, then signals again. Only the executor
 // calls it.
 func (c *cell) Run() {
-	if c.sys.observer != nil {
-		c.x.turnOn.Store(c.runner())
+	if c.status.isInstrumented() {
+		c.reportTurn()
+		if c.sys.labels {
+			defer c.profiled()()
+		}
 	}
-	if c.sys.labels {
-		defer c.profiled()()
-	}
-	if c.spec.consumer != nil {
-		c.spec.consumer.Busy()
-	}
-	defer c.endTurn()
+	var batched int // messages of the running batch
+	defer c.endTurn(&batched)
 	if c.phase == starting {
 		c.start()
 	}
@@ -27,14 +26,42 @@ func (c *cell) Run() {
 			c.mailbox.count(c.handled)
 			c.handled = 0
 			c.handleSignals()
+			if c.signals.waiting() { // further signals also come before messages
+				if !c.receptive() || budget <= 0 || !c.mailbox.any() {
+					return
+				}
+				continue
+			}
 		}
-		if !c.receptive() || budget <= 0 || !c.mailbox.any() {
+		if !c.receptive() || budget <= 0 {
 			return
 		}
-		budget -= c.batch(budget)
-		if c.worker.exhausted() {
+		more := c.batch(budget, &batched)
+		budget -= batched
+		c.endBatch(&batched)
+		if !more {
 			return
 		}
+	}
+}
+
+// reportTurn tells the observer and the consumer that a turn begins.
+func (c *cell) reportTurn() {
+	if c.sys.observer != nil {
+		c.x.turnOn.Store(c.runner())
+	}
+	if c.spec.consumer != nil {
+		c.spec.consumer.Busy()
+	}
+}
+
+// reportEndOfTurn is the counterpart of reportTurn. The caller hasn't yet permitted the next turn, which may run on another goroutine.
+func (c *cell) reportEndOfTurn() {
+	if c.spec.consumer != nil {
+		c.reportIdle()
+	}
+	if c.sys.observer != nil {
+		c.x.turnOn.Store(0)
 	}
 }
 
@@ -74,13 +101,15 @@ func (c *cell) active() bool { return c.phase == running && c.suspends == 0 }
 // receptive reports whether the actor may handle messages.
 func (c *cell) receptive() bool { return c.active() && c.awaiting == 0 }
 
-// endTurn makes the cell idle, or schedules another turn.
-func (c *cell) endTurn() {
-	if c.spec.consumer != nil {
-		c.reportIdle()
+// endTurn makes the cell idle, or schedules another turn. It is the one deferred call for all messages of a turn: if a batch is still
+// running, then a handler has panicked or ended its goroutine.
+func (c *cell) endTurn(batched *int) {
+	if *batched > 0 {
+		c.abortBatch(recovered(recover()), batched)
+		return
 	}
-	if c.sys.observer != nil { // before the next turn can begin, on another goroutine
-		c.x.turnOn.Store(0)
+	if c.status.isInstrumented() {
+		c.reportEndOfTurn()
 	}
 	w, handled := c.worker, c.handled
 	c.handled = 0
@@ -102,41 +131,51 @@ func (c *cell) endTurn() {
 	}
 }
 
-// batch handles up to budget messages. It ends early when the mailbox is empty, a signal
-// arrives, a handler fails or the turn has sent too much. One deferred call covers all
-// messages.
-func (c *cell) batch(budget int) (handled int) {
-	done := false
-	defer func() {
-		c.detached = false
-		if !done {
-			err := recovered(recover())
-			if c.x != nil {
-				c.x.timers.rearm()
-			}
-			c.failed(err)
-			c.extras().endMessage()
-		}
-		c.msg, c.from = c.arrive(nil), nil
-		c.handled += uint32(handled)
-	}()
-	for handled < budget && c.receptive() && !c.signals.waiting() {
+// batch handles up to budget messages, and counts them in batched. It reports true if it has ended for the budget, a signal or a failure,
+// and false if the mailbox is empty or the turn has sent too much.
+func (c *cell) batch(budget int, batched *int) (more bool) {
+	for {
 		env, ok := c.mailbox.pop()
 		if !ok {
-			break
+			return false
 		}
-		handled++
+		*batched++
 		if !c.spec.shedAsks || !c.consumesUnderLoad(env) {
 			c.one(env)
 		}
 		if c.worker.exhausted() {
-			break
+			return false
+		}
+		if *batched >= budget || !c.receptive() || c.signals.waiting() {
+			return true
 		}
 	}
-	done = true
-	return handled
 }
 
+// endBatch forgets the last message of a batch.
+func (c *cell) endBatch(batched *int) {
+	c.detached = false
+	c.msg, c.from = nil, nil
+	if c.x != nil && !c.x.carried.IsZero() {
+		c.x.carried = wire.Carried{}
+	}
+	c.handled += uint32(*batched)
+	*batched = 0
+}
+
+// abortBatch ends a batch whose handler hasn't returned, and with that batch the turn.
+func (c *cell) abortBatch(err error, batched *int) {
+	defer c.endTurn(batched) // also if an observer ends the goroutine
+	defer c.endBatch(batched)
+	c.detached = false
+	if c.x != nil {
+		c.x.timers.rearm()
+	}
+	c.failed(err)
+	c.extras().endMessage()
+}
+
+// one handles an entry of the mailbox.
 func (c *cell) one(env envelope) {
 	if c.x != nil {
 		var ok bool
@@ -145,57 +184,73 @@ func (c *cell) one(env envelope) {
 		}
 	}
 	switch env.msg.(type) {
+	case PoisonPill, lifecycle.Drain, Kill, Identify, *traced, *coalesced:
+		if c.consumesOwn(env) {
+			return
+		}
+	}
+	c.msg, c.from = env.msg, env.from
+	if a := askScopeOf(env.from); a != nil {
+		c.handleAsk(a, env)
+	} else if c.x == nil {
+		c.actor.Receive(&c.ctx)
+	} else {
+		c.behave(&c.ctx)
+	}
+	c.detached = false
+	if c.x != nil {
+		c.finishMessage(env.msg)
+	}
+}
+
+// consumesOwn deals with a message that the runtime understands. It reports false if the actor has to handle the message.
+func (c *cell) consumesOwn(env envelope) bool {
+	switch msg := env.msg.(type) {
 	case PoisonPill:
-		if !c.guards() && !c.passesPill() {
-			c.beginStop()
-			return
+		if c.guards() || c.passesPill() {
+			return false
 		}
+		c.beginStop()
 	case lifecycle.Drain:
-		c.drain(env.msg.(lifecycle.Drain))
-		return
+		c.drain(msg)
 	case Kill:
-		if !c.guards() {
-			if c.spec.mailboxMax > 0 {
-				c.mailbox.ownGone()
-			}
-			c.from = nil // of the message before
-			c.failed(ErrKilled)
-			return
+		if c.guards() {
+			return false
 		}
+		if c.spec.mailboxMax > 0 {
+			c.mailbox.ownGone()
+		}
+		c.from = nil // of the message before
+		c.failed(ErrKilled)
 	case Identify:
 		c.identify(env)
-		return
 	case *traced, *coalesced: // the actor's first such message, which only unwrap can open
 		c.extras()
 		c.one(env)
-		return
 	}
-	c.msg, c.from = env.msg, env.from
-	ctx := &c.ctx
-	a := askScopeOf(env.from)
-	if a != nil {
-		a.custody.Apply(askstate.Handle, c.asHandler())
-		ctx, c.response = c.contextOf(a, env.from), 0
-	}
+	return true
+}
+
+// handleAsk passes the request of an ask to the actor, and records what the handler has done about the ask.
+func (c *cell) handleAsk(a *askScope, env envelope) {
+	a.custody.Apply(askstate.Handle, c.asHandler())
+	ctx := c.contextOf(a, env.from)
+	c.response = 0
 	if c.x == nil {
 		c.actor.Receive(ctx)
 	} else {
 		c.behave(ctx)
 	}
-	c.detached = false
-	if a != nil && a.slot.IsObserved() && c.awaiting == 0 {
+	if a.slot.IsObserved() && c.awaiting == 0 {
 		c.noteWait(gates.InActor)
 	}
-	if a != nil && !c.status.hasServed() {
+	if !c.status.hasServed() {
 		c.noteHandled()
 	}
-	if a != nil && !c.response.has(responded) && !c.failing() {
+	if !c.response.has(responded) && !c.failing() {
 		c.noteUnanswered(a, env)
-	} else if a != nil {
+	} else {
 		c.endForward()
-	}
-	if c.x != nil {
-		c.finishMessage(env.msg)
 	}
 }
 

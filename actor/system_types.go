@@ -104,6 +104,8 @@ const (
 	halted  = 1 << 31
 	working = 1 << 30 // the actor has accepted work
 	served  = 1 << 29 // the incarnation has answered an ask; a Responder sets this flag on any goroutine
+	// instrumented: an observer, a consumer or the profiler follows the turns. So an actor that has none of those pays for one test.
+	instrumented = 1 << 28
 )
 
 func (f *status) halt()          { f.Or(halted) }
@@ -113,6 +115,9 @@ func (f *status) isHalted() bool { return f.Load()&halted != 0 }
 func (f *status) markServed()     { f.Or(served) }
 func (f *status) clearServed()    { f.And(^uint32(served)) }
 func (f *status) hasServed() bool { return f.Load()&served != 0 }
+
+func (f *status) markInstrumented()    { f.Or(instrumented) }
+func (f *status) isInstrumented() bool { return f.Load()&instrumented != 0 }
 
 func (f *status) isWorking() bool { return f.Load()&working != 0 }
 
@@ -127,7 +132,7 @@ func (f *status) setWorking(works bool) {
 }
 
 // typeNumber returns the number of the actor's type; 0 if it has never started.
-func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served) }
+func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served | instrumented) }
 
 // countType notes the type of an actor that starts for the first time.
 func (c *cell) countType() {

@@ -1,6 +1,7 @@
 package actor_test
 
 import (
+	"context"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -283,4 +284,17 @@ func TestForwardKeepsTheSender(t *testing.T) {
 	got, err := actor.AskAs[actor.PID](t.Context(), first, any(""))
 	require.NoError(t, err)
 	require.False(t, got.IsZero())
+}
+
+func TestASignalThatAnotherSignalCausesComesBeforeWaitingMessages(t *testing.T) {
+	var handled []any
+	pid := spawn(t, newSystem(t), "", func(ctx *actor.Context) {
+		handled = append(handled, ctx.Message())
+		ctx.Tell(ctx.Self(), "waiting")
+		finishAtOnce := func(_ context.Context, done func(int, error)) { done(0, nil) }
+		actor.AwaitCall(ctx, finishAtOnce, func(int, error) { ctx.Stop(ctx.Self()) })
+	})
+	pid.Tell("first")
+	require.NoError(t, actor.AwaitTermination(t.Context(), pid))
+	require.Equal(t, []any{"first"}, handled)
 }
