@@ -3,8 +3,15 @@ package actor
 // deliver puts a user message into the mailbox and schedules a turn if necessary.
 func (c *cell) deliver(env envelope) error {
 	noteQueued(env.from)
+	return c.deliverFrom(env, nil)
+}
+
+// deliverFrom is deliver for a caller that has reported the message with noteQueued, if that is necessary. w is the worker that runs the
+// sender's turn, or nil. If the receiver was idle, that worker queues it.
+func (c *cell) deliverFrom(env envelope, w *worker) (err error) {
 	if c.mailbox.wakeUp(env) {
-		c.schedule()
+		c.scheduleBy(w)
+		w.sent()
 		return nil
 	}
 	size := c.shape.Load().FixedSizeOf(env.msg)
@@ -12,12 +19,13 @@ func (c *cell) deliver(env envelope) error {
 		size = c.sizeOf(env.msg)
 	}
 	if !c.mailbox.pushFast(env, size, c.sys.account) {
-		if err := c.accept(env, size, nil); err != nil {
-			return err
-		}
+		err = c.accept(env, size, w)
 	}
-	c.wake(held, nil)
-	return nil
+	if err == nil && c.mailbox.makeDue(held) {
+		c.scheduleBy(w)
+	}
+	w.sent()
+	return err
 }
 
 // deliverAll delivers several messages at once. It returns how many the actor took. The
@@ -50,27 +58,6 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 		c.wake(held, nil)
 	}
 	return taken, other
-}
-
-// deliverFrom is deliver for a message that another cell sends on its turn. If the
-// receiver was idle, the worker that runs the sender queues it.
-func (c *cell) deliverFrom(env envelope, w *worker) {
-	if mayBeAsk(env.from) { // saves the call
-		noteQueued(env.from)
-	}
-	if c.mailbox.wakeUp(env) {
-		c.scheduleBy(w)
-		w.sent()
-		return
-	}
-	size := c.shape.Load().FixedSizeOf(env.msg)
-	if size == 0 {
-		size = c.sizeOf(env.msg)
-	}
-	if c.mailbox.pushFast(env, size, c.sys.account) || c.accept(env, size, w) == nil {
-		c.wake(held, w)
-	}
-	w.sent()
 }
 
 // begin takes a message that the actor sends itself while it starts, and reports whether it has dealt with the message.

@@ -93,14 +93,25 @@ func (c *Context) Forward(to Addressable) {
 	c.send(to, c.cell.msg, c.cell.from)
 }
 
-// send checks the turn for its callers, so that the compiler can inline them.
+// send passes a message on. Most messages go from an actor without extras, and so without an observer or a trace, to another local actor.
 func (c *Context) send(to Addressable, msg any, from *process) {
+	pid := to.PID()
+	if self := c.cell; self.x == nil && from == &self.process && pid.p != nil {
+		if receiver, ok := pid.p.t.(*cell); ok && receiver != self {
+			_ = receiver.deliverFrom(envelope{msg: msg, from: from}, self.worker) // a drop has been counted
+			return
+		}
+	}
+	c.sendAny(pid, msg, from)
+}
+
+// sendAny is send for every kind of sender and receiver. It checks the turn for its callers, so that the compiler can inline them.
+func (c *Context) sendAny(pid PID, msg any, from *process) {
 	c.onTurn()
 	if from != &c.cell.process {
 		c.cell.noteForward(from)
 		c.cell.response |= responded // the receiver answers
 	}
-	pid := to.PID()
 	if pid.p == nil {
 		c.cell.sys.drop(pid, msg, PID{p: from}, DropNoRecipient)
 		return
@@ -109,7 +120,10 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		if to == c.cell && to.phase == starting && to.begin(envelope{msg: c.carry(msg), from: from}) {
 			return
 		}
-		to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
+		if mayBeAsk(from) { // saves the call
+			noteQueued(from)
+		}
+		_ = to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
 		return
 	}
 	if r, ok := pid.p.t.(*reply); ok {

@@ -280,7 +280,9 @@ func (w *worker) find() *cell {
 		}
 		if c != nil {
 			w.begin(c)
-			w.found()
+			if w.look {
+				w.found()
+			}
 			return c
 		}
 		if !w.rest() {
@@ -395,12 +397,10 @@ func (w *worker) steal() *cell {
 
 // found ends the search for work. If there is more, it wakes another worker.
 func (w *worker) found() {
-	if w.look {
-		w.look = false
-		w.p.searching.Add(-1)
-		if w.p.available() {
-			w.p.wakeOne()
-		}
+	w.look = false
+	w.p.searching.Add(-1)
+	if w.p.available() {
+		w.p.wakeOne()
 	}
 }
 
