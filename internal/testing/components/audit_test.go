@@ -1,4 +1,4 @@
-package audit_test
+package components_test
 
 import (
 	"fmt"

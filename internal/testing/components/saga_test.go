@@ -1,4 +1,4 @@
-package saga_test
+package components_test
 
 import (
 	"context"
@@ -14,12 +14,15 @@ import (
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
+// trip is the state of a saga.
+type trip struct{ Log []string }
+
 func TestRequestsThatWaitForASagaStayWithinTheLimitOfItsNode(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, MemoryLimit: 1 << 20})
-		sagas := map[*troupe.Node]*trips{}
+		sagas := map[*troupe.Node]*saga.Sagas[trip]{}
 		s := troupetest.Simulate(w, func(n *troupe.Node) (err error) {
-			sagas[n], err = troupe.Saga(n, "trip", []step{saga.Sleep[trip]("wait", time.Second)})
+			sagas[n], err = troupe.Saga(n, "trip", []saga.Step[trip]{saga.Sleep[trip]("wait", time.Second)})
 			return err
 		})
 		nodes := []*simtest.Node{s.Add("a"), s.Add("b")}
