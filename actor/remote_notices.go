@@ -65,8 +65,8 @@ func reportMove(ask *process, to *remoteTarget) {
 	}
 }
 
-// causeLink is a [Link] that knows whether its node understands askHandlerFailed.
-type causeLink interface{ TakesCauses() bool }
+// causeLink is a [Link] that sends an askHandlerFailed if its node understands that notice, also if the node is yet to be met.
+type causeLink interface{ SendCause(notice any) }
 
 // reportCause gives an unanswered ask the failure that its timeout will name.
 func reportCause(ask *process, cause string) {
@@ -77,8 +77,8 @@ func reportCause(ask *process, cause string) {
 	case *reply:
 		asker.noteFailure(cause)
 	case *remoteTarget:
-		if link, ok := asker.link.(causeLink); ok && link.TakesCauses() {
-			_, _ = asker.link.Send(askHandlerFailed{cause}, PID{}, false)
+		if link, ok := asker.link.(causeLink); ok {
+			link.SendCause(askHandlerFailed{wire.BoundedErrorText(cause)})
 		}
 	}
 }

@@ -70,7 +70,7 @@ package remote
 //	remote     remote, endpoint, spawn, close, revalidate, rotate, credentials, stats, start
 //	incoming   frame_deadline, reply_stream, greeting, parts, indexes, delivery, inbound, accept
 //	sending    header, link, peers
-//	peer       outbox, announcer, unwritten, outbound, peer_class, route, outbox_drop, peer, receipt
+//	peer       outbox, announcer, unwritten, outbound, peer_class, route, outbox_drop, postponed, peer, receipt
 //	node       gate, undecodable, instruments, secret_table, node, names, admission
 //	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, spawner
 //

@@ -237,10 +237,32 @@ func (l *link) TakesNotices() (takes, known bool) {
 	return known && present.Can.Features&proto.FeatureNotices != 0, known
 }
 
-// TakesCauses reports whether the node is known to take the report that a handler of its ask has failed.
-func (l *link) TakesCauses() bool {
+// SendCause sends the notice that a handler of the ask has failed, if the peer understands it. A request that came through
+// a third node may be from a peer that hasn't been met. The notice then waits for a handshake, as an answer would.
+func (l *link) SendCause(notice any) {
+	p := l.peer
+	if p.node.closing.Load() || p.known.Load().isGone(l.to.UID) {
+		return
+	}
+	p.post(func(a *assoc.Association, now time.Time) {
+		if _, known := l.TakesNotices(); known {
+			l.offerCause(notice)
+			return
+		}
+		p.postponed.add(func() { l.offerCause(notice) })
+		a.Demand(now, p.ordinaryLane(l.to.Path))
+		if a.Peer().UID != 0 { // the ask is of another incarnation than the known one
+			a.Named(now, l.to.UID)
+		}
+	})
+}
+
+// offerCause sends the notice of a failed handler if the peer is known to take it. An older release would fail the ask.
+func (l *link) offerCause(notice any) {
 	takes, _ := l.TakesNotices()
-	return takes && l.peer.known.Load().present.Can.Features&proto.FeatureCauses != 0
+	if takes && l.peer.known.Load().present.Can.Features&proto.FeatureCauses != 0 {
+		_, _ = l.Send(notice, actor.PID{}, false) // a lost notice is no dead letter
+	}
 }
 
 // Arrivals is behind actor.Arrivals.

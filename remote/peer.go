@@ -55,6 +55,7 @@ type peer struct {
 	timer        actor.Timer
 	timerAt      time.Time
 	stopsArrived *actor.Latch // nil: no Flush waits for stops
+	postponed    postponed
 }
 
 // peerHost is what a peer needs of the layers above it.
@@ -423,7 +424,7 @@ func (p *peer) carryOut(now time.Time, e assoc.Effect) {
 	case assoc.Left:
 		p.host.left()
 	case assoc.Forget:
-		p.remembered = false
+		p.remembered, p.postponed = false, nil
 		p.host.forget(p)
 		p.publishKnown(proto.Identity{})
 	default:
@@ -472,6 +473,7 @@ func (p *peer) announce(e assoc.Effect) {
 	case assoc.Met:
 		p.publishKnown(e.Peer)
 		p.met(e.Peer)
+		p.postponed.run()
 	case assoc.Ended:
 		p.ended(e)
 	case assoc.DeclaredDead:
