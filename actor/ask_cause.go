@@ -25,6 +25,23 @@ func explained(p *process, msg any, err error) error {
 // noteFailure records the first failure of a handler after which the ask may stay open.
 func (r *reply) noteFailure(cause string) {
 	r.update(func(s *scopeState) { s.failure = cmp.Or(s.failure, &cause) })
+	if s := r.state.Load(); s.failure == &cause && s.onFailure != nil {
+		s.onFailure(cause)
+	}
+}
+
+// OnFailure implements handle.Asks.
+func (runtimeOf) OnFailure(promise PID, f func(cause string)) {
+	if a := askScopeOf(promise.p); a != nil {
+		a.update(func(s *scopeState) { s.onFailure = f })
+	}
+}
+
+// ReportFailure implements handle.Asks.
+func (runtimeOf) ReportFailure(asker PID, cause string) {
+	if askScopeOf(asker.p) != nil {
+		reportCause(asker.p, cause)
+	}
 }
 
 // withFailure adds the recorded failure to a timeout. The failure is only text, so the error keeps its class.

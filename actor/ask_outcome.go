@@ -49,3 +49,9 @@ func (p *Port) AskHandled(asker PID) bool { return custodyOf(asker.p).state().Is
 
 // SetAskHandled records that an actor of another node has handled the request of an ask. It does nothing for other refs.
 func (p *Port) SetAskHandled(asker PID) { custodyOf(asker.p).note(askstate.HandleRemotely) }
+
+// IsHandled implements handle.Asks.
+func (runtimeOf) IsHandled(asker PID) bool { return custodyOf(asker.p).state().IsHandled() }
+
+// SetForwarded implements handle.Asks.
+func (runtimeOf) SetForwarded(promise PID) { custodyOf(promise.p).note(askstate.HandleRemotely) }

@@ -52,6 +52,16 @@ type Asks[PID any] interface {
 	Shed(to PID, msg any, asker PID, cause string)
 	// OnCancel calls f if an asker gives up before its deadline. f must not block.
 	OnCancel(asker PID, f func())
+	// OnFailure calls f with the cause of the first failure of a handler after which a promise may stay open. Call it before
+	// the request is sent. f must not block.
+	OnFailure(promise PID, f func(cause string))
+	// ReportFailure gives an open ask, on any node, the failure that its timeout will name.
+	ReportFailure(asker PID, cause string)
+	// IsHandled reports whether a handler has had the request of an ask. A request that is passed on then is a forwarded one.
+	IsHandled(asker PID) bool
+	// SetForwarded records that a promise stands for an ask whose request a handler has forwarded. The promise then stays open
+	// after a failure, and its error never claims that the request had no effect. Call it before the request is sent.
+	SetForwarded(promise PID)
 	// NodeEnded is actor.Port.NodeGone with the facts that let further asks fail.
 	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
 	// AddProxy makes e explain the timeouts of asks to a local actor that passes messages on, and lives as long as its system.

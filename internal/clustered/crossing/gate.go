@@ -63,6 +63,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 		}
 		_ = from.TellFrom(reply, actor.PID{}) // a drop is counted
 	})
+	asker.StandIn(r.sys, promise, from)
 	access.System(r.sys).Asks.OnCancel(from, func() {
 		cancelled.Store(true)
 		promise.Fail(context.Canceled)

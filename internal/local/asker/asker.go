@@ -21,3 +21,13 @@ func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason a
 	}
 	sys.Drop(to, msg, sender, reason)
 }
+
+// StandIn prepares a promise that replaces an ask as the sender of its request. The promise stays open after a failure if the ask
+// would, and the timeout of the ask names that failure. The promise's function has to pass the answer on.
+func StandIn(sys *actor.System, promise actor.Promise, ask actor.PID) {
+	asks := access.System(sys).Asks
+	if asks.IsHandled(ask) {
+		asks.SetForwarded(promise.PID())
+	}
+	asks.OnFailure(promise.PID(), func(cause string) { asks.ReportFailure(ask, cause) })
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
@@ -220,15 +221,15 @@ func (t *Table) evictAny() {
 
 // relayAnswer returns a ref that passes the answer on to an asker, and counts the ask in r.passed until then. The
 // caller holds the lock.
-func (t *Table) relayAnswer(r *route, asker actor.PID) actor.PID {
+func (t *Table) relayAnswer(r *route, ask actor.PID) actor.PID {
 	r.passed++
-	deadline, _ := actor.AskDeadline(asker)
-	return t.sys.Promise(max(deadline.Sub(t.sys.Clock().Now()), time.Millisecond), func(answer any, err error) {
+	deadline, _ := actor.AskDeadline(ask)
+	promise := t.sys.Promise(max(deadline.Sub(t.sys.Clock().Now()), time.Millisecond), func(answer any, err error) {
 		if err != nil {
 			answer = actor.Failure{Err: err}
 		}
 		if err == nil || t.sys.Clock().Now().Before(deadline) { // else the asker has timed out too
-			_ = asker.TellFrom(answer, actor.PID{}) // a drop is counted
+			_ = ask.TellFrom(answer, actor.PID{}) // a drop is counted
 		}
 		t.soon(func() {
 			r.mu.Lock()
@@ -238,7 +239,9 @@ func (t *Table) relayAnswer(r *route, asker actor.PID) actor.PID {
 				t.open(r, *r.deferred)
 			}
 		})
-	}).PID()
+	})
+	asker.StandIn(t.sys, promise, ask)
+	return promise.PID()
 }
 
 // deferOpenMax is how long a route waits for the answers to passed asks. An entity may answer much later, or never.
