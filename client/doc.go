@@ -19,7 +19,8 @@
 //   - A message sent with Tell is acknowledged by the gateway, or becomes a dead letter.
 //     [Client.Close] waits for the acknowledgements, and returns an error if a message was lost.
 //   - An ask keeps its deadline, and gets the same errors as inside the cluster. If the ask times
-//     out without a connection, the error says why there is no connection.
+//     out without a connection, the error says why there is no connection. If the ask has stayed open
+//     after a failure of its handler, the timeout names that failure.
 //
 // # Duties
 //

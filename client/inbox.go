@@ -34,6 +34,9 @@ func (i *inbox) Frame(b []byte) error {
 	case core.Answer:
 		i.answer(f)
 		return nil
+	case core.Failed:
+		i.out.handlerFailed(f.Number, f.Text)
+		return nil
 	case core.Ack:
 		i.out.acknowledged(i.conn, f.Number, f.Text)
 		return nil

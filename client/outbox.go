@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -72,6 +73,7 @@ func (o *outbox) send(to *remoteRef, msg any, from actor.PID, carried wire.Carri
 	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
 	if deadline, asked := actor.AskDeadline(from); asked {
 		q.frame.Kind, q.deadline = core.Ask, deadline
+		q.forwarded = access.System(o.sys).Asks.IsHandled(from)
 	} else if !from.IsZero() {
 		q.frame.Actor = from.Location().Append(nil)
 	}
@@ -139,6 +141,9 @@ func (o *outbox) put(l *framing.Conn, q queued, now time.Time) {
 		o.lastAsk++
 		q.frame.Number, q.frame.Within = o.lastAsk, q.deadline.Sub(now)
 		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
+	}
+	if q.forwarded { // before the metadata, which applies to the very next frame
+		l.Put(core.Frame{Kind: core.Forwarded, Number: q.frame.Number}.Append(nil))
 	}
 	size := 0
 	if q.metadata != "" {
@@ -301,6 +306,16 @@ func (o *outbox) answered(number uint64, answer any) {
 		return // the asker knows that its time is up
 	}
 	_ = ask.from.TryTell(answer) // the asker may have given up
+}
+
+// handlerFailed gives an open ask the failure that its timeout will name.
+func (o *outbox) handlerFailed(number uint64, cause string) {
+	o.mu.Lock()
+	ask, waits := o.asks[number]
+	o.mu.Unlock()
+	if waits {
+		access.System(o.sys).Asks.ReportFailure(ask.from, wire.BoundedErrorText(cause))
+	}
 }
 
 // fail answers the requests that were sent on a connection, and reports its unacknowledged

@@ -19,6 +19,8 @@ type queued struct {
 	from     actor.PID
 	deadline time.Time
 	sent     int // bytes that it counts for in the window, once it was sent
+
+	forwarded bool // a handler has had the request of the ask
 }
 
 const overhead = 200 // what a queued message takes besides its body, about

@@ -7,7 +7,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 var errNoAnswers = errors.New("a topic doesn't answer; tell it instead")
@@ -42,9 +44,22 @@ func (s *session) ask(f core.Frame) {
 			s.answer(client, answer)
 		})
 	})
+	asks := access.System(s.gateway.sys).Asks
+	asks.OnFailure(asker.PID(), func(cause string) { s.reportFailure(client, cause) })
+	if s.forwarded != 0 && s.forwarded == client {
+		asks.SetForwarded(asker.PID())
+	}
 	s.track(number, openAsk{asker, client})
 	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), s.carried(f), false}); err != nil {
 		asker.Fail(err)
+	}
+}
+
+// reportFailure tells the client the failure that the timeout of its ask will name. A client that is behind isn't told, because
+// the report isn't worth its connection.
+func (s *session) reportFailure(client uint64, cause string) {
+	if s.awaitRoom() == nil {
+		s.conn.Send(core.Frame{Kind: core.Failed, Number: client, Text: wire.BoundedErrorText(cause)}.Append(nil))
 	}
 }
 

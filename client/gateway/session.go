@@ -54,7 +54,9 @@ func (limitError) Unwrap() error { return actor.ErrOverloaded }
 // the messages of a client keep their order, and a client that sends more than the node can
 // take has to wait.
 type session struct {
-	metadata wire.Metadata // of the next message; owned by whoever handles the frames
+	// Whoever handles the frames owns these.
+	metadata  wire.Metadata // of the next message
+	forwarded uint64        // the client's number for its latest request that a handler has forwarded; 0: none
 
 	gateway *Gateway
 	conn    *framing.Conn
@@ -183,6 +185,8 @@ func (s *session) handle(f core.Frame) (retry *actor.Latch) {
 	switch f.Kind {
 	case core.Metadata:
 		s.noteMetadata(f.Text)
+	case core.Forwarded:
+		s.forwarded = f.Number
 	case core.Cancel:
 		s.cancel(f.Number)
 	case core.Tell:

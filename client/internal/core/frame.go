@@ -47,6 +47,8 @@ const (
 	Ack                         // from the gateway: it has handled all frames before an AckRequest; Number is how many Tells it has refused since the last Ack, Text why it refused the last
 	Metadata                    // from the client: Text is the metadata of the next Tell or Ask
 	Cancel                      // from the client: the asker with the Number has given up
+	Forwarded                   // from the client: a handler has forwarded the request of the Ask with the Number, which follows
+	Failed                      // from the gateway: a handler of the Ask with the Number has failed, and the ask stays open; Text is the cause
 )
 
 // AckRequest returns the frame that asks a gateway to acknowledge the frames before it. It is an Ask

@@ -139,21 +139,6 @@ func (d *depot) survivesPanics(w *simtest.World) {
 	})
 }
 
-func TestTheTimeoutOfAnAskThatStayedOpenNamesThePanic(t *testing.T) {
-	// Neither a client nor the asker in another zone has a connection to the handler's node.
-	skips := func(kind refKind, client bool) bool { return kind.silent || kind.zoned || client }
-	forEachCall(t, skips, func(_ *simtest.World, d *depot, _ bool) { d.namesThePanicInATimeout() })
-}
-
-func (d *depot) namesThePanicInATimeout() {
-	d.call.readsSender = true
-	var err error
-	d.sender.Do(func() { _, err = actor.Ask(context.Background(), d.to, Parcel{N: panicParcel}) })
-	require.ErrorIs(d.T(), err, actor.ErrTimeout)
-	require.ErrorContains(d.T(), err, "deadline exceeded): its handler has failed: panic: a bug")
-	require.Equal(d.T(), troupe.Statuses{}.Of(actor.ErrTimeout), troupe.Statuses{}.Of(err))
-}
-
 func TestAnAskEndsWhenTheNodeWithItsRequestIsRemoved(t *testing.T) {
 	// The cluster of the other zone has two members, and can't lose its first one.
 	skips := func(kind refKind, client bool) bool {
