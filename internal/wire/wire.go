@@ -14,6 +14,24 @@ var ErrMalformed = errors.New("malformed wire data")
 // AppendUvarint appends v in base-128 varint form.
 func AppendUvarint(b []byte, v uint64) []byte { return binary.AppendUvarint(b, v) }
 
+// continuations has the continuation bits of eight bytes of a varint.
+const continuations = 0x8080808080808080
+
+// AppendID is [AppendUvarint] for the id of a ref. It has a shortcut for nine and ten bytes, which the random numbers of asks take.
+func AppendID(b []byte, v uint64) []byte {
+	if v < 1<<56 {
+		return binary.AppendUvarint(b, v)
+	}
+	low := v&0x000000000fffffff | v<<4&0x0fffffff00000000 // split into groups of 28 bits, of 14, and of 7
+	low = low&0x00003fff00003fff | low<<2&0x3fff00003fff0000
+	low = low&0x007f007f007f007f | low<<1&0x7f007f007f007f00
+	b = binary.LittleEndian.AppendUint64(b, low|continuations)
+	if v < 1<<63 {
+		return append(b, byte(v>>56))
+	}
+	return append(b, byte(v>>56), 1)
+}
+
 // AppendVarint appends v in zig-zag varint form.
 func AppendVarint(b []byte, v int64) []byte { return binary.AppendVarint(b, v) }
 
@@ -126,11 +144,10 @@ func (r *Reader) Uvarint() uint64 {
 
 // uvarint is binary.Uvarint with a shortcut for nine and ten bytes, which the random numbers of asks take.
 func uvarint(b []byte) (v uint64, n int) {
-	const more = 0x8080808080808080 // the continuation bits of eight bytes
-	if len(b) < binary.MaxVarintLen64 || binary.LittleEndian.Uint64(b)&more != more || b[8] >= 0x80 && b[9] > 1 {
+	if len(b) < 9 || binary.LittleEndian.Uint64(b)&continuations != continuations || b[8] >= 0x80 && (len(b) < 10 || b[9] > 1) {
 		return binary.Uvarint(b)
 	}
-	v = binary.LittleEndian.Uint64(b) &^ more
+	v = binary.LittleEndian.Uint64(b) &^ continuations
 	v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1 // join groups of 7 bits, of 14, and of 28
 	v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
 	v = v&0x000000000fffffff | v&0x0fffffff00000000>>4
@@ -230,7 +247,14 @@ func (r *Reader) Part(decode func(b []byte) (rest []byte, err error)) {
 }
 
 // Rest returns everything not yet read and moves to the end.
-func (r *Reader) Rest() []byte { return r.take(r.Len()) }
+func (r *Reader) Rest() []byte {
+	if r.err != nil {
+		return nil
+	}
+	rest := r.buf[r.off:len(r.buf):len(r.buf)]
+	r.off = len(r.buf)
+	return rest
+}
 
 func (r *Reader) take(n int) []byte {
 	if r.err != nil {

@@ -233,3 +233,18 @@ func TestLongUvarintsAreReadLikeTheStandardLibraryReadsThem(t *testing.T) {
 		}
 	}
 }
+
+func TestIDsAreWrittenLikeTheStandardLibraryWritesUvarints(t *testing.T) {
+	for shift := range 64 {
+		for _, n := range []uint64{0xd6e8feb86659fd93 >> shift, 1 << shift, 1<<shift - 1, (1<<64 - 1) >> shift} {
+			require.Equal(t, binary.AppendUvarint([]byte("x"), n), AppendID([]byte("x"), n))
+			require.Equal(t, "/temp/"+strconv.FormatUint(n, 36), string(AppendAskPath(nil, n)))
+		}
+	}
+}
+
+func TestOnlyTemporaryPathsWithoutTheMarkBelongToAsks(t *testing.T) {
+	for path, ask := range map[string]bool{"": false, "/temp": false, "/temp/": true, "/temp/a1": true, "/temp/~a1": false, "/user/a": false} {
+		require.Equal(t, ask, IsAskPath(path), path)
+	}
+}

@@ -31,7 +31,7 @@ func AppendTargetKey(b []byte, to actor.Location) []byte {
 	} else {
 		b = append(b, TargetAny)
 	}
-	return wire.AppendUvarint(wire.AppendString(b, to.Path), to.ID)
+	return wire.AppendID(wire.AppendString(b, to.Path), to.ID)
 }
 
 // AppendSenderKey appends the key of a sender in a table: its flags, then the field without an

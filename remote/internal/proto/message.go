@@ -59,7 +59,7 @@ func AppendAsk(b []byte, n uint64) []byte {
 	at := len(b)
 	b = wire.AppendAskPath(append(b, 0), n)
 	b[at] = byte(len(b) - at - 1) // a byte holds its length
-	return wire.AppendUvarint(b, n)
+	return wire.AppendID(b, n)
 }
 
 // AppendTarget appends the receiver, by its index if it has one, and returns its flags.
