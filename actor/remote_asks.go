@@ -78,12 +78,14 @@ func (h *heldAsks) place(id uint64, nearby int) **remoteTarget {
 
 // at returns the place of the ask at loc, or nil if it isn't held.
 func (h *heldAsks) at(loc *Location) **remoteTarget {
-	if len(h.places) == 0 {
+	places, id := h.places, loc.ID
+	if len(places) == 0 {
 		return nil
 	}
-	for k := range asksNearby {
-		// Another node may claim the same UID and ID, so compare all of loc.
-		if p := h.place(loc.ID, k); *p != nil && (*p).loc.ID == loc.ID && (*p).loc == *loc {
+	first, mask := id/askStripes, uint64(len(places)-1)
+	for k := range uint64(asksNearby) {
+		// Another node may claim the same UID and ID, so compare all of loc, unless it is the ask's own.
+		if p := &places[(first+k)&mask]; *p != nil && (*p).loc.ID == id && (&(*p).loc == loc || (*p).loc == *loc) {
 			return p
 		}
 	}

@@ -59,7 +59,7 @@ func (p *Port) Arrived(to PID, msg any, t Trace) any {
 
 // AskerAt is [System.RefOf] for an ask on another node, if the caller has the link to that ask at hand.
 func (p *Port) AskerAt(loc Location, link Link) PID {
-	return PID{p: p.sys.remoteRefs.intern(loc, func() *process { return &newRemoteTarget(p.sys, loc, link).process })}
+	return PID{p: p.sys.remoteRefs.intern(&loc, func() *process { return &newRemoteTarget(p.sys, &loc, link).process })}
 }
 
 // SetAskTimeout is [Port.SetAskDeadline] for an asker that waits for that much longer.

@@ -39,7 +39,7 @@ func (a *remoteAsk) known() *askScope {
 	return &a.askScope
 }
 
-func newRemoteTarget(s *System, loc Location, link Link) *remoteTarget {
+func newRemoteTarget(s *System, loc *Location, link Link) *remoteTarget {
 	var t *remoteTarget
 	if wire.IsAskPath(loc.Path) {
 		a := &remoteAsk{}
@@ -47,7 +47,7 @@ func newRemoteTarget(s *System, loc Location, link Link) *remoteTarget {
 	} else {
 		t = &remoteTarget{}
 	}
-	t.process, t.loc, t.link = process{sys: s, t: t}, loc, link
+	t.process, t.loc, t.link = process{sys: s, t: t}, *loc, link
 	return t
 }
 
@@ -146,11 +146,11 @@ type remoteRefs struct {
 // stripeOf returns the stripe of the ask at loc.
 func (r *remoteRefs) stripeOf(loc *Location) *askStripe { return &r.asks[loc.ID%askStripes] }
 
-func (r *remoteRefs) intern(loc Location, make func() *process) *process {
+func (r *remoteRefs) intern(loc *Location, make func() *process) *process {
 	if wire.IsAskPath(loc.Path) {
-		return r.stripeOf(&loc).intern(&loc, make)
+		return r.stripeOf(loc).intern(loc, make)
 	}
-	return interned(&r.actors).GetOrMake(loc, make)
+	return interned(&r.actors).GetOrMake(*loc, make)
 }
 
 // RefOf returns the ref to the actor at loc: here, on another node, or virtual. An ID of
@@ -168,8 +168,8 @@ func (s *System) RefOf(loc Location) PID {
 		}
 	case loc.Addr == s.Addr() && (loc.UID == s.uid || loc.UID == 0):
 	case loc.Addr != "" && wiring != nil:
-		return PID{p: s.remoteRefs.intern(loc, func() *process {
-			return &newRemoteTarget(s, loc, wiring.link(loc)).process
+		return PID{p: s.remoteRefs.intern(&loc, func() *process {
+			return &newRemoteTarget(s, &loc, wiring.link(loc)).process
 		})}
 	case loc.Addr != "" && loc.Addr != s.Addr():
 		return PID{p: s.unreachable(loc, fmt.Errorf("%w: %v is on another node; see remote.Start", ErrNoRemoting, loc))}
@@ -179,7 +179,7 @@ func (s *System) RefOf(loc Location) PID {
 	if loc.ID != 0 {
 		return PID{p: s.local(loc.Path, loc.ID)}
 	}
-	return PID{p: s.remoteRefs.intern(loc, func() *process {
+	return PID{p: s.remoteRefs.intern(&loc, func() *process {
 		t := &pathTarget{loc: loc}
 		t.process = process{sys: s, t: t}
 		return &t.process

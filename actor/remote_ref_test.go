@@ -18,7 +18,7 @@ func TestAsksOfOthersAreForgottenAndTheSameWhileHeld(t *testing.T) {
 	at := func(n int) Location {
 		return Location{Addr: "b:1", Path: tempPrefix + strconv.Itoa(n), ID: uint64(n)}
 	}
-	ref := func(n int) *process { return refs.intern(at(n), func() *process { return targetAt(at(n)) }) }
+	ref := func(n int) *process { return refs.intern(new(at(n)), func() *process { return targetAt(at(n)) }) }
 	held := ref(-1)
 	for n := range 10 * askStripes * asksMax { // every other one of a stripe is answered
 		require.Same(t, ref(n), ref(n))
@@ -49,18 +49,18 @@ func TestAsksOfANodeThatClaimsTheIncarnationOfAnother(t *testing.T) {
 	honest := Location{Addr: "b:1", UID: 7, Path: tempPrefix + "1", ID: 1}
 	liar := honest
 	liar.Addr = "c:1"
-	first := refs.intern(honest, func() *process { return targetAt(honest) })
-	second := refs.intern(liar, func() *process { return targetAt(liar) })
+	first := refs.intern(&honest, func() *process { return targetAt(honest) })
+	second := refs.intern(&liar, func() *process { return targetAt(liar) })
 	require.NotSame(t, first, second, "an answer to one must not reach the other")
-	require.Same(t, second, refs.intern(liar, nil))
-	require.Equal(t, honest, refs.intern(honest, func() *process { return targetAt(honest) }).t.location())
+	require.Same(t, second, refs.intern(&liar, nil))
+	require.Equal(t, honest, refs.intern(&honest, func() *process { return targetAt(honest) }).t.location())
 }
 
 func TestEvictedAsksAreForgottenWhenNobodyHoldsThem(t *testing.T) {
 	var refs remoteRefs
 	for n := range 2 * asksMax {
 		loc := Location{Addr: "b:1", Path: tempPrefix + strconv.Itoa(n), ID: uint64(n * askStripes)}
-		refs.intern(loc, func() *process { return targetAt(loc) })
+		refs.intern(&loc, func() *process { return targetAt(loc) })
 	}
 	for late := time.Now().Add(30 * time.Second); interned(&refs.asks[0].evicted).Len() > 0; runtime.GC() {
 		require.True(t, time.Now().Before(late))

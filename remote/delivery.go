@@ -40,6 +40,7 @@ type delivery struct {
 	port      actor.Port // a copy, which collects the messages of this connection
 	key       []byte     // scratch
 	ask       receiver   // scratch
+	links     []link     // unused ones, for the next asks
 
 	delivered uint64 // messages not yet added to the peer's instruments
 	sampling  sampling
@@ -235,16 +236,16 @@ func (d *delivery) sender(m *proto.Message) (actor.PID, error) {
 		}
 	}
 	r := d.node
-	if s.ForgedBy(d.who) || d.class != Member && form == proto.SenderElse {
+	if s.ForgedBy(&d.who) || d.class != Member && form == proto.SenderElse {
 		r.stats.forged.Add(1)
 		r.warnOnce("forged "+d.who.Addr, func() {
 			r.log().Warn().Str("peer", wire.Printable(d.who.Addr)).Str("from", d.from).Msg("message dropped: it names a sender that the peer can't speak for; said once for each peer")
 		})
 		return actor.PID{}, &rejection{reason: actor.DropRefused, cause: errForged}
 	}
-	loc := s.Location(d.who)
+	loc := s.Location(&d.who)
 	if ask {
-		return d.askerAt(loc), nil
+		return d.askerAt(&loc), nil
 	}
 	pid := r.sys.RefOf(loc)
 	d.senders.add(d.key, pid)
@@ -252,12 +253,21 @@ func (d *delivery) sender(m *proto.Message) (actor.PID, error) {
 	return pid, nil
 }
 
+// linksAtOnce is how many links to asks share an allocation. An ask that stays open keeps the memory of all of them.
+const linksAtOnce = 4
+
 // askerAt returns the ref of an ask. Most asks are on the connection's peer, which spares them the node's table of peers and its lock.
-func (d *delivery) askerAt(loc actor.Location) actor.PID {
+func (d *delivery) askerAt(loc *actor.Location) actor.PID {
 	if loc.Addr != d.peer.addr || loc.Addr == d.node.self.Addr || loc.Addr == "" {
-		return d.node.sys.RefOf(loc)
+		return d.node.sys.RefOf(*loc)
 	}
-	return d.port.AskerAt(loc, newLink(d.peer, loc))
+	if len(d.links) == 0 {
+		d.links = make([]link, linksAtOnce)
+	}
+	l := &d.links[0]
+	d.links = d.links[1:]
+	l.init(d.peer, loc)
+	return d.port.AskerAt(*loc, l)
 }
 
 func (d *delivery) typeOf(name []byte) (*codec.Decoding, error) {

@@ -118,7 +118,7 @@ func (x *indexes) taken(n *node, who proto.Identity, version uint64) error {
 		if err != nil {
 			return err
 		}
-		t.senders = append(t.senders, n.sys.RefOf(e.From.Location(who)))
+		t.senders = append(t.senders, n.sys.RefOf(e.From.Location(&who)))
 	}
 	for _, name := range t.names.Keys[proto.TableNames] {
 		known, err := n.sys.Registry().Named(name)

@@ -23,12 +23,17 @@ type link struct {
 }
 
 func newLink(p *peer, to actor.Location) *link {
-	toAsk := wire.IsAskPath(to.Path)
-	ask := toAsk && p.node.limits.Lanes == 1 // with several lanes, the path decides the lane
-	return &link{
-		destination: destination{to: to, ask: ask, answers: &p.answers},
-		peer:        p, large: matchesAny(p.node.cfg.LargeTo, to.Path), toAsk: toAsk,
-	}
+	l := &link{}
+	l.init(p, &to)
+	return l
+}
+
+// init makes a zero link lead to an actor.
+func (l *link) init(p *peer, to *actor.Location) {
+	l.peer, l.to, l.answers = p, *to, &p.answers
+	l.large = matchesAny(p.node.cfg.LargeTo, to.Path)
+	l.toAsk = wire.IsAskPath(to.Path)
+	l.ask = l.toAsk && p.node.limits.Lanes == 1 // with several lanes, the path decides the lane
 }
 
 // Send encodes the message and puts it into the queue of its connection. If the encoding

@@ -191,7 +191,7 @@ func (n *node) deadLetters(addr string, envelopes []proto.Envelope, author proto
 			msgs[i] = Undecodable{Name: string(e.Name), Size: len(e.Body)}
 		}
 		to := actor.Location{System: n.self.System, Addr: addr, UID: e.TargetUID, Path: string(e.Path), ID: e.ID}
-		n.port.Drop(to, msgs[i], n.sys.RefOf(e.From.Location(author)), reason, cause)
+		n.port.Drop(to, msgs[i], n.sys.RefOf(e.From.Location(&author)), reason, cause)
 	}
 }
 

@@ -31,12 +31,12 @@ type Sender struct {
 
 // ForgedBy reports whether peer lies about the sender: an honest node never claims that
 // one of its own actors lives on a third node.
-func (s Sender) ForgedBy(peer Identity) bool {
+func (s *Sender) ForgedBy(peer *Identity) bool {
 	return s.Form == SenderElse && string(s.Addr) == peer.Addr
 }
 
 // Location returns where the sender lives. peer is the node that sent the frame.
-func (s Sender) Location(peer Identity) actor.Location {
+func (s *Sender) Location(peer *Identity) actor.Location {
 	switch s.Form {
 	case SenderElse:
 		return actor.Location{System: string(s.System), Addr: string(s.Addr), UID: s.UID, Path: string(s.Path), ID: s.ID}

@@ -43,7 +43,7 @@ func TestMessagesInAllForms(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, uid, e.TargetUID)
 				require.Equal(t, "/user/a 300 name body", fmt.Sprintf("%s %d %s %s", e.Path, e.ID, e.Name, e.Body))
-				require.Equal(t, from, e.From.Location(goldenSelf))
+				require.Equal(t, from, e.From.Location(&goldenSelf))
 				if bits > 0 {
 					require.Error(t, (*NameTable)(nil).Expand(&Message{Flags: frame[HeaderSize+1]}), "an index without a table")
 				}
