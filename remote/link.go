@@ -41,8 +41,9 @@ func (l *link) init(p *peer, to *actor.Location) {
 func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, err error) {
 	p := l.peer
 	r := p.node
-	msg, carried := wire.Split(msg)
-	d := draft{carried: carried, order: l.to.Path}
+	var d draft // a composite literal would be built elsewhere, and copied
+	msg, d.carried = wire.Split(msg)
+	d.order = l.to.Path
 	if marker, ok := msg.(wire.Behind); ok {
 		msg, d.order = marker.Msg, marker.Path
 	}
