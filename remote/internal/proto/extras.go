@@ -87,6 +87,9 @@ func readExtras(r *wire.Reader) (extras, trace, metadata []byte, timeout time.Du
 		r.Fail("extras of %d bytes", len(extras))
 		return nil, nil, nil, 0
 	}
+	if len(extras) > 2 && extras[0] == extraTimeout && extras[1] < 0x80 && int(extras[1]) == len(extras)-2 { // most asks
+		return extras, nil, nil, readTimeout(extras[2:])
+	}
 	in := wire.NewReader(extras)
 	for in.Len() > 0 && in.Err() == nil {
 		kind, value := in.Byte(), in.Bytes()
@@ -96,12 +99,18 @@ func readExtras(r *wire.Reader) (extras, trace, metadata []byte, timeout time.Du
 		if kind == extraMetadata && metadata == nil && len(value) <= wire.MetadataMax {
 			metadata = value
 		}
-		if micros, n := binary.Uvarint(value); kind == extraTimeout && timeout == 0 && n > 0 {
-			timeout = time.Duration(min(micros, math.MaxInt64/1000)) * time.Microsecond
+		if kind == extraTimeout && timeout == 0 {
+			timeout = readTimeout(value)
 		}
 	}
 	if err := in.Err(); err != nil {
 		r.Fail("extras: %v", err)
 	}
 	return extras, trace, metadata, timeout
+}
+
+// readTimeout returns the value of an entry of the kind extraTimeout, or 0 if the value is malformed.
+func readTimeout(value []byte) time.Duration {
+	micros, _ := binary.Uvarint(value)
+	return time.Duration(min(micros, math.MaxInt64/1000)) * time.Microsecond
 }
