@@ -2,7 +2,6 @@ package actor
 
 import (
 	"context"
-	"time"
 
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
@@ -11,18 +10,18 @@ const errPortShare shedError = "the requests that wait for this receiver hold th
 	"to let more requests wait, raise GOMEMLIMIT, or http.connectionsMax and http.requestsMax"
 
 // askForCaller is askOutside while the HTTP port is busy. If ctx derives from a request, the port counts the ask, and may refuse it.
-func (s *System) askForCaller(ctx context.Context, to *process, msg any, now time.Time, wait time.Duration) (any, error) {
+func (s *System) askForCaller(ctx context.Context, to *process, msg any, term askTerm) (any, error) {
 	caller, ofRequest := ctx.Value(overload.CallerKey{}).(overload.Caller)
 	if !ofRequest {
-		return s.askOutside(ctx, to, msg, now, wait)
+		return s.askOutside(ctx, to, msg, term)
 	}
 	receiver := soleReceiver(to, msg)
 	if receiver == nil {
-		return s.askOutside(ctx, to, msg, now, wait)
+		return s.askOutside(ctx, to, msg, term)
 	}
 	if caller.BeginAsk(receiver) {
 		defer caller.EndAsk(receiver)
-		return s.askOutside(ctx, to, msg, now, wait)
+		return s.askOutside(ctx, to, msg, term)
 	}
 	if stats := askStatsOf(to); stats != nil {
 		stats.Fail()

@@ -89,3 +89,36 @@ func (s *System) askWait(ctx context.Context, now time.Time) (time.Duration, err
 	deadline, limited := ctx.Deadline()
 	return s.askLimit(limit, now, deadline, limited)
 }
+
+// askTerm is the time that an ask has.
+type askTerm struct {
+	deadline  time.Time
+	wait      time.Duration // from the ask's start until the deadline
+	ofContext bool          // the asker's context has the same deadline
+}
+
+func termFrom(now time.Time, wait time.Duration) askTerm {
+	return askTerm{deadline: now.Add(wait), wait: wait}
+}
+
+// termOutside returns the term of an ask that begins now, and blocks no turn.
+func (s *System) termOutside(ctx context.Context) (askTerm, error) {
+	if ctx.Err() != nil {
+		return askTerm{}, contextError(ctx, 0)
+	}
+	limit := askTimeoutOf(ctx)
+	deadline, limited := ctx.Deadline()
+	if clock, real := s.clock.(realClock); real && limited && limit == nil && isMonotonic(deadline) {
+		if wait := clock.MonotonicUntil(deadline); wait > 0 { // most asks, which so need no reading of the wall clock
+			return askTerm{deadline: deadline, wait: wait, ofContext: true}, nil
+		}
+	}
+	now := s.clock.Now()
+	wait, err := s.askLimit(limit, now, deadline, limited)
+	term := termFrom(now, wait)
+	term.ofContext = limited && deadline.Equal(term.deadline)
+	return term, err
+}
+
+// isMonotonic reports whether t has a reading of the monotonic clock, which Round removes.
+func isMonotonic(t time.Time) bool { return t != t.Round(0) }

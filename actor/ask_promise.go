@@ -11,7 +11,7 @@ type Promise struct{ reply *reply }
 // [Ask] if there is none within the time. then runs on the goroutine that answers, so it must not
 // block.
 func (s *System) Promise(within time.Duration, then func(answer any, err error)) Promise {
-	r := s.newReply(nil, s.clock.Now(), within)
+	r := s.newReply(nil, termFrom(s.clock.Now(), within))
 	expiry := r.expire(false)
 	r.gate.Notify(func() {
 		expiry.stop()

@@ -17,8 +17,11 @@ func askStatsOf(to *process) *askstats.Stats {
 	return nil
 }
 
-// measure records the latency of the ask when it ends.
-func (r *reply) measure(stats *askstats.Stats, began time.Time) {
-	clock := r.sys.clock
+// sample records the latency of the ask when it ends, if the ask is among the measured ones.
+func (r *reply) sample(stats *askstats.Stats) {
+	if !stats.Sample(time.Unix(0, r.deadline.UnixNano()-int64(r.timeLimit))) { // costs less than Time.Add
+		return
+	}
+	clock, began := r.sys.clock, r.deadline.Add(-r.timeLimit)
 	r.gate.Notify(func() { stats.Observe(clock.Now().Sub(began)) })
 }

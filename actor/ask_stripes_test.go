@@ -43,7 +43,7 @@ func TestAsksOfEveryStripeAreFoundByName(t *testing.T) {
 	asks := make([]*reply, 200)
 	for i := range asks {
 		r := &reply{}
-		r.begin(nil, nil, time.Unix(0, int64(i)), time.Second)
+		r.begin(nil, nil, termFrom(time.Unix(0, int64(i)), time.Second))
 		temps.name(&r.process, &r.temp)
 		asks[i] = r
 	}

@@ -47,7 +47,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 		return
 	}
 	a := &asyncAsk[R]{asker: c, request: msg, then: then}
-	a.begin(c.sys, to, now, wait)
+	a.begin(c.sys, to, termFrom(now, wait))
 	a.onEnd, a.k = a.ended, ctx.newContinuation(a.run)
 	c.acceptWork(&a.k)
 	var request any

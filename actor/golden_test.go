@@ -75,7 +75,7 @@ func TestRepliesHaveNamesThatCannotBeGuessed(t *testing.T) {
 		defer func() { require.NoError(t, sys.Stop(context.Background())) }()
 		var out []string
 		for range 3 {
-			r := sys.newReply(nil, sys.clock.Now(), time.Second)
+			r := sys.newReply(nil, termFrom(sys.clock.Now(), time.Second))
 			loc := r.location()
 			require.Equal(t, &r.process, sys.local(loc.Path, loc.ID))
 			require.Greater(t, loc.ID, uint64(1)<<32, "names must not be guessable: %v", loc)
