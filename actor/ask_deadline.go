@@ -51,8 +51,9 @@ func (h askHeap) Swap(i, j int) {
 	h[i].place, h[j].place = int32(i+1), int32(j+1)
 }
 
-func (h *askHeap) Push(x any) {
-	r := x.(*reply)
+func (h *askHeap) Push(x any) { h.append(x.(*reply)) }
+
+func (h *askHeap) append(r *reply) {
 	*h = append(*h, r)
 	r.place = int32(len(*h))
 }
@@ -61,26 +62,49 @@ func (h *askHeap) Push(x any) {
 const askHeapKept = 4096
 
 func (h *askHeap) Pop() any {
-	last := len(*h) - 1
-	r := (*h)[last]
-	(*h)[last], r.place = nil, 0
-	*h = (*h)[:last]
-	if last == 0 && cap(*h) > askHeapKept {
-		*h = nil
-	}
+	r := (*h)[len(*h)-1]
+	h.removeUnordered(r)
 	return r
 }
 
+// removeUnordered removes an ask, and gives its place to the last one.
+func (h *askHeap) removeUnordered(r *reply) {
+	all := *h
+	last := len(all) - 1
+	moved := all[last]
+	all[r.place-1], moved.place = moved, r.place
+	all[last], r.place = nil, 0
+	*h = (*h)[:last]
+	if last == 0 && cap(all) > askHeapKept {
+		*h = nil
+	}
+}
+
+// addUntimed registers an ask that its context ends. It returns false if the system has ended.
+func (l *limitStripe) addUntimed(r *reply) bool {
+	l.mu.Lock()
+	open := !l.closed
+	if open {
+		l.untimed.append(r)
+	}
+	l.mu.Unlock()
+	return open
+}
+
+func (l *limitStripe) removeUntimed(r *reply) {
+	l.mu.Lock()
+	if r.place > 0 {
+		l.untimed.removeUnordered(r)
+	}
+	l.mu.Unlock()
+}
+
 // add registers an ask. It returns false if the system has ended.
-func (l *limitStripe) add(r *reply, timed, ctxExpires bool) bool {
+func (l *limitStripe) add(r *reply, timed bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		return false
-	}
-	if ctxExpires {
-		l.untimed.Push(r)
-		return true
 	}
 	heap.Push(&l.waiting, r)
 	if timed && (l.due.IsZero() || r.deadline.Before(l.due)) {
@@ -98,11 +122,10 @@ func (l *limitStripe) setTimer(due time.Time) {
 }
 
 // expire ends the ask at its deadline or at the end of the system, unless the result is stopped first.
-// ctxExpires says that the asker's context ends at the same deadline by the machine's clock, and has the cause.
-func (r *reply) expire(ctxExpires bool) askExpiry {
+func (r *reply) expire() askExpiry {
 	_, real := r.sys.clock.(realClock)
-	e := askExpiry{reply: r, ctxExpires: ctxExpires}
-	if !r.sys.askLimits.of(r).add(r, real, ctxExpires) {
+	e := askExpiry{reply: r}
+	if !r.sys.askLimits.of(r).add(r, real) {
 		r.decide(nil, errSystemEnded)
 	} else if !real {
 		e.timer = r.sys.clock.AfterFunc(r.timeLimit, r.timeout)
@@ -116,17 +139,12 @@ func (r *reply) timeout() { r.decide(nil, timedOut(r.timeLimit)) }
 type askExpiry struct {
 	reply *reply
 	timer Timer // of this ask alone; may be nil
-
-	ctxExpires bool // the asker's context enforces the deadline
 }
 
 func (e askExpiry) stop() {
 	l := e.reply.sys.askLimits.of(e.reply)
 	l.mu.Lock()
-	if i := int(e.reply.place - 1); i >= 0 && e.ctxExpires {
-		l.untimed.Swap(i, len(l.untimed)-1)
-		l.untimed.Pop()
-	} else if i >= 0 {
+	if i := int(e.reply.place - 1); i >= 0 {
 		heap.Remove(&l.waiting, i)
 	}
 	l.mu.Unlock()

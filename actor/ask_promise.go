@@ -12,7 +12,7 @@ type Promise struct{ reply *reply }
 // block.
 func (s *System) Promise(within time.Duration, then func(answer any, err error)) Promise {
 	r := s.newReply(nil, termFrom(s.clock.Now(), within))
-	expiry := r.expire(false)
+	expiry := r.expire()
 	r.gate.Notify(func() {
 		expiry.stop()
 		s.temps.remove(r)

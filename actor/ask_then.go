@@ -52,7 +52,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 	c.acceptWork(&a.k)
 	var request any
 	request, a.answered = c.sys.traceAsk(ctx, to, msg)
-	if timer := a.expire(false).timer; timer != nil {
+	if timer := a.expire().timer; timer != nil {
 		a.gate.Notify(func() { timer.Stop() })
 	}
 	c.sendAsk(to, request, &a.reply)
