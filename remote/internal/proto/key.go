@@ -51,32 +51,38 @@ func AppendSenderKey(b []byte, self Identity, from actor.Location) []byte {
 	return wire.AppendUvarint(wire.AppendString(b, from.Path), from.ID)
 }
 
-func skipTarget(r *wire.Reader, form byte) bool {
+// refName is the name of a receiver or a sender. Its path is part of the frame.
+type refName struct {
+	path    []byte // nil: it hasn't been read
+	uid, id uint64
+}
+
+// readTarget reads the key of a receiver, and reports whether it is well formed.
+func (n *refName) readTarget(r *wire.Reader, form byte) bool {
 	switch form {
 	case targetOne:
-		r.Uint64()
+		n.uid = r.Uint64()
 	case TargetAny:
 	default:
 		r.Fail("target in form %d", form)
 	}
-	r.Bytes()
-	r.Uvarint()
+	n.path, n.id = r.Bytes(), r.Uvarint()
 	return r.Err() == nil
 }
 
-func skipSender(r *wire.Reader, form byte) bool {
+// readSender reads the key of a sender, and reports whether it is well formed. It skips the names of a third node.
+func (n *refName) readSender(r *wire.Reader, form byte) bool {
 	switch form {
 	case SenderNobody:
 		return true
 	case SenderElse:
 		r.Bytes()
 		r.Bytes()
-		r.Uint64()
+		n.uid = r.Uint64()
 	case SenderHere, senderAnyHere:
 	default:
 		r.Fail("sender in form %d", form>>2)
 	}
-	r.Bytes()
-	r.Uvarint()
+	n.path, n.id = r.Bytes(), r.Uvarint()
 	return r.Err() == nil
 }

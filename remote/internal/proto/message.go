@@ -116,6 +116,8 @@ type Message struct {
 	Timeout  time.Duration // from the extras: how much longer the asker waits; 0: unknown
 
 	TargetAt, SenderAt, NameAt uint64 // index in the table, if by index
+
+	target, sender refName // what Read has found in Target and Sender, so that an ask's name is parsed once
 }
 
 // ReadMessage reads the fields of a message.
@@ -143,7 +145,7 @@ func (m *Message) Read(b []byte) error {
 		m.TargetAt = r.Uvarint()
 	} else {
 		start := len(b) - r.Len()
-		if skipTarget(r, m.Flags&TargetForm) {
+		if m.target.readTarget(r, m.Flags&TargetForm) {
 			m.Target = b[start : len(b)-r.Len()]
 		}
 	}
@@ -151,7 +153,7 @@ func (m *Message) Read(b []byte) error {
 		m.SenderAt = r.Uvarint()
 	} else {
 		start := len(b) - r.Len()
-		if skipSender(r, m.Flags&SenderForm) {
+		if m.sender.readSender(r, m.Flags&SenderForm) {
 			m.Sender = b[start : len(b)-r.Len()]
 		}
 	}
@@ -182,6 +184,10 @@ func (m *Message) Envelope() (Envelope, error) {
 
 // ReadTarget reads the receiver of a message that names it without an index.
 func (e *Envelope) ReadTarget(m *Message) error {
+	if m.target.path != nil {
+		e.TargetUID, e.Path, e.ID = m.target.uid, m.target.path, m.target.id
+		return nil
+	}
 	r := wire.NewReader(m.Target)
 	if m.Flags&TargetForm == targetOne {
 		e.TargetUID = r.Uint64()
@@ -194,6 +200,10 @@ func (e *Envelope) ReadTarget(m *Message) error {
 func (s *Sender) Read(m *Message) error {
 	s.Raw, s.Form = m.Sender, m.Flags&SenderForm
 	if s.Form == SenderNobody {
+		return nil
+	}
+	if m.sender.path != nil && s.Form != SenderElse {
+		s.Path, s.ID = m.sender.path, m.sender.id
 		return nil
 	}
 	r := wire.NewReader(m.Sender)

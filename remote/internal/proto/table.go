@@ -147,9 +147,9 @@ func validKey(kind int, key string) bool {
 	r := wire.NewReader([]byte(key[1:]))
 	switch kind {
 	case TableTargets:
-		return skipTarget(r, key[0]) && r.Len() == 0
+		return new(refName).readTarget(r, key[0]) && r.Len() == 0
 	case TableSenders:
-		return skipSender(r, key[0]) && r.Len() == 0
+		return new(refName).readSender(r, key[0]) && r.Len() == 0
 	}
 	return true
 }
