@@ -20,18 +20,28 @@ func (s *storage) append(ctx *actor.Context, events []Event, then func(any, erro
 		return
 	}
 	actor.AwaitCall(ctx, func(c context.Context, done func(any, error)) {
-		limit := s.cfg.writeTimeout()
-		timer := s.sys.Clock().AfterFunc(limit, func() { done(nil, silentFor(limit)) })
-		submitted := journal.Submit(c, s.cfg.ID, s.cfg.Epoch, events, func(err error) {
-			timer.Stop()
-			done(nil, err)
-		})
-		if !submitted {
-			timer.Stop()
+		call := &submission{store: s, done: done}
+		s.counts.deadlines.start(&call.limit, call, ctx.Now(), s.cfg.writeTimeout())
+		if !journal.Submit(c, s.cfg.ID, s.cfg.Epoch, events, call.answer) {
+			s.counts.deadlines.stop(&call.limit)
 			s.sys.Executor().Go(func() { done(s.appendAndWait(c, events)) })
 		}
 	}, then)
 }
+
+// submission is an append that a [Submitter] hasn't answered yet.
+type submission struct {
+	store *storage
+	limit deadline
+	done  func(any, error) // only its first call counts
+}
+
+func (s *submission) answer(err error) {
+	s.store.counts.deadlines.stop(&s.limit)
+	s.done(nil, err)
+}
+
+func (s *submission) expire() { s.done(nil, silentFor(s.store.cfg.writeTimeout())) }
 
 // appendAndWait blocks until events are stored, or the time for a write is over. It runs
 // outside the actor's turns.

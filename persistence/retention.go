@@ -13,7 +13,7 @@ import (
 // projection.HoldDeletions. If the readers are behind, whenRead returns nil, and remove runs later in the background.
 // So c must be a copy, and remove must not refer to the actor, whose state would stay in memory.
 func (c *settings) whenRead(l *idleTimeout, to uint64, erases bool, remove func(*idleTimeout) error) error {
-	sys := l.sys
+	sys := l.deadlines.sys
 	gate, err := retention.Of(sys)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

@@ -40,8 +40,8 @@ func StatsOf(sys *actor.System) Stats {
 	}
 }
 
-// counts are the counters of a system, with times in nanoseconds, and the permits that its actors
-// share.
+// counts are the counters of a system, with times in nanoseconds, and the permits and deadlines that its
+// actors share.
 type counts struct {
 	layouts fields.Index
 	logged  sync.Map // of loggedField, and of the reflect.Type of a struct without a key
@@ -51,8 +51,11 @@ type counts struct {
 	writing, recovering                          atomic.Int64
 	waiting, running                             atomic.Int64 // recoveries
 
-	permits defaultPermits
+	permits   defaultPermits
+	deadlines deadlines
 }
+
+func newCounts(sys *actor.System) *counts { return &counts{deadlines: deadlines{sys: sys}} }
 
 func (c *counts) wrote(events int, took time.Duration) {
 	c.writes.Add(1)
@@ -69,9 +72,9 @@ func (c *counts) snapshotEnded(err error) {
 }
 
 func countsOf(sys *actor.System) *counts {
-	c, err := actor.Extension(sys, func(*actor.System) (*counts, error) { return &counts{}, nil })
+	c, err := actor.Extension(sys, func(sys *actor.System) (*counts, error) { return newCounts(sys), nil })
 	if err != nil { // the system didn't answer in time: nothing is lost but a figure
-		return &counts{}
+		return newCounts(sys)
 	}
 	return c
 }

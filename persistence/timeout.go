@@ -15,31 +15,29 @@ import (
 // system's clock.
 type idleTimeout struct {
 	context.Context
-	cancel   context.CancelCauseFunc
-	sys      *actor.System
-	idle     time.Duration
-	onExpiry func(error) // must not block
+	cancel    context.CancelCauseFunc
+	deadlines *deadlines
+	next      deadline // at which the progress is checked
+	idle      time.Duration
+	onExpiry  func(error) // must not block
 
 	mu           sync.Mutex
-	lastProgress time.Time   // time of the last progress
-	timer        actor.Timer // nil: the limit has ended
-	expired      bool        // ended for lack of progress
+	lastProgress time.Time
+	ended        bool
+	expired      bool // ended for lack of progress
 }
 
 // newIdleTimeout returns a limit that calls onExpiry if, and only if, [idleTimeout.end] reports an expiry.
-func newIdleTimeout(parent context.Context, sys *actor.System, idle time.Duration, onExpiry func(error)) *idleTimeout {
-	clock := sys.Clock()
-	l := &idleTimeout{sys: sys, idle: idle, onExpiry: onExpiry, lastProgress: clock.Now()}
+func newIdleTimeout(parent context.Context, all *deadlines, idle time.Duration, onExpiry func(error)) *idleTimeout {
+	l := &idleTimeout{deadlines: all, idle: idle, onExpiry: onExpiry, lastProgress: all.sys.Clock().Now()}
 	l.Context, l.cancel = context.WithCancelCause(parent)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.timer = clock.AfterFunc(idle, l.check)
+	all.start(&l.next, l, l.lastProgress, idle)
 	return l
 }
 
 // progress records progress and returns the time.
 func (l *idleTimeout) progress() time.Time {
-	now := l.sys.Clock().Now()
+	now := l.deadlines.sys.Clock().Now()
 	l.mu.Lock()
 	l.lastProgress = now
 	l.mu.Unlock()
@@ -49,22 +47,23 @@ func (l *idleTimeout) progress() time.Time {
 // Progress is how a store reports that a long call, such as a large deletion, is advancing.
 func (l *idleTimeout) Progress() { l.progress() }
 
-func (l *idleTimeout) check() {
+func (l *idleTimeout) expire() {
 	if l.expireIfIdle() {
 		l.onExpiry(l.silence())
 	}
 }
 
-// expireIfIdle ends the context, or sets the timer again if there was progress.
+// expireIfIdle ends the context, or sets the deadline again if there was progress.
 func (l *idleTimeout) expireIfIdle() (expired bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch left := l.idle - l.sys.Clock().Now().Sub(l.lastProgress); {
-	case l.timer == nil:
+	now := l.deadlines.sys.Clock().Now()
+	switch left := l.idle - now.Sub(l.lastProgress); {
+	case l.ended:
 	case left > 0:
-		l.timer = l.sys.Clock().AfterFunc(left, l.check)
+		l.deadlines.start(&l.next, l, now, left)
 	default:
-		l.timer, l.expired = nil, true
+		l.ended, l.expired = true, true
 		l.cancel(l.silence())
 		return true
 	}
@@ -79,10 +78,8 @@ func silentFor(d time.Duration) error { return fmt.Errorf("%w for %v", errSilent
 func (l *idleTimeout) end() (silent bool) {
 	l.mu.Lock()
 	silent = l.expired
-	if l.timer != nil {
-		l.timer.Stop()
-		l.timer = nil
-	}
+	l.ended = true
+	l.deadlines.stop(&l.next)
 	l.mu.Unlock()
 	l.cancel(nil)
 	return silent
@@ -103,7 +100,7 @@ func attempt[R any](parent context.Context, sys *actor.System, idle time.Duratio
 		value R
 		err   error
 	}
-	l := newIdleTimeout(parent, sys, idle, func(error) { call.over.Open() })
+	l := newIdleTimeout(parent, &countsOf(sys).deadlines, idle, func(error) { call.over.Open() })
 	defer l.end() // also if a simulated process dies during the wait
 	sys.Executor().Go(func() {
 		call.err = errGoexit
