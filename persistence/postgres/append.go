@@ -37,17 +37,16 @@ func isFirst(r *request) bool { return len(r.Write.events) > 0 && r.Write.events
 // persistence id, and the others. No write overtakes an earlier one for its id, if the appends come
 // first.
 func (w *writer) split(batch []*request) (appends, others []*request) {
-	defer clear(w.seen)
+	w.claims.beginBatch()
 	appends = make([]*request, 0, len(batch))
 	// First appends share a transaction that is needed anyway, instead of waiting for a commit of their own.
 	transacts := slices.ContainsFunc(batch, func(r *request) bool { return len(r.Write.events) == 0 })
 	for _, r := range batch {
-		if !w.seen[r.Write.id] && w.claims.covers(r.Write) && !(transacts && isFirst(r)) {
+		if w.claims.covers(r.Write) && !(transacts && isFirst(r)) {
 			appends = append(appends, r)
 		} else {
 			others = append(others, r)
 		}
-		w.seen[r.Write.id] = true
 	}
 	return appends, others
 }
@@ -196,5 +195,5 @@ func (c *call) encode(writer pgtype.UUID) [][]byte {
 // releaseClaims gives up the writer's row, and with it all claims.
 func (w *writer) releaseClaims() {
 	w.rowID = pgtype.UUID{}
-	w.claims.recent, w.claims.older = map[string]claim{}, nil
+	w.claims.forgetAll()
 }

@@ -89,7 +89,7 @@ func TestANewWriterWaitsForTheFormerOne(t *testing.T) {
 
 // idleWriter returns a writer without a goroutine.
 func idleWriter(s *Store) *writer {
-	return &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, claims: newClaims()}
+	return &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers}
 }
 
 // A process that freezes while it takes over an entity delays no others of the former writer.
@@ -338,15 +338,17 @@ func TestUpgrade(t *testing.T) {
 }
 
 func TestClaimsAreBoundedAndKeepWhatIsInUse(t *testing.T) {
-	c := newClaims()
-	c.put("busy", claim{epoch, 1})
-	c.put("idle", claim{epoch, 1})
+	var c claims
+	c.put("busy", claim{fence: epoch, highest: 1})
+	c.put("idle", claim{fence: epoch, highest: 1})
 	for i := range uint64(3 * claimsMax) {
 		next := &write{id: "busy", epoch: epoch, events: []persistence.Event{{Seq: i + 2}}}
+		c.beginBatch()
 		require.True(t, c.covers(next))
+		require.False(t, c.covers(next), "a batch has one append for each head")
 		c.appended(next)
-		c.put(fmt.Sprint(i), claim{epoch, 1})
+		c.put(fmt.Sprint(i), claim{fence: epoch, highest: 1})
 	}
-	require.Less(t, len(c.recent)+len(c.older), 2*claimsMax)
+	require.Less(t, len(c.recent.all)+len(c.older.all), 2*claimsMax)
 	require.False(t, c.covers(appendingOne(t, "idle", 2).Write))
 }

@@ -41,7 +41,7 @@ func (s *Store) importEvents(ctx context.Context, events []persistence.Event) er
 	defer cancel()
 	// The store's writers would reorder the events. This one exists for one transaction and needs no claims, so
 	// its id has no row in the database.
-	w := &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, claims: newClaims(), rowID: pgtype.UUID{Valid: true}}
+	w := &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, rowID: pgtype.UUID{Valid: true}}
 	tx, release, err := w.begin(limited, batch)
 	if err != nil {
 		return explain(mapDeadline(err))

@@ -25,11 +25,10 @@ type writer struct {
 
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
-	collected []*request      // from the queue; reused
-	parked    []parked        // their heads are locked by other transactions, or their ids are blocked
-	reused    call            // parameters of the last call
-	scratch   scratchBuffer   // for the messages of a call
-	seen      map[string]bool // for split
+	collected []*request    // from the queue; reused
+	parked    []parked      // their heads are locked by other transactions, or their ids are blocked
+	reused    call          // parameters of the last call
+	scratch   scratchBuffer // for the messages of a call
 
 	claims claims      // see append
 	rowID  pgtype.UUID // the writer's row in the database
@@ -38,7 +37,7 @@ type writer struct {
 func (s *Store) newWriter() *writer {
 	return &writer{
 		cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, health: s.health, committed: &s.committed,
-		queue: groupcommit.New[*write](s.cfg.queueMax()), seen: map[string]bool{}, claims: newClaims(),
+		queue: groupcommit.New[*write](s.cfg.queueMax()),
 	}
 }
 
