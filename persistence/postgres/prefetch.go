@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -43,28 +44,28 @@ type prefetched struct {
 
 // queuePrefetch queues the reads for the claims among writes. It must follow all writes of the transaction.
 func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
-	byID := make(map[string]*prefetched, len(writes))
 	noSnapshot := &persistence.Snapshot{} // never changes
 	var snapshotIDs, eventIDs []string
 	var first, last []int64
 	var afterSnapshot []bool
 	withHistory := 0
-	for _, w := range writes {
+	for i, w := range writes {
 		p := w.prefetch
 		if p == nil {
 			continue
 		}
 		p.snapshot, p.tail = nil, paging.Page{}
 		h := tx.heads[w.id]
-		if byID[w.id] != nil || h.Highest > 0 && withHistory == prefetchIDsMax {
+		if h.prefetch != nil || h.Highest > 0 && withHistory == prefetchIDsMax {
 			continue
 		}
 		if h.Highest > 0 {
 			withHistory++
 		}
-		byID[w.id], p.tail = p, paging.Page{Known: true, Highest: h.Highest, DeletedTo: h.DeletedTo}
+		h.prefetch, p.tail = p, paging.Page{Known: true, Highest: h.Highest, DeletedTo: h.DeletedTo}
 		if p.request.Snapshot {
-			p.snapshot, snapshotIDs = noSnapshot, append(snapshotIDs, w.id)
+			p.snapshot = noSnapshot
+			snapshotIDs = append(slices.Grow(snapshotIDs, len(writes)-i), w.id)
 		}
 		if h.Highest > h.DeletedTo {
 			from := h.DeletedTo + 1
@@ -79,37 +80,37 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 		}
 	}
 	if len(snapshotIDs) > 0 {
-		b.Queue(tx.sql(prefetchSnapshotsSQL), snapshotIDs, prefetchSnapshotBytesMax).
-			Query(func(rows pgx.Rows) error { return scanPrefetchedSnapshots(rows, byID) })
+		b.Queue(tx.sql(prefetchSnapshotsSQL), snapshotIDs, prefetchSnapshotBytesMax).Query(tx.scanPrefetchedSnapshots)
 	}
 	if len(eventIDs) > 0 {
 		b.Queue(tx.sql(prefetchEventsSQL), eventIDs, first, last, afterSnapshot, prefetchEventsMax, prefetchEventBytesMax, prefetchRowsMax).
-			Query(func(rows pgx.Rows) error { return scanPrefetchedEvents(rows, byID) })
+			Query(tx.scanPrefetchedEvents)
 	}
 }
 
 // scanPrefetchedSnapshots leaves large and damaged snapshots to LoadSnapshot.
-func scanPrefetchedSnapshots(rows pgx.Rows, byID map[string]*prefetched) error {
+func (tx *transaction) scanPrefetchedSnapshots(rows pgx.Rows) error {
 	for rows.Next() {
 		var id string
 		var row snapshotRow
 		if err := rows.Scan(append([]any{&id}, row.columns()...)...); err != nil {
 			return err
 		}
-		byID[id].snapshot = nil
+		p := tx.heads[id].prefetch
+		p.snapshot = nil
 		if snap, intact := row.snapshot(id); intact && row.payload != nil {
-			byID[id].snapshot = &snap
+			p.snapshot = &snap
 		}
 	}
 	return nil
 }
 
 // scanPrefetchedEvents leaves damaged events to Replay, which reports them.
-func scanPrefetchedEvents(rows pgx.Rows, byID map[string]*prefetched) error {
+func (tx *transaction) scanPrefetchedEvents(rows pgx.Rows) error {
 	events := eventReader{types: rows.Conn().TypeMap()}
 	for rows.Next() {
 		row := rows.RawValues()
-		p := byID[string(row[0])]
+		p := tx.heads[string(row[0])].prefetch
 		if e, err := events.event(p.id, row[1:]); err == nil {
 			p.tail.Events = append(p.tail.Events, e)
 		}

@@ -95,6 +95,8 @@ type head struct {
 	changed  bool
 	locked   bool // by another transaction
 	unpurged bool // rows of deleted events remain, see package purge
+
+	prefetch *prefetched // what the transaction reads for a claim of the id; nil: nothing
 }
 
 // transaction is a database transaction with its own connection, from locking the heads to
@@ -143,17 +145,33 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 	var known, deletedTo pgtype.Int8 // NULL: there is no head, or it is locked
 	var writer pgtype.UUID
 	var locked, unpurged bool
-	_, err := pgx.ForEachRow(rows, []any{&id, &known, &deletedTo, &fence, &writer, &locked, &unpurged}, func() error {
+	columns := []any{&id, &known, &deletedTo, &fence, &writer, &locked, &unpurged}
+	for rows.Next() {
+		if isOfNewID(rows.RawValues()) {
+			continue
+		}
+		if err := rows.Scan(columns...); err != nil {
+			return err
+		}
 		h := tx.heads[string(id)]
 		h.locked, h.unpurged = locked, unpurged
 		if !known.Valid {
-			return nil
+			continue
 		}
 		epoch, err := decodeEpoch(fence)
+		if err != nil {
+			return err
+		}
 		h.Head, h.writer, h.stored = persistence.Head{Highest: uint64(known.Int64), DeletedTo: uint64(deletedTo.Int64), Fence: epoch}, writer, true
-		return err
-	})
-	return err
+	}
+	return rows.Err()
+}
+
+// isOfNewID reports whether a row of lockHeadsSQL says no more than the zero head, and so needs no decoding.
+func isOfNewID(row [][]byte) bool {
+	const binaryFalse = "\x00"
+	known, locked, unpurged := row[1], row[5], row[6]
+	return known == nil && string(locked) == binaryFalse && string(unpurged) == binaryFalse
 }
 
 // scanLast raises the heads to the last events that are stored.
