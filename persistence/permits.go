@@ -27,6 +27,17 @@ func NewPermits(most int) *Permits {
 	return &Permits{free: most}
 }
 
+// tryAcquire takes a permit if one is free, and reports whether it did.
+func (p *Permits) tryAcquire() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.free == 0 {
+		return false
+	}
+	p.free--
+	return true
+}
+
 // acquire calls granted as soon as there is a permit: at once, or when another recovery ends.
 // So a waiting actor needs no goroutine.
 func (p *Permits) acquire(granted func()) {
@@ -68,12 +79,13 @@ type defaultPermits struct {
 }
 
 type sharedPermits struct {
+	journal     Journal // the key in defaultPermits
 	begin, read *Permits
 	users       int // recoveries that run or wait; without any, the permits are forgotten
 }
 
-// take returns the permits for one recovery from a journal, and what to call after it.
-func (d *defaultPermits) take(j Journal) (permits *sharedPermits, over func()) {
+// take returns the permits for one recovery from a journal. Pass them to giveBack after the recovery.
+func (d *defaultPermits) take(j Journal) *sharedPermits {
 	if !reflect.ValueOf(j).Comparable() {
 		j = nil // all journals that can't be compared share
 	}
@@ -84,16 +96,18 @@ func (d *defaultPermits) take(j Journal) (permits *sharedPermits, over func()) {
 		if d.byJournal == nil {
 			d.byJournal = make(map[Journal]*sharedPermits)
 		}
-		shared = &sharedPermits{begin: NewPermits(claimsDefault), read: NewPermits(PermitsDefault)}
+		shared = &sharedPermits{journal: j, begin: NewPermits(claimsDefault), read: NewPermits(PermitsDefault)}
 		d.byJournal[j] = shared
 	}
 	shared.users++
-	return shared, func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		shared.users--
-		if shared.users == 0 {
-			delete(d.byJournal, j)
-		}
+	return shared
+}
+
+func (d *defaultPermits) giveBack(shared *sharedPermits) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	shared.users--
+	if shared.users == 0 {
+		delete(d.byJournal, shared.journal)
 	}
 }

@@ -65,29 +65,29 @@ func TestAPermitIsReturned(t *testing.T) {
 func TestEachJournalHasPermits(t *testing.T) {
 	var s defaultPermits
 	one, another := NewMemory(), NewMemory()
-	a, overA := s.take(one)
-	b, overB := s.take(one)
-	c, overC := s.take(another)
+	a := s.take(one)
+	b := s.take(one)
+	c := s.take(another)
 	require.Same(t, a, b)
 	require.NotSame(t, a, c)
 	require.Equal(t, PermitsDefault, a.read.free)
-	overA()
-	still, overStill := s.take(one)
+	s.giveBack(a)
+	still := s.take(one)
 	require.Same(t, a, still)
-	overB()
-	overC()
-	overStill()
+	s.giveBack(b)
+	s.giveBack(c)
+	s.giveBack(still)
 	require.Empty(t, s.byJournal, "a journal isn't held after the last recovery")
 
 	type wrapped struct {
 		Journal
 		names []string // so it can't be compared
 	}
-	d, _ := s.take(wrapped{Journal: one})
-	e, _ := s.take(wrapped{Journal: one, names: []string{"x"}})
+	d := s.take(wrapped{Journal: one})
+	e := s.take(wrapped{Journal: one, names: []string{"x"}})
 	require.Same(t, d, e)
 	type outer struct{ Journal } // its type can be compared, but not this value
-	f, _ := s.take(outer{wrapped{Journal: one}})
+	f := s.take(outer{wrapped{Journal: one}})
 	require.Same(t, d, f)
 }
 

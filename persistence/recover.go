@@ -20,9 +20,8 @@ type recoveryTask struct {
 	began time.Time
 
 	permits      *Permits
-	reading      *Permits // unless nil, an actor with events takes one of these permits before it reads
+	shared       *sharedPermits // nil with Config.Permits; an actor with events takes a second permit before it reads
 	holdsReading bool
-	unshare      func() // ends the use of the default permits
 
 	limit    *idleTimeout // of the latest step
 	prefetch prefetch.Request
@@ -31,23 +30,32 @@ type recoveryTask struct {
 // beginRecovery waits for a permit and then recovers on a goroutine of the executor. It is work
 // for actor.AwaitCall. With an error, the result may be nil.
 func (s *storage) beginRecovery(ctx context.Context, done func(*recovered, error)) {
-	t := &recoveryTask{store: s, ctx: ctx, done: done, began: s.sys.Clock().Now(), permits: s.cfg.Permits, unshare: func() {}}
+	t := &recoveryTask{store: s, ctx: ctx, done: done, began: s.sys.Clock().Now(), permits: s.cfg.Permits}
 	if t.permits == nil {
-		shared, unshare := s.counts.permits.take(s.cfg.Journal)
-		t.permits, t.reading, t.unshare = shared.begin, shared.read, unshare
+		t.shared = s.counts.permits.take(s.cfg.Journal)
+		t.permits = t.shared.begin
 	}
 	if !s.cfg.partial() {
 		t.prefetch = prefetch.Request{Snapshot: s.cfg.Snapshots != nil, LastOnly: s.durableState, WithPrevious: s.durableState}
 		t.ctx = prefetch.With(ctx, &t.prefetch)
 	}
+	if t.permits.tryAcquire() {
+		t.start()
+		return
+	}
 	s.counts.waiting.Add(1)
 	t.permits.acquire(func() {
 		s.counts.waiting.Add(-1)
-		s.counts.running.Add(1)
-		s.sys.Executor().Go(func() {
-			growStack(0)
-			t.run()
-		})
+		t.start()
+	})
+}
+
+// start begins a recovery that has its permit.
+func (t *recoveryTask) start() {
+	t.store.counts.running.Add(1)
+	t.store.sys.Executor().Go(func() {
+		growStack(0)
+		t.run()
 	})
 }
 
@@ -65,9 +73,13 @@ func (t *recoveryTask) run() {
 
 // growStack makes a new goroutine outgrow the smallest stack while it has few frames. Every call of a store needs a larger
 // stack, and the cost of growing rises with each frame. The parameter and the result keep the compiler from removing the array.
+// The call alone grows the stack, so the index 0 spares the time to clear the array.
 //
 //go:noinline
 func growStack(index uint8) byte {
+	if index == 0 {
+		return 0
+	}
 	var frame [2 << 10]byte
 	return frame[index]
 }
@@ -81,7 +93,7 @@ func (t *recoveryTask) recover() (*recovered, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.reading != nil && highest > 0 {
+	if t.shared != nil && highest > 0 {
 		if abandoned := t.limit.end(); abandoned {
 			return nil, errSilent
 		}
@@ -105,7 +117,7 @@ func (t *recoveryTask) beginStep() error {
 
 func (t *recoveryTask) awaitReadingPermit() {
 	var granted actor.Latch
-	t.reading.acquire(func() { granted.Open() })
+	t.shared.read.acquire(func() { granted.Open() })
 	if !granted.IsOpen() {
 		counts := t.store.counts
 		counts.running.Add(-1)
@@ -121,7 +133,7 @@ func (t *recoveryTask) awaitReadingPermit() {
 func (t *recoveryTask) finish(result *recovered, err error) {
 	counts := t.store.counts
 	if t.holdsReading {
-		t.reading.release()
+		t.shared.read.release()
 	}
 	if err == nil {
 		counts.recoveries.Add(1)
@@ -129,7 +141,9 @@ func (t *recoveryTask) finish(result *recovered, err error) {
 		counts.recovering.Add(int64(t.store.sys.Clock().Now().Sub(t.began)))
 	}
 	t.permits.release()
-	t.unshare()
+	if t.shared != nil {
+		counts.permits.giveBack(t.shared)
+	}
 	counts.running.Add(-1)
 	t.done(result, err)
 }

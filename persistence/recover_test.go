@@ -49,7 +49,7 @@ func TestAFailedRecoveryEndsOnceAndReturnsItsPermits(t *testing.T) {
 						}
 					}}
 					s := startedStorage(testkit.New(t), Config[int]{ID: "c", Journal: journal, RecoveryTimeout: time.Second})
-					permits, _ := s.counts.permits.take(journal)
+					permits := s.counts.permits.take(journal)
 					results := make(chan error, 2)
 					s.beginRecovery(t.Context(), func(_ *recovered, err error) { results <- err })
 					for _, wait := range []time.Duration{time.Second, time.Minute} { // before and after a late call ends
@@ -70,7 +70,7 @@ func TestTheWaitForAReadingPermitIsNoPartOfTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		journal := &interruptedJournal{before: func(string) {}}
 		s := startedStorage(testkit.New(t), Config[int]{ID: "c", Journal: journal, RecoveryTimeout: time.Second})
-		permits, _ := s.counts.permits.take(journal)
+		permits := s.counts.permits.take(journal)
 		permits.read.free = 0
 		results := make(chan error, 2)
 		s.beginRecovery(t.Context(), func(_ *recovered, err error) { results <- err })
