@@ -27,7 +27,8 @@ type Request[W any] struct {
 	Size int
 
 	state atomic.Int32
-	done  chan error
+	done  chan struct{} // has room for the one signal of Answer
+	err   error         // valid after that signal
 
 	// Of requests without a waiting caller:
 	ctx  context.Context
@@ -63,7 +64,8 @@ func (r *Request[W]) Answer(err error) {
 		r.call(err)
 		return
 	}
-	r.done <- err
+	r.err = err
+	r.done <- struct{}{}
 }
 
 // abandon answers a request that no writer has taken, if its caller is to be called back.
@@ -128,7 +130,7 @@ func (q *Queue[W]) isClosed() bool {
 
 // Do hands w to the writer and returns its answer.
 func (q *Queue[W]) Do(ctx context.Context, size int, w W) error {
-	r := &Request[W]{Write: w, Size: size, done: make(chan error, 1)}
+	r := &Request[W]{Write: w, Size: size, done: make(chan struct{}, 1)}
 	if q.isClosed() {
 		return persistence.ErrClosed
 	}
@@ -142,8 +144,8 @@ func (q *Queue[W]) Do(ctx context.Context, size int, w W) error {
 		}
 	}
 	select {
-	case err := <-r.done:
-		return err
+	case <-r.done:
+		return r.err
 	case <-ctx.Done():
 		if r.giveUp() {
 			return fmt.Errorf("%w: the write was still waiting: %w", persistence.ErrUnavailable, ctx.Err())
@@ -154,8 +156,8 @@ func (q *Queue[W]) Do(ctx context.Context, size int, w W) error {
 		}
 	}
 	select {
-	case err := <-r.done: // answered at the same moment
-		return err
+	case <-r.done: // answered at the same moment
+		return r.err
 	default:
 		return fmt.Errorf("%w: the write was under way: %w", persistence.ErrInDoubt, ctx.Err())
 	}

@@ -2,7 +2,7 @@ package prefetch
 
 import (
 	"context"
-	"sync/atomic"
+	"sync"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
@@ -16,7 +16,8 @@ type Request struct {
 	// WithPrevious extends LastOnly to the last two events.
 	WithPrevious bool
 
-	result atomic.Pointer[any]
+	mu     sync.Mutex
+	result any
 }
 
 type key struct{}
@@ -31,21 +32,29 @@ func From(ctx context.Context) *Request {
 }
 
 // Put replaces the result. Each store has its own type of result.
-func (r *Request) Put(result any) { r.result.Store(&result) }
+func (r *Request) Put(result any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.result = result
+}
+
+func (r *Request) get() any {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.result
+}
 
 // Discard drops the result in ctx, if there is one.
 func Discard(ctx context.Context) {
 	if r := From(ctx); r != nil {
-		r.result.Store(nil)
+		r.Put(nil)
 	}
 }
 
 // Result returns the result in ctx, if there is one of type T.
 func Result[T any](ctx context.Context) (result T, ok bool) {
 	if r := From(ctx); r != nil {
-		if stored := r.result.Load(); stored != nil {
-			result, ok = (*stored).(T)
-		}
+		result, ok = r.get().(T)
 	}
 	return result, ok
 }

@@ -3,10 +3,11 @@ package purge
 import (
 	"context"
 	"errors"
-	"hash/crc32"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
@@ -55,7 +56,7 @@ type release struct {
 }
 
 // counterOf returns the key of id in Releaser.overlaps.
-func counterOf(id string) uint16 { return uint16(crc32.ChecksumIEEE([]byte(id))) }
+func counterOf(id string) uint16 { return uint16(xxhash.Sum64String(id)) }
 
 // NewReleaser returns a Releaser. Close it before the store refuses writes.
 func NewReleaser(heads Heads, remove RemoveFunc) *Releaser {
