@@ -22,7 +22,7 @@ func findSnapshotAfter(t reflect.Type) (reflect.Method, bool) { return t.MethodB
 
 // checkHooks warns of a behaviour's optional methods that are never called.
 func (s *storage) checkHooks() {
-	mistakesOf(s.sys).CheckHooks(reflect.TypeOf(s.hooks), s.behaviour.optionalMethods)
+	s.counts.mistakes.CheckHooks(reflect.TypeOf(s.hooks), s.behaviour.optionalMethods)
 }
 
 // checkReplies warns if the effect of the current command answers another request, or leaves an ask without an answer.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/mistake"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
@@ -43,8 +44,9 @@ func StatsOf(sys *actor.System) Stats {
 // counts are the counters of a system, with times in nanoseconds, and the permits and deadlines that its
 // actors share.
 type counts struct {
-	layouts fields.Index
-	logged  sync.Map // of loggedField, and of the reflect.Type of a struct without a key
+	mistakes *mistake.Reporter // the system's, which saves each start a look-up
+	layouts  fields.Index
+	logged   sync.Map // of loggedField, and of the reflect.Type of a struct without a key
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64
@@ -55,7 +57,9 @@ type counts struct {
 	deadlines deadlines
 }
 
-func newCounts(sys *actor.System) *counts { return &counts{deadlines: deadlines{sys: sys}} }
+func newCounts(sys *actor.System) *counts {
+	return &counts{mistakes: mistakesOf(sys), deadlines: deadlines{sys: sys}}
+}
 
 func (c *counts) wrote(events int, took time.Duration) {
 	c.writes.Add(1)
