@@ -11,8 +11,8 @@ import (
 )
 
 // append appends events and calls then with the result on a turn of the actor. Messages wait
-// meanwhile. Pass the error to [inDoubtIfSilent].
-func (s *storage) append(ctx *actor.Context, events []Event, then func(any, error)) {
+// meanwhile. Pass the error to [inDoubtIfSilent]. call is unused memory, which may be part of a larger object.
+func (s *storage) append(ctx *actor.Context, call *submission, events []Event, then func(any, error)) {
 	access.Turn(ctx).WaitsIn(admission.InJournal)
 	journal, ok := s.cfg.Journal.(Submitter)
 	if !ok {
@@ -20,7 +20,7 @@ func (s *storage) append(ctx *actor.Context, events []Event, then func(any, erro
 		return
 	}
 	actor.AwaitCall(ctx, func(c context.Context, done func(any, error)) {
-		call := &submission{store: s, done: done}
+		call.store, call.done = s, done
 		s.counts.deadlines.start(&call.limit, call, ctx.Now(), s.cfg.writeTimeout())
 		if !journal.Submit(c, s.cfg.ID, s.cfg.Epoch, events, call.answer) {
 			s.counts.deadlines.stop(&call.limit)

@@ -20,9 +20,10 @@ type write struct {
 	next    statePointer // the state after events
 	outcome outcome      // without a key unless the command is remembered
 
-	outcomeAt int      // the place in batch that is reserved for outcome
-	few       [2]any   // spares most commands an allocation for events
-	single    [1]Event // and another for batch
+	outcomeAt int        // the place in batch that is reserved for outcome
+	few       [2]any     // spares most commands an allocation for events
+	single    [1]Event   // and another for batch
+	call      submission // and another for the append
 }
 
 // batch is the events of one append. It numbers each event once, when the event is added.

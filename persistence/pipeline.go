@@ -228,7 +228,7 @@ func (e *entity) commit(ctx *actor.Context, w *write) {
 	if e.seq == 0 {
 		e.claim.Keep()
 	}
-	e.store.append(ctx, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfSilent(err)) })
+	e.store.append(ctx, &w.call, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfSilent(err)) })
 }
 
 // committed runs the stages apply and reply, once the journal has answered.
@@ -301,7 +301,7 @@ func (e *entity) erase(ctx *actor.Context, w *write) {
 // verify replies to a command without events, if the entity still owns its id.
 func (e *entity) verify(ctx *actor.Context, current *command) {
 	c := *current
-	e.store.append(ctx, nil, func(_ any, err error) {
+	e.store.append(ctx, &submission{}, nil, func(_ any, err error) {
 		err = inDoubtIfSilent(err)
 		switch {
 		case err == nil:
