@@ -153,7 +153,14 @@ func (s Snapshot) Check() error {
 }
 
 // storable reports whether every database accepts text: many refuse zero bytes.
-func storable(text string) bool { return utf8.ValidString(text) && strings.IndexByte(text, 0) < 0 }
+func storable(text string) bool {
+	for i := range len(text) { // most ids and names are short and ASCII, and one pass decides for them
+		if c := text[i]; c == 0 || c >= utf8.RuneSelf {
+			return utf8.ValidString(text) && strings.IndexByte(text, 0) < 0
+		}
+	}
+	return true
+}
 
 func checkName(kind, id, name string) error {
 	if name == "" || len(name) > NameMax || !storable(name) {

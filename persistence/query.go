@@ -74,8 +74,10 @@ func SliceOf(id string) int { return int(xxhash.Sum64String(id) % SliceCount) }
 // KindOf returns the part of a persistence id before the first / or |, or an empty text if
 // it has neither. By convention this is the kind of entity.
 func KindOf(id string) string {
-	if at := strings.IndexAny(id, "/|"); at >= 0 {
-		return id[:at]
+	for i := range len(id) { // faster than strings.IndexAny, and each stored event needs its kind
+		if id[i] == '/' || id[i] == '|' {
+			return id[:i]
+		}
 	}
 	return ""
 }
