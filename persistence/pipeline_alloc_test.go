@@ -51,5 +51,5 @@ func TestAllocationsOfAStoredCommand(t *testing.T) {
 	}
 	running, fresh := testing.AllocsPerRun(1000, start()), testing.AllocsPerRun(1000, func() { start()() })
 	require.LessOrEqual(t, running, 18.0, "to a running entity")
-	require.LessOrEqual(t, fresh, 64.0, "to a new entity")
+	require.LessOrEqual(t, fresh, 61.0, "to a new entity")
 }
