@@ -134,10 +134,10 @@ func (f *status) setWorking(works bool) {
 // typeNumber returns the number of the actor's type; 0 if it has never started.
 func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served | instrumented) }
 
-// countType notes the type of an actor that starts for the first time.
-func (c *cell) countType() {
+// countType notes the type of an actor that starts for the first time. inside is the actor without its wrappers.
+func (c *cell) countType(inside any) {
 	if c.status.typeNumber() == 0 {
-		typ := reflect.TypeOf(innermost(c.actor))
+		typ := reflect.TypeOf(inside)
 		n := c.sys.types.number(typ)
 		c.status.Or(n)
 		if c.sys.types.counts[n].created.Add(1) == 1 || n == typesMax {
