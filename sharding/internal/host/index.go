@@ -21,8 +21,11 @@ type entry[V any] interface {
 }
 
 // get returns the value of an entity, or nil if there is none.
-func (x *index[E, V]) get(id string) *V {
-	if v := x.hashed[xxhash.Sum64String(id)].of(id); v != nil || len(x.others) == 0 {
+func (x *index[E, V]) get(id string) *V { return x.getHashed(id, xxhash.Sum64String(id)) }
+
+// getHashed is get for a caller that has the hash of the id.
+func (x *index[E, V]) getHashed(id string, hash uint64) *V {
+	if v := x.hashed[hash].of(id); v != nil || len(x.others) == 0 {
 		return v
 	}
 	return x.others[id].of(id)

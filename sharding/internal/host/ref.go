@@ -60,10 +60,11 @@ type entityRef struct {
 func newRefs(t *Table) *refs { return &refs{table: t, asks: t.asks, prefix: refPrefix(t.name)} }
 
 func (r *refs) get(id string) actor.PID {
-	p := &r.parts[xxhash.Sum64String(id)%uint64(len(r.parts))]
+	hash := xxhash.Sum64String(id)
+	p := &r.parts[hash%uint64(len(r.parts))]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if e := p.all.get(id); e != nil {
+	if e := p.all.getHashed(id, hash); e != nil {
 		return e.PID()
 	}
 	e := &entityRef{refs: r, id: id}
