@@ -55,8 +55,8 @@ func (s *session) ask(f core.Frame) {
 	}
 }
 
-// reportFailure tells the client the failure that the timeout of its ask will name. A client that is behind isn't told, because
-// the report isn't worth its connection.
+// reportFailure tells the client the failure that the timeout of its ask will name. The report is skipped while the client is
+// behind, so that it takes no room from answers.
 func (s *session) reportFailure(client uint64, cause string) {
 	if s.awaitRoom() == nil {
 		s.conn.Send(core.Frame{Kind: core.Failed, Number: client, Text: wire.BoundedErrorText(cause)}.Append(nil))
