@@ -65,6 +65,13 @@ type Config struct {
 	Downing downing.Strategy
 	// Lease is the lease that [downing.LeaseMajority] needs; it also keeps a duplicate cluster from becoming ready.
 	Lease Lease
+	// ProofOfDeath replaces a member within a second after its process has ended, instead of after
+	// the failure detector, StableAfter and the removal margin. The proof is that the operating system
+	// has closed an idle connection whose two ends see the same addresses and ports. Set ProofOfDeath only
+	// if no proxy between the nodes preserves both addresses and ports: the end of such a proxy would
+	// look like the end of the node. The setting takes effect among the nodes that have it, so it can
+	// be changed node by node. Default false.
+	ProofOfDeath bool
 	// LogGossip logs every message of the membership protocol that this node sends or receives, at
 	// the level info. Default false. It writes several lines a second.
 	LogGossip bool
