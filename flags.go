@@ -102,6 +102,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		c.Remote.Plaintext, err = setting.ParseBool(v)
 		return err
 	})
+	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
 }
 
 func (s *Settings) setConnectionsMax(text string) error {
@@ -138,6 +139,14 @@ func (s *Settings) setStopBudget(text string) error {
 	}
 	s.System.StopBudget = budget
 	return nil
+}
+
+func (s *Settings) setProofOfDeath(text string) (err error) {
+	if setting.Trim(text) == "" { // as for the other flags, an unset variable changes nothing
+		return nil
+	}
+	s.Cluster.ProofOfDeath, err = setting.ParseBool(text)
+	return err
 }
 
 func (s *Settings) setTLS(list string) error {

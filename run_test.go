@@ -235,6 +235,25 @@ func TestTheStopBudgetComesFromAVariableOrAFlag(t *testing.T) {
 	require.Equal(t, 55*time.Second, s.System.StopBudget, "an empty flag changes nothing")
 }
 
+func TestTheFlagForProofOfDeathWinsOverTheVariable(t *testing.T) {
+	for _, c := range []struct {
+		variable string
+		args     []string
+		want     bool
+	}{
+		{"", nil, false},
+		{"", []string{"-proof-of-death"}, true},
+		{"on", nil, true},
+		{"on", []string{"-proof-of-death="}, true},
+		{"on", []string{"-proof-of-death=false"}, false},
+	} {
+		t.Setenv("TROUPE_CLUSTER_PROOF_OF_DEATH", c.variable)
+		var s troupe.Settings
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: c.args}), errSeen)
+		require.Equal(t, c.want, s.Cluster.ProofOfDeath, "%+v", c)
+	}
+}
+
 func TestAWrongCommandLineIsExplained(t *testing.T) {
 	for want, args := range map[string][]string{
 		"not defined: -seed":     {"-seed", "a:1"},
