@@ -113,7 +113,7 @@ func nodesOf(o options, data string) []launch.Node {
 			args = append(args, "-dashboard", o.dashboard)
 		}
 		n.Args = append([]string{"-node", n.Role, "-name", n.Name, "-listen", listen, "-seeds", strings.Join(o.seeds, ","), "-log", o.level,
-			"-supervised"}, append(args, o.trust.args()...)...)
+			"-supervised", fmt.Sprintf("-proof-of-death=%t", o.usesProofOfDeath())}, append(args, o.trust.args()...)...)
 		nodes = append(nodes, n)
 	}
 	return nodes

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ type options struct {
 	data, takeOverFrom  string
 	dashboard           string // where it is served; empty: nowhere
 	verifyReads         bool
+	proofOfDeath        *bool // nil: the flag isn't given
 	askTimeout, drain   time.Duration
 	stopBudget          time.Duration
 	level               string // a key of levels
@@ -112,6 +114,8 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	flags.DurationVar(&o.askTimeout, "ask-timeout", 3*time.Second, "how long an endpoint waits for an entity before it answers 503")
 	flags.DurationVar(&o.drain, "drain", time.Second, "how long a leaving endpoint keeps answering after it has reported that it isn't ready")
 	flags.DurationVar(&o.stopBudget, "stop-budget", 0, "time that a single node has for a stop; keep it below the grace period of its process")
+	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports\n"+
+		"(default true for all five, which share a machine; false for a single node)", o.setProofOfDeath)
 	flags.StringVar(&o.dashboard, "dashboard", "",
 		"address to serve the dashboard on, host:port, or none; a single node takes the token from $"+tokenVariable+"\n"+
 			"(default "+defaultBoard+" on the first endpoint of all five; for a single node none)")
@@ -147,6 +151,20 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 		o.dashboard = ""
 	}
 	return o, o.addresses(*listen, *web, *seeds)
+}
+
+func (o *options) setProofOfDeath(text string) error {
+	on, err := strconv.ParseBool(text)
+	o.proofOfDeath = &on
+	return err
+}
+
+// usesProofOfDeath reports whether the nodes accept proof of death. The launcher's nodes dial each other directly.
+func (o options) usesProofOfDeath() bool {
+	if o.proofOfDeath != nil {
+		return *o.proofOfDeath
+	}
+	return o.role == "" || o.settings.Cluster.ProofOfDeath
 }
 
 // validate checks the durations, and the flags that depend on the role.
