@@ -72,6 +72,9 @@ job "artifactstate" {
           "-data=postgres://",
           "-drain=5s",
           "-stop-budget=55s", # kill_timeout, less a margin of 5 s
+          # Replaces a killed node at once (docs/operate/failover.md). First confirm that no
+          # proxy between the nodes preserves both addresses and ports.
+          # "-proof-of-death",
         ]
       }
 

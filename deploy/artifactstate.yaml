@@ -8,6 +8,9 @@ cluster:
   # Endpoints come and go, so only nodes with entities decide who survives a partition.
   downing:
     keepMajority: {role: entity}
+  # Replaces a killed node at once (docs/operate/failover.md). First confirm that no
+  # proxy between the nodes preserves both addresses and ports.
+  proofOfDeath: false
   remote:
     secrets: [{file: /etc/artifactstate/cluster-secret}]
     plaintext: true

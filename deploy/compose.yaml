@@ -13,6 +13,9 @@ x-node: &node
     - -plaintext
     - -stop-budget=55s # stop_grace_period, less a margin of 5 s
     - -dashboard=:8558 # with the metrics
+    # Replaces a killed node at once (docs/operate/failover.md). First confirm that no
+    # proxy between the nodes preserves both addresses and ports.
+    # - -proof-of-death
   secrets: [cluster-secret]
   environment:
     GOMEMLIMIT: 576MiB

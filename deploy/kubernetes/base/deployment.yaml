@@ -60,6 +60,9 @@ spec:
             - -plaintext
             - -data=postgres://
             - -stop-budget=50s # terminationGracePeriodSeconds, less preStop and a margin of 5 s
+            # Replaces a killed node at once (docs/operate/failover.md). First confirm that no
+            # proxy between the nodes preserves both addresses and ports.
+            # - -proof-of-death
           env:
             - name: REQUIRED # more than half of the replicas
               value: "2"
