@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -102,6 +103,8 @@ var violations = map[string]func(f *facts){
 	"loopback":       func(f *facts) { *f = *healthy("127.0.0.1:1", three[1], three[2]) },
 	"overloaded":     func(f *facts) { f.remote.Overloaded = true },
 	"undecodable":    func(f *facts) { f.work.undecodable = 3 },
+	"proof-indirect": withLifeline(lifeline.Indirect),
+	"proof-declined": withLifeline(lifeline.Declined),
 	"large-messages": func(f *facts) { f.remote.MemoryMax = 500 << 20 },
 	"buffers":        func(f *facts) { f.config.Remote.BufferMax = 400 << 20 },
 
@@ -162,6 +165,10 @@ var violations = map[string]func(f *facts){
 	},
 	"work-refused":   func(f *facts) { f.work.refusals.Asks, f.work.refusals.Target = 3, "/user/hot" },
 	"mailboxes-full": func(f *facts) { f.work.mailboxDrops = 12 },
+}
+
+func withLifeline(state lifeline.State) func(*facts) {
+	return func(f *facts) { f.lifelines = []lifeline.Report{{Peer: lifeline.Peer{Addr: three[1]}, State: state}} }
 }
 
 func withProjection(s projection.Status) func(*facts) {

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/local/access"
@@ -47,6 +49,7 @@ type facts struct {
 	members          []membership.Member
 	unreachable      []membership.Member // members that can't be reached
 	remote           remote.Stats
+	lifelines        []lifeline.Report // none without ProofOfDeath
 	certificates     []certificate.Expiry
 	database         dbusage.Usage
 	process          process
@@ -107,6 +110,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: dbusage.Latest(sys),
 		work: work{roles: map[string]string{}, projections: projection.Running(sys)},
 	}
+	if f.config.ProofOfDeath {
+		f.lifelines = lifelinesOf(sys)
+	}
 	if health.ShuttingDown(cl) {
 		f.shutdown = cmp.Or(sys.StopReason(), "stop")
 	}
@@ -160,6 +166,14 @@ func factsOf(cl *cluster.Cluster) *facts {
 		}
 	}
 	return f
+}
+
+func lifelinesOf(sys *actor.System) []lifeline.Report {
+	keeper, err := actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
+	if err != nil {
+		return nil
+	}
+	return keeper.Reports()
 }
 
 // joined reports whether the node knows a cluster. Until then, it can't judge the members.

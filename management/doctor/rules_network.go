@@ -1,6 +1,10 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/base/lifeline"
+)
 
 // networkRules judge the connections between nodes.
 var networkRules = []rule{
@@ -35,6 +39,26 @@ var networkRules = []rule{
 		}
 		return ""
 	}},
+	{"proof-indirect", false, "let the nodes reach each other directly, or accept the slower failover", func(f *facts) string {
+		return listed("a proxy or address translation prevents proof of death for these members", f.peersWithLifeline(lifeline.Indirect))
+	}},
+	{"proof-declined", false, "set ProofOfDeath on all nodes, and update those whose release lacks the setting", func(f *facts) string {
+		return listed("these members decline lifelines, so there can be no proof of their death", f.peersWithLifeline(lifeline.Declined))
+	}},
+}
+
+// peersWithLifeline describes the peers whose lifelines are in a state.
+func (f *facts) peersWithLifeline(state lifeline.State) (peers []string) {
+	for _, r := range f.lifelines {
+		switch {
+		case r.State != state:
+		case r.Detail == "":
+			peers = append(peers, r.Addr)
+		default:
+			peers = append(peers, fmt.Sprintf("%s (%s)", r.Addr, r.Detail))
+		}
+	}
+	return peers
 }
 
 func size(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
