@@ -8,12 +8,15 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
 import java.util.function.ObjIntConsumer;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.AddressFromURIString;
 import org.apache.pekko.actor.typed.*;
 import org.apache.pekko.actor.typed.javadsl.*;
@@ -41,7 +44,7 @@ public class Workloads {
 
   static final String NOTE = "x".repeat(16), MEMO = "x".repeat(100);
   static final Duration TIMEOUT = Duration.ofMinutes(1);
-  static final int ENTITIES = 1000, CALLERS = 256;
+  static final int ENTITIES = 1000, CALLERS = 256, ASK_EVERY_MILLIS = 50;
   static final EntityTypeKey<Command> COUNTERS = EntityTypeKey.create(Command.class, "counter");
   static final EntityTypeKey<Deposit> ACCOUNTS = EntityTypeKey.create(Deposit.class, "account");
 
@@ -102,6 +105,9 @@ public class Workloads {
     if (group.equals("R1") || group.equals("C2")) { // the default queue drops what exceeds 3,072 messages, as in a cold open loop
       settings += "pekko.remote.artery.advanced.outbound-message-queue-size = 2000000\n";
     }
+    if (group.equals("G")) { // without a provider, Pekko downs nobody
+      settings += "pekko.cluster.downing-provider-class = org.apache.pekko.cluster.sbr.SplitBrainResolverProvider\n";
+    }
     if (host && group.startsWith("P")) settings += journal(URI.create(database));
     system = ActorSystem.create(SpawnProtocol.create(), "bench", ConfigFactory.load(ConfigFactory.parseString(settings)));
   }
@@ -144,9 +150,9 @@ public class Workloads {
   }
 
   /** Starts the host, and returns its address. */
-  String serve() throws InterruptedException {
+  String serve(String where) throws InterruptedException {
     if (group.equals("R1")) return ActorRefResolver.get(system).toSerializationFormat(spawn(new Counter()));
-    join(system.address().toString());
+    join(group.equals("G") && !where.equals("-") ? where : system.address().toString());
     return system.address().toString();
   }
 
@@ -184,6 +190,21 @@ public class Workloads {
 
   CompletionStage<Total> deposit(String account) {
     return sharding.entityRefFor(ACCOUNTS, account).ask(to -> new Deposit(1, MEMO, to), TIMEOUT);
+  }
+
+  /** Asks entities until each has answered, and marks them. It counts the entities without a mark. */
+  String rollCall(int entities) throws InterruptedException {
+    var answers = Stream.generate(CompletableFuture<Total>::new).limit(entities).toList();
+    var all = CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new));
+    var done = new CountDownLatch(1);
+    all.thenRun(done::countDown);
+    do {
+      for (int i = 0; i < entities; i++) {
+        if (!answers.get(i).isDone()) call("C2").apply(i).thenAccept(answers.get(i)::complete);
+      }
+    } while (!done.await(ASK_EVERY_MILLIS, TimeUnit.MILLISECONDS));
+    for (int i = 0; i < entities; i++) sharding.entityRefFor(COUNTERS, "e" + i).tell(new Note(0, NOTE));
+    return "{\"started\": " + answers.stream().filter(answer -> answer.join().n() == 0).count() + "}";
   }
 
   /** Lets an actor tell the counter, and checks that everything has arrived. */
@@ -254,7 +275,7 @@ public class Workloads {
   static void run(String role, String group, String where) throws Exception {
     var workloads = new Workloads(group, role.equals("host"), where);
     if (role.equals("host")) {
-      System.out.println(workloads.serve());
+      System.out.println(workloads.serve(where));
       System.in.readAllBytes();
       return;
     }
@@ -264,6 +285,10 @@ public class Workloads {
     for (String order = orders.readLine(); order != null; order = orders.readLine()) {
       String[] words = order.split(" ");
       int n = Integer.parseInt(words[1]), rate = Integer.parseInt(words[2]);
+      if (words[0].equals("G")) {
+        System.out.println(workloads.rollCall(n));
+        continue;
+      }
       if (rate > 0) {
         System.out.println(openLoop(n, rate, workloads.call(words[0])));
         continue;

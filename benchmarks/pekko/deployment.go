@@ -24,23 +24,32 @@ type deployment struct {
 }
 
 // start starts the host, if the group has one, and the caller. where is the URL of the database.
-func (d *deployment) start(g group, where string) error {
+func (d *deployment) start(g group, where string) (err error) {
 	roles := []string{"host", "caller"}
 	if g.isLocal() {
 		roles = roles[1:]
 	}
 	for _, role := range roles {
-		p, err := startProcess(d.contender, role, string(g), where)
+		where, err = d.add(role, g, where)
 		if err != nil {
 			return err
 		}
-		d.processes = append(d.processes, p)
-		where, err = p.readLine()
-		if err != nil {
-			return fmt.Errorf("start the %s: %w", role, err)
-		}
 	}
 	return nil
+}
+
+// add starts a process, and returns its first line.
+func (d *deployment) add(role string, g group, where string) (string, error) {
+	p, err := startProcess(d.contender, role, string(g), where)
+	if err != nil {
+		return "", err
+	}
+	d.processes = append(d.processes, p)
+	line, err := p.readLine()
+	if err != nil {
+		return "", fmt.Errorf("start the %s: %w", role, err)
+	}
+	return line, nil
 }
 
 // measure takes one sample. compiling is the share of Java's compilers in the processor time of all processes, in per cent.
@@ -49,19 +58,28 @@ func (d *deployment) measure(w workload) (figures compare.Figures, compiling flo
 	if err != nil {
 		return nil, 0, err
 	}
-	caller := d.processes[len(d.processes)-1]
-	if _, err := fmt.Fprintln(caller.input, w.id, w.operations, w.rate); err != nil {
-		return nil, 0, err
-	}
-	answer, err := caller.readLine()
+	figures, err = d.order(w)
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := json.Unmarshal([]byte(answer), &figures); err != nil {
-		return nil, 0, fmt.Errorf("the caller has printed %q instead of its figures", answer)
-	}
 	after, err := usageOf(d.processes)
 	return figures, 100 * float64(after.compilers-before.compilers) / float64(max(after.all-before.all, 1)), err
+}
+
+// order has the caller run a workload once.
+func (d *deployment) order(w workload) (figures compare.Figures, err error) {
+	caller := d.processes[len(d.processes)-1]
+	if _, err := fmt.Fprintln(caller.input, w.id, w.operations, w.rate); err != nil {
+		return nil, err
+	}
+	answer, err := caller.readLine()
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal([]byte(answer), &figures); err != nil {
+		return nil, fmt.Errorf("the caller has printed %q instead of its figures", answer)
+	}
+	return figures, nil
 }
 
 // stop ends what start has started, and drops the database.

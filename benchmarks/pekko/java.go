@@ -11,8 +11,8 @@ import (
 //go:embed pom.xml Workloads.java
 var sources embed.FS
 
-// buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir.
-func buildPekko(java, dir string) (contender, error) {
+// buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir. heap is the size of each process's heap, such as "3g".
+func buildPekko(java, dir, heap string) (contender, error) {
 	if err := os.CopyFS(dir, sources); err != nil {
 		return contender{}, err
 	}
@@ -29,7 +29,7 @@ func buildPekko(java, dir string) (contender, error) {
 	return contender{
 		name: pekkoName, program: java,
 		args: []string{
-			"-XX:+UseParallelGC", "-Xms3g", "-Xmx3g", "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+			"-XX:+UseParallelGC", "-Xms" + heap, "-Xmx" + heap, "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 			"-XX:-UseDynamicNumberOfCompilerThreads", // the time of a thread that has ended can't be read
 			"-cp", classPath, "Workloads",
 		},

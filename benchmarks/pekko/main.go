@@ -5,6 +5,9 @@
 // database as WHERE, and prints its address. The role "caller" gets that address, and prints a line when it is ready. It then answers each
 // line "ID OPERATIONS RATE" of its input with figures in JSON. With the rate 0, each operation follows the previous one, and the only figure
 // is the seconds for one operation. Otherwise the figures are percentiles of the latency in seconds.
+//
+// In the group G, which measures the gap after a kill, a host gets the address of the first host as WHERE, or "-" if it is the first. The caller
+// asks OPERATIONS entities until each has answered. Its only figure, "started", is how many entities are new since the previous line.
 package main
 
 import (
@@ -40,6 +43,7 @@ type options struct {
 	compare.Flags
 	java, svg  string
 	samples    int
+	kills      int
 	compilers  float64
 	postgres   *pgtest.Server
 	contenders []contender
@@ -51,6 +55,7 @@ func main() {
 	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
 	flag.StringVar(&o.java, "java", "java", "the program that runs Pekko")
 	flag.IntVar(&o.samples, "samples", 3, "samples of every workload and contender in each run")
+	flag.IntVar(&o.kills, "kills", 0, "measure the gap after this many kills of a host, instead of the workloads; -only takes GP, GT and GD")
 	flag.Float64Var(&o.compilers, "compilers", 5, "repeat a sample in which Java's compilers took more than this percentage of the processor time")
 	os.Exit(o.Main("pekko", o.do))
 }
@@ -58,6 +63,9 @@ func main() {
 func (o *options) do() error {
 	if flag.NArg() > 0 {
 		return runTroupe(flag.Args())
+	}
+	if o.kills > 0 {
+		return o.compareGaps()
 	}
 	if o.samples < 1 || o.compilers <= 0 {
 		return errors.New("-samples and -compilers must be above zero")
@@ -71,7 +79,7 @@ func (o *options) do() error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	pekko, err := buildPekko(o.java, dir)
+	pekko, err := buildPekko(o.java, dir, "3g")
 	if err != nil {
 		return err
 	}

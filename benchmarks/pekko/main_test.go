@@ -37,6 +37,16 @@ func TestTroupesWorkloadsWithoutADatabaseRun(t *testing.T) {
 	}
 }
 
+func TestARollCallCountsTheEntitiesThatAreNew(t *testing.T) {
+	var out strings.Builder
+	require.NoError(t, withNode(gapGroup, "host", noSeed, func(host *node) error {
+		seed := host.Cluster().Self().Addr
+		orders := strings.NewReader("G 3 0\nG 5 0\n")
+		return withNode(gapGroup, "caller", seed, func(n *node) error { return n.takeSamples(gapGroup, seed, orders, &out) })
+	}))
+	require.Equal(t, "ready\n{\"started\":3}\n{\"started\":2}\n", out.String())
+}
+
 func TestAStallCountsForEveryCallThatItDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stall := 100 * time.Millisecond // of the generator, before the second call

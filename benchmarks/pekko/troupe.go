@@ -116,6 +116,9 @@ func (n *node) takeSamples(g group, host string, in io.Reader, out io.Writer) er
 }
 
 func (n *node) sample(w workload, operations func(id string, n int) error) (compare.Figures, error) {
+	if w.id == string(gapGroup) {
+		return n.rollCall(w.operations)
+	}
 	if w.rate > 0 {
 		return openLoop(w.operations, w.rate, sleepPrecisely, func(i int) error { return n.call(w.id, i) })
 	}
@@ -130,7 +133,7 @@ func withNode(g group, role, where string, use func(*node) error) error {
 	switch {
 	case role == "host" && g.isStored():
 		args = append(args, "-data", where)
-	case role == "host" || g.isLocal():
+	case role == "host" && (g != gapGroup || where == noSeed) || g.isLocal():
 		args = append(args, "-data", "none")
 	default:
 		args = append(args, "-data", "none", "-seeds", where)
@@ -163,7 +166,7 @@ func (n *node) declare(g group) error {
 	case g.isStored():
 		config := troupe.EntityConfig[int, deposit]{Sharding: sharding.Config[deposit]{Role: "host"}}
 		n.accounts, err = troupe.EventSourced(n.Node, "account", account{}, config)
-	case g == "C2":
+	case g == "C2" || g == gapGroup:
 		create := func(*troupe.Entity) actor.Receiver[any] { return newCounter() }
 		n.counters, err = troupe.Sharded(n.Node, "counter", create, sharding.Config[any]{Role: "host"})
 	default:
@@ -206,6 +209,42 @@ func (n *node) call(id string, i int) (err error) {
 		_, err = actor.Ask(limited(), n.accounts.Ref("e"+strconv.Itoa(i%entities)), deposit{Amount: 1, Text: n.memo})
 	}
 	return err
+}
+
+// rollCall asks entities until each has answered, and marks them. It counts the entities without a mark.
+func (n *node) rollCall(entities int) (compare.Figures, error) {
+	var started atomic.Int64
+	_, err := compare.Each(entities, entities, func(i int) error {
+		entity := n.counters.Ref("e" + strconv.Itoa(i))
+		if firstAnswer(entity).N == 0 {
+			started.Add(1)
+		}
+		entity.Tell(note{})
+		return nil
+	})
+	return compare.Figures{startedFigure: float64(started.Load())}, err
+}
+
+// firstAnswer begins an ask at each interval, until one of the asks is answered.
+func firstAnswer(entity actor.Ref[any]) total {
+	ctx, cancel := context.WithCancel(limited())
+	defer cancel()
+	answers := make(chan total)
+	for again := time.Tick(askEvery); ; {
+		go func() {
+			if answer, err := actor.Ask(ctx, entity, count{}); err == nil {
+				select {
+				case answers <- answer:
+				case <-ctx.Done():
+				}
+			}
+		}()
+		select {
+		case answer := <-answers:
+			return answer
+		case <-again:
+		}
+	}
 }
 
 // limited returns the context of one ask.
