@@ -26,10 +26,19 @@ func Arrivals(from PID) uint64 {
 	return 0
 }
 
+// Enqueued implements handle.Refs.
+func (runtimeOf) Enqueued(to PID) uint64 {
+	if l := progressOf(to); l != nil {
+		return l.Enqueued()
+	}
+	return 0
+}
+
 // progressLink is a [Link] that knows how far the messages between two nodes have come.
 type progressLink interface {
 	Receipt() *Latch
 	Arrivals() uint64
+	Enqueued() uint64
 }
 
 // progressOf returns the link to an actor if it is a progressLink, and otherwise nil.

@@ -56,7 +56,7 @@ package cluster
 // Reading order: errors.go, heartbeat.go and lease.go (settings), contacts.go, stats.go, feed.go,
 // cluster.go (the config and the handle), zones.go, declaration.go, settings.go, config.go (checks and
 // defaults), margin.go (how long a losing side may take), ready.go, events.go, command.go, admin.go,
-// wire.go, leave.go, heartbeat_state.go, zonelinks.go and heartbeat_actor.go (failure detection),
+// wire.go, leave.go, heartbeat_state.go, suspicion_state.go, suspector.go, zonelinks.go and heartbeat_actor.go (failure detection),
 // presence.go (a second cluster isn't ready), comparison.go and
 // comparer.go (settings that nodes must share), downing.go, admission.go,
 // daemon.go (drives the membership core),

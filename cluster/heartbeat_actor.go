@@ -21,6 +21,8 @@ type heartbeatActor struct {
 	beats  bool
 	late   time.Time // when late heartbeats were last logged
 
+	suspector suspector
+
 	links   zoneLinks
 	linksAt time.Time         // when the next round of links is due
 	broken  []membership.Node // as the daemon knows them
@@ -38,11 +40,19 @@ type (
 // lateEvery bounds how often late heartbeats are logged.
 const lateEvery = time.Minute
 
+func (h *heartbeatActor) PreStart(ctx *actor.Context) error {
+	h.suspector = newSuspector(h.c, h.cfg, ctx.Self())
+	return nil
+}
+
 func (h *heartbeatActor) Receive(ctx *actor.Context) {
 	if opaque.Load(&h.c.last) != nil {
 		return // the node has ended
 	}
 	now := ctx.Now()
+	if h.suspector.receive(now, ctx.Message(), h.state) {
+		return
+	}
 	switch m := ctx.Message().(type) {
 	case heartbeat:
 		h.logReceived(ctx, "heartbeat received", m.From, m.Seq)

@@ -274,6 +274,16 @@ func (l *link) offerCause(notice any) {
 // Arrivals is behind actor.Arrivals.
 func (l *link) Arrivals() uint64 { return l.peer.arrivals.Load() }
 
+// Enqueued returns how many user messages were ever put into the queues for the peer.
+func (l *link) Enqueued() (n uint64) {
+	for k, lane := range l.peer.lanes {
+		if proto.LaneID(k).CarriesMessages() {
+			n += lane.Position()
+		}
+	}
+	return n
+}
+
 // Receipt is behind actor.Receipt.
 func (l *link) Receipt() *actor.Latch { return l.peer.receipts() }
 

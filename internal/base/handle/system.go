@@ -42,6 +42,8 @@ type Refs[PID any] interface {
 	Tell(to PID, e contract.Envelope[PID]) error
 	// IsReady reports whether a receiver is known to keep up: its connection works, or its mailbox is short.
 	IsReady(to PID) bool
+	// Enqueued returns a number that changes whenever this node sends a user message to the node of an actor.
+	Enqueued(to PID) uint64
 	// Carried returns the trace and the metadata of the messages that are sent with a context.
 	Carried(ctx context.Context) wire.Carried
 }

@@ -21,5 +21,23 @@ var heartbeat = area{
 		new:    `d.c.contacts.lost(n, kept) && false`,
 		checks: []check{clusterTests, sleeperSim},
 		breaks: "a node that wakes after the other side has given the lease back gets it, and goes on from the past",
+	}, {
+		name: "an-answer-from-before-the-break-ends-suspicion", file: "cluster/suspicion_state.go",
+		old:    `if p == nil || seq < p.needs {`,
+		new:    `if p == nil {`,
+		checks: []check{clusterTests},
+		breaks: "held messages are released to a node whose process has just ended",
+	}, {
+		name: "a-paused-node-suspects-all", file: "cluster/suspicion_state.go",
+		old:    `!s.lastReap.IsZero() && late > lateFrom`,
+		new:    `!s.lastReap.IsZero() && late > lateFrom && false`,
+		checks: []check{clusterTests},
+		breaks: "a node that wakes holds its messages for healthy members",
+	}, {
+		name: "a-distant-suspect-gets-no-checks", file: "cluster/suspicion_state.go",
+		old:    `oneWay || p.suspected || p.unreachable`,
+		new:    `oneWay || p.unreachable`,
+		checks: []check{clusterTests},
+		breaks: "a lost check holds the messages for a member that is no neighbour for ever",
 	}},
 }

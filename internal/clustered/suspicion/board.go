@@ -1,0 +1,80 @@
+package suspicion
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/overload"
+)
+
+// Set has the suspected nodes, and is the message for subscribers. Nobody changes a published set.
+type Set []membership.Node
+
+// Has reports whether a node is suspected.
+func (s Set) Has(n membership.Node) bool { return slices.Contains(s, n) }
+
+// HasNodeOf reports whether an actor is on a suspected node.
+func (s Set) HasNodeOf(pid actor.PID) bool {
+	if len(s) == 0 {
+		return false
+	}
+	at := pid.Location()
+	return s.Has(membership.Node{Addr: at.Addr, UID: at.UID})
+}
+
+// Board has the set of one system. It is safe for concurrent use.
+type Board struct {
+	mu          sync.Mutex // keeps the notifications in order
+	current     Set
+	subscribers []actor.PID
+}
+
+// Of returns the board of a system.
+func Of(sys *actor.System) *Board {
+	b, err := actor.Extension(sys, func(*actor.System) (*Board, error) { return &Board{}, nil })
+	if err != nil { // the system has ended
+		return &Board{}
+	}
+	return b
+}
+
+// Current returns the latest set.
+func (b *Board) Current() Set {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.current
+}
+
+// Subscribe sends sets to a local actor until the actor stops. An actor that has restarted may subscribe again.
+func (b *Board) Subscribe(who actor.PID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.subscribers = slices.DeleteFunc(b.subscribers, func(p actor.PID) bool { return p == who || hasStopped(p) })
+	b.subscribers = append(b.subscribers, who)
+	b.notify(who)
+}
+
+// Publish replaces the set, and tells the subscribers if the set has changed.
+func (b *Board) Publish(s Set) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if slices.Equal(s, b.current) {
+		return
+	}
+	b.current = s
+	b.subscribers = slices.DeleteFunc(b.subscribers, hasStopped)
+	for _, who := range b.subscribers {
+		b.notify(who)
+	}
+}
+
+func (b *Board) notify(who actor.PID) {
+	_ = who.Offer(overload.Notice{Msg: b.current, Key: b}, nil) // a drop has been counted
+}
+
+func hasStopped(who actor.PID) bool {
+	_, _, runs := who.Pending()
+	return !runs
+}
