@@ -1,9 +1,12 @@
 package transport
 
 import (
+	"errors"
+	"io"
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,16 +28,18 @@ type tcpConn struct {
 	done         chan struct{}
 	h            Handler
 	nonblocking  *nonblockingIO // nil: not on this platform, or not with TLS
+	beneathTLS   *endWatcher    // nil without TLS
 	poll         poller
 	yields       yieldSkip
 
 	writing sync.Mutex  // held while calling Outgoing and writing
 	rest    net.Buffers // taken from the handler and not written yet; guarded by writing
 
-	mu     sync.Mutex
-	closed bool
-	err    error
-	ended  int // how many of the two goroutines have ended
+	mu       sync.Mutex
+	lifeline bool // end resets the connection
+	closed   bool
+	err      error
+	ended    int // how many of the two goroutines have ended
 }
 
 func newTCPConn(c net.Conn, writeTimeout time.Duration, poll poller) *tcpConn {
@@ -115,7 +120,45 @@ func (c *tcpConn) end(err error) {
 	}
 	c.closed, c.err = true, err
 	close(c.done)
+	if c.lifeline {
+		c.endLifeline()
+	}
 	_ = c.socket.Close() // not c.c: TLS would wait to say goodbye
+}
+
+// MakeLifeline implements LifelineConn.
+func (c *tcpConn) MakeLifeline() (local, remote string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lifeline = true
+	return c.socket.LocalAddr().String(), c.socket.RemoteAddr().String()
+}
+
+var errCloseNotify = errors.New("the other end has announced the end of TLS")
+
+// endLifeline prepares the close of a lifeline. The socket's option can't be set earlier, because
+// the end of the process would then cause a reset too.
+func (c *tcpConn) endLifeline() {
+	if s, ok := c.socket.(*net.TCPConn); ok {
+		_ = s.SetLinger(0) // fails only if the connection is over
+	}
+	if c.beneathTLS != nil && errors.Is(c.err, io.EOF) && !c.beneathTLS.ended.Load() {
+		c.err = errCloseNotify
+	}
+}
+
+// endWatcher notes the end of a socket's stream. Package tls returns io.EOF both for that end and for close_notify.
+type endWatcher struct {
+	net.Conn
+	ended atomic.Bool
+}
+
+func (w *endWatcher) Read(b []byte) (int, error) {
+	n, err := w.Conn.Read(b)
+	if err == io.EOF {
+		w.ended.Store(true)
+	}
+	return n, err
 }
 
 // goroutineEnded is called by each of the two goroutines. The last one tells the handler.
@@ -175,6 +218,9 @@ func (c *tcpConn) readSome(buf []byte) (int, error) {
 	if c.nonblocking != nil {
 		if n := c.poll.poll(time.Now, func() int { return c.nonblocking.read(buf) }); n > 0 {
 			return n, nil
+		}
+		if err := c.nonblocking.readError(); err != nil {
+			return 0, err
 		}
 	}
 	return c.c.Read(buf)

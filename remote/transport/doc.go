@@ -9,6 +9,7 @@
 //   - A [Conn] delivers bytes in order, each direction independently, until it ends; its
 //     [Handler] is told exactly once that it has ended, and why.
 //   - No method of a Conn blocks.
+//   - The connections of [TCP] can be lifelines ([LifelineConn]), which a running process ends only with a reset.
 //   - With TLS, both ends are authenticated before the handler gets a byte: TLS 1.3, certificates
 //     on both sides, no authorities except the configured authorities, no resumption.
 //

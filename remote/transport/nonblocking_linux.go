@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net"
+	"os"
 	"syscall"
 	"time"
 )
@@ -32,6 +33,7 @@ type nonblockingIO struct {
 	raw      syscall.RawConn
 	in, out  []byte
 	got, put int
+	failed   error                 // of a read
 	doRead   func(fd uintptr) bool // made once: a closure for each call would allocate
 	doWrite  func(fd uintptr) bool
 }
@@ -53,6 +55,8 @@ func newNonblockingIO(c net.Conn) *nonblockingIO {
 			s.got = n
 		case err == syscall.EAGAIN:
 			s.got = 0
+		case err != nil && err != syscall.EINTR:
+			s.failed = os.NewSyscallError("read", err)
 		} // the blocking read reports any other outcome
 		return true
 	}
@@ -71,6 +75,10 @@ func (s *nonblockingIO) read(b []byte) int {
 	s.in = nil
 	return s.got
 }
+
+// readError returns the error that a read has met. The kernel reports a reset only once: to a further read, the
+// reset looks like an orderly end.
+func (s *nonblockingIO) readError() error { return s.failed }
 
 // write returns how many bytes it has written.
 func (s *nonblockingIO) write(b []byte) int {

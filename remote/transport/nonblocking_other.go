@@ -17,4 +17,5 @@ type nonblockingIO struct{}
 func newNonblockingIO(net.Conn) *nonblockingIO { return nil }
 
 func (*nonblockingIO) read([]byte) int  { return 0 }
+func (*nonblockingIO) readError() error { return nil }
 func (*nonblockingIO) write([]byte) int { return 0 }

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 )
 
@@ -29,7 +30,7 @@ func clientConn(ctx context.Context, plain *tcpConn, policy *TLS, addr string, t
 		return nil, fmt.Errorf("%w with %s: %w", ErrTLS, addr, err)
 	}
 	socket := plain.socket
-	s := newTLSConn(plain, tls.Client(socket, cfg), policy, x509.ExtKeyUsageServerAuth)
+	s := newTLSConn(plain, tls.Client, cfg, policy, x509.ExtKeyUsageServerAuth)
 	if err := socket.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
@@ -43,7 +44,7 @@ func clientConn(ctx context.Context, plain *tcpConn, policy *TLS, addr string, t
 // handshake, so a slow dialer doesn't delay others.
 func serverConn(plain *tcpConn, policy *TLS, timeout time.Duration) Conn {
 	socket := plain.socket
-	s := newTLSConn(plain, tls.Server(socket, policy.server()), policy, x509.ExtKeyUsageClientAuth)
+	s := newTLSConn(plain, tls.Server, policy.server(), policy, x509.ExtKeyUsageClientAuth)
 	s.handshake = func() error {
 		if err := socket.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 			return err
@@ -56,7 +57,9 @@ func serverConn(plain *tcpConn, policy *TLS, timeout time.Duration) Conn {
 	return s
 }
 
-func newTLSConn(plain *tcpConn, over *tls.Conn, policy *TLS, use x509.ExtKeyUsage) *tlsConn {
+func newTLSConn(plain *tcpConn, side func(net.Conn, *tls.Config) *tls.Conn, cfg *tls.Config, policy *TLS, use x509.ExtKeyUsage) *tlsConn {
+	plain.beneathTLS = &endWatcher{Conn: plain.socket}
+	over := side(plain.beneathTLS, cfg)
 	plain.c, plain.nonblocking = over, nil
 	return &tlsConn{tcpConn: plain, tls: over, policy: policy, use: use}
 }

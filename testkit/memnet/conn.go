@@ -25,6 +25,7 @@ type pipe struct {
 // conn is one end.
 type conn struct {
 	pipe    *pipe
+	local   string
 	peer    string
 	wake    chan struct{}
 	started chan struct{}
@@ -33,8 +34,9 @@ type conn struct {
 
 func newPipe(n *Network, l *link, from, to string) *pipe {
 	p := &pipe{net: n, link: l, done: make(chan struct{})}
-	for i, peer := range []string{to, from} {
-		p.ends[i] = &conn{pipe: p, peer: peer, wake: make(chan struct{}, 1), started: make(chan struct{})}
+	addrs := [2]string{from, to}
+	for i, local := range addrs {
+		p.ends[i] = &conn{pipe: p, local: local, peer: addrs[1-i], wake: make(chan struct{}, 1), started: make(chan struct{})}
 	}
 	return p
 }
@@ -46,6 +48,9 @@ func (p *pipe) run() {
 }
 
 func (c *conn) Peer() string { return c.peer }
+
+// MakeLifeline implements transport.LifelineConn. All nodes share one process, so no connection ends with io.EOF.
+func (c *conn) MakeLifeline() (local, remote string) { return c.local, c.peer }
 
 func (c *conn) Start(h transport.Handler) {
 	c.h = h

@@ -33,6 +33,9 @@ type end struct {
 	peer *end
 	name string // of the pipe: "a>b"
 
+	local, remote string // the addresses of both ends, as this end sees them
+	lifeline      bool   // Close resets the connection
+
 	h        transport.Handler
 	flushing bool // an event that calls Outgoing is scheduled
 	full     bool // Outgoing waits until the window has room
@@ -60,16 +63,18 @@ type end struct {
 type segment struct {
 	at  int64
 	b   []byte
-	fin bool
+	end error // what the receiver learns from the last segment; nil for the others
 }
 
-func (n *network) newConn(client, server *process) *conn {
+func (n *network) newConn(client, server *process, addr string) *conn {
 	n.lastConn++
 	c := &conn{n: n, id: n.lastConn}
 	for i, p := range []*process{client, server} {
 		c.ends[i] = &end{c: c, p: p, node: p.node, window: 16 << (10 + n.rng.IntN(6))}
 	}
+	addrs := [2]string{fmt.Sprintf("%s:%d", client.node.name, firstDialerPort+c.id), addr}
 	for i, e := range c.ends {
+		e.local, e.remote = addrs[i], addrs[1-i]
 		e.peer = c.ends[1-i]
 		e.name = e.node.name + ">" + e.peer.node.name
 	}
@@ -78,6 +83,12 @@ func (n *network) newConn(client, server *process) *conn {
 }
 
 func (e *end) Peer() string { return e.peer.node.addr }
+
+// MakeLifeline implements transport.LifelineConn.
+func (e *end) MakeLifeline() (local, remote string) {
+	e.lifeline = true
+	return e.local, e.remote
+}
 
 func (e *end) Start(h transport.Handler) {
 	if e.h != nil || e.gone {
@@ -217,8 +228,8 @@ func (e *end) arrive() {
 		return
 	}
 	e.queue = e.queue[1:]
-	if s.fin {
-		peer.fails(io.EOF, 0)
+	if s.end != nil {
+		peer.fails(s.end, 0)
 		e.queue = nil
 		return
 	}
@@ -243,7 +254,7 @@ func (e *end) answerReset(s segment) {
 		return
 	}
 	e.queue = nil
-	if !s.fin {
+	if s.end == nil {
 		e.fails(errReset, n.latency(e.peer.node, e.node))
 	}
 }
@@ -376,13 +387,17 @@ func (e *end) Close() {
 	}
 	e.gone = true
 	e.tell(nil)
-	e.finish()
+	if e.lifeline {
+		e.finish(errReset)
+	} else {
+		e.finish(io.EOF)
+	}
 }
 
 // finish closes the connection for the other side, after the bytes in flight.
-func (e *end) finish() {
+func (e *end) finish(how error) {
 	if !e.c.broken {
-		e.enqueue(segment{fin: true})
+		e.enqueue(segment{end: how})
 	}
 	e.halfOpen()
 	e.c.forget()
@@ -399,7 +414,7 @@ func (e *end) abandon(told bool) {
 	}
 	e.queue = e.queue[:keep]
 	if told {
-		e.finish()
+		e.finish(io.EOF)
 		return
 	}
 	e.halfOpen()

@@ -27,6 +27,8 @@ const (
 	stallMin    = 200 * time.Millisecond
 	keepaliveMi = 15 * time.Second // least time until keepalive finds a half-open end
 	keepaliveMa = 60 * time.Second // and the most
+
+	firstDialerPort = 50_000
 )
 
 // network is everything between the nodes: a link for each ordered pair, and the
@@ -265,7 +267,7 @@ func (d *dial) syn(try int) {
 
 func (d *dial) connect(l *listener) {
 	n := d.t.n
-	c := n.newConn(d.t.p, l.p)
+	c := n.newConn(d.t.p, l.p, l.addr)
 	client, server := c.ends[0], c.ends[1]
 	n.w.push(event{kind: kindNet, proc: l.p, label: "accept from " + d.t.p.node.name, arg: c.id, call: func() {
 		if server.gone {
