@@ -175,7 +175,7 @@ func (a *acceptor) welcome(conn uint64) {
 	}
 	early := false // the dialer has given up a connection that looks open from here
 	for _, old := range a.sortedConns() {
-		if old != i && old.open.Load() && old.lane == i.lane && old.who.Addr == i.who.Addr && old.who.UID == i.who.UID {
+		if old != i && old.isLane() && old.lane == i.lane && old.who.Addr == i.who.Addr && old.who.UID == i.who.UID {
 			early = early || !old.dead.Load()
 			if !old.replace(i) {
 				return
@@ -187,6 +187,21 @@ func (a *acceptor) welcome(conn uint64) {
 		// What has cut that connection may have cut those of this node, too.
 		i.peer.post(func(p *assoc.Association, now time.Time) { p.Silent(now, i.who.UID) })
 	}
+}
+
+// admitLifeline implements inboundOwner. The dialer has given up its earlier lifeline.
+func (a *acceptor) admitLifeline(i *inbound) bool {
+	others := 0
+	for _, old := range a.sortedConns() {
+		switch {
+		case !old.lifeline.Load():
+		case old.who.Addr == i.who.Addr && old.who.UID == i.who.UID:
+			old.kill()
+		default:
+			others++
+		}
+	}
+	return others < peersMax
 }
 
 func (a *acceptor) refuse(conn uint64, no proto.Refusal) {
@@ -244,7 +259,7 @@ func (a *acceptor) classesOf(conns []uint64) (classes []Class) {
 // hasInbound reports whether an incarnation has a connection to this node.
 func (a *acceptor) hasInbound(addr string, uid uint64) bool {
 	return slices.ContainsFunc(a.sortedConns(), func(i *inbound) bool {
-		return i.open.Load() && !i.dead.Load() && i.who.Addr == addr && i.who.UID == uid
+		return i.isLane() && !i.dead.Load() && i.who.Addr == addr && i.who.UID == uid
 	})
 }
 
@@ -253,7 +268,7 @@ func (a *acceptor) unread() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, i := range a.conns { //det:ok whether there is one is the same in every order
-		if i.open.Load() && !i.dead.Load() {
+		if i.isLane() && !i.dead.Load() {
 			return true
 		}
 	}

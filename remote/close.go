@@ -58,6 +58,7 @@ func (r *endpoint) beginClose() {
 		return
 	}
 	r.stopTimers()
+	r.lifelines.close()
 	peers := r.sortedPeers()
 	r.leavingMu.Lock()
 	r.leaving = len(peers) + 1

@@ -222,7 +222,7 @@ func (c Config) largeRoom() int { return largeShare * c.LargeMax }
 
 // capabilities returns what this node offers to others.
 func (c Config) capabilities() proto.Capabilities {
-	can := proto.Capabilities{Version: proto.Version, Features: proto.FeatureNotices | proto.FeatureCauses, LargeMax: c.LargeMax}
+	can := proto.Capabilities{Version: proto.Version, Features: proto.FeatureNotices | proto.FeatureCauses | proto.FeatureLifelines, LargeMax: c.LargeMax}
 	if c.CompressFrom > 0 {
 		can.Features |= proto.FeatureS2
 	}

@@ -35,3 +35,19 @@ func channelBinding(c transport.Conn) []byte {
 	}
 	return nil
 }
+
+// revalidate returns an error if the certificate of the other end would be refused now.
+func revalidate(c transport.Conn) error {
+	if s, ok := asCertified(c); ok && s.Certificate() != nil {
+		return s.Revalidate()
+	}
+	return nil
+}
+
+// makeLifeline returns the addresses of both ends; none if the transport doesn't promise what a lifeline needs.
+func makeLifeline(c transport.Conn) (local, remote string) {
+	if l, ok := c.(transport.LifelineConn); ok {
+		return l.MakeLifeline()
+	}
+	return "", ""
+}

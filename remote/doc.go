@@ -27,6 +27,9 @@
 //   - Control messages, system messages and heartbeats have a separate connection, so they never queue behind
 //     ordinary messages. Large messages travel in parts ([Config.LargeMax]), and delay only small messages
 //     for receivers of large ones.
+//   - For a cluster with proof of death, a node keeps lifelines: idle connections that a running process ends only
+//     with a reset. Only an orderly end of a lifeline whose two ends see the same addresses and ports counts as
+//     the end of a process. A lifeline's failures don't affect other connections, and cause no events.
 //   - Whatever arrives at the port, the process doesn't panic, keeps accepting other connections,
 //     and allocates no more than one frame and a read buffer of 256 KiB for each connection, and
 //     four large messages in all.
@@ -69,8 +72,8 @@ package remote
 //
 //	remote     remote, endpoint, spawn, close, revalidate, rotate, credentials, stats, start
 //	incoming   frame_deadline, reply_stream, greeting, parts, indexes, delivery, inbound, accept
-//	sending    header, link, peers
-//	peer       outbox, announcer, unwritten, outbound, peer_class, route, outbox_drop, postponed, peer, receipt
+//	sending    header, link, peers, lifeline_conn, lifelines
+//	peer       outbox, announcer, unwritten, introduction, outbound, peer_class, route, outbox_drop, postponed, peer, receipt
 //	node       gate, undecodable, instruments, secret_table, node, names, admission
 //	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, spawner
 //

@@ -15,6 +15,7 @@ type endpoint struct {
 	*node
 	*peers
 	*acceptor
+	lifelines *lifelines
 	listener  transport.Listener
 	plaintext bool
 	offers    offers
@@ -30,6 +31,9 @@ func (r *endpoint) Addr() string { return r.self.Addr }
 
 // Bound implements [Remote.Bound].
 func (r *endpoint) Bound() string { return r.listener.Addr() }
+
+// met implements peerHost.
+func (r *endpoint) met(addr string) { r.lifelines.met(addr) }
 
 var errEarlierSelf = errors.New("the ref is of an earlier incarnation of this node")
 

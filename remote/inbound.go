@@ -27,8 +27,9 @@ type inbound struct {
 	replyStream
 	greeting greeting
 
-	open atomic.Bool // the welcome was sent
-	dead atomic.Bool // further input is ignored
+	lifeline atomic.Bool // it carries nothing, and belongs to no association
+	open     atomic.Bool // the welcome was sent
+	dead     atomic.Bool // further input is ignored
 
 	mu         sync.Mutex
 	busy       bool       // Data is running
@@ -68,6 +69,8 @@ type inboundOwner interface {
 	peerAt(addr string, class Class) (*peer, bool)
 	// welcome lets a connection in.
 	welcome(conn uint64)
+	// admitLifeline ends the dialer's earlier lifelines; false: there are too many lifelines.
+	admitLifeline(i *inbound) bool
 	// closed forgets a connection that has ended.
 	closed(i *inbound)
 }
@@ -369,6 +372,9 @@ func (i *inbound) refuseDialer(t *dialerRefusal) error {
 }
 
 func (i *inbound) greet(kind proto.Kind, body []byte) error {
+	if i.lifeline.Load() {
+		return fmt.Errorf("%w: kind %d on a lifeline", proto.ErrMalformed, kind)
+	}
 	h, challenge, err := i.greeting.next(kind, body)
 	if no, ok := errors.AsType[*dialerRefusal](err); ok {
 		return i.refuseDialer(no)
@@ -380,8 +386,31 @@ func (i *inbound) greet(kind proto.Kind, body []byte) error {
 		i.reply(challenge)
 		return nil
 	}
+	if h.Lifeline != 0 && h.Lane == proto.LaneProbe {
+		return i.acceptLifeline(h)
+	}
 	return i.requestAdmission(h)
 }
+
+// acceptLifeline keeps the connection open and idle. The transport turns every close by this process into a
+// reset, so no other code has to know that a bare end of this stream would declare the process dead.
+func (i *inbound) acceptLifeline(h *proto.Hello) error {
+	n := i.node
+	i.who, i.lane, i.class = h.From, h.Lane, i.greeting.classOf()
+	if !n.acceptsLifelines.Load() || h.Lifeline != n.self.UID || i.class != Member || !i.owner.admitLifeline(i) {
+		i.refuse(proto.Refusal{Code: proto.RefusedLifeline, UID: n.self.UID, Text: "this node declines the lifeline"})
+		return errNoMore
+	}
+	var route proto.Route
+	route.Acceptor, route.Dialer = makeLifeline(i.conn)
+	i.lifeline.Store(true)
+	i.welcome()
+	i.reply(proto.AppendLifeline(nil, route))
+	return nil
+}
+
+// isLane reports whether the connection is an open lane of an association.
+func (i *inbound) isLane() bool { return i.open.Load() && !i.lifeline.Load() }
 
 // requestAdmission asks the association to let the dialer in.
 func (i *inbound) requestAdmission(h *proto.Hello) error {
@@ -517,6 +546,10 @@ func (i *inbound) stopped() {
 	last := i.last
 	i.mu.Unlock()
 	i.reply(last)
+	if i.lifeline.Load() { // nothing is in flight, so there is no reason to wait for the dialer
+		i.closeWritten()
+		return
+	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if !i.over {

@@ -39,6 +39,8 @@ type node struct {
 	buffers   sync.Pool
 	secrets   atomic.Pointer[secretTable]
 
+	acceptsLifelines atomic.Bool
+
 	alive   liveCount // of connections
 	closing atomic.Bool
 	over    atomic.Bool

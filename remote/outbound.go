@@ -2,12 +2,10 @@ package remote
 
 import (
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/queue"
@@ -44,14 +42,12 @@ type outbound struct {
 	pongs    uint64
 	lastPong uint64 // number of the pong after which everything was read; 0: the stream stays
 
-	hello  []byte // the body that was sent
-	secret Secret // proves this node; zero: no proof
-	class  Class  // that the secret is for
+	introduction
+	class Class // that the secret is for
 
-	session *proto.Session // after the challenge; touched by Data only
-	frames  proto.Splitter // touched by Data only
-	tables  proto.TableReader
-	uid     uint64 // the incarnation that has answered; touched by Data only
+	frames proto.Splitter // touched by Data only
+	tables proto.TableReader
+	uid    uint64 // the incarnation that has answered; touched by Data only
 
 	stream queue.Stream
 	rest   unwritten
@@ -65,15 +61,8 @@ type outbound struct {
 // newOutbound returns a stream for a lane. If secret isn't zero, this node proves itself
 // by it.
 func newOutbound(host outboundHost, box *outbox, open *openStreams, lane proto.LaneID, secret Secret, class Class) *outbound {
-	o := &outbound{host: host, box: box, open: open, kind: lane, secret: secret, class: class, frames: proto.Splitter{Max: proto.SmallFrameMax}}
-	self := box.node.self
-	h := proto.Hello{Version: self.Can.Version, Oldest: proto.OldestVersion, Lane: lane, From: self, To: box.addr, Features: self.Can.Features, LargeMax: self.Can.LargeMax}
-	if !secret.IsZero() {
-		h.Features |= proto.FeatureSecret
-		h.Nonce = newNonce()
-	}
-	o.greet = proto.AppendHello(nil, h)
-	o.hello = o.greet[len(proto.Magic)+proto.HeaderSize+1:]
+	o := &outbound{host: host, box: box, open: open, kind: lane, class: class, frames: proto.Splitter{Max: proto.SmallFrameMax}}
+	o.introduction, o.greet = introduce(box.node, secret, proto.Hello{Lane: lane, To: box.addr})
 	return o
 }
 
@@ -154,7 +143,9 @@ func (o *outbound) Data(b []byte) {
 	if err == nil {
 		return
 	}
-	if !errors.Is(err, errNoMore) {
+	if no, ok := errors.AsType[*acceptorRefusal](err); ok {
+		o.host.laneRefused(o, no.why)
+	} else {
 		o.host.laneDown(o, err)
 	}
 	o.close()
@@ -218,115 +209,20 @@ func (o *outbound) credit(body []byte) error {
 // answer reads the peer's side of the handshake, from the answer to the hello until the
 // peer has let this node in or refused it.
 func (o *outbound) answer(kind proto.Kind, body []byte) error {
-	switch kind {
-	case proto.KindRefusal:
-		return o.handshakeRefused(body)
-	case proto.KindChallenge:
-		return o.challenged(body)
-	case proto.KindWelcome:
-		if !o.secret.IsZero() {
-			var ok bool
-			if body, ok = o.proven(kind, body); !ok {
-				return o.refuseSecret("does not prove that it knows the shared secret: give both nodes the same secret")
-			}
-		}
-		w, err := proto.ReadWelcome(body, o.box.node.self.Can.Version)
-		if _, ok := errors.AsType[*proto.VersionError](err); ok {
-			return o.preRelease()
-		}
-		if err != nil {
-			return err
-		}
-		if no, ok := proto.CheckWelcome(o.box.node.self, o.box.addr, w); !ok {
-			o.host.laneRefused(o, no)
-			return errNoMore
-		}
-		o.uid = w.From.UID
-		w.From.Can = o.box.node.self.Can.Common(w.Capabilities())
-		o.host.laneUp(o, w.From)
-		return nil
-	}
-	return fmt.Errorf("%w: kind %d instead of an answer to the handshake", proto.ErrMalformed, kind)
-}
-
-const secretDemanded = "demands a shared secret: set Config.Secrets"
-
-// challenged answers a challenge with a proof, once.
-func (o *outbound) challenged(body []byte) error {
-	if o.secret.IsZero() {
-		return o.refuseSecret(secretDemanded)
-	}
-	if o.session != nil {
-		return fmt.Errorf("%w: a second challenge", proto.ErrMalformed)
-	}
-	if _, err := proto.ReadChallenge(body, o.box.node.self.Can.Version); err != nil {
-		return err
-	}
-	o.session = proto.NewSession(o.secret.material(), proto.NewTranscript(o.hello, body, channelBinding(o.conn)))
-	o.mu.Lock()
-	o.greet = proto.AppendProof(nil, o.session.DialerProof())
-	o.mu.Unlock()
-	o.conn.Flush()
-	return nil
-}
-
-// proven checks the acceptor's proof, and cuts it off its answer.
-func (o *outbound) proven(kind proto.Kind, answer []byte) ([]byte, bool) {
-	if o.session == nil {
-		return nil, false
-	}
-	return o.session.Open(kind, answer)
-}
-
-// refuseSecret ends the stream to a node that, as far as this one can tell, doesn't share the
-// secret.
-func (o *outbound) refuseSecret(why string) error {
-	o.host.laneRefused(o, proto.Refusal{Code: proto.RefusedSecret, Text: why})
-	return errNoMore
-}
-
-// preRelease ends the stream to a build from before release 0.2.
-func (o *outbound) preRelease() error {
-	o.host.laneRefused(o, proto.Refusal{Code: proto.RefusedVersion})
-	return errNoMore
-}
-
-// handshakeRefused reads a refusal in place of a welcome. If nodes share a secret, only a node
-// that knows it can declare this one dead.
-func (o *outbound) handshakeRefused(body []byte) error {
-	if o.secret.IsZero() {
-		return o.refused(body)
-	}
-	if proved, ok := o.proven(proto.KindRefusal, body); ok {
-		return o.refused(proved)
-	}
-	r, err := proto.ReadRefusal(body)
-	if err != nil {
-		return err
-	}
-	if r.Code == proto.RefusedSecret && o.session == nil {
-		return o.preRelease() // it hasn't read the hello's offer of a proof; every release answers with a challenge
-	}
-	if r.Code == proto.RefusedGone || r.Code == proto.RefusedStale {
-		return fmt.Errorf("%w: a verdict without proof of the shared secret", proto.ErrMalformed)
-	}
-	return o.refused(body)
-}
-
-func (o *outbound) refused(body []byte) error {
-	r, err := proto.ReadRefusal(body)
-	if err != nil {
-		return err
-	}
-	r.Text, r.Theirs = wire.Printable(r.Text), wire.Printable(r.Theirs)
+	who, proof, err := o.next(o.conn, kind, body)
 	switch {
-	case r.Code == proto.RefusedSecret && o.secret.IsZero():
-		r.Text = secretDemanded
-	case r.Code == proto.RefusedSecret:
-		r.Text = "does not accept the shared secret of this node: give both nodes the same secret"
+	case err != nil:
+		return err
+	case who != nil:
+		o.uid = who.UID
+		o.host.laneUp(o, *who)
+	default:
+		o.mu.Lock()
+		o.greet = proof
+		o.mu.Unlock()
+		o.conn.Flush()
 	}
-	o.host.laneRefused(o, r)
-	return errNoMore
+	return nil
 }
 
 func (o *outbound) Closed(err error) {

@@ -46,7 +46,6 @@ type peer struct {
 
 	// Only the runner touches the rest.
 	announcer
-	trimSecret   bool // the peer has refused the secret with the white space at its ends
 	assoc        *assoc.Association
 	remembered   bool                // by the host
 	streams      []*outbound         // by proto.LaneID
@@ -62,6 +61,7 @@ type peer struct {
 type peerHost interface {
 	remember(p *peer)
 	forget(p *peer)
+	met(addr string) // another incarnation is known there
 
 	// About connections that other nodes have dialed:
 	reply(conn uint64, frame []byte)
@@ -199,10 +199,7 @@ func (p *peer) dial(lane proto.LaneID) {
 	if lane != proto.LaneProbe {
 		p.connectErr.CompareAndSwap(nil, &NotConnectedError{Addr: p.addr, Cause: CauseSilent, Text: textDialing})
 	}
-	if p.trimSecret && secret.trimmed != nil {
-		secret = Secret{material: secret.trimmed}
-	}
-	o := newOutbound(p, &p.outbox, &p.open, lane, secret, class)
+	o := newOutbound(p, &p.outbox, &p.open, lane, p.spelled(secret), class)
 	p.streams[lane] = o
 	p.live = append(p.live, o)
 	o.dial()
@@ -278,8 +275,8 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 			return
 		}
 		if r.Code == proto.RefusedSecret {
-			p.trimSecret = o.secret.trimmed != nil
-			if p.trimSecret {
+			p.trimSecret.Store(o.secret.trimmed != nil)
+			if p.trimSecret.Load() {
 				p.dialAgain(a, now, o)
 				return
 			}
@@ -474,6 +471,7 @@ func (p *peer) announce(e assoc.Effect) {
 		p.publishKnown(e.Peer)
 		p.met(e.Peer)
 		p.postponed.run()
+		p.host.met(p.addr)
 	case assoc.Ended:
 		p.ended(e)
 	case assoc.DeclaredDead:

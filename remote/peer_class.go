@@ -7,7 +7,8 @@ import (
 )
 
 type peerClass struct {
-	admitted atomic.Pointer[admitted] // the last incarnation that was let in
+	admitted   atomic.Pointer[admitted] // the last incarnation that was let in
+	trimSecret atomic.Bool              // the peer has refused the secret with the white space at its ends
 
 	// Only the runner touches the rest.
 	probes   int    // how often the address was asked who is there
@@ -65,6 +66,14 @@ func (c *peerClass) isMember(uid uint64) bool {
 // To a node that came in as a client, that is the secret of the clients.
 func (c *peerClass) secret(table *secretTable) (Secret, Class) {
 	return table.first(c.last())
+}
+
+// spelled returns a secret in the form that the peer accepts.
+func (c *peerClass) spelled(secret Secret) Secret {
+	if c.trimSecret.Load() && secret.trimmed != nil {
+		return Secret{material: secret.trimmed}
+	}
+	return secret
 }
 
 // last returns the class of the last incarnation that was let in.

@@ -31,6 +31,7 @@ func (r *endpoint) RevalidateCertificates() int {
 			}
 		}
 	}
+	r.lifelines.revalidate()
 	return ended
 }
 
@@ -52,11 +53,4 @@ func (p *peer) revalidate(o *outbound) bool {
 	p.laneDown(o, errCertificate)
 	o.close()
 	return true
-}
-
-func revalidate(c transport.Conn) error {
-	if s, ok := asCertified(c); ok && s.Certificate() != nil {
-		return s.Revalidate()
-	}
-	return nil
 }

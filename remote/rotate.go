@@ -27,6 +27,9 @@ func (r *endpoint) RotateConnections(over time.Duration) {
 			s.p.post(func(*assoc.Association, time.Time) { s.p.drain(s.kind) })
 		})
 	}
+	if len(r.lifelines.connections()) > 0 {
+		r.after(over, r.lifelines.renew)
+	}
 }
 
 // rotateShare is the part of Config.RotateEvery over which one rotation is spread.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -59,6 +60,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 		return nil, fmt.Errorf("start remoting: %w", err)
 	}
 	r.listener = listener
+	_, _ = actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return r.lifelines, nil }) // the function can't fail
 	r.closed.Notify(releaseKeys)
 	r.plaintext = !secure && isExposed(listener.Addr())
 	r.log().Info().Str("addr", addr).Str("bound", listener.Addr()).Uint64("uid", r.self.UID).Msg("remoting started" + protection(secure, len(cfg.Secrets) > 0))
@@ -98,6 +100,7 @@ func newEndpoint(sys *actor.System, cfg Config) *endpoint {
 	n := newNode(sys, cfg)
 	r := &endpoint{node: n, peers: &peers{node: n, kept: map[string]*peer{}}}
 	r.acceptor = &acceptor{node: n, others: r.peers, ended: r.finishSoon, conns: map[uint64]*inbound{}, gate: newGate(cfg.AcceptRate)}
+	r.lifelines = &lifelines{node: n, peers: r.peers}
 	r.large.free = cfg.largeRoom()
 	r.peers.host = r
 	return r

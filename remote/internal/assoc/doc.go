@@ -17,6 +17,8 @@
 // The methods of an [Association] are its inputs. All they do is add to the list of
 // effects, which the shell takes with [Association.Effects] and carries out in order. Time is an
 // argument: the shell calls [Association.Tick] when [Association.Next] says so.
+//
+// A [Lifeline] is a separate value, which decides whether the end of an idle connection proves the end of a process.
 package assoc
 
-// Reading order: association, lane, system, window, backlog, heartbeat, silence, leave, disuse, deadline, effect.
+// Reading order: association, lane, system, window, backlog, heartbeat, silence, leave, disuse, deadline, effect; lifeline.

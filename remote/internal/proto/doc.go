@@ -21,4 +21,4 @@
 // chooses them. Messages too large for a frame travel in parts, which an [Assembly] joins.
 package proto
 
-// Reading order: frame, stream, identity, key, extras, envelope, table, message, system, assembly; proof, version, handshake.
+// Reading order: frame, stream, identity, key, extras, envelope, table, message, system, assembly; proof, version, handshake, lifeline.

@@ -43,6 +43,7 @@ const (
 	KindTableTaken Kind = 21 // from here on, indexes refer to that table
 	KindReceived   Kind = 22 // reply stream: messages up to n have been read
 	KindStopped    Kind = 23 // reply stream: the same, and no more will be read
+	KindLifeline   Kind = 24 // reply stream of a lifeline: the addresses that the acceptor sees
 )
 
 // Reasons to refuse input.

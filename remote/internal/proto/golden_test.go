@@ -44,7 +44,7 @@ func TestGolden(t *testing.T) {
 			kinds[Kind(bytes.TrimPrefix(c.got, []byte(Magic))[HeaderSize])] = true
 		}
 	}
-	for kind := KindHello; kind <= KindStopped; kind++ {
+	for kind := KindHello; kind <= KindLifeline; kind++ {
 		free := kind > KindProof && kind < KindPosition
 		require.NotEqual(t, free, kinds[kind], "frames of kind %d", kind)
 	}
@@ -72,6 +72,9 @@ func goldenGreetings() map[string]goldenFrame {
 			"5452503100000053010101010473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003623a3103010203000000000000000000000000000000000000000000000000000000002002808040"},
 		"welcome": {append([]byte(Magic), AppendWelcome(nil, Welcome{Version: 1, From: goldenPeer, Features: 3, LargeMax: 1 << 20})...),
 			"545250310000002c02010473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003808040"},
+		"hello of a lifeline": {AppendHello(nil, Hello{Version: 1, Oldest: 1, Lane: LaneProbe, From: goldenPeer, To: "b:1", Features: FeatureLifelines, Nonce: goldenNonce, Lifeline: goldenSelf.UID}),
+			"545250310000005b010101020473686f700d31302e302e302e323a323535311112131415161718000000000000000000802003623a312001020300000000000000000000000000000000000000000000000000000000200000" + "03080102030405060708"},
+		"lifeline": {AppendLifeline(nil, Route{Dialer: "a:9", Acceptor: "b:1"}), "0000000918" + "03613a39" + "03623a31"},
 		"challenge": {AppendChallenge(nil, Challenge{Version: 1, Nonce: goldenNonce}),
 			"0000002204010102030000000000000000000000000000000000000000000000000000000020"},
 		"proof": {AppendProof(nil, (&Session{goldenKeys, NewTranscript([]byte("hello"), []byte("challenge"), []byte("binding"))}).DialerProof()),

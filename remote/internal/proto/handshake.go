@@ -17,6 +17,7 @@ type Hello struct {
 	Features        Features
 	Nonce           [NonceSize]byte
 	LargeMax        int
+	Lifeline        uint64 // the incarnation to which a probe shall stay open as a lifeline; 0: none
 }
 
 // Capabilities returns what the dialer offers.
@@ -52,16 +53,17 @@ type Challenge struct {
 type RefusalCode uint8
 
 const (
-	RefusedVersion RefusalCode = 1  // no version in common
-	RefusedAddress RefusalCode = 2  // the hello was for another address
-	RefusedCluster RefusalCode = 3  // the hello was from another cluster
-	RefusedGone    RefusalCode = 4  // the dialer's incarnation has been declared gone here permanently
-	RefusedStale   RefusalCode = 5  // another incarnation answers at the dialer's address
-	RefusedBusy    RefusalCode = 6  // too many peers or connections
-	RefusedClosing RefusalCode = 7  // the acceptor is stopping
-	RefusedSelf    RefusalCode = 8  // the dialer is the acceptor
-	RefusedSecret  RefusalCode = 9  // the dialer did not prove that it knows the secret
-	RefusedName    RefusalCode = 10 // the dialer's certificate is for another address
+	RefusedVersion  RefusalCode = 1  // no version in common
+	RefusedAddress  RefusalCode = 2  // the hello was for another address
+	RefusedCluster  RefusalCode = 3  // the hello was from another cluster
+	RefusedGone     RefusalCode = 4  // the dialer's incarnation has been declared gone here permanently
+	RefusedStale    RefusalCode = 5  // another incarnation answers at the dialer's address
+	RefusedBusy     RefusalCode = 6  // too many peers or connections
+	RefusedClosing  RefusalCode = 7  // the acceptor is stopping
+	RefusedSelf     RefusalCode = 8  // the dialer is the acceptor
+	RefusedSecret   RefusalCode = 9  // the dialer did not prove that it knows the secret
+	RefusedName     RefusalCode = 10 // the dialer's certificate is for another address
+	RefusedLifeline RefusalCode = 11 // the acceptor takes no such lifeline
 )
 
 // Refusal turns a dialer away.
@@ -89,7 +91,7 @@ func AppendHello(b []byte, h Hello) []byte {
 	b = append(b, h.Nonce[:]...)
 	b = wire.AppendUvarint(b, uint64(h.Lane.Index()))
 	b = wire.AppendUvarint(b, uint64(h.LargeMax))
-	return EndFrame(appendExtensions(b, release.Protocol{Release: h.From.Release}), start)
+	return EndFrame(extensions{Protocol: release.Protocol{Release: h.From.Release}, lifeline: h.Lifeline}.append(b), start)
 }
 
 // ReadHello reads the fields of a hello. It skips fields that a newer version has added. The
@@ -118,7 +120,8 @@ func ReadHello(b []byte) (Hello, error) {
 	if r.Err() != nil && tooNew {
 		return h, &VersionError{Theirs: h.Speaks()}
 	}
-	h.From.Release = readExtensions(r.Rest()).Release
+	more := readExtensions(r.Rest())
+	h.From.Release, h.Lifeline = more.Release, more.lifeline
 	return h, r.Err()
 }
 
@@ -199,8 +202,8 @@ func AppendRefusal(b []byte, f Refusal) []byte {
 	b = append(b, byte(f.Code))
 	b = wire.AppendUint64(b, f.UID)
 	b = wire.AppendString(b, f.Text)
-	if extensions := appendExtensions(nil, f.Speaks); f.Theirs != "" || len(extensions) > 0 {
-		b = append(wire.AppendString(b, f.Theirs), extensions...)
+	if more := (extensions{Protocol: f.Speaks}).append(nil); f.Theirs != "" || len(more) > 0 {
+		b = append(wire.AppendString(b, f.Theirs), more...)
 	}
 	return EndFrame(b, start)
 }
@@ -213,7 +216,7 @@ func ReadRefusal(b []byte) (Refusal, error) {
 		if rest := wire.NewReader(r.Rest()); rest.Len() > 0 { // most refusals have none
 			theirs := rest.String()
 			if rest.Err() == nil {
-				f.Theirs, f.Speaks = theirs, readExtensions(rest.Rest())
+				f.Theirs, f.Speaks = theirs, readExtensions(rest.Rest()).Protocol
 			}
 		}
 	}

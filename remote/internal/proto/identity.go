@@ -78,6 +78,8 @@ const (
 	FeatureNotices Features = 1 << 3
 	// FeatureCauses: the node takes the report that a handler of its open ask has failed.
 	FeatureCauses Features = 1 << 4
+	// FeatureLifelines: the node understands a hello that asks for a lifeline.
+	FeatureLifelines Features = 1 << 5
 )
 
 // Sizes of names, in bytes.

@@ -67,21 +67,31 @@ func RefuseVersion(self Identity, theirs release.Protocol) Refusal {
 const (
 	tagRelease  = 1 // the sender's release of Troupe
 	tagVersions = 2 // the oldest and the newest version of an acceptor that refuses
+	tagLifeline = 3 // the incarnation to which a hello asks for a lifeline
 )
 
-// appendExtensions appends what is known of p.
-func appendExtensions(b []byte, p release.Protocol) []byte {
+// extensions are the optional fields of a hello or a refusal.
+type extensions struct {
+	release.Protocol
+	lifeline uint64
+}
+
+// append appends the fields that are set.
+func (p extensions) append(b []byte) []byte {
 	if p.Release != "" {
 		b = wire.AppendString(wire.AppendUvarint(b, tagRelease), p.Release)
 	}
 	if p.Newest != 0 {
 		b = wire.AppendBytes(wire.AppendUvarint(b, tagVersions), wire.AppendUvarint(wire.AppendUvarint(nil, p.Oldest), p.Newest))
 	}
+	if p.lifeline != 0 {
+		b = wire.AppendBytes(wire.AppendUvarint(b, tagLifeline), wire.AppendUint64(nil, p.lifeline))
+	}
 	return b
 }
 
 // readExtensions skips unknown tags, and stops at the first bytes that are no extension.
-func readExtensions(b []byte) (p release.Protocol) {
+func readExtensions(b []byte) (p extensions) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		tag, value := r.Uvarint(), r.Bytes()
 		if r.Err() != nil {
@@ -90,6 +100,8 @@ func readExtensions(b []byte) (p release.Protocol) {
 		switch tag {
 		case tagRelease:
 			p.Release = string(value)
+		case tagLifeline:
+			p.lifeline = wire.NewReader(value).Uint64()
 		case tagVersions:
 			v := wire.NewReader(value)
 			if oldest, newest := v.Uvarint(), v.Uvarint(); v.Err() == nil && newest != 0 {

@@ -1,0 +1,67 @@
+package main
+
+import "time"
+
+const lifelineCore = "remote/internal/assoc/lifeline.go"
+
+var (
+	lifelineCoreTests      = check{"./remote/internal/assoc -run Lifeline", time.Minute}
+	lifelineTransportTests = check{"./remote/transport -run Lifeline", time.Minute}
+	lifelineShellTests     = check{"./remote -run Lifeline", time.Minute}
+)
+
+var lifeline = area{
+	name:   "lifeline",
+	checks: []check{lifelineCoreTests, lifelineTransportTests, lifelineShellTests},
+	mutants: []mutant{{
+		name: "any-end-is-proof", file: lifelineCore,
+		old:    `if in.Orderly && l.phase == lifelineOpen {`,
+		new:    `if l.phase == lifelineOpen {`,
+		breaks: "a firewall's reset declares a running process dead",
+	}, {
+		name: "proof-during-the-handshake", file: lifelineCore,
+		old:    `if in.Orderly && l.phase == lifelineOpen {`,
+		new:    `if in.Orderly {`,
+		breaks: "a node that turns a connection away is declared dead",
+	}, {
+		name: "ignores-ports", file: lifelineCore,
+		old:    `WithZone(""), a.Port())`,
+		new:    `WithZone(""), 0)`,
+		breaks: "the end of a proxy that preserves addresses declares a running process dead",
+	}, {
+		name: "ignores-the-acceptors-address", file: lifelineCore,
+		old:    `, canonical(own.Acceptor) != canonical(theirs.Acceptor):`,
+		new:    `:`,
+		breaks: "a proxy that preserves the dialer's address and port goes unnoticed",
+	}, {
+		name: "dials-older-releases", file: lifelineCore,
+		old:    `case Supported:`,
+		new:    `case Supported, SupportUnknown:`,
+		breaks: "nodes that know no lifelines are dialed again and again",
+	}, {
+		name: "closes-in-good-order", file: "remote/transport/conn.go",
+		old:    `s.SetLinger(0)`,
+		new:    `s.SetLinger(-1)`,
+		breaks: "a process that closes a lifeline, for example for a revoked certificate, is declared dead",
+	}, {
+		name: "poll-swallows-the-reset", file: "remote/transport/conn.go",
+		old:    `c.nonblocking.readError(); err != nil {`,
+		new:    `c.nonblocking.readError(); err != nil && false {`,
+		breaks: "a reset that arrives during a poll looks like the end of the process",
+	}, {
+		name: "close-notify-is-proof", file: "remote/transport/conn.go",
+		old:    `c.err = errCloseNotify`,
+		new:    `_ = errCloseNotify`,
+		breaks: "an announced end of TLS looks like the end of the process",
+	}, {
+		name: "any-incarnation-answers", file: "remote/lifeline_conn.go",
+		old:    `case who.UID != c.to.UID:`,
+		new:    `case who.UID == 0:`,
+		breaks: "the end of one process counts as the end of another at the same address",
+	}, {
+		name: "ignores-a-begun-notice", file: "remote/lifeline_conn.go",
+		old:    `c.established && c.frames.Incomplete() != 0:`,
+		new:    `c.established && false:`,
+		breaks: "a notice that is cut short counts as none",
+	}},
+}

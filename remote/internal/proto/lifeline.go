@@ -1,0 +1,24 @@
+package proto
+
+import "github.com/troupe-go/troupe/internal/wire"
+
+// Route has the addresses and ports of a connection as one end sees them. They are empty if the transport can't tell.
+type Route struct{ Dialer, Acceptor string }
+
+// AppendLifeline appends the frame with which an acceptor establishes a lifeline.
+func AppendLifeline(b []byte, r Route) []byte {
+	start := len(b)
+	b = BeginFrame(b, KindLifeline)
+	b = wire.AppendString(b, r.Dialer)
+	return EndFrame(wire.AppendString(b, r.Acceptor), start)
+}
+
+// ReadLifeline reads the fields of that frame. It skips fields that a newer version has added.
+func ReadLifeline(b []byte) (Route, error) {
+	r := wire.NewReader(b)
+	route := Route{Dialer: r.String(), Acceptor: r.String()}
+	if !IsPlain(route.Dialer, AddrMax) || !IsPlain(route.Acceptor, AddrMax) {
+		r.Fail("the addresses of a lifeline are too long, or not visible ASCII")
+	}
+	return route, r.Err()
+}

@@ -1,0 +1,153 @@
+package remote
+
+import (
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/remote/internal/assoc"
+	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/transport"
+)
+
+// lifelineConn is one attempt to keep a lifeline. It sends nothing after the handshake: with unread
+// bytes in its socket, an ending process would cause a reset, which proves nothing.
+type lifelineConn struct {
+	node   *node
+	to     lifeline.Peer
+	report func(*lifelineConn, assoc.LifelineInput)
+
+	mu      sync.Mutex
+	conn    transport.Conn
+	cancel  func()
+	dropped bool
+	greet   []byte // waits to be written
+
+	// Only Data touches the rest.
+	introduction
+	frames      proto.Splitter
+	route       proto.Route
+	welcomed    bool
+	established bool
+}
+
+func newLifelineConn(n *node, to lifeline.Peer, secret Secret, report func(*lifelineConn, assoc.LifelineInput)) *lifelineConn {
+	c := &lifelineConn{node: n, to: to, report: report, frames: proto.Splitter{Max: proto.SmallFrameMax}}
+	// If an older release has taken over the address meanwhile, it sees an ordinary probe.
+	c.introduction, c.greet = introduce(n, secret, proto.Hello{Lane: proto.LaneProbe, To: to.Addr, Lifeline: to.UID})
+	return c
+}
+
+// dial begins the attempt, which the caller has counted as alive.
+func (c *lifelineConn) dial() {
+	cancel := c.node.transport.Dial(c.to.Addr, c.dialed)
+	c.mu.Lock()
+	c.cancel = cancel
+	dropped := c.dropped
+	c.mu.Unlock()
+	if dropped {
+		cancel()
+	}
+}
+
+func (c *lifelineConn) dialed(conn transport.Conn, err error) {
+	if err != nil {
+		c.Closed(err)
+		return
+	}
+	c.route.Dialer, c.route.Acceptor = makeLifeline(conn)
+	c.mu.Lock()
+	c.conn = conn
+	dropped := c.dropped
+	c.mu.Unlock()
+	conn.Start(c)
+	if dropped {
+		conn.Close()
+		return
+	}
+	conn.Flush()
+}
+
+// drop ends the connection, or the attempt.
+func (c *lifelineConn) drop() {
+	c.mu.Lock()
+	c.dropped = true
+	conn, cancel := c.conn, c.cancel
+	c.mu.Unlock()
+	if conn != nil {
+		conn.Close()
+	} else if cancel != nil {
+		cancel()
+	}
+}
+
+// hasInvalidCertificate reports whether the peer would be refused now.
+func (c *lifelineConn) hasInvalidCertificate() bool {
+	c.mu.Lock()
+	conn := c.conn
+	c.mu.Unlock()
+	return conn != nil && revalidate(conn) != nil
+}
+
+func (c *lifelineConn) Outgoing() [][]byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	greet := c.greet
+	c.greet = nil
+	if greet == nil {
+		return nil
+	}
+	return [][]byte{greet}
+}
+
+func (c *lifelineConn) Data(b []byte) {
+	err := c.frames.Feed(b, c.frame)
+	no, refused := errors.AsType[*acceptorRefusal](err)
+	switch {
+	case refused && no.why.Code == proto.RefusedLifeline && no.why.UID == c.to.UID:
+		c.report(c, assoc.LifelineDeclined{})
+	case err != nil, c.established && c.frames.Incomplete() != 0: // the first byte of a notice suffices
+		c.report(c, assoc.LifelineVoid{})
+	}
+}
+
+func (c *lifelineConn) frame(b []byte) error {
+	kind, body := proto.Kind(b[0]), b[1:]
+	if !c.welcomed {
+		return c.answer(kind, body)
+	}
+	if c.established || kind != proto.KindLifeline {
+		return errNoMore // every further frame is a notice
+	}
+	theirs, err := proto.ReadLifeline(body)
+	if err != nil {
+		return err
+	}
+	c.established = true
+	c.report(c, assoc.LifelineOpened{Own: c.route, Theirs: theirs})
+	return nil
+}
+
+func (c *lifelineConn) answer(kind proto.Kind, body []byte) error {
+	who, proof, err := c.next(c.conn, kind, body)
+	switch {
+	case err != nil:
+		return err
+	case who == nil:
+		c.mu.Lock()
+		c.greet = proof
+		c.mu.Unlock()
+		c.conn.Flush()
+	case who.UID != c.to.UID:
+		return errNoMore
+	default:
+		c.welcomed = true
+	}
+	return nil
+}
+
+func (c *lifelineConn) Closed(err error) {
+	c.report(c, assoc.LifelineClosed{Orderly: errors.Is(err, io.EOF)})
+	c.node.alive.end()
+}

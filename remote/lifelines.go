@@ -1,0 +1,204 @@
+package remote
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/remote/internal/assoc"
+	"github.com/troupe-go/troupe/remote/internal/proto"
+)
+
+// lifelines is the node's lifeline.Keeper: it carries out what each assoc.Lifeline decides. It reads
+// what the associations know, and never changes them.
+type lifelines struct {
+	node  *node
+	peers *peers
+
+	mu     sync.Mutex
+	kept   []*keptLifeline // in the order of Keep
+	chance *rand.Rand
+	closed bool
+}
+
+// keptLifeline is the lifeline to one incarnation. The keeper's lock guards it.
+type keptLifeline struct {
+	to      lifeline.Peer
+	core    assoc.Lifeline
+	conn    *lifelineConn // nil: none
+	timer   actor.Timer
+	dropped bool
+}
+
+// Enable implements lifeline.Keeper.
+func (k *lifelines) Enable() { k.node.acceptsLifelines.Store(true) }
+
+// Keep implements lifeline.Keeper.
+func (k *lifelines) Keep(peers []lifeline.Peer) {
+	added, unwanted := k.replace(peers)
+	for _, c := range unwanted {
+		c.drop()
+	}
+	for _, l := range added {
+		k.check(l)
+	}
+}
+
+// replace returns the new lifelines, and the connections of those that have ended.
+func (k *lifelines) replace(peers []lifeline.Peer) (added []*keptLifeline, unwanted []*lifelineConn) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.closed {
+		peers = nil
+	}
+	former := slices.Clone(k.kept)
+	k.kept = nil
+	for _, to := range peers {
+		if i := slices.IndexFunc(former, func(l *keptLifeline) bool { return l.to == to }); i >= 0 {
+			k.kept = append(k.kept, former[i])
+			former = slices.Delete(former, i, i+1)
+			continue
+		}
+		if k.chance == nil {
+			k.chance = k.node.sys.Rand("remote/lifelines")
+		}
+		l := &keptLifeline{to: to, core: assoc.Lifeline{Handshake: k.node.cfg.HandshakeTimeout, Chance: k.chance}}
+		k.kept, added = append(k.kept, l), append(added, l)
+	}
+	for _, l := range former {
+		l.dropped = true
+		l.stopTimer()
+		if l.conn != nil {
+			unwanted = append(unwanted, l.conn)
+		}
+	}
+	return added, unwanted
+}
+
+// Reports implements lifeline.Keeper.
+func (k *lifelines) Reports() []lifeline.Report {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	reports := make([]lifeline.Report, len(k.kept))
+	for i, l := range k.kept {
+		state, detail := l.core.State()
+		reports[i] = lifeline.Report{Peer: l.to, State: state, Detail: detail}
+	}
+	return reports
+}
+
+// close ends all lifelines that this node has dialed, for good.
+func (k *lifelines) close() {
+	k.mu.Lock()
+	k.closed = true
+	k.mu.Unlock()
+	k.Keep(nil)
+}
+
+// met dials the lifelines that have waited for a handshake with addr.
+func (k *lifelines) met(addr string) {
+	k.mu.Lock()
+	kept := k.kept
+	k.mu.Unlock()
+	for _, l := range kept {
+		if l.to.Addr == addr {
+			k.check(l)
+		}
+	}
+}
+
+// connections returns the current connections and attempts.
+func (k *lifelines) connections() (all []*lifelineConn) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, l := range k.kept {
+		if l.conn != nil {
+			all = append(all, l.conn)
+		}
+	}
+	return all
+}
+
+// renew replaces the connections, so that changed certificates and secrets apply to them.
+func (k *lifelines) renew() {
+	for _, c := range k.connections() {
+		c.report(c, assoc.LifelineVoid{})
+	}
+}
+
+// revalidate ends the connections to peers whose certificates would be refused now.
+func (k *lifelines) revalidate() {
+	for _, c := range k.connections() {
+		if c.hasInvalidCertificate() {
+			c.report(c, assoc.LifelineVoid{})
+		}
+	}
+}
+
+func (k *lifelines) check(l *keptLifeline) { k.step(l, nil, nil) }
+
+// step applies an input that comes from a connection, or a check if from is nil.
+func (k *lifelines) step(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) {
+	effect, conn := k.decide(l, from, input)
+	switch effect {
+	case assoc.LifelineDial:
+		conn.dial()
+	case assoc.LifelineDrop:
+		conn.drop()
+	case assoc.LifelineProof:
+		k.node.log().Debug().Str("peer", l.to.Addr).Uint64("uid", l.to.UID).Msg("the lifeline shows that the process has ended")
+		k.node.sys.Publish(lifeline.Ended{Peer: l.to})
+	}
+}
+
+// decide returns the effect of an input, and the connection that the effect concerns.
+func (k *lifelines) decide(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) (assoc.LifelineEffect, *lifelineConn) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if l.dropped || from != nil && from != l.conn {
+		return assoc.LifelineStay, nil
+	}
+	p := k.peers.known(l.to.Addr)
+	if from == nil { // read under the lock, so that a check can't apply older knowledge after newer
+		input = assoc.LifelineCheck{Support: supportOf(p, l.to.UID)}
+	}
+	now, conn := k.node.clock.Now(), l.conn
+	effect := l.core.Step(now, input)
+	switch effect {
+	case assoc.LifelineDial:
+		secret, _ := k.node.secrets.Load().first(Member)
+		conn = newLifelineConn(k.node, l.to, p.spelled(secret), func(c *lifelineConn, in assoc.LifelineInput) { k.step(l, c, in) })
+		l.conn = conn
+		k.node.alive.begin()
+	case assoc.LifelineDrop, assoc.LifelineProof:
+		l.conn = nil
+	}
+	l.stopTimer()
+	if at, ok := l.core.Next(); ok {
+		l.timer = k.node.clock.AfterFunc(at.Sub(now), func() { k.check(l) })
+	}
+	return effect, conn
+}
+
+func (l *keptLifeline) stopTimer() {
+	if l.timer != nil {
+		l.timer.Stop()
+		l.timer = nil
+	}
+}
+
+// supportOf returns whether an incarnation understands lifelines. p may be nil.
+func supportOf(p *peer, uid uint64) assoc.Support {
+	if p == nil || uid == 0 {
+		return assoc.SupportUnknown
+	}
+	switch present := p.known.Load().present; {
+	case present.UID != uid:
+		return assoc.SupportUnknown
+	case present.Can.Features&proto.FeatureLifelines == 0:
+		return assoc.Unsupported
+	}
+	return assoc.Supported
+}
