@@ -135,7 +135,7 @@ func TestTheOracleOfAvailabilityNoticesANeedlessOutage(t *testing.T) {
 // The safety invariants also hold while some nodes down as release 0.3 does.
 func TestMixedReleasesSurviveChaos(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
-		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
+		w.SetSwarm(sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))))
 		former := 1 + w.Rand("former").IntN(30) // a bit for each node
 		nodes := fleet(w, 5, simtest.Clustered{Adjust: downsAsBefore(func(n *simtest.Node) bool { return former>>(n.Name()[0]-'a')&1 == 1 })})
 		w.Chaos(2*time.Minute, nodes...)

@@ -3,6 +3,7 @@ package simtest
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -83,6 +84,8 @@ func (c *chaos) families() []family {
 		{"swizzle", s.Swizzle, c.swizzle},
 		{"clog", s.Clog, c.clog},
 		{"refuse", s.Refuse, c.refuse},
+		{"reject", s.Reject, c.reject},
+		{"proxy", s.ProxyEnd, c.killProxy},
 		{"outage", s.Outage, func() { w.Outage(c.upTo(s.OutageMax)) }},
 	}
 	if len(w.services) > 0 {
@@ -238,11 +241,31 @@ const healing = 10 * time.Second
 func (c *chaos) partition() {
 	a, b := c.sides()
 	d := c.upTo(c.w.swarm.CutMax)
+	c.splitFor(d)
+	c.cutFor(d, across(a, b), "partition %v | %v", a, b)
+}
+
+func (c *chaos) splitFor(d time.Duration) {
 	if c.split > c.w.Elapsed() {
 		c.uneven(d)
 	}
 	c.split = max(c.split, c.w.Elapsed()+d+healing)
-	c.cutFor(d, across(a, b), "partition %v | %v", a, b)
+}
+
+func (c *chaos) reject() {
+	n, d := c.node(), max(c.upTo(c.w.swarm.CutMax), 1)
+	c.uneven(d + halfOpenFor)
+	c.w.Reject(n, d)
+}
+
+func (c *chaos) killProxy() {
+	proxied := slices.DeleteFunc(slices.Clone(c.nodes), func(n *Node) bool { return !n.proxied })
+	if len(proxied) == 0 {
+		return
+	}
+	n, d := proxied[c.r.IntN(len(proxied))], max(c.upTo(c.w.swarm.CutMax), 1)
+	c.splitFor(d)
+	c.w.KillProxy(n, d)
 }
 
 // partial cuts about a quarter of all links.
@@ -275,9 +298,12 @@ func (c *chaos) swizzle() {
 	})
 }
 
+// halfOpenFor is the time in which heartbeats find a broken connection that the kernel thinks is open.
+const halfOpenFor = 10 * time.Second
+
 func (c *chaos) sever() {
 	a, b := c.pair()
-	c.uneven(10 * time.Second) // in this time heartbeats find a broken connection that the kernel thinks is open
+	c.uneven(halfOpenFor)
 	c.w.Sever(a, b)
 }
 

@@ -132,7 +132,7 @@ func (w *World) quiet(p *process) bool { return !p.paused && w.isQuiet(p.woke) }
 
 // linked reports whether both directions between two nodes have had no fault.
 func (w *World) linked(a, b *Node) bool {
-	works := func(l *link) bool { return l.cuts == 0 && !l.refuse && w.isQuiet(l.disturbed) }
+	works := func(l *link) bool { return l.cuts == 0 && !l.refuses() && w.isQuiet(l.disturbed) }
 	return works(w.net.link(a, b)) && works(w.net.link(b, a))
 }
 

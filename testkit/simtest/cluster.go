@@ -44,6 +44,7 @@ func (c Clustered) boot(n *Node) error {
 		cfg.Seeds = append(cfg.Seeds, name+port)
 	}
 	cfg.Remote.Transport = n.Transport()
+	cfg.ProofOfDeath = p.rand("proof of death").Float64() < n.w.swarm.ProofOfDeath
 	if c.Adjust != nil {
 		c.Adjust(n, &cfg)
 	}
@@ -58,6 +59,11 @@ func (c Clustered) boot(n *Node) error {
 	}
 	if m := n.w.majority; m != nil {
 		if err := m.follow(p); err != nil {
+			return err
+		}
+	}
+	if cfg.ProofOfDeath {
+		if err := n.w.checkProofs(p); err != nil {
 			return err
 		}
 	}

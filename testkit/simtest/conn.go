@@ -22,6 +22,8 @@ type conn struct {
 	broken bool
 	// lingers: the bytes in flight when it broke still arrive, with a delay.
 	lingers bool
+	// proxied: the acceptor sees another port than the dialer has, and no reset of a lifeline.
+	proxied bool
 }
 
 // end is one side of a connection, with the pipe to the other side. It is the
@@ -77,6 +79,10 @@ func (n *network) newConn(client, server *process, addr string) *conn {
 		e.local, e.remote = addrs[i], addrs[1-i]
 		e.peer = c.ends[1-i]
 		e.name = e.node.name + ">" + e.peer.node.name
+	}
+	c.proxied = client.node != server.node && (client.node.proxied || server.node.proxied)
+	if c.proxied {
+		c.ends[1].remote = fmt.Sprintf("%s:%d", client.node.name, firstProxyPort+c.id)
 	}
 	n.conns = append(n.conns, c)
 	return c
@@ -387,7 +393,7 @@ func (e *end) Close() {
 	}
 	e.gone = true
 	e.tell(nil)
-	if e.lifeline {
+	if e.lifeline && !e.c.proxied {
 		e.finish(errReset)
 	} else {
 		e.finish(io.EOF)

@@ -31,13 +31,14 @@
 // whose program is a [Boot] function; [Node.System] is its actor system. The script lets
 // time pass with [World.Run] and [World.Until]. It injects faults with [World.Partition],
 // [World.Crash], [World.Pause] and others, or leaves that to [World.Chaos], which follows
-// the seed's [Swarm]; [Swarm.WithOverload] adds limits and bursts. A [Checker] looks for broken invariants after every event.
+// the seed's [Swarm]; [Swarm.WithOverload] adds limits and bursts, and [Swarm.WithFailover] proof of death, firewalls and
+// proxies. A [Checker] looks for broken invariants after every event.
 //
 // [World.Load] starts clients, which reach the nodes with [Call]. A [Service] stands for something
 // outside of the cluster. A [History] checks that the answers to clients are linearizable.
 package simtest
 
 // Reading order: world, queue, strand, outside, process, contexts, wall, node, cluster, net, conn,
-// disk, tables, swarm, faults, overload, chaos, stale, trip, service, client, history, search, trace, chronicle,
+// disk, tables, swarm, faults, overload, middlebox, chaos, stale, trip, service, client, history, search, trace, chronicle,
 // scribe, observe, describe, plan, planflags; run, play, verdict, campaign, progress, watchdog,
 // frames, cpu_unix, cpu_other; shrink, report, story, page; checker, then the oracles in check_*.

@@ -87,7 +87,7 @@ func (w *World) Heal() {
 		for _, b := range w.nodes {
 			l := w.net.link(a, b)
 			wasCut := l.cuts > 0
-			if wasCut {
+			if wasCut || l.rejects > 0 {
 				w.disturb(l, 0)
 			}
 			*l = link{far: l.far, disturbed: l.disturbed}

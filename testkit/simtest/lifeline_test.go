@@ -2,6 +2,9 @@ package simtest_test
 
 import (
 	"errors"
+	"flag"
+	"io"
+	"syscall"
 	"testing"
 	"time"
 
@@ -10,8 +13,24 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
+
+var flagFailover = flag.Bool("failover", false, "turn on the settings for failover, rejecting firewalls and dying proxies in every seed of the chaos tests")
+
+// usesFailover reports whether a world has the settings for failover, as a third of all worlds do.
+func usesFailover(w *simtest.World) bool {
+	return *flagFailover || w.Rand("uses failover").IntN(3) == 0
+}
+
+// sometimesFailover adds proof of death and its faults to a swarm, if the world uses failover.
+func sometimesFailover(w *simtest.World, s simtest.Swarm) simtest.Swarm {
+	if usesFailover(w) {
+		return s.WithFailover(w.Rand("failover"))
+	}
+	return s
+}
 
 // monitored is a world in which node a keeps a lifeline to node b.
 type monitored struct {
@@ -36,6 +55,19 @@ func (m *monitored) boot(n *simtest.Node) (err error) {
 	return err
 }
 
+// monitor starts the two nodes; b gets the options.
+func monitor(w *simtest.World, options ...simtest.NodeOption) *monitored {
+	m := &monitored{World: w, remotes: map[*simtest.Node]*remote.Remote{}, keepers: map[*simtest.Node]lifeline.Keeper{}}
+	m.a, m.b = w.Node("a", simtest.Boot(m.boot)), w.Node("b", append(options, simtest.Boot(m.boot))...)
+	w.Run(time.Second)
+	m.a.Do(func() {
+		m.keepers[m.a].Keep([]lifeline.Peer{{Addr: m.b.Addr(), UID: m.b.UID()}})
+		m.remotes[m.a].Probe(m.b.Addr())
+	})
+	w.Run(10 * time.Second)
+	return m
+}
+
 func TestWhichFaultsProveAnEnd(t *testing.T) {
 	for title, c := range map[string]struct {
 		fault  func(*monitored)
@@ -48,18 +80,12 @@ func TestWhichFaultsProveAnEnd(t *testing.T) {
 		"partition": {func(m *monitored) { m.Partition(m.Side(m.a), m.Side(m.b)) }, 0},
 		"sever":     {func(m *monitored) { m.Sever(m.a, m.b) }, 0},
 		"forget":    {func(m *monitored) { m.Forget(m.a, m.b) }, 0},
+		"reject":    {func(m *monitored) { m.Reject(m.b, 0) }, 0},
 		"close":     {func(m *monitored) { m.b.Go(m.remotes[m.b].Close) }, 0},
 	} {
 		t.Run(title, func(t *testing.T) {
 			simtest.Replay(t, func(w *simtest.World) {
-				m := &monitored{World: w, remotes: map[*simtest.Node]*remote.Remote{}, keepers: map[*simtest.Node]lifeline.Keeper{}}
-				m.a, m.b = w.Node("a", simtest.Boot(m.boot)), w.Node("b", simtest.Boot(m.boot))
-				w.Run(time.Second)
-				m.a.Do(func() {
-					m.keepers[m.a].Keep([]lifeline.Peer{{Addr: m.b.Addr(), UID: m.b.UID()}})
-					m.remotes[m.a].Probe(m.b.Addr())
-				})
-				w.Run(10 * time.Second)
+				m := monitor(w)
 				require.Equal(w.T(), lifeline.Direct, m.keepers[m.a].Reports()[0].State)
 				c.fault(m)
 				w.Run(2 * time.Minute)
@@ -67,4 +93,57 @@ func TestWhichFaultsProveAnEnd(t *testing.T) {
 			}, 1, 2, 3)
 		})
 	}
+}
+
+func TestALifelineThroughAProxyProvesNothing(t *testing.T) {
+	simtest.Replay(t, func(w *simtest.World) {
+		m := monitor(w, simtest.BehindProxy{})
+		w.KillProxy(m.b, 0)
+		w.Run(2 * time.Minute)
+		require.Equal(w.T(), lifeline.Indirect, m.keepers[m.a].Reports()[0].State)
+		require.Zero(w.T(), m.proofs)
+	}, 1, 2, 3)
+}
+
+func TestFirewallsAndProxiesEndConnections(t *testing.T) {
+	for title, c := range map[string]struct {
+		fault   func(*simtest.World, *simtest.Node, time.Duration)
+		orderly bool
+	}{"firewall": {(*simtest.World).Reject, false}, "proxy": {(*simtest.World).KillProxy, true}} {
+		t.Run(title, func(t *testing.T) {
+			simtest.Run(t, 10, func(w *simtest.World) {
+				a, b := w.Node("a"), w.Node("b", simtest.BehindProxy{})
+				src, dst := connect(w, a, b, 100)
+				dial := func() (outcome error) {
+					a.Transport().Dial(b.Addr(), func(_ transport.Conn, err error) { outcome = err })
+					w.Run(time.Second)
+					return outcome
+				}
+				w.Run(time.Second)
+				c.fault(w, b, 2*time.Minute)
+				w.Run(90 * time.Second)
+				for _, closed := range [][]error{src.closed, dst.closed} {
+					require.Len(w.T(), closed, 1)
+					require.Equal(w.T(), c.orderly, errors.Is(closed[0], io.EOF))
+				}
+				require.ErrorIs(w.T(), dial(), syscall.ECONNREFUSED)
+				w.Run(30 * time.Second)
+				require.NoError(w.T(), dial())
+			})
+		})
+	}
+}
+
+func TestTheOracleNoticesAFalseProof(t *testing.T) {
+	err := simtest.Measure(1, func(w *simtest.World) {
+		s := w.Swarm()
+		s.ProofOfDeath = 1
+		w.SetSwarm(s)
+		nodes := fleet(w, 2, simtest.Clustered{})
+		w.Until("all up", time.Minute, w.AllUp(nodes...))
+		alive := lifeline.Peer{Addr: nodes[1].Addr(), UID: nodes[1].UID()}
+		nodes[0].Do(func() { nodes[0].System().Publish(lifeline.Ended{Peer: alive}) })
+		w.Run(time.Second)
+	})
+	require.ErrorContains(t, err, "LL-1")
 }

@@ -29,6 +29,7 @@ const (
 	keepaliveMa = 60 * time.Second // and the most
 
 	firstDialerPort = 50_000
+	firstProxyPort  = 20_000
 )
 
 // network is everything between the nodes: a link for each ordered pair, and the
@@ -49,10 +50,13 @@ type network struct {
 type link struct {
 	cuts      int           // how many faults currently cut it
 	refuse    bool          // new connections are refused
+	rejects   int           // how many firewalls and dead proxies refuse new connections
 	clogged   int64         // nothing arrives before this instant
 	far       time.Duration // added to the latency
 	disturbed time.Duration // the world's time at which its last fault ended; 0: it had none
 }
+
+func (l *link) refuses() bool { return l.refuse || l.rejects > 0 }
 
 func newNetwork(w *World) *network {
 	return &network{w: w, rng: w.Rand("net"), listeners: map[string]*listener{}}
@@ -257,7 +261,7 @@ func (d *dial) syn(try int) {
 				return
 			}
 			n.w.after(dialRetry, kindNet, "syn again", uint64(try), func() { d.syn(try + 1) })
-		case n.listeners[d.addr] == nil || n.link(from, d.to).refuse:
+		case n.listeners[d.addr] == nil || n.link(from, d.to).refuses():
 			d.end(nil, errRefused, n.latency(d.to, from))
 		default:
 			d.connect(n.listeners[d.addr])

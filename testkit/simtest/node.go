@@ -30,12 +30,13 @@ type Node struct {
 	relaunch     time.Duration
 	proc         *process
 	incarnations int
+	proxied      bool          // its connections pass through a proxy
 	dark         bool          // the whole machine is off: not even its kernel answers
 	crashed      time.Duration // when a fault last ended its process; 0: never
 	wall         time.Duration // offset of its wall clock
 }
 
-// NodeOption is one of the options of [World.Node]: [Boot], [Relaunch].
+// NodeOption is one of the options of [World.Node]: [Boot], [Relaunch], [BehindProxy].
 type NodeOption interface{ applyNode(*Node) }
 
 // Boot is the program of a node. Every new process calls it. It may block. An error ends
@@ -60,6 +61,7 @@ func (w *World) Node(name string, opts ...NodeOption) *Node {
 		}
 	}
 	n := &Node{w: w, name: name, number: len(w.nodes), addr: name + port}
+	n.proxied = w.Rand(name+"/proxy").Float64() < w.swarm.Proxied
 	for _, o := range opts {
 		o.applyNode(n)
 	}

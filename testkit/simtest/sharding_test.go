@@ -307,7 +307,7 @@ func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 	defer func() { t.Log(u) }()
 	simtest.Run(t, 2, func(w *simtest.World) {
 		r := w.Rand("swarm")
-		swarm, strict := simtest.DrawSwarm(r), r.IntN(5) == 0
+		swarm, strict := sometimesFailover(w, simtest.DrawSwarm(r)), r.IntN(5) == 0
 		if strict {
 			swarm = swarm.OnlyCrashes()
 		}
@@ -321,7 +321,7 @@ func TestNothingRunsTwiceUnderCleanPartitions(t *testing.T) {
 	u := &tour{}
 	defer func() { t.Log(u) }()
 	simtest.Run(t, 2, func(w *simtest.World) {
-		swarm := simtest.DrawSwarm(w.Rand("swarm")).OnlyCrashes()
+		swarm := sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm"))).OnlyCrashes()
 		swarm.Partition = 20 * time.Second
 		survive(w, u, swarm, true)
 	})
@@ -334,7 +334,7 @@ func TestLeasedEntitiesGiveWayToTheirSuccessors(t *testing.T) {
 	u := &tour{}
 	defer func() { t.Log(u) }()
 	simtest.Run(t, 2, func(w *simtest.World) {
-		swarm := simtest.DrawSwarm(w.Rand("swarm"))
+		swarm := sometimesFailover(w, simtest.DrawSwarm(w.Rand("swarm")))
 		swarm.Pause, swarm.PauseMax = 20*time.Second, time.Minute // others take over meanwhile
 		survive(w, u, swarm, false, func(s *service) { s.rented = newRented(w) })
 	})

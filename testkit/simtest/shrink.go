@@ -128,7 +128,7 @@ func (k *shrinker) resize() {
 func (k *shrinker) calm() {
 	swarm := reflect.ValueOf(k.best.w.drawn)
 	on := slices.DeleteFunc([]string{"Stall", "Split", "SkewMax", "DiskSlow", "DiskBreak", "Stale", "Linger",
-		"Rate", "Connections", "MemoryLimit", "MailboxMax", "MessageMax"},
+		"Rate", "Connections", "MemoryLimit", "MailboxMax", "MessageMax", "ProofOfDeath", "Proxied"},
 		func(name string) bool { return swarm.FieldByName(name).IsZero() })
 	if len(on) == 0 || k.try(func(p *plan) { p.off = slices.Concat(p.off, on) }) {
 		return

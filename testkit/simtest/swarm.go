@@ -29,6 +29,9 @@ type Swarm struct {
 	// MailboxMax and MessageMax are for the program: pass MailboxMax as actor.Bounded to its actors, and give its
 	// messages payloads of [Swarm.MessageSize]. 0: no bound, and no payload.
 	MailboxMax, MessageMax int
+	// ProofOfDeath is the chance that a [Clustered] process starts with cluster.Config.ProofOfDeath, and Proxied the chance
+	// that a new node is [BehindProxy]. Only [Swarm.WithFailover] draws them, and Reject and ProxyEnd.
+	ProofOfDeath, Proxied float64
 	// Patience: the longest time until a kernel gives up on a peer that doesn't
 	// acknowledge. Retransmit: the longest time until a connection notices that a cut is
 	// over.
@@ -75,6 +78,9 @@ type Swarm struct {
 	Clog time.Duration
 	// Refuse: for some time, a node refuses new connections from another one.
 	Refuse time.Duration
+	// Reject: a firewall rejects the traffic of a node; ProxyEnd: the proxy of a node is dead. Each lasts for up to
+	// CutMax; see [World.Reject] and [World.KillProxy].
+	Reject, ProxyEnd time.Duration
 	// Outage: the database is unavailable for up to OutageMax.
 	Outage, OutageMax time.Duration
 	// ServiceOutage: a [Service] refuses all requests for up to OutageMax.
@@ -176,7 +182,7 @@ func (s Swarm) String() string {
 // OnlyCrashes returns s without the faults that can hide a living process from the
 // others. Crashes, graceful stops and faults of the database and of services remain.
 func (s Swarm) OnlyCrashes() Swarm {
-	return s.without([]string{"Pause", "Sever", "Partition", "OneWay", "Partial", "Swizzle", "Clog", "Refuse", "Stall"})
+	return s.without([]string{"Pause", "Sever", "Partition", "OneWay", "Partial", "Swizzle", "Clog", "Refuse", "Reject", "ProxyEnd", "Stall"})
 }
 
 // quiet returns s with its latencies and limits but without its faults.
@@ -185,5 +191,6 @@ func (s Swarm) quiet() Swarm {
 	q.LatencyBase, q.LatencyTail, q.TurnMax, q.DiskLatency = s.LatencyBase, s.LatencyTail, s.TurnMax, s.DiskLatency
 	q.Retransmit, q.SkewMax = s.Retransmit, s.SkewMax
 	q.Connections, q.MemoryLimit, q.MailboxMax, q.MessageMax = s.Connections, s.MemoryLimit, s.MailboxMax, s.MessageMax
+	q.ProofOfDeath, q.Proxied = s.ProofOfDeath, s.Proxied
 	return q
 }

@@ -77,6 +77,7 @@ type World struct {
 
 	availability Availability
 	majority     *majority // made by RequireMajority
+	proofs       *proofs   // nil until a process uses proof of death
 }
 
 func newWorld(t testing.TB, seed uint64) *World {
