@@ -3,6 +3,7 @@ package remote
 import (
 	"crypto/x509"
 	"errors"
+	"net/netip"
 
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -47,7 +48,17 @@ func revalidate(c transport.Conn) error {
 // makeLifeline returns the addresses of both ends; none if the transport doesn't promise what a lifeline needs.
 func makeLifeline(c transport.Conn) (local, remote string) {
 	if l, ok := c.(transport.LifelineConn); ok {
-		return l.MakeLifeline()
+		local, remote = l.MakeLifeline()
 	}
-	return "", ""
+	return canonical(local), canonical(remote)
+}
+
+// canonical removes what two ends of a direct connection may spell differently: the IPv6 form of
+// an IPv4 address, and the zone, which names a local interface.
+func canonical(addr string) string {
+	a, err := netip.ParseAddrPort(addr)
+	if err != nil {
+		return addr
+	}
+	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port()).String()
 }

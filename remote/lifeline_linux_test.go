@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -81,18 +82,19 @@ func TestMonitoredProcess(t *testing.T) {
 // monitor is a node with a lifeline to a child process.
 type monitor struct {
 	*node
-	child *multinode.Process
-	peer  lifeline.Peer
-	ended *inbox
-	ca    authority
-	dir   testca.Dir
+	child  *multinode.Process
+	peer   lifeline.Peer
+	ended  *inbox
+	logged chan struct{}
+	ca     authority
+	dir    testca.Dir
 }
 
 // withMonitor runs a test without and with TLS. proxied puts a proxy in front of the child.
 func withMonitor(t *testing.T, proxied bool, test func(t *testing.T, m *monitor, proxy *netfault.Proxy)) {
 	for title, secure := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(title, func(t *testing.T) {
-			m, tcp, env := &monitor{ca: newAuthority()}, &transport.TCP{}, []string{monitoredEnv + "=1"}
+			m, tcp, env := &monitor{ca: newAuthority(), logged: make(chan struct{}, 1)}, &transport.TCP{}, []string{monitoredEnv + "=1"}
 			if secure {
 				m.dir, tcp.TLS = testca.Dir(t.TempDir()), m.ca.node()
 				m.ca.write(t, m.dir, m.ca.Issue())
@@ -112,13 +114,11 @@ func withMonitor(t *testing.T, proxied bool, test func(t *testing.T, m *monitor,
 				proxy.SetTarget(m.peer.Addr)
 				m.peer.Addr = proxy.Addr()
 			}
-			m.node = start(t, remote.Config{Transport: tcp, Secrets: []remote.Secret{sharedSecret(t, "old")}, FlushTimeout: 100 * time.Millisecond})
+			log := zerolog.New(m).Level(zerolog.DebugLevel)
+			m.node = startOn(t, actor.Config{Logger: &log}, remote.Config{Transport: tcp, Secrets: []remote.Secret{sharedSecret(t, "old")}, FlushTimeout: 100 * time.Millisecond})
 			m.ended = subscribe[lifeline.Ended](m.node, "ended")
 			keeperOf(m.node).Keep([]lifeline.Peer{m.peer})
-			m.await("the child is met", func() bool {
-				m.rem.Probe(m.peer.Addr)
-				return m.rem.PeerUID(m.peer.Addr) == m.peer.UID
-			})
+			m.rem.Probe(m.peer.Addr)
 			test(t, m, proxy)
 		})
 	}
@@ -126,7 +126,22 @@ func withMonitor(t *testing.T, proxied bool, test func(t *testing.T, m *monitor,
 
 func (m *monitor) await(what string, holds func() bool) {
 	m.t.Helper()
-	require.Eventually(m.t, holds, wait, 5*time.Millisecond, what)
+	for late := time.After(wait); !holds(); {
+		select {
+		case <-m.logged:
+		case <-late:
+			require.FailNow(m.t, "waited in vain", what)
+		}
+	}
+}
+
+// Write takes the monitor's log, in which every change of a lifeline has a line.
+func (m *monitor) Write(line []byte) (int, error) {
+	select {
+	case m.logged <- struct{}{}:
+	default: // a signal is pending
+	}
+	return len(line), nil
 }
 
 func (m *monitor) awaitState(want lifeline.State) {

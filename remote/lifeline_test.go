@@ -186,3 +186,11 @@ func TestWhatPrecedesTheEndOfALifeline(t *testing.T) {
 		})
 	}
 }
+
+func TestAddressesOfALifelineHaveOneSpelling(t *testing.T) {
+	for addr, want := range map[string]string{
+		"10.0.0.1:40000": "10.0.0.1:40000", "[::ffff:10.0.0.1]:40000": "10.0.0.1:40000", "[fe80::1%eth0]:9": "[fe80::1]:9", "a:9": "a:9", "": "",
+	} {
+		require.Equal(t, want, canonical(addr))
+	}
+}

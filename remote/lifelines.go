@@ -143,14 +143,23 @@ func (k *lifelines) check(l *keptLifeline) { k.step(l, nil, nil) }
 func (k *lifelines) step(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) {
 	effect, conn := k.decide(l, from, input)
 	switch effect {
+	case assoc.LifelineStay:
+		if _, opened := input.(assoc.LifelineOpened); opened && conn != nil {
+			k.debug(l.to, "lifeline established")
+		}
 	case assoc.LifelineDial:
 		conn.dial()
 	case assoc.LifelineDrop:
+		k.debug(l.to, "no lifeline; trying again later")
 		conn.drop()
 	case assoc.LifelineProof:
-		k.node.log().Debug().Str("peer", l.to.Addr).Uint64("uid", l.to.UID).Msg("the lifeline shows that the process has ended")
+		k.debug(l.to, "the lifeline shows that the process has ended")
 		k.node.sys.Publish(lifeline.Ended{Peer: l.to})
 	}
+}
+
+func (k *lifelines) debug(to lifeline.Peer, text string) {
+	k.node.log().Debug().Str("peer", to.Addr).Uint64("uid", to.UID).Msg(text)
 }
 
 // decide returns the effect of an input, and the connection that the effect concerns.

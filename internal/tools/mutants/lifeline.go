@@ -24,14 +24,14 @@ var lifeline = area{
 		new:    `if in.Orderly {`,
 		breaks: "a node that turns a connection away is declared dead",
 	}, {
-		name: "ignores-ports", file: lifelineCore,
+		name: "ignores-ports", file: "remote/conn.go",
 		old:    `WithZone(""), a.Port())`,
 		new:    `WithZone(""), 0)`,
 		breaks: "the end of a proxy that preserves addresses declares a running process dead",
 	}, {
 		name: "ignores-the-acceptors-address", file: lifelineCore,
-		old:    `, canonical(own.Acceptor) != canonical(theirs.Acceptor):`,
-		new:    `:`,
+		old:    `case own != theirs:`,
+		new:    `case own.Dialer != theirs.Dialer:`,
 		breaks: "a proxy that preserves the dialer's address and port goes unnoticed",
 	}, {
 		name: "dials-older-releases", file: lifelineCore,

@@ -3,7 +3,6 @@ package assoc
 import (
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -172,18 +171,8 @@ func whyIndirect(own, theirs proto.Route) string {
 		return "the transport of this node doesn't report the addresses of its connections"
 	case theirs.Dialer == "" || theirs.Acceptor == "":
 		return "the transport of that node doesn't report the addresses of its connections"
-	case canonical(own.Dialer) != canonical(theirs.Dialer), canonical(own.Acceptor) != canonical(theirs.Acceptor):
+	case own != theirs:
 		return fmt.Sprintf("this node sees a connection from %s to %s, and that node from %s to %s", own.Dialer, own.Acceptor, theirs.Dialer, theirs.Acceptor)
 	}
 	return ""
-}
-
-// canonical removes what two ends of a direct connection may spell differently: the IPv6 form of
-// an IPv4 address, and the zone, which names a local interface.
-func canonical(addr string) string {
-	a, err := netip.ParseAddrPort(addr)
-	if err != nil {
-		return addr
-	}
-	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port()).String()
 }

@@ -67,9 +67,6 @@ func TestLifelineComparesRoutes(t *testing.T) {
 		direct      bool
 	}{
 		"the same":                   {own, own, true},
-		"IPv4 in IPv6":               {own, route("[::ffff:10.0.0.1]:40000", "[::ffff:10.0.0.2]:2551"), true},
-		"other zones":                {route("[fe80::1%eth0]:9", "[fe80::2%eth0]:1"), route("[fe80::1%en1]:9", "[fe80::2%en1]:1"), true},
-		"the same names":             {route("a:9", "b:1"), route("a:9", "b:1"), true},
 		"another port of the dialer": {own, route("10.0.0.1:40001", own.Acceptor), false},
 		"another dialer":             {own, route("127.0.0.6:40000", own.Acceptor), false},
 		"another listening port":     {own, route(own.Dialer, "10.0.0.2:2552"), false},
