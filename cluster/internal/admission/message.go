@@ -3,6 +3,7 @@ package admission
 import (
 	"errors"
 
+	"github.com/troupe-go/troupe/cluster/internal/nodewire"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -70,37 +71,37 @@ func (m *Application) DecodeWire(scope codec.Scope, b []byte) error {
 
 // AppendWire appends the wire form.
 func (m Roster) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendNodes(appendNodes(appendNode(b, m.From), m.Members), m.Applicants), nil
+	return nodewire.AppendList(nodewire.AppendList(nodewire.Append(b, m.From), m.Members), m.Applicants), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Roster) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	*m = Roster{From: readNode(r), Members: readNodes(r), Applicants: readNodes(r)}
+	*m = Roster{From: nodewire.Read(r), Members: nodewire.ReadList(r), Applicants: nodewire.ReadList(r)}
 	return r.Err()
 }
 
 // AppendWire appends the wire form.
 func (m ProbeAck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendNode(b, m.From), nil
+	return nodewire.Append(b, m.From), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *ProbeAck) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From = readNode(r)
+	m.From = nodewire.Read(r)
 	return r.Err()
 }
 
 // AppendWire appends the wire form.
 func (m Inquiry) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendNode(appendNode(b, m.From), m.Subject), nil
+	return nodewire.Append(nodewire.Append(b, m.From), m.Subject), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Inquiry) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	*m = Inquiry{From: readNode(r), Subject: readNode(r)}
+	*m = Inquiry{From: nodewire.Read(r), Subject: nodewire.Read(r)}
 	return r.Err()
 }
 
@@ -112,30 +113,4 @@ func (m Witness) AppendWire(scope codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads the wire form.
 func (m *Witness) DecodeWire(scope codec.Scope, b []byte) error {
 	return (*Inquiry)(m).DecodeWire(scope, b)
-}
-
-func appendNode(b []byte, n membership.Node) []byte { return wire.AppendBytes(b, n.Append(nil)) }
-
-func readNode(r *wire.Reader) membership.Node {
-	n, _, err := membership.DecodeNode(r.Bytes())
-	if err != nil && r.Err() == nil {
-		r.Fail("node: %v", err)
-	}
-	return n
-}
-
-func appendNodes(b []byte, nodes []membership.Node) []byte {
-	b = wire.AppendUvarint(b, uint64(len(nodes)))
-	for _, n := range nodes {
-		b = appendNode(b, n)
-	}
-	return b
-}
-
-func readNodes(r *wire.Reader) (nodes []membership.Node) {
-	const nodeSizeMin = 8 // the UID
-	for range r.Count(nodeSizeMin) {
-		nodes = append(nodes, readNode(r))
-	}
-	return nodes
 }
