@@ -99,6 +99,11 @@ func (s assessment) delays(before assessment, g *graph) bool {
 		slices.ContainsFunc(s.survivors, joined)
 }
 
+// keepsLosing reports whether the viewing node loses to other members as before, and no link has recovered.
+func (s assessment) keepsLosing(before assessment) bool {
+	return s.loses && before.loses && len(s.survivors) > 0 && len(s.graph.recovered(before)) == 0
+}
+
 // recovered returns the pairs that couldn't talk before and can now.
 func (g *graph) recovered(before assessment) [][2]membership.Node {
 	var out [][2]membership.Node

@@ -15,13 +15,16 @@ import (
 type Resolver struct {
 	strategy   Strategy
 	seen       assessment
+	began      time.Time // when the first pair broke
 	stable     time.Time // when a decision is due; zero: no pair is broken
+	unseenAt   time.Time // the latest change that restarts the wait once a survivor has seen it; zero: none
 	selfDownAt time.Time // when this node goes down whatever else changes; zero: it may still survive
 	unstable   time.Time // when the wait ends if links keep changing
 	flapped    bool      // a link has recovered since the first change
 	history    history   // of this wait
 	due        bool      // a decision is due, but another node must make it
 	lease      leasing
+	askedFor   []membership.Node // the ended members for which the lease was last requested
 	// fresh has the members that are cut off but don't count, and since when.
 	fresh map[membership.Node]time.Time
 }
@@ -78,13 +81,11 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	}
 	timing := r.strategy.Timing()
 	if r.stable.IsZero() {
-		r.unstable = now.Add(timing.unstableAfter(len(r.seen.counted)))
+		r.began, r.unstable = now, now.Add(timing.unstableAfter(len(r.seen.counted)))
 	}
 	r.flapped = r.flapped || timing.UnstableFor >= 0 && len(g.recovered(before)) > 0
 	r.history = r.history.with(r.seen.pairs)
-	if r.stable.IsZero() || r.seen.delays(before, g) {
-		r.stable, r.due = now.Add(timing.stableAfter(len(r.seen.counted))), false
-	}
+	r.prolong(now, v, before)
 	switch {
 	case !r.seen.cannotSurvive:
 		r.selfDownAt = time.Time{}
@@ -101,6 +102,25 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 		return Decision{}
 	}
 	return r.decide(now, v)
+}
+
+// firstReports is the part of StableAfter in which the first reports about one fault arrive.
+const firstReports = 5
+
+// prolong restarts the wait after a change. A losing node restarts only when a survivor has seen the change,
+// because the survivors decide without the reports that don't reach them. In a large cluster, a node that is cut off
+// monitors further members whenever it has reported the previous ones, and would otherwise outlive the removal margin.
+func (r *Resolver) prolong(now time.Time, v membership.View, before assessment) {
+	wait := r.strategy.Timing().stableAfter(len(r.seen.counted))
+	if r.stable.IsZero() || r.seen.delays(before, r.seen.graph) {
+		r.unseenAt = now
+		if now.Sub(r.began) <= wait/firstReports || !r.seen.keepsLosing(before) {
+			r.stable, r.due, r.unseenAt = now.Add(wait), false, time.Time{}
+		}
+	}
+	if !r.unseenAt.IsZero() && slices.ContainsFunc(r.seen.survivors, v.Seen) {
+		r.stable, r.due, r.unseenAt = r.unseenAt.Add(wait), false, time.Time{}
+	}
 }
 
 // endInstability decides about links that have kept breaking and recovering. A member of a majority
@@ -163,12 +183,12 @@ func (r *Resolver) noteFresh(now time.Time, g *graph) {
 func (r *Resolver) restart(now time.Time, members int) {
 	timing := r.strategy.Timing()
 	r.stable, r.unstable, r.selfDownAt = now.Add(timing.stableAfter(members)), now.Add(timing.unstableAfter(members)), time.Time{}
-	r.flapped, r.due, r.history = false, false, r.seen.pairs
+	r.flapped, r.due, r.history, r.unseenAt = false, false, r.seen.pairs, time.Time{}
 }
 
 func (r *Resolver) reset() {
 	r.stable, r.unstable, r.flapped, r.due = time.Time{}, time.Time{}, false, false
-	r.fresh, r.selfDownAt, r.history = nil, time.Time{}, nil
+	r.fresh, r.selfDownAt, r.unseenAt, r.history = nil, time.Time{}, time.Time{}, nil
 	r.lease.giveUp()
 }
 
