@@ -10,7 +10,8 @@
 //   - In a clean partition, at most one side survives under [KeepMajority], [StaticQuorum] and
 //     [KeepOldest]; the other sides down themselves. Under [LeaseMajority] this holds in any
 //     partition, provided that the lease keeps its guarantees.
-//   - No node decides until nothing has changed for StableAfter. If links keep breaking
+//   - Members whose processes are proven to have ended are downed at once, if the strategy would down no other member.
+//   - Otherwise no node decides until nothing has changed for StableAfter. If links keep breaking
 //     and recovering for StableAfter and UnstableFor together, a majority that was connected
 //     throughout carries on, and the other members go down. Without such a majority, or under
 //     [LeaseMajority] or a strategy of an application, all members go down.
@@ -46,4 +47,4 @@
 package downing
 
 // Reading order: decision.go, role.go, graph.go, strategy.go, assessment.go, steady.go,
-// resolver.go, lease.go.
+// resolver.go, lease.go, ended.go.

@@ -106,6 +106,7 @@ type leasing struct {
 	at      time.Time // with leaseLater, when to ask; with leaseHeld, when to give the lease back
 	release time.Duration
 	awaited []membership.Node // members declared dead while holding the lease, and not removed yet
+	ended   []membership.Node // with leaseAsked, the members of a request by [Resolver.StepEnded]
 }
 
 // next returns when the lease can be given back.
@@ -190,6 +191,9 @@ func RefusedFor(holder string) LeaseAnswer { return LeaseAnswer{holder: holder} 
 func (r *Resolver) Answer(now time.Time, v membership.View, answer LeaseAnswer) Decision {
 	if r.lease.phase != leaseAsked {
 		return Decision{}
+	}
+	if r.lease.ended != nil {
+		return r.answerEnded(v, answer)
 	}
 	d := r.strategy.Decide(v)
 	awaited := r.lease.awaited
