@@ -5,6 +5,8 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
@@ -31,6 +33,9 @@ func (a *announcer) met(who proto.Identity) {
 
 func (a *announcer) gone(e assoc.Ended) {
 	a.box.node.log().WithLevel(levelOf(e.Why)).Str("peer", a.box.addr).Uint64("uid", e.UID).Stringer("reason", e.Why).Msg("peer is gone")
+	if e.Why == assoc.Replaced || e.Why == assoc.Stopped {
+		a.box.node.sys.Publish(ended.Departure{Node: membership.Node{Addr: a.box.addr, UID: e.UID}})
+	}
 	a.box.node.sys.Publish(Gone{Addr: a.box.addr, UID: e.UID, Reason: e.Why.String()})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
@@ -163,6 +164,7 @@ func (r *region) members(ctx *actor.Context, now membership.View) {
 	if old := r.view.Load(); old != nil {
 		next = old.roster.Clone()
 	}
+	roster.SetEnded(next, ended.Of(r.sys).Has)
 	next.Update(ctx.Now(), now.Members())
 	v := &view{roster: next}
 	for _, m := range now.Unreachable() {

@@ -18,6 +18,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/ended"
+	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -95,6 +97,7 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 	}
 	m.check = access.System(ctx.System()).Sendable
 	m.precondition = owner.PreconditionOf(ctx.System(), m.name)
+	roster.SetEnded(m.core.Roster, ended.Of(ctx.System()).Has)
 	m.subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
 	m.carryOut(ctx)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
@@ -163,7 +164,7 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 // otherHolder returns the other owner that has, or may have, the lease. It returns "" if
 // there is none.
 func (l *Lease) otherHolder(found Record) string {
-	if found.Owner == "" || found.Owner == l.Owner {
+	if found.Owner == "" || found.Owner == l.Owner || ended.Of(l.sys).HasOwner(found.Owner) {
 		return ""
 	}
 	now := l.sys.Clock().Now()

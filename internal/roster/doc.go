@@ -8,7 +8,7 @@
 //     same members. A new host never comes before an existing one.
 //   - A host that disappears is remembered together with the time since which it counts
 //     as gone: when it was first seen Down, or else when it was first missing. Its
-//     successor waits for a margin from then on.
+//     successor waits for a margin from then on, unless the host's process is proven to have ended.
 //   - A Roster is a value driven by its owner: no clock, no lock, no goroutine. Its size
 //     is bounded by the members present and those gone recently.
 //

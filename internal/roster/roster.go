@@ -34,6 +34,7 @@ type Roster struct {
 	hosts      []membership.Member
 	downSince  map[membership.Node]time.Time
 	gone       []Gone
+	isEnded    func(membership.Node) bool // nil: no process is known to have ended
 }
 
 // New returns an empty roster of the members with the role, as seen by self. The role ""
@@ -45,6 +46,13 @@ func New(role string, self membership.Node) *Roster {
 		downSince: map[membership.Node]time.Time{},
 	}
 }
+
+// SetEnded gives a roster the function that says whether the process of a node is proven to have ended. Such a
+// host needs no margin.
+func SetEnded(r *Roster, isEnded func(membership.Node) bool) { r.isEnded = isEnded }
+
+// HasEnded reports whether the process of a node is proven to have ended.
+func HasEnded(r *Roster, n membership.Node) bool { return r.isEnded != nil && r.isEnded(n) }
 
 // Clone returns a roster that shares nothing with r, so that a reader can keep one while
 // the other is updated.
@@ -197,11 +205,11 @@ func (r *Roster) Candidates() []membership.Node {
 	return nodes
 }
 
-// Gone returns the hosts that have gone within the last margin, oldest first.
+// Gone returns the hosts that have gone within the last margin and may still be running, oldest first.
 func (r *Roster) Gone(now time.Time, margin time.Duration) []Gone {
 	var fresh []Gone
 	for _, g := range r.gone {
-		if now.Sub(g.Since) < margin {
+		if now.Sub(g.Since) < margin && !HasEnded(r, g.Node) {
 			fresh = append(fresh, g)
 		}
 	}
