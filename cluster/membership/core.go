@@ -33,6 +33,7 @@ type Core struct {
 	journal       journal
 	poll          *poll         // nil unless this cluster may be about to end
 	confirmed     []Node        // members that have finished exiting, sorted
+	retained      []Node        // see [Retain]
 	pending       []pendingJoin // nodes that wait for the removal of an older incarnation
 	silent        silence       // the joining member that keeps others waiting
 	stuck         time.Time     // since when this leader has waited for convergence; zero: not waiting
@@ -143,6 +144,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		}
 	case DownNodes:
 		c.down(in.Nodes)
+	case Retain:
+		c.retained, c.led = in.Nodes, nil
 	case ExitDone:
 		c.exitCompleted()
 	default:
@@ -308,7 +311,7 @@ func (c *Core) lead() {
 		return
 	}
 	for !c.ended {
-		changes := LeaderActions(c.View(), c.cfg.Minimum)
+		changes := slices.DeleteFunc(LeaderActions(c.View(), c.cfg.Minimum), c.isRetained)
 		if len(changes) == 0 {
 			break
 		}
@@ -325,6 +328,11 @@ func (c *Core) lead() {
 	if c.stuck.IsZero() && c.silent.since.IsZero() && len(c.state.tombs) == 0 { // no later decision depends on time alone
 		c.led = c.view
 	}
+}
+
+// isRetained reports whether a change would remove a downed member that has to stay.
+func (c *Core) isRetained(ch Change) bool {
+	return ch.From == Down && ch.To == Removed && slices.Contains(c.retained, ch.Node)
 }
 
 // endOldIncarnations records that other incarnations at this node's own address have ended.

@@ -81,6 +81,9 @@ type (
 	DownAt struct{ Addr string }
 	// DownNodes declares members dead in a single change.
 	DownNodes struct{ Nodes []Node }
+	// Retain names the members that this node doesn't remove while they are Down, because they may still be
+	// running. Nodes replaces the earlier list.
+	Retain struct{ Nodes []Node }
 	// ExitDone says that this node has finished its hand-over after [ExitStarted].
 	ExitDone struct{}
 )
@@ -106,6 +109,7 @@ func (Leave) input()           {}
 func (DownAt) input()          {}
 func (PrepareShutdown) input() {}
 func (DownNodes) input()       {}
+func (Retain) input()          {}
 func (ExitDone) input()        {}
 
 // Effect is an action that the owner of a [Core] must carry out, in the order returned. It

@@ -1,0 +1,228 @@
+package removal
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// Settings describe how soon a member that is cut off stops itself.
+type Settings struct {
+	Self membership.Node
+	// Pause is the silence that the failure detector accepts, and Timing the wait of the downing strategy.
+	Pause  time.Duration
+	Timing downing.Timing
+	// Skew is how much later than the survivors the losing side of a clean partition may decide. Margin is the
+	// default removal margin, which is at least Skew.
+	Skew, Margin time.Duration
+	// AnswerWithin is how long the leader waits for reports.
+	AnswerWithin time.Duration
+	// LastHeartbeat returns when this node last answered a heartbeat of a member; zero: never.
+	LastHeartbeat func(membership.Node) time.Time
+}
+
+// Input is a [Query], a [Report], or one of the types below.
+type Input interface{ input() }
+
+type (
+	// ViewChanged has this node's current view.
+	ViewChanged struct{ View membership.View }
+	// Stopped says that a member is known to have stopped.
+	Stopped struct{ Node membership.Node }
+	// Tick says that time has passed; see [Guard.Next].
+	Tick struct{}
+)
+
+func (Query) input()       {}
+func (Report) input()      {}
+func (ViewChanged) input() {}
+func (Stopped) input()     {}
+func (Tick) input()        {}
+
+// Effect is one of the types below.
+type Effect interface{ effect() }
+
+type (
+	// Send sends a message to the guard of a member.
+	Send struct {
+		To      membership.Node
+		Message Input
+	}
+	// Retain has all members that this node must not remove if they are Down.
+	Retain struct{ Nodes []membership.Node }
+	// Delayed reports that the removal of a member has to wait, for the log.
+	Delayed struct {
+		Node  membership.Node
+		Until time.Time
+	}
+)
+
+func (Send) effect()    {}
+func (Retain) effect()  {}
+func (Delayed) effect() {}
+
+// Guard is one node's part of the protocol. Every node follows the broken links, because any node may become the
+// leader. A Guard is not safe for concurrent use.
+type Guard struct {
+	Settings
+	view     membership.View
+	broken   []link                        // as in the view's records
+	downed   []*downed                     // the members of the view that are Down
+	stopping map[membership.Node]time.Time // when the stop of a member was confirmed
+	retained []membership.Node
+	effects  []Effect
+}
+
+// link is a report that one member can't reach another.
+type link struct {
+	observer, subject membership.Node
+	since             time.Time
+}
+
+// New returns a guard that has seen no view yet.
+func New(s Settings) *Guard { return &Guard{Settings: s, stopping: map[membership.Node]time.Time{}} }
+
+// Step handles one input, and returns the effects to carry out.
+func (g *Guard) Step(now time.Time, in Input) []Effect {
+	switch in := in.(type) {
+	case ViewChanged:
+		g.setView(now, in.View)
+	case Query:
+		if _, member := g.view.Member(in.From); member {
+			g.send(in.From, g.report(now, in.Subject))
+		}
+	case Report:
+		g.receive(now, in)
+	case Stopped:
+		g.confirm(now, in.Node)
+	}
+	for _, d := range g.downed {
+		g.advance(now, d)
+	}
+	g.retain()
+	effects := g.effects
+	g.effects = nil
+	return effects
+}
+
+// Next returns when a [Tick] is due. The zero time means never.
+func (g *Guard) Next() (next time.Time) {
+	for _, d := range g.downed {
+		if !d.due.IsZero() && (next.IsZero() || d.due.Before(next)) {
+			next = d.due
+		}
+	}
+	return next
+}
+
+func (g *Guard) send(to membership.Node, m Input) { g.effects = append(g.effects, Send{to, m}) }
+
+func (g *Guard) setView(now time.Time, v membership.View) {
+	before := g.view
+	g.view = v
+	g.followLinks(now)
+	g.downed = slices.DeleteFunc(g.downed, func(d *downed) bool { return g.status(d.node) == membership.Removed })
+	for n := range g.stopping { //det:ok what is deleted doesn't depend on the order
+		if g.status(n) == membership.Removed {
+			delete(g.stopping, n)
+		}
+	}
+	for _, m := range v.Members() {
+		if m.Status == membership.Down && g.find(m.Node) == nil {
+			g.downed = append(g.downed, g.newDowned(now, m, before))
+		}
+	}
+}
+
+// followLinks records since when each report of the view has existed. A report of termination doesn't count: the
+// member has either stopped, or reports the observer in turn.
+func (g *Guard) followLinks(now time.Time) {
+	var broken []link
+	for _, r := range g.view.Reachability().Records() {
+		l := link{r.Observer, r.Subject, now}
+		i, known := slices.BinarySearchFunc(g.broken, l, compareLinks)
+		switch {
+		case known:
+			broken = append(broken, g.broken[i])
+		case r.Status == membership.Unreachable:
+			broken = append(broken, l)
+		}
+	}
+	g.broken = broken
+}
+
+func compareLinks(a, b link) int {
+	if a.observer != b.observer {
+		return a.observer.Compare(b.observer)
+	}
+	return a.subject.Compare(b.subject)
+}
+
+func (g *Guard) status(n membership.Node) membership.Status {
+	m, _ := g.view.Member(n)
+	return m.Status
+}
+
+func (g *Guard) find(n membership.Node) *downed {
+	i := slices.IndexFunc(g.downed, func(d *downed) bool { return d.node == n })
+	if i < 0 {
+		return nil
+	}
+	return g.downed[i]
+}
+
+// report returns what this node knows about a member.
+func (g *Guard) report(now time.Time, subject membership.Node) Report {
+	r := Report{From: g.Self, Subject: subject}
+	_, r.Stopping = g.stopping[subject]
+	if at := g.LastHeartbeat(subject); !at.IsZero() {
+		r.Heard, r.Silence = true, max(now.Sub(at), 0)
+	}
+	return r
+}
+
+func (g *Guard) receive(now time.Time, r Report) {
+	if g.status(r.From) == membership.Removed {
+		return
+	}
+	if r.Stopping {
+		g.confirm(now, r.Subject)
+	}
+	if d := g.find(r.Subject); d != nil {
+		d.add(now, r)
+	}
+}
+
+// confirm records the stop of a member, and passes the news to the leader.
+func (g *Guard) confirm(now time.Time, n membership.Node) {
+	if _, known := g.stopping[n]; known || g.status(n) == membership.Removed {
+		return
+	}
+	g.stopping[n] = now
+	if leader, ok := g.view.Leader(); ok && leader.Node != g.Self && leader.Node != n && g.status(n) != membership.Exiting {
+		g.send(leader.Node, g.report(now, n))
+	}
+}
+
+// retain reports the members that must not be removed yet. Members with a broken link are among them before they
+// are downed, because the leader may down and remove a member in one step.
+func (g *Guard) retain() {
+	var nodes []membership.Node
+	for _, l := range g.broken {
+		nodes = append(nodes, l.observer, l.subject)
+	}
+	nodes = slices.DeleteFunc(nodes, func(n membership.Node) bool { return g.status(n) == membership.Down })
+	for _, d := range g.downed {
+		if d.phase != released {
+			nodes = append(nodes, d.node)
+		}
+	}
+	slices.SortFunc(nodes, membership.Node.Compare)
+	nodes = slices.Compact(nodes)
+	if !slices.Equal(nodes, g.retained) {
+		g.retained = nodes
+		g.effects = append(g.effects, Retain{nodes})
+	}
+}

@@ -1,0 +1,193 @@
+package removal
+
+import (
+	"encoding/hex"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
+)
+
+const (
+	ms  = time.Millisecond
+	sec = time.Second
+	// stopsWithin is the time from the last answered heartbeat to the end of the margin, with the defaults.
+	stopsWithin = 10750 * ms
+)
+
+var (
+	start   = time.Unix(1000, 0)
+	a, b, x = membership.Node{Addr: "a:1", UID: 1}, membership.Node{Addr: "b:1", UID: 2}, membership.Node{Addr: "x:1", UID: 3}
+)
+
+// bench has the guard of one node in a cluster of a, b and x.
+type bench struct {
+	*Guard
+	heard    time.Time // this node's last answer to x
+	retained []membership.Node
+	sent     []Send
+}
+
+func newBench(self membership.Node) *bench {
+	n := &bench{}
+	n.Guard = New(Settings{
+		Self: self, Pause: 3 * sec, Skew: 2475 * ms, Margin: 2750 * ms, AnswerWithin: sec,
+		LastHeartbeat: func(membership.Node) time.Time { return n.heard },
+	})
+	n.see(0, membership.Up)
+	return n
+}
+
+func (n *bench) step(at time.Duration, in Input) {
+	n.sent = nil
+	for _, e := range n.Step(start.Add(at), in) {
+		switch e := e.(type) {
+		case Retain:
+			n.retained = e.Nodes
+		case Send:
+			n.sent = append(n.sent, e)
+		}
+	}
+}
+
+// see gives the guard a view with the status of x and the reports.
+func (n *bench) see(at time.Duration, status membership.Status, reports ...[2]membership.Node) {
+	members := []membership.Member{{Node: a, Status: membership.Up, UpNumber: 1}, {Node: b, Status: membership.Up, UpNumber: 2}}
+	if status != membership.Removed {
+		members = append(members, membership.Member{Node: x, Status: status, UpNumber: 3})
+	}
+	n.step(at, ViewChanged{membership.ViewOf(membership.Assemble(1, members, reports...), n.Self)})
+}
+
+func (n *bench) retains(node membership.Node) bool { return slices.Contains(n.retained, node) }
+
+// downedAt returns a leader that has reported x at 4 s, and sees x Down at the time.
+func downedAt(t *testing.T, at time.Duration) *bench {
+	n := newBench(a)
+	n.see(4*sec, membership.Up, [2]membership.Node{a, x})
+	require.True(t, n.retains(x), "the leader may down and remove a member in one step")
+	n.see(at, membership.Down, [2]membership.Node{a, x})
+	require.Equal(t, []Send{{b, Query{a, x}}}, n.sent)
+	require.True(t, n.retains(x))
+	return n
+}
+
+func TestTheRemovalWaitsForTheLastContact(t *testing.T) {
+	for _, c := range []struct {
+		title                string
+		down, heard, removal time.Duration
+	}{
+		{"a crash", 9 * sec, 500 * ms, 9 * sec},
+		{"a crash, and an early decision of an operator", 5 * sec, 500 * ms, 5 * sec},
+		{"a late decision", 20 * sec, 11 * sec, 20 * sec},
+		{"a link broke a little later", 9 * sec, 1500 * ms, 1500*ms + stopsWithin},
+		{"a link broke just before the decision", 9 * sec, 8900 * ms, 8900*ms + stopsWithin},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			n := downedAt(t, c.down)
+			n.step(c.down, Report{From: b, Subject: x, Heard: true, Silence: c.down - c.heard})
+			if c.removal > c.down {
+				require.Equal(t, start.Add(c.removal), n.Next())
+				n.step(c.removal-ms, Tick{})
+				require.True(t, n.retains(x))
+				n.step(c.removal, Tick{})
+			}
+			require.Empty(t, n.retained)
+			require.Zero(t, n.Next())
+		})
+	}
+}
+
+func TestTheLeadersOwnContactCounts(t *testing.T) {
+	n := newBench(a)
+	n.heard = start.Add(8 * sec)
+	n.see(4*sec, membership.Up, [2]membership.Node{x, b})
+	n.see(9*sec, membership.Down, [2]membership.Node{x, b})
+	n.step(9*sec, Report{From: b, Subject: x})
+	require.Equal(t, start.Add(8*sec+stopsWithin), n.Next())
+}
+
+func TestAMemberWithoutBrokenLinksIsNotRetained(t *testing.T) {
+	n := newBench(a)
+	n.heard = start.Add(sec)
+	n.see(sec, membership.Down)
+	require.Empty(t, n.retained)
+	require.Empty(t, n.sent)
+}
+
+func TestAMissingReportDelaysTheRemovalBriefly(t *testing.T) {
+	n := downedAt(t, 9*sec)
+	n.step(9*sec, Report{From: membership.Node{Addr: "stranger:1", UID: 9}, Subject: x, Stopping: true})
+	require.Equal(t, start.Add(10*sec), n.Next())
+	n.step(10*sec, Tick{})
+	require.Empty(t, n.retained)
+}
+
+func TestAConfirmationEndsTheWait(t *testing.T) {
+	waiting := func() *bench {
+		n := downedAt(t, 9*sec)
+		n.step(9*sec, Report{From: b, Subject: x, Heard: true})
+		require.True(t, n.retains(x))
+		return n
+	}
+	t.Run("at once within the margin", func(t *testing.T) {
+		n := waiting()
+		n.step(10*sec, Report{From: b, Subject: x, Stopping: true})
+		require.Empty(t, n.retained)
+	})
+	t.Run("after time for stopping, if the margin is over", func(t *testing.T) {
+		n := waiting()
+		n.step(14*sec, Stopped{x})
+		require.Equal(t, start.Add(14275*ms), n.Next())
+		n.step(14275*ms, Tick{})
+		require.Empty(t, n.retained)
+		n.see(15*sec, membership.Removed)
+		require.Empty(t, n.downed)
+		require.Empty(t, n.stopping)
+	})
+}
+
+func TestAMemberReportsToTheLeader(t *testing.T) {
+	n := newBench(b)
+	n.heard = start.Add(8 * sec)
+	n.see(4*sec, membership.Up, [2]membership.Node{b, x})
+	n.see(9*sec, membership.Down, [2]membership.Node{b, x})
+	require.Empty(t, n.sent, "only the leader asks")
+	require.True(t, n.retains(x), "this node may become the leader")
+	n.step(9*sec, Query{a, x})
+	require.Equal(t, []Send{{a, Report{From: b, Subject: x, Heard: true, Silence: sec}}}, n.sent)
+	n.step(10*sec, Report{From: x, Subject: x, Stopping: true})
+	require.Equal(t, []Send{{a, Report{From: b, Subject: x, Heard: true, Silence: 2 * sec, Stopping: true}}}, n.sent)
+}
+
+func TestWireForms(t *testing.T) {
+	query, err := Query{a, x}.AppendWire(codec.Scope{}, nil)
+	require.NoError(t, err)
+	require.Equal(t, "0c03613a310000000000000001"+"0c03783a310000000000000003", hex.EncodeToString(query))
+	report, err := Report{From: a, Subject: x, Heard: true, Silence: 5, Stopping: true}.AppendWire(codec.Scope{}, nil)
+	require.NoError(t, err)
+	require.Equal(t, hex.EncodeToString(query)+"010a01", hex.EncodeToString(report))
+}
+
+func FuzzMessages(f *testing.F) {
+	seed, _ := Report{From: a, Subject: x, Heard: true, Silence: sec}.AppendWire(codec.Scope{}, nil)
+	f.Add(seed)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var query Query
+		queryErr := query.DecodeWire(codec.Scope{}, data)
+		var report, again Report
+		if report.DecodeWire(codec.Scope{}, data) != nil {
+			return
+		}
+		require.NoError(t, queryErr, "a report begins like a query")
+		require.Equal(t, Query{report.From, report.Subject}, query)
+		encoded, err := report.AppendWire(codec.Scope{}, nil)
+		require.NoError(t, err)
+		require.NoError(t, again.DecodeWire(codec.Scope{}, encoded))
+		require.Equal(t, report, again)
+	})
+}
