@@ -1,0 +1,151 @@
+package proof
+
+import (
+	"encoding/hex"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
+)
+
+var start = time.Unix(1000, 0)
+
+// node returns a node whose place on the ring follows the alphabet.
+func node(name rune) membership.Node {
+	return membership.Node{Addr: string(name) + ":1", UID: uint64(name)}
+}
+
+// bench has the tally of node a.
+type bench struct {
+	*Tally
+	proven string
+	sent   []Send
+}
+
+func newBench(monitoredBy int, members string) *bench {
+	n := &bench{Tally: New(Settings{Self: node('a'), MonitoredBy: monitoredBy, RepeatEvery: time.Second})}
+	n.see(members)
+	return n
+}
+
+func (n *bench) step(at time.Duration, in Input) {
+	n.sent = nil
+	for _, e := range n.Step(start.Add(at), in) {
+		switch e := e.(type) {
+		case Proven:
+			n.proven += e.Node.Addr[:1]
+		case Send:
+			n.sent = append(n.sent, e)
+		}
+	}
+}
+
+// see gives the tally a view. In members, "b+" is joining and "b-" is Down.
+func (n *bench) see(members string) {
+	statuses := map[string]membership.Status{"": membership.Up, "+": membership.Joining, "-": membership.Down}
+	var all []membership.Member
+	for word := range strings.FieldsSeq(members) {
+		all = append(all, membership.Member{Node: node(rune(word[0])), Status: statuses[word[1:]]})
+	}
+	n.step(0, ViewChanged{membership.ViewOf(membership.Assemble(1, all), n.Self)})
+}
+
+// notices delivers notices such as "bc": the lifeline of b to c has ended.
+func (n *bench) notices(list string) {
+	for word := range strings.FieldsSeq(list) {
+		from, subject := node(rune(word[0])), node(rune(word[1]))
+		if from == n.Self {
+			n.step(0, LifelineEnded{subject})
+			continue
+		}
+		n.step(0, Notice{From: from, Subject: subject})
+	}
+}
+
+func TestProofNeedsAllRemainingMonitors(t *testing.T) {
+	for _, c := range []struct {
+		title                    string
+		monitoredBy              int
+		members, notices, proven string
+	}{
+		{"all monitors", 9, "a b c d", "ad bd cd", "d"},
+		{"one monitor is silent", 9, "a b c d", "ad bd", ""},
+		{"a repeated notice counts once", 9, "a b c d", "ad bd bd", ""},
+		{"the only other member", 9, "a b", "ab", "b"},
+		{"joining and downed monitors aren't awaited", 9, "a b+ c- d", "ad", "d"},
+		{"a joining monitor alone proves nothing", 1, "a b+ c", "bc", ""},
+		{"only the predecessors on the ring monitor", 2, "a b c d e", "ce de", "e"},
+		{"other members can't stand in for a monitor", 2, "a b c d e", "ae be de", ""},
+		{"two processes end together", 9, "a b c d e", "ad bd cd ae be ce", "de"},
+		{"a monitor is excused only by its own proof", 9, "a b c d e", "ad bd cd ae", ""},
+		{"two members report only each other", 1, "a b c", "bc cb", ""},
+		{"nobody proves the death of this node", 9, "a b c", "ba ca", ""},
+		{"a stranger is ignored", 9, "a b", "zb", ""},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			n := newBench(c.monitoredBy, c.members)
+			n.notices(c.notices)
+			require.Equal(t, c.proven, n.proven)
+			require.Len(t, n.Dead(), len(c.proven))
+		})
+	}
+}
+
+func TestTheMonitorsAreThoseOfTheFirstNotice(t *testing.T) {
+	n := newBench(2, "a b c d e")
+	n.notices("de")
+	require.Empty(t, n.proven)
+	n.see("a b d e")
+	require.Equal(t, "e", n.proven, "b has become a monitor too late for a lifeline")
+}
+
+func TestNoticesAreRepeatedUntilTheRemoval(t *testing.T) {
+	n := newBench(9, "a b c")
+	n.notices("ac")
+	want := []Send{{node('b'), Notice{From: node('a'), Subject: node('c')}}}
+	require.Equal(t, want, n.sent)
+	require.Equal(t, start.Add(time.Second), n.Next())
+	n.step(time.Second, Tick{})
+	require.Equal(t, want, n.sent)
+	n.see("a b")
+	n.step(2*time.Second, Tick{})
+	require.Empty(t, n.sent)
+	require.Zero(t, n.Next())
+	require.Empty(t, n.subjects)
+}
+
+func TestTheDecidingNodeSharesItsProof(t *testing.T) {
+	n := newBench(9, "a b c d-")
+	n.step(0, Notice{From: node('d'), Subject: node('c'), Proven: true})
+	n.step(0, Notice{From: node('b'), Subject: node('z'), Proven: true})
+	require.Empty(t, n.proven, "neither from a downed member, nor about a stranger")
+	n.step(0, Notice{From: node('b'), Subject: node('c'), Proven: true})
+	require.Equal(t, "c", n.proven)
+	n.step(0, Downing{n.Dead()})
+	require.Equal(t, []Send{{node('b'), Notice{From: node('a'), Subject: node('c'), Proven: true}}}, n.sent)
+}
+
+func TestWireForm(t *testing.T) {
+	encoded, err := Notice{From: node('a'), Subject: node('b'), Proven: true}.AppendWire(codec.Scope{}, nil)
+	require.NoError(t, err)
+	require.Equal(t, "0c03613a310000000000000061"+"0c03623a310000000000000062"+"01", hex.EncodeToString(encoded))
+}
+
+func FuzzNotice(f *testing.F) {
+	seed, _ := Notice{From: node('a'), Subject: node('b')}.AppendWire(codec.Scope{}, nil)
+	f.Add(seed)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var notice, again Notice
+		if notice.DecodeWire(codec.Scope{}, data) != nil {
+			return
+		}
+		encoded, err := notice.AppendWire(codec.Scope{}, nil)
+		require.NoError(t, err)
+		require.NoError(t, again.DecodeWire(codec.Scope{}, encoded))
+		require.Equal(t, notice, again)
+	})
+}

@@ -1,0 +1,212 @@
+package proof
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// Settings configure a [Tally].
+type Settings struct {
+	Self membership.Node
+	// MonitoredBy is the number of monitors of each member.
+	MonitoredBy int
+	// RepeatEvery is the time between two notices about one member.
+	RepeatEvery time.Duration
+}
+
+// Input is a [Notice] or one of the types below.
+type Input interface{ input() }
+
+type (
+	// ViewChanged has this node's current view.
+	ViewChanged struct{ View membership.View }
+	// LifelineEnded says that this node's lifeline to a member has ended without notice.
+	LifelineEnded struct{ Node membership.Node }
+	// Downing says that this node downs members because they are proven dead.
+	Downing struct{ Nodes []membership.Node }
+	// Tick says that time has passed; see [Tally.Next].
+	Tick struct{}
+)
+
+func (Notice) input()        {}
+func (ViewChanged) input()   {}
+func (LifelineEnded) input() {}
+func (Downing) input()       {}
+func (Tick) input()          {}
+
+// Effect is one of the types below.
+type Effect interface{ effect() }
+
+type (
+	// Send sends a notice to the tally of a member.
+	Send struct {
+		To     membership.Node
+		Notice Notice
+	}
+	// Proven says that the process of a node has ended. The node may have been removed already.
+	Proven struct{ Node membership.Node }
+)
+
+func (Send) effect()   {}
+func (Proven) effect() {}
+
+// Tally counts the notices on one node. It is not safe for concurrent use.
+type Tally struct {
+	Settings
+	view     membership.View
+	subjects []*subject
+	repeatAt time.Time
+	effects  []Effect
+}
+
+// subject is a member about which a notice has arrived.
+type subject struct {
+	node     membership.Node
+	monitors []membership.Node // at the time of the first notice: later monitors have had no lifeline
+	noticed  []membership.Node // the senders of notices
+	proven   bool
+}
+
+// New returns a tally that has seen no view yet.
+func New(s Settings) *Tally { return &Tally{Settings: s} }
+
+// Step handles one input, and returns the effects to carry out.
+func (t *Tally) Step(now time.Time, in Input) []Effect {
+	switch in := in.(type) {
+	case ViewChanged:
+		t.view = in.View
+	case LifelineEnded:
+		t.receive(Notice{From: t.Self, Subject: in.Node})
+		t.repeatAt = now
+	case Notice:
+		t.receive(in)
+	case Downing:
+		for _, n := range in.Nodes {
+			t.broadcast(Notice{From: t.Self, Subject: n, Proven: true})
+		}
+	}
+	t.conclude()
+	t.subjects = slices.DeleteFunc(t.subjects, func(s *subject) bool { return t.status(s.node) == membership.Removed })
+	t.repeat(now)
+	effects := t.effects
+	t.effects = nil
+	return effects
+}
+
+// Next returns when a [Tick] is due. The zero time means never.
+func (t *Tally) Next() time.Time { return t.repeatAt }
+
+// Dead returns the members of the view that are proven dead.
+func (t *Tally) Dead() (nodes []membership.Node) {
+	for _, s := range t.subjects {
+		if s.proven {
+			nodes = append(nodes, s.node)
+		}
+	}
+	return nodes
+}
+
+func (t *Tally) status(n membership.Node) membership.Status {
+	m, _ := t.view.Member(n)
+	return m.Status
+}
+
+func (t *Tally) receive(m Notice) {
+	sender := t.status(m.From)
+	if sender == membership.Removed || sender == membership.Down || m.Subject == t.Self || m.Subject == m.From {
+		return
+	}
+	if t.status(m.Subject) == membership.Removed {
+		if m.Proven && t.view.Buried(m.Subject) { // the gossip has overtaken the notice
+			t.effects = append(t.effects, Proven{m.Subject})
+		}
+		return
+	}
+	s := t.subjectOf(m.Subject)
+	switch {
+	case m.Proven:
+		t.prove(s)
+	case !slices.Contains(s.noticed, m.From):
+		s.noticed = append(s.noticed, m.From)
+	}
+}
+
+// subjectOf returns the record of a member, which it adds if necessary.
+func (t *Tally) subjectOf(n membership.Node) *subject {
+	if i := slices.IndexFunc(t.subjects, func(s *subject) bool { return s.node == n }); i >= 0 {
+		return t.subjects[i]
+	}
+	s := &subject{node: n}
+	ring := membership.Assemble(t.view.Created, t.view.Members()) // without reports, which add temporary monitors
+	for _, m := range t.view.Members() {
+		if slices.Contains(membership.HeartbeatTargets(membership.ViewOf(ring, m.Node), t.MonitoredBy), n) {
+			s.monitors = append(s.monitors, m.Node)
+		}
+	}
+	t.subjects = append(t.subjects, s)
+	return s
+}
+
+// conclude proves the largest group of subjects whose monitors outside the group have all sent a notice. Processes that
+// end together, as on one machine, can't send notices about each other.
+func (t *Tally) conclude() {
+	group := slices.Clone(t.subjects)
+	for {
+		i := slices.IndexFunc(group, func(s *subject) bool { return !s.proven && !t.isUnanimous(s, group) })
+		if i < 0 {
+			break
+		}
+		group = slices.Delete(group, i, i+1)
+	}
+	for _, s := range group {
+		t.prove(s)
+	}
+}
+
+// isUnanimous reports whether monitors remain outside the group, and all have sent a notice about s.
+func (t *Tally) isUnanimous(s *subject, group []*subject) bool {
+	remaining := 0
+	for _, n := range s.monitors {
+		status := t.status(n)
+		counts := status.IsUp() || status == membership.Leaving
+		if !counts || slices.ContainsFunc(group, func(o *subject) bool { return o.node == n }) {
+			continue
+		}
+		if !slices.Contains(s.noticed, n) {
+			return false
+		}
+		remaining++
+	}
+	return remaining > 0
+}
+
+func (t *Tally) prove(s *subject) {
+	if !s.proven {
+		s.proven = true
+		t.effects = append(t.effects, Proven{s.node})
+	}
+}
+
+// repeat sends this node's notices if they are due.
+func (t *Tally) repeat(now time.Time) {
+	if t.repeatAt.IsZero() || now.Before(t.repeatAt) {
+		return
+	}
+	t.repeatAt = time.Time{}
+	for _, s := range t.subjects {
+		if slices.Contains(s.noticed, t.Self) {
+			t.broadcast(Notice{From: t.Self, Subject: s.node})
+			t.repeatAt = now.Add(t.RepeatEvery)
+		}
+	}
+}
+
+func (t *Tally) broadcast(m Notice) {
+	for _, to := range t.view.Members() {
+		if to.Node != t.Self && to.Node != m.Subject && to.Status != membership.Down {
+			t.effects = append(t.effects, Send{to.Node, m})
+		}
+	}
+}
