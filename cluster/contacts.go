@@ -22,6 +22,8 @@ type contacts struct {
 	// they don't do so by themselves.
 	deadAfter time.Duration
 	at        opaque.Map // membership.Node → time.Time
+	// heartbeats has when this node last answered each member.
+	heartbeats opaque.Map // membership.Node → time.Time
 
 	last [16]struct { // heartbeats sent, by seq; owned by the heartbeat actor's turn
 		seq uint64
@@ -52,6 +54,28 @@ func (c *contacts) keep(nodes []membership.Node) {
 	c.at.Range(func(n, _ any) bool { //det:ok what is deleted doesn't depend on the order
 		if !still[n.(membership.Node)] {
 			c.at.Delete(n)
+		}
+		return true
+	})
+}
+
+// answering records that this node answers a heartbeat of a member.
+func (c *contacts) answering(n membership.Node) { c.heartbeats.Store(n, c.clock.Now()) }
+
+// lastHeartbeat returns when this node last answered a heartbeat of a member; zero: never.
+func (c *contacts) lastHeartbeat(n membership.Node) time.Time {
+	at, ok := c.heartbeats.Load(n)
+	if !ok {
+		return time.Time{}
+	}
+	return at.(time.Time)
+}
+
+// keepMembers forgets the heartbeats of nodes that aren't members.
+func (c *contacts) keepMembers(v membership.View) {
+	c.heartbeats.Range(func(n, _ any) bool { //det:ok what is deleted doesn't depend on the order
+		if _, member := v.Member(n.(membership.Node)); !member {
+			c.heartbeats.Delete(n)
 		}
 		return true
 	})

@@ -9,8 +9,12 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
+	"github.com/troupe-go/troupe/cluster/internal/proof"
+	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -24,6 +28,8 @@ type daemon struct {
 	c                 *Cluster
 	core              *membership.Core
 	downer            *downer
+	remover           remover
+	prover            *prover
 	admitter          admitter
 	cfg               Config
 	heartbeats        actor.PID
@@ -67,7 +73,11 @@ func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 		return nil, err
 	}
 	var err error
-	if d.downer, err = newDowner(c, core); err != nil {
+	d.remover = newRemover(c, d.step)
+	if d.prover, err = newProver(c, d.proven); err != nil {
+		return nil, err
+	}
+	if d.downer, err = newDowner(c, core, d.prover); err != nil {
 		return nil, err
 	}
 	d.downer.step, d.downer.arm = d.step, d.arm
@@ -89,6 +99,8 @@ func (d *daemon) PreStart(ctx *actor.Context) error {
 	actor.Subscribe[remote.NotConnected](d.c.sys, ctx.Self())
 	actor.Subscribe[remote.Connected](d.c.sys, ctx.Self())
 	actor.Subscribe[remote.ConnectionLost](d.c.sys, ctx.Self())
+	actor.Subscribe[ended.Departure](d.c.sys, ctx.Self())
+	actor.Subscribe[lifeline.Ended](d.c.sys, ctx.Self())
 	ctx.EveryKey(compareDue{}, compareEvery, compareDue{})
 	if !d.cfg.waits() {
 		d.step(ctx, membership.Start{})
@@ -128,7 +140,11 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	case tick:
 		d.tickAt = time.Time{}
 		d.stepZones(ctx, d.zones.Tick(ctx.Now()))
+		d.prover.apply(ctx, proof.Tick{})
+		d.remover.apply(ctx, removal.Tick{})
 		d.step(ctx, membership.Tick{})
+	case removal.Input, proof.Notice, ended.Departure, lifeline.Ended:
+		d.receiveEvidence(ctx)
 	case remote.NotConnected:
 		d.notConnected(ctx, m)
 	case zoneLinksBroken:
@@ -195,6 +211,33 @@ func (d *daemon) decided(ctx *actor.Context, e admission.Decision) {
 	}
 }
 
+// receiveEvidence handles a message about whether a member is still running.
+func (d *daemon) receiveEvidence(ctx *actor.Context) {
+	if d.over {
+		return
+	}
+	switch m := ctx.Message().(type) {
+	case removal.Input:
+		d.remover.apply(ctx, m)
+	case ended.Departure:
+		d.remover.apply(ctx, removal.Stopped{Node: m.Node})
+	case proof.Notice:
+		d.prover.apply(ctx, m)
+	case lifeline.Ended:
+		d.prover.apply(ctx, proof.LifelineEnded{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
+	}
+	d.resolve(ctx)
+}
+
+// proven handles the proof that the process of a node has ended. Subscribers that have seen the removal already
+// learn from another change that the removal margin is over.
+func (d *daemon) proven(ctx *actor.Context, n membership.Node) {
+	if _, member := d.c.State().Member(n); !member {
+		d.tell(Change{View: d.c.State()})
+	}
+	d.remover.apply(ctx, removal.Stopped{Node: n})
+}
+
 // notConnected passes a failed connection to the core, the admission, and the check of the links to other zones.
 func (d *daemon) notConnected(ctx *actor.Context, m remote.NotConnected) {
 	if !d.over && slices.ContainsFunc(d.others, func(z membership.Zone) bool { _, ok := z.State.At(m.Addr); return ok }) {
@@ -250,6 +293,20 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 		d.carryOut(ctx, e)
 	}
 	d.converged(ctx.Now())
+	if !d.core.Ended() && slices.ContainsFunc(effects, isChange) {
+		d.prover.setView(ctx, d.core.View())
+		d.remover.apply(ctx, removal.ViewChanged{View: d.core.View()})
+	}
+	d.resolve(ctx)
+}
+
+func isChange(e membership.Effect) bool {
+	_, changed := e.(membership.Changed)
+	return changed
+}
+
+// resolve makes the downing decision that is due, and sets the timer.
+func (d *daemon) resolve(ctx *actor.Context) {
 	if !d.core.Ended() && d.downer.update(ctx) {
 		return
 	}
@@ -259,7 +316,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 // arm sets the timer for whatever is due next.
 func (d *daemon) arm(ctx *actor.Context) {
 	next := d.core.Next()
-	for _, at := range []time.Time{d.downer.resolver.Next(), d.zones.Next()} {
+	for _, at := range []time.Time{d.downer.resolver.Next(), d.zones.Next(), d.remover.next(), d.prover.next()} {
 		if !at.IsZero() && (next.IsZero() || at.Before(next)) && !d.core.Ended() {
 			next = at
 		}
@@ -376,6 +433,9 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	// must not find it free.
 	logEvent(ctx, event)
 	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
+	if reason == membership.Downed {
+		d.remover.announceStop(d.core.View())
+	}
 	d.c.ended.Open()
 	d.c.settled.Open()
 	d.c.exiting.Open()

@@ -58,6 +58,7 @@ package cluster
 // defaults), margin.go (how long a losing side may take), ready.go, events.go, command.go, admin.go,
 // wire.go, leave.go, heartbeat_state.go, suspicion_state.go, suspector.go, zonelinks.go and heartbeat_actor.go (failure detection),
 // presence.go (a second cluster isn't ready), comparison.go and
-// comparer.go (settings that nodes must share), downing.go, admission.go,
+// comparer.go (settings that nodes must share), remover.go (downed members that may still run),
+// prover.go (proof of death), downing.go, admission.go,
 // daemon.go (drives the membership core),
 // start.go, runner.go.

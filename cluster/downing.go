@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/internal/proof"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/opaque"
@@ -19,14 +20,15 @@ type downer struct {
 	c        *Cluster
 	core     *membership.Core
 	resolver *downing.Resolver
+	prover   *prover
 	lease    *owner.Client // nil if the cluster has no lease
 	// step passes an input to the membership core; arm sets the daemon's timer.
 	step func(*actor.Context, membership.Input)
 	arm  func(*actor.Context)
 }
 
-func newDowner(c *Cluster, core *membership.Core) (d *downer, err error) {
-	d = &downer{c: c, core: core, resolver: downing.NewResolver(c.cfg.downing())}
+func newDowner(c *Cluster, core *membership.Core, p *prover) (d *downer, err error) {
+	d = &downer{c: c, core: core, prover: p, resolver: downing.NewResolver(c.cfg.downing())}
 	if l := c.cfg.Lease; l.Store != nil {
 		d.lease, err = owner.NewClient(c.sys, l.Store, l.settings(c.Scope(), c.self))
 	}
@@ -35,23 +37,61 @@ func newDowner(c *Cluster, core *membership.Core) (d *downer, err error) {
 
 // update passes the current view to the resolver, and reports whether any node was declared dead.
 func (d *downer) update(ctx *actor.Context) bool {
+	dead := d.prover.dead()
+	if d.markEnded(ctx, dead) || d.decide(ctx, d.resolver.StepEnded(d.core.View(), dead)) {
+		return true
+	}
 	return d.decide(ctx, d.resolver.Step(ctx.Now(), d.core.View()))
+}
+
+// markEnded lets the leader report a downed member that is proven dead as terminated, because only an unreachable
+// member is removed. A report about a member that isn't Down would start the wait of a losing side early.
+func (d *downer) markEnded(ctx *actor.Context, dead []membership.Node) bool {
+	v := d.core.View()
+	for _, n := range dead {
+		m, _ := v.Member(n)
+		if m.Status != membership.Down || len(v.AccusedBy(n)) > 0 || v.Reachability().Status(v.Self, n) == membership.Terminated {
+			continue
+		}
+		if leader, ok := v.Leader(); ok && leader.Node == v.Self {
+			d.step(ctx, membership.Quarantined{Node: n})
+			return true
+		}
+	}
+	return false
 }
 
 // decide carries out a decision of the resolver, and reports whether it declared any node dead.
 func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
 	switch {
 	case decision.Verdict == downing.AskLease:
-		d.report(ctx, decision, "members have been cut off for too long; the lease decides who goes on")
+		d.report(ctx, decision, d.cause(decision)+"; the lease decides who goes on")
 		d.acquireLease(ctx, decision.Down)
 	case decision.Verdict == downing.FreeLease:
 		d.releaseLease(ctx)
 	case len(decision.Down) > 0:
-		d.report(ctx, decision, "members have been cut off for too long")
+		d.report(ctx, decision, d.cause(decision))
+		if d.isProven(decision) {
+			d.prover.apply(ctx, proof.Downing{Nodes: decision.Down})
+		}
 		d.step(ctx, membership.DownNodes{Nodes: decision.Down})
 		return true
 	}
 	return false
+}
+
+// isProven reports whether a decision downs only members that are proven dead.
+func (d *downer) isProven(decision downing.Decision) bool {
+	dead := d.prover.dead()
+	return len(dead) > 0 && !slices.ContainsFunc(decision.Down, func(n membership.Node) bool { return !slices.Contains(dead, n) })
+}
+
+// cause says why a decision was due, for the log.
+func (d *downer) cause(decision downing.Decision) string {
+	if d.isProven(decision) {
+		return "members are proven dead"
+	}
+	return "members have been cut off for too long"
 }
 
 func (d *downer) report(ctx *actor.Context, decision downing.Decision, text string) {

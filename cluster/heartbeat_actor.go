@@ -92,6 +92,9 @@ func (h *heartbeatActor) answer(m heartbeat) {
 	case m.Seq == probeSeq:
 		h.c.refTo(m.From, daemonPath).Tell(admission.ProbeAck{From: h.c.self})
 	default:
+		if _, member := h.state.view.Member(m.From); member {
+			h.c.contacts.answering(m.From)
+		}
 		h.c.refTo(m.From, heartbeatPath).Tell(heartbeatAck{h.c.self, m.Seq})
 	}
 }
@@ -102,6 +105,7 @@ func (h *heartbeatActor) viewChanged(ctx *actor.Context, v membership.View) {
 	before := h.state.active()
 	h.state.setView(ctx.Now(), v)
 	h.c.contacts.keep(h.state.active())
+	h.c.contacts.keepMembers(v)
 	var fresh []membership.Node
 	for _, n := range h.state.active() {
 		if !slices.Contains(before, n) {

@@ -29,10 +29,12 @@ type lag struct {
 
 func (l lag) sum() time.Duration { return l.detector + l.gossip + l.lease }
 
+func (l lag) defaultMargin() time.Duration { return max(marginDefault, l.sum()) }
+
 func (l lag) margin(want time.Duration) (time.Duration, error) {
 	switch {
 	case want == 0:
-		return max(marginDefault, l.sum()), nil
+		return l.defaultMargin(), nil
 	case want < l.sum() && !l.off:
 		return 0, fmt.Errorf("RemovalMargin %v: the side that loses a partition may stop up to %v after it was declared dead (%v by Heartbeat, %v by Membership.GossipEvery, %v by the lease of Downing), "+
 			"and until then an entity could run on both: raise RemovalMargin to that, leave it 0 for a margin that suits, or lower Heartbeat.Every, ReapEvery and FirstAnswer", want, l.sum(), l.detector, l.gossip, l.lease)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
+	"github.com/troupe-go/troupe/cluster/internal/proof"
+	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
@@ -35,6 +37,8 @@ func register(reg *codec.Registry, zones bool) error {
 		inZones,
 		membership.Register(reg),
 		admission.Register(reg),
+		removal.Register(reg),
+		proof.Register(reg),
 		audit.Register(reg),
 		registerCommands(reg),
 		codec.Register[profile](reg, "troupe.cluster.Profile.v1", codec.PermissionMember, codec.HighPriority),

@@ -1,14 +1,11 @@
 package simtest
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -19,10 +16,7 @@ import (
 //	      shards elsewhere
 //
 // A process that doesn't know yet that it is Up runs none. A process that was paused
-// meanwhile is excused. While chaos cuts single links, cuts one direction only, lets links
-// hang, or splits the nodes in another way soon after the last partition, a process may
-// take longer by the time to detect a failure and by StableAfter, as
-// docs/concepts/split-brain.md derives. The process that declared the other dead must still
+// meanwhile is excused. The process that declared the other dead must still
 // be running and in the cluster when the time is up: one that goes down itself starts nothing.
 // Nor does one that hasn't removed the other yet, so the check waits for that.
 //
@@ -31,7 +25,6 @@ type Downed struct {
 	w        *World
 	known    map[condemnation]bool
 	due      []sentence // ordered by time
-	later    []sentence // those of due that got unevenDelay on top, in the same order
 	expired  []sentence // their time is up; they wait for the removal of their victim
 	declared int
 	err      error
@@ -100,18 +93,10 @@ func (w *World) processOf(n membership.Node) *process {
 
 // Check implements Checker.
 func (d *Downed) Check(w *World) error {
-	if len(d.due)+len(d.later)+len(d.expired) == 0 {
+	if len(d.due)+len(d.expired) == 0 {
 		return d.err
 	}
 	for s := range overdue(&d.due, w.Elapsed()) {
-		if w.unevenUntil > 0 && w.unevenUntil+hiddenFor > s.from {
-			s.until += unevenDelay(s.by.config, len(w.nodes))
-			d.later = append(d.later, s)
-		} else {
-			d.expired = append(d.expired, s)
-		}
-	}
-	for s := range overdue(&d.later, w.Elapsed()) {
 		d.expired = append(d.expired, s)
 	}
 	d.expired = slices.DeleteFunc(d.expired, d.judge)
@@ -143,18 +128,6 @@ func (d *Downed) judge(s sentence) bool {
 	d.err = fmt.Errorf("SB-5: %s declared %v dead at %v, which doesn't know so %v later, when what ran on it is started elsewhere",
 		s.by.node.name, s.dead, s.from, w.Elapsed()-s.from)
 	return true
-}
-
-// unevenDelay returns how much later than the margin a process may know that it is out, if
-// single links break around it. At worst its last link to the survivors breaks before their
-// verdict has passed. It has to notice that, and then waits as any side that can't win.
-func unevenDelay(cfg cluster.Config, members int) time.Duration {
-	var timing downing.Timing
-	if cfg.Downing != nil {
-		timing = cfg.Downing.Timing()
-	}
-	detection := cmp.Or(cfg.Heartbeat.AcceptablePause, 3*time.Second) + 2*cmp.Or(cfg.Heartbeat.Every, 500*time.Millisecond)
-	return detection + timing.OrDefaults(members).StableAfter
 }
 
 // marginDefault is the margin for a process without a cluster, as in tests of the oracle.

@@ -293,12 +293,9 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 }
 
 func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
-	script := func(removedAfter, knowsAfter time.Duration, uneven bool) func(w *World) {
+	script := func(removedAfter, knowsAfter time.Duration) func(w *World) {
 		return func(w *World) {
 			a, b := w.Node("a"), w.Node("b")
-			if uneven {
-				w.unevenUntil = time.Second
-			}
 			view := func(self *Node, other membership.Status) membership.View {
 				first := membership.Member{Node: membership.Node{Addr: a.Addr(), UID: a.UID()}, Status: membership.Up, UpNumber: 1}
 				second := membership.Member{Node: membership.Node{Addr: b.Addr(), UID: b.UID()}, Status: other, UpNumber: 2}
@@ -323,13 +320,10 @@ func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
 			w.Run(time.Millisecond)
 		}
 	}
-	Run(t, 1, script(0, marginDefault-100*time.Millisecond, false))
-	require.Contains(t, failing(t, script(0, marginDefault+100*time.Millisecond, false)), "SB-5: a declared b")
-	Run(t, 1, script(8*time.Second, 7900*time.Millisecond, false))
-	require.Contains(t, failing(t, script(8*time.Second, 8100*time.Millisecond, false)), "SB-5: a declared b", "a late removal gives no new margin")
-	const unevenBound = 11750 * time.Millisecond // as in docs/concepts/split-brain.md
-	Run(t, 1, script(0, unevenBound-100*time.Millisecond, true))
-	require.Contains(t, failing(t, script(0, unevenBound+100*time.Millisecond, true)), "SB-5: a declared b")
+	Run(t, 1, script(0, marginDefault-100*time.Millisecond))
+	require.Contains(t, failing(t, script(0, marginDefault+100*time.Millisecond)), "SB-5: a declared b")
+	Run(t, 1, script(8*time.Second, 7900*time.Millisecond))
+	require.Contains(t, failing(t, script(8*time.Second, 8100*time.Millisecond)), "SB-5: a declared b", "a late removal gives no new margin")
 }
 
 // A process that still holds resources when its work is done fails the seed, unless the

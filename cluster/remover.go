@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/internal/removal"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// remover drives the guard that delays the removal of downed members; see package removal. It runs on the turn of
+// the cluster daemon.
+type remover struct {
+	c     *Cluster
+	guard *removal.Guard // nil if no node ever stops itself
+	// step passes an input to the membership core.
+	step func(*actor.Context, membership.Input)
+}
+
+// reportsWithin is how long the leader waits for reports. It is shorter than the default removal margin, so a member that
+// sends none doesn't delay a failover.
+const reportsWithin = time.Second
+
+func newRemover(c *Cluster, step func(*actor.Context, membership.Input)) remover {
+	r := remover{c: c, step: step}
+	lag := c.cfg.lag()
+	if lag.off {
+		return r
+	}
+	r.guard = removal.New(removal.Settings{
+		Self: c.self, Pause: c.cfg.Heartbeat.AcceptablePause, Timing: c.cfg.downing().Timing(),
+		Skew: lag.sum(), Margin: lag.defaultMargin(), AnswerWithin: reportsWithin, LastHeartbeat: c.contacts.lastHeartbeat,
+	})
+	return r
+}
+
+// apply passes an input to the guard, and carries out the effects.
+func (r remover) apply(ctx *actor.Context, in removal.Input) {
+	if r.guard == nil {
+		return
+	}
+	for _, e := range r.guard.Step(ctx.Now(), in) {
+		switch e := e.(type) {
+		case removal.Send:
+			r.c.refTo(e.To, daemonPath).Tell(e.Message)
+		case removal.Retain:
+			r.step(ctx, membership.Retain{Nodes: e.Nodes})
+		case removal.Delayed:
+			ctx.Log().Warn().Stringer("node", e.Node).Stringer("for", e.Until.Sub(ctx.Now()).Round(time.Millisecond)).
+				Msg("a downed member was heard recently and may still be running; its removal and failover wait until it has stopped")
+		}
+	}
+}
+
+// next returns when the guard needs a tick; zero: never.
+func (r remover) next() time.Time {
+	if r.guard == nil {
+		return time.Time{}
+	}
+	return r.guard.Next()
+}
+
+// announceStop tells the members that receive this node's heartbeats that this node knows of its end.
+func (r remover) announceStop(v membership.View) {
+	if r.guard == nil {
+		return
+	}
+	for _, n := range membership.HeartbeatTargets(v, r.c.cfg.Heartbeat.MonitoredBy) {
+		r.c.refTo(n, daemonPath).Tell(removal.Report{From: r.c.self, Subject: r.c.self, Stopping: true})
+	}
+}
