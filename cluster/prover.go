@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -94,6 +95,7 @@ func (p *prover) next() time.Time {
 	return p.tally.Next()
 }
 
+// keeperOf returns the keeper that remoting has registered.
 func keeperOf(sys *actor.System) (lifeline.Keeper, error) {
-	return actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return nil, actor.ErrStopped })
+	return actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
 }

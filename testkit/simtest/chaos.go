@@ -41,7 +41,6 @@ type chaos struct {
 	r      *rand.Rand // draws from source
 	nodes  []*Node
 	on     bool
-	split  time.Duration // until then, the nodes are split in two groups, or have just been
 }
 
 // counted is a source of random numbers that knows its position.
@@ -141,14 +140,12 @@ func (c *chaos) inject(f family) {
 func (c *chaos) oneWay() {
 	a, b := c.sides()
 	d := c.upTo(c.w.swarm.CutMax)
-	c.uneven(d)
 	c.cutFor(d, oneWay(across(a, b)), "one-way cut %v -> %v", a, b)
 }
 
 func (c *chaos) clog() {
 	a, b := c.pair()
 	until := c.upTo(4 * time.Second)
-	c.uneven(until)
 	c.w.fault("", "clog %v -> %v for %v", a, b, brief(until))
 	c.w.disturb(c.w.net.link(a, b), until)
 	c.w.net.link(a, b).clogged = c.w.now + int64(until)
@@ -157,7 +154,6 @@ func (c *chaos) clog() {
 func (c *chaos) refuse() {
 	a, b := c.pair()
 	d, healed := c.upTo(c.w.swarm.CutMax), c.w.net.healed
-	c.uneven(d)
 	c.w.fault("", "%v refuses connections of %v for %v", b, a, brief(d))
 	c.w.disturb(c.w.net.link(a, b), d)
 	c.w.net.link(a, b).refuse = true
@@ -166,12 +162,6 @@ func (c *chaos) refuse() {
 			c.w.net.link(a, b).refuse = false
 		}
 	})
-}
-
-// uneven records that for the time d links may be cut in one direction only, or between
-// some pairs of nodes only.
-func (c *chaos) uneven(d time.Duration) {
-	c.w.unevenUntil = max(c.w.unevenUntil, c.w.Elapsed()+d)
 }
 
 func (c *chaos) node() *Node { return c.nodes[c.r.IntN(len(c.nodes))] }
@@ -233,11 +223,7 @@ func (c *chaos) cutFor(d time.Duration, links [][2]*Node, format string, args ..
 	})
 }
 
-// healing is how long after a partition members may still decide about it.
-const healing = 10 * time.Second
-
-// partition splits the nodes into two groups. If they were split in another way a moment
-// ago, links break one after another for some of them.
+// partition splits the nodes into two groups.
 func (c *chaos) partition() {
 	a, b := c.sides()
 	d := c.upTo(c.w.swarm.CutMax)
@@ -246,15 +232,10 @@ func (c *chaos) partition() {
 }
 
 func (c *chaos) splitFor(d time.Duration) {
-	if c.split > c.w.Elapsed() {
-		c.uneven(d)
-	}
-	c.split = max(c.split, c.w.Elapsed()+d+healing)
 }
 
 func (c *chaos) reject() {
 	n, d := c.node(), max(c.upTo(c.w.swarm.CutMax), 1)
-	c.uneven(d + halfOpenFor)
 	c.w.Reject(n, d)
 }
 
@@ -277,7 +258,6 @@ func (c *chaos) partial() {
 		}
 	}
 	d := c.upTo(c.w.swarm.CutMax)
-	c.uneven(d)
 	c.cutFor(d, some, "partial cut of %v", some)
 }
 
@@ -286,7 +266,6 @@ func (c *chaos) swizzle() {
 	a, b := c.sides()
 	over, stay := c.upTo(10*time.Second), c.upTo(c.w.swarm.CutMax)
 	c.w.fault("", "swizzle %v | %v over %v, for %v", a, b, brief(over), brief(stay))
-	c.uneven(over + stay + over)
 	links := across(a, b)
 	c.w.gradually(over, links, c.w.net.cut)
 	healed := c.w.net.healed
@@ -298,12 +277,8 @@ func (c *chaos) swizzle() {
 	})
 }
 
-// halfOpenFor is the time in which heartbeats find a broken connection that the kernel thinks is open.
-const halfOpenFor = 10 * time.Second
-
 func (c *chaos) sever() {
 	a, b := c.pair()
-	c.uneven(halfOpenFor)
 	c.w.Sever(a, b)
 }
 

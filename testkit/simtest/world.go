@@ -51,29 +51,28 @@ type World struct {
 	instant     int64
 	instantRun  int
 
-	net         *network
-	disk        *disk
-	swarm       Swarm
-	plan        plan
-	used        usage
-	chronicle   chronicle
-	services    []*availability
-	bursts      []*actor.Latch // each opens at the end of its burst
-	clients     *process       // see outsider
-	scripted    int            // calls of Client
-	histories   []func()       // their checks
-	identity    string         // what tells the failure from others, if its text doesn't
-	drawn       Swarm          // the swarm before the faults ended
-	checkers    []Checker
-	members     *Membership // made by Members
-	about       []string    // the subject of the broken invariant
-	campaign    *campaign
-	repeats     int  // messages that were repeated or late
-	mayRepeat   bool // some process has started with Swarm.Stale
-	busy        bool // see StaysBusy
-	failed      bool
-	closed      bool
-	unevenUntil time.Duration // chaos may cut links unevenly until then, see [Downed]
+	net       *network
+	disk      *disk
+	swarm     Swarm
+	plan      plan
+	used      usage
+	chronicle chronicle
+	services  []*availability
+	bursts    []*actor.Latch // each opens at the end of its burst
+	clients   *process       // see outsider
+	scripted  int            // calls of Client
+	histories []func()       // their checks
+	identity  string         // what tells the failure from others, if its text doesn't
+	drawn     Swarm          // the swarm before the faults ended
+	checkers  []Checker
+	members   *Membership // made by Members
+	about     []string    // the subject of the broken invariant
+	campaign  *campaign
+	repeats   int  // messages that were repeated or late
+	mayRepeat bool // some process has started with Swarm.Stale
+	busy      bool // see StaysBusy
+	failed    bool
+	closed    bool
 
 	availability Availability
 	majority     *majority // made by RequireMajority

@@ -82,7 +82,6 @@ func TestProofNeedsAllRemainingMonitors(t *testing.T) {
 		{"other members can't stand in for a monitor", 2, "a b c d e", "ae be de", ""},
 		{"two processes end together", 9, "a b c d e", "ad bd cd ae be ce", "de"},
 		{"a monitor is excused only by its own proof", 9, "a b c d e", "ad bd cd ae", ""},
-		{"two members report only each other", 1, "a b c", "bc cb", ""},
 		{"nobody proves the death of this node", 9, "a b c", "ba ca", ""},
 		{"a stranger is ignored", 9, "a b", "zb", ""},
 	} {

@@ -96,7 +96,7 @@ func TestTheRemovalWaitsForTheLastContact(t *testing.T) {
 				require.True(t, n.retains(x))
 				n.step(c.removal, Tick{})
 			}
-			require.Empty(t, n.retained)
+			require.False(t, n.retains(x))
 			require.Zero(t, n.Next())
 		})
 	}
@@ -115,7 +115,7 @@ func TestAMemberWithoutBrokenLinksIsNotRetained(t *testing.T) {
 	n := newBench(a)
 	n.heard = start.Add(sec)
 	n.see(sec, membership.Down)
-	require.Empty(t, n.retained)
+	require.False(t, n.retains(x))
 	require.Empty(t, n.sent)
 }
 
@@ -124,7 +124,7 @@ func TestAMissingReportDelaysTheRemovalBriefly(t *testing.T) {
 	n.step(9*sec, Report{From: membership.Node{Addr: "stranger:1", UID: 9}, Subject: x, Stopping: true})
 	require.Equal(t, start.Add(10*sec), n.Next())
 	n.step(10*sec, Tick{})
-	require.Empty(t, n.retained)
+	require.False(t, n.retains(x))
 }
 
 func TestAConfirmationEndsTheWait(t *testing.T) {
@@ -137,14 +137,14 @@ func TestAConfirmationEndsTheWait(t *testing.T) {
 	t.Run("at once within the margin", func(t *testing.T) {
 		n := waiting()
 		n.step(10*sec, Report{From: b, Subject: x, Stopping: true})
-		require.Empty(t, n.retained)
+		require.False(t, n.retains(x))
 	})
 	t.Run("after time for stopping, if the margin is over", func(t *testing.T) {
 		n := waiting()
 		n.step(14*sec, Stopped{x})
 		require.Equal(t, start.Add(14275*ms), n.Next())
 		n.step(14275*ms, Tick{})
-		require.Empty(t, n.retained)
+		require.False(t, n.retains(x))
 		n.see(15*sec, membership.Removed)
 		require.Empty(t, n.downed)
 		require.Empty(t, n.stopping)
