@@ -131,6 +131,11 @@ func (c *tcpConn) MakeLifeline() (local, remote string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lifeline = true
+	if s, ok := c.socket.(*net.TCPConn); ok {
+		if multipath, _ := s.MultipathTCP(); multipath {
+			return "", "" // such a socket may end its stream in good order although it is told to reset
+		}
+	}
 	return c.socket.LocalAddr().String(), c.socket.RemoteAddr().String()
 }
 

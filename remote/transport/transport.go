@@ -61,7 +61,8 @@ type YieldingConn interface {
 // LifelineConn is implemented by a [Conn] whose end can prove that the process at the other end has ended.
 // A Conn that wraps another Conn should implement LifelineConn only if it never ends the stream by other means.
 type LifelineConn interface {
-	// MakeLifeline returns the "host:port" of both ends, as this end sees them. After the call, two rules hold.
+	// MakeLifeline returns the "host:port" of both ends, as this end sees them, or empty strings if this
+	// connection can't be a lifeline. Otherwise two rules hold after the call.
 	// Whenever a running process ends the connection, for whatever reason, the other end sees a reset.
 	// And Handler.Closed gets an error that matches io.EOF only for an orderly end of the stream that
 	// nothing has announced, which is how an operating system closes the sockets of an ended process.
