@@ -11,6 +11,8 @@ var (
 	membershipTests  = check{"./cluster/membership", 4 * time.Minute}
 	clusterTests     = check{"./cluster", 3 * time.Minute}
 	admissionTests   = check{"./cluster/internal/admission", time.Minute}
+	removalTests     = check{"./cluster/internal/removal", time.Minute}
+	proofTests       = check{"./cluster/internal/proof", time.Minute}
 	phiTests         = check{"./internal/base/phi", time.Minute}
 	downingTests     = check{"./cluster/downing", 2 * time.Minute}
 	leaseTests       = check{"./cluster/lease", 2 * time.Minute}
@@ -35,6 +37,7 @@ var (
 	crashSim     = scenarios(5, "TestACrashIsKnownAndDecidedInTime|TestAKilledNodeComesBackAsAnother|TestShortPausesHarmNobody|TestASleeperDoesNotGoOnFromThePast|TestAFlappingLink|TestAFirewallForgetsConnections")
 	sleeperSim   = scenarios(60, "TestASleeperDoesNotGoOnFromThePast")
 	cutSim       = scenarios(5, "TestWhoSurvivesACut|TestHalvesAndThirds|TestABridge|TestTheLeaseDecides|TestNothingRunsTwiceUnderCleanPartitions")
+	removalSim   = scenarios(2, "TestTheLastLinksBreakJustBeforeTheDecision|TestOneBrokenLinkDoesNotDelayTheRemoval|TestAnIsolatedNodeOfALargeClusterStopsInTime")
 	leaseSim     = scenarios(5, "TestTheLeaseDecides|TestAMinorityGoesOnWithTheLease|TestTheLeaseInChaos|TestALeaseDoesNotLookAtTheWall")
 	singletonSim = scenarios(5, "TestNumbersOfASingletonOnlyIncrease|TestEverythingIsBackSoonAfterACrash|TestNothingRunsTwiceUnderCleanPartitions")
 	shardingSim  = scenarios(10, "TestShardedPersistentEntitiesSurviveChaos|TestARollingRestartUnderLoad|TestUsersMistakesBreakNoPromise|TestLeasedEntitiesGiveWayToTheirSuccessors")

@@ -1,0 +1,34 @@
+package main
+
+var removal = area{
+	name:   "removal",
+	checks: []check{removalTests, removalSim},
+	mutants: []mutant{{
+		name: "leader-ignores-the-guard", file: "cluster/membership/core.go",
+		old:    `ch.To == Removed && slices.Contains(c.retained, ch.Node)`,
+		new:    `ch.To == Removed && len(c.retained) < 0`,
+		checks: []check{removalSim},
+		breaks: "a member whose last link broke just before the decision is replaced while it runs",
+	}, {
+		name: "does-not-await-reports", file: "cluster/internal/removal/downed.go",
+		old:    `len(d.awaited) > 0 && now.Before(d.due)`,
+		new:    `len(d.awaited) < 0 && now.Before(d.due)`,
+		breaks: "only the leader's own contact with a downed member counts",
+	}, {
+		name: "forgets-the-stable-time", file: "cluster/internal/removal/downed.go",
+		old:    `d.heardAt.Add(g.Pause+d.stableAfter+g.Margin)`,
+		new:    `d.heardAt.Add(g.Pause+g.Margin)`,
+		breaks: "a downed member is removed before its own wait is over",
+	}, {
+		name: "delays-after-a-crash", file: "cluster/internal/removal/downed.go",
+		old:    `if d.heardAt.After(d.brokenAt.Add(-g.Pause)) {`,
+		new:    `if !d.heardAt.IsZero() {`,
+		breaks: "a crashed member that an operator has downed stays for ten seconds",
+	}, {
+		name: "unseen-reports-restart-the-wait", file: "cluster/downing/resolver.go",
+		old:    `slices.ContainsFunc(r.seen.survivors, v.Seen) {`,
+		new:    `len(v.Members()) > 0 {`,
+		checks: []check{removalSim},
+		breaks: "a node that is cut off from a large cluster outlives the removal margin",
+	}},
+}
