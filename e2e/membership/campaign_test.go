@@ -404,11 +404,7 @@ func (c *campaign) partition(e *drill.Episode) func() {
 		c.nodes.Heal()
 		c.await("all are one cluster after a partition", c.together(c.all()))
 		check("partition")
-		if n%3 == 0 {
-			c.oneAnswers("partition", 0)
-		} else { // see "SB-5 when single links break" in docs/internals/cluster-proof.md
-			c.oneAnswers("partition of single links", stableAfter)
-		}
+		c.oneAnswers("partition", 0)
 	}
 }
 
