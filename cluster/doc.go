@@ -14,6 +14,10 @@
 //   - A node that crashes or is cut off is marked unreachable after about four seconds.
 //     Unless [Config.Downing] says otherwise, the side with the majority declares the
 //     rest dead after five more seconds, and those nodes stop themselves.
+//   - A node that may still be running isn't removed before it must have stopped itself, even if its links broke
+//     one after another. That needs a strategy other than downing.Off, and no member of release 0.5.
+//   - With [Config.ProofOfDeath], a member whose process has ended is removed at once, if the strategy would down no
+//     other member. Silence, a reset and a refused connection are never proof.
 //   - A node that leaves or is declared dead ([Cluster.Ended]) first tells its
 //     subscribers, sends no more heartbeats, and stops its system. That incarnation never
 //     comes back; restart the process.
