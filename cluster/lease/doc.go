@@ -27,7 +27,8 @@
 //
 // [New] creates a [Lease] on a [Store]: [NewMemory] for tests and single processes, [NewFiles] for
 // processes that share a disk. Packages kubernetes, etcdv3, etcd and persistence/postgres have
-// stores for nodes on several machines. A custom store implements the two methods of Store, and
+// stores for nodes on several machines, and persistence/sqlite has one in a journal's file.
+// A custom store implements the two methods of Store, and
 // should pass the tests in package leasetest. [WithTTL] and [Watched] decide how soon the leases of
 // a dead holder become free.
 package lease

@@ -47,11 +47,11 @@
 // migrations/ describe them. Schema changes are numbered scripts that [Open] applies. Earlier
 // releases keep working with the file until [Store.Finalize] is called. The table journal has the
 // file's random id and its owner, and the table layout what the journal knows about the files beside it.
-// The table secondary lists the other journals that a backup includes.
+// The table secondary lists the other journals that a backup includes, and the table lease has the records of [Store.Leases].
 package sqlite
 
 // Read store.go, writer.go, transaction.go, delete.go, import.go, bulk.go, readers.go, read.go,
 // query.go, history.go, row.go, open.go, migrate.go,
-// files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, errors.go. For the files of a
+// files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, lease.go, health.go, config.go, errors.go. For the files of a
 // service: driver.go, record.go, contents.go, layout.go, companion.go, firstwrite.go, idle.go, turn.go. For backups:
 // secondary.go, neighbours.go, probe.go, backup.go, backup_set.go.

@@ -153,7 +153,7 @@ func cloned(t *testing.T, path string, suffixes ...string) string {
 // asEarlierRelease removes what this release adds to the files. marks is the journal's user_version: 0 in release
 // 0.3, and in release 0.4 a bit for each file beside the journal.
 func asEarlierRelease(t *testing.T, path string, i installation, marks int) string {
-	execIn(t, path, fmt.Sprint("DROP TABLE layout; DROP TABLE secondary; DELETE FROM migration_checksum WHERE version >= 4; PRAGMA user_version = ", marks))
+	execIn(t, path, fmt.Sprint("DROP TABLE layout; DROP TABLE secondary; DROP TABLE lease; DELETE FROM migration_checksum WHERE version >= 4; PRAGMA user_version = ", marks))
 	for _, suffix := range i.files()[1:] {
 		execIn(t, path+suffix, "DROP TABLE troupe_journal")
 	}

@@ -16,6 +16,7 @@ func TestReleasedMigrationsAreNotEdited(t *testing.T) {
 		"fb224ef147037ea516250b58a244fbd45df376fb1e8cd3fae9638aec15888b4d  0003_history.expand.sql",
 		"4af6b8d85435fb1f415a3cc1953d8eac7862a28b3035f35599581a60ad888c8f  0004_layout.expand.sql",
 		"0227be0e49fd3d96562b2c9677274c7c69658be866f01efebb1a0adac74ee38a  0005_secondary.expand.sql",
+		"fbb65b584c005e369e6213ce4a9e01d828f028b93df7f7831ec5e6885d749462  0006_lease.expand.sql",
 	}
 	all, err := migration.Load(migrations)
 	require.NoError(t, err)
