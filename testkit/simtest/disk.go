@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -23,6 +24,7 @@ type disk struct {
 	store     *persistence.Memory
 	offsets   projection.Memory
 	reminders reminder.Memory
+	leases    *lease.Memory
 	scribe    *scribe
 	// down: every call fails until the outage is over.
 	down bool
@@ -74,7 +76,7 @@ type Appended struct {
 }
 
 func newDisk(w *World) *disk {
-	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), scribe: newScribe(w)}
+	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), scribe: newScribe(w)}
 }
 
 // OnAppend calls f for every append and claim, at the moment when it takes effect.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
@@ -19,6 +20,24 @@ func (s *Store) Offsets() projection.Offsets { return offsets{s: s} }
 // and must change nothing if it returns an error.
 func (s *Store) Projection(apply func(events []projection.Event) error) projection.Target {
 	return &table{offsets{s}, apply}
+}
+
+// Leases returns a store of leases in the world's database. It is subject to the same faults as the journal.
+func (s *Store) Leases() lease.Store { return leases{s} }
+
+type leases struct{ s *Store }
+
+// Get implements [lease.Store].
+func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
+	if err := l.s.read(ctx, "read a lease"); err != nil {
+		return lease.Record{}, err
+	}
+	return l.s.d.leases.Get(ctx, name)
+}
+
+// Swap implements [lease.Store].
+func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) error {
+	return l.s.Transact(ctx, "leases", func() error { return l.s.d.leases.Swap(context.Background(), name, old, next) })
 }
 
 type offsets struct{ s *Store }
