@@ -54,4 +54,4 @@
 package troupe
 
 // Reading order: run.go, start.go, discovery.go, settings.go, sources.go, flags.go, storage.go, stamp.go, backup.go, node.go, messages.go; the components in
-// entities.go, journal.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, adopt.go, status.go.
+// leases.go, entities.go, journal.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, adopt.go, status.go.

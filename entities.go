@@ -29,7 +29,7 @@ type Entity = sharding.Entity
 // for production.
 type EntityConfig[S, C any] struct {
 	// Sharding configures where the entities run. Leave Name and New empty. Its zero fields are
-	// filled from [Settings].
+	// filled from [Settings]. With LeaseFailover, Leases defaults to the database of the journal.
 	Sharding sharding.Config[C]
 	// Persistence configures how the entities are stored. Leave ID, Epoch and Reminders empty: the id
 	// is the type's name, "/" and the entity's id. Journal and Snapshots default to the node's store.
@@ -223,6 +223,9 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	stored := &storedType{name: name, eventSourced: eventSourced, config: persistence.Config[any](cfg.Persistence)}
 	if err := stored.complete(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly); err != nil {
 		return nil, err
+	}
+	if err := n.fillLeases(cfg.Sharding.Role, stored.config.Journal, &cfg.Sharding.LeaseFailover, &cfg.Sharding.Leases); err != nil {
+		return nil, entitiesError(name, err)
 	}
 	cfg.Sharding.New = func(e *Entity) actor.Receiver[C] {
 		c, err := stored.configOf(e)

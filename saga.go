@@ -55,6 +55,9 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	}
 	entities = config.Entities(entities, n.settings.Config)
 	entities.Name, entities.Remember = given.Name, given.Remember
+	if err := n.fillLeases(entities.Role, *journal, &entities.LeaseFailover, &entities.Leases); err != nil {
+		return err
+	}
 	*given = entities
 	if !n.hosts(entities.Role, entities.ProxyOnly) {
 		return nil

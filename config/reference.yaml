@@ -914,7 +914,7 @@ sharding:
   # entity begins no message after its successor has started, even if the old process was paused for
   # long or has formed its own cluster. The price is that sharding depends on the store: a node
   # stops its shards if its lease expires while the store is unreachable. Set leases on all nodes or
-  # on none.
+  # on none, unless leaseFailover is set with it.
   #leases:
   #  # One of the following.
   #  # etcd: keys in etcd.
@@ -961,6 +961,14 @@ sharding:
   #    account:
   #  # files: a folder on the machine that all nodes share.
   #  files:
+  # leaseFailover gives the shards of a silent host new homes as soon as its lease has run out,
+  # without waiting for downing: after 3.3 s, unless the host runs the coordinator. Use it for
+  # persistent entities. It needs leases, whose TTL is then 3 s unless lease.WithTTL sets another;
+  # package troupe gives persistent entities and sagas the leases of their journal's database. The
+  # price is that a pause of a process or an outage of the store of about 2.5 s restarts the
+  # entities, and loses the messages on their way to them. It may be turned on and off node by node,
+  # and takes effect for a host when the coordinator's node has it too. Default false.
+  leaseFailover: false
   # leasePerShard gives each shard a lease of its own, in place of one for each node. Use it if two
   # clusters share the store, and each is to host the shards that the other doesn't. Each shard then
   # costs the store ten reads and writes per TTL, and moves only as fast as the store answers. After

@@ -149,8 +149,16 @@ type Config[M any] struct {
 	// use the same store, an entity begins no message after its successor has started, even if
 	// the old process was paused for long or has formed its own cluster. The
 	// price is that sharding depends on the store: a node stops its shards if its
-	// lease expires while the store is unreachable. Set Leases on all nodes or on none.
+	// lease expires while the store is unreachable. Set Leases on all nodes or on none, unless
+	// LeaseFailover is set with it.
 	Leases lease.Store
+	// LeaseFailover gives the shards of a silent host new homes as soon as its lease has run out, without
+	// waiting for downing: after 3.3 s, unless the host runs the coordinator. Use it for persistent entities.
+	// It needs Leases, whose TTL is then 3 s unless lease.WithTTL sets another; package troupe gives persistent
+	// entities and sagas the leases of their journal's database. The price is that a pause of a process or an outage
+	// of the store of about 2.5 s restarts the entities, and loses the messages on their way to them. It may be turned
+	// on and off node by node, and takes effect for a host when the coordinator's node has it too. Default false.
+	LeaseFailover bool
 	// LeasePerShard gives each shard a lease of its own, in place of one for each node. Use
 	// it if two clusters share the store, and each is to host the shards that the other
 	// doesn't. Each shard then costs the store ten reads and writes per TTL,
@@ -179,7 +187,8 @@ func (c Config[M]) settings() *settings {
 		BufferMax: c.BufferMax, HandOffTimeout: c.HandOffTimeout, Backoff: c.Backoff, Options: c.Options,
 		WorkMax: c.WorkMax, LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
 		Placement: c.Placement, Weight: c.Weight, RebalanceEvery: c.RebalanceEvery, RemovalMargin: c.RemovalMargin,
-		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.RetryEvery, Rebalance: c.Rebalance,
+		Remember: c.Remember, Leases: c.Leases, LeaseFailover: c.LeaseFailover, LeasePerShard: c.LeasePerShard,
+		RetryEvery: c.RetryEvery, Rebalance: c.Rebalance,
 	}
 }
 
@@ -250,7 +259,7 @@ func (c settings) inForce() Config[any] {
 		WorkMax:       cmp.Or(c.WorkMax, time.Hour),
 		LingerTimeout: c.lingerTimeout(), WholeShards: c.WholeShards || c.LeasePerShard, SplitShards: c.SplitShards,
 		Placement: placement, Weight: cmp.Or(c.Weight, 1), RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
-		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
+		Remember: c.Remember, Leases: c.Leases, LeaseFailover: c.LeaseFailover, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
 	}
 }
 
@@ -285,6 +294,9 @@ func (c settings) validate(hasFactory bool) error {
 	}
 	if c.LeasePerShard && c.Leases == nil {
 		errs = append(errs, errors.New("LeasePerShard: shards have no leases without a store: set Leases, too"))
+	}
+	if c.LeaseFailover && c.LeasePerShard {
+		errs = append(errs, errors.New("LeaseFailover: the coordinator watches one lease for each node, and LeasePerShard has none: leave one of the two out"))
 	}
 	if c.Passivation != nil && c.EntitiesMax == 0 {
 		errs = append(errs, errors.New("Passivation: the policy applies only at EntitiesMax, which is 0; set EntitiesMax"))

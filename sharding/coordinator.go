@@ -38,11 +38,11 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 	if v == nil { // the singleton knows the membership before the region does
 		v = &view{roster: roster.New(c.config.Role, c.self)}
 	}
-	c.tally = newTallyEntry(c.sys, c.workers != nil)
+	c.tally = newTallyEntry(c.sys, c.workers != nil, c.config.LeaseFailover)
 	c.state = core.NewCoordinator(ctx.Now(), core.CoordinatorSettings{
 		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
 		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
-		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Gentle: c.movesGently(), Others: c.tally,
+		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Gentle: c.movesGently(), Others: c.tally, Failover: c.config.LeaseFailover,
 		Count: max(c.lastGrant.Load(), c.term.Count-1), // a node that has yielded shares the term's Node with earlier coordinators
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
@@ -74,6 +74,7 @@ func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 	case leaseOwners:
 		c.session = cmp.Or(c.session, m.session)
 		if c.mayAct() {
+			c.state.Holders(m.holders)
 			c.state.Owners(now, m.begun, m.owners)
 		}
 	case *view:

@@ -3,6 +3,7 @@ package sharding
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 
 // declaration returns what nodes compare. Its texts are a wire format.
 func (c settings) declaration(margin time.Duration) cluster.Declaration {
-	return cluster.Declaration{
+	d := cluster.Declaration{
 		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
 		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},
 		Should: []membership.Setting{
@@ -23,6 +24,10 @@ func (c settings) declaration(margin time.Duration) cluster.Declaration {
 			{Key: "Leases", Value: strconv.FormatBool(c.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(c.LeasePerShard)},
 		},
 	}
+	if c.LeaseFailover { // such a node works beside nodes with leases and without
+		d.Should = slices.DeleteFunc(d.Should, func(s membership.Setting) bool { return s.Key == "Leases" })
+	}
+	return d
 }
 
 // sampleIDs returns the ids on which nodes compare their shard functions. They have the forms that

@@ -29,10 +29,15 @@
 //   - When a host crashes, its shards get new homes once the host has been declared dead and the
 //     removal margin has passed; other shards aren't affected. Messages to known homes need no
 //     coordinator.
+//   - With [Config].LeaseFailover, the shards of a silent host get new homes when its lease has run out, while the host is still
+//     a member. The host has stopped beginning messages by then, if its clock runs during a pause and within 10 % of the others'
+//     speed. A lost lease counts as a crash for the messages in flight. The coordinator's own host, and a host without the
+//     setting, are replaced only after downing.
 //   - A node that is declared dead stops its entities immediately.
 //   - A new host gets its share of the shards as fast as their entities recover: within seconds, unless recoveries
 //     queue up. Rebalancing always terminates; the shares of any two hosts then differ by at most one shard, unless
-//     [Config].Placement says otherwise. The sums over all types with one role are about even too.
+//     [Config].Placement says otherwise. The sums over all types with one role are about even too; the types with LeaseFailover
+//     have sums of their own.
 //   - During a rolling update or a rollback, no host keeps much more than 1.5 times its share.
 //   - A host that has never been ready gets no shards while another host has been ready, unless its readiness
 //     checks look at its shards.

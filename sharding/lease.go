@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,10 +26,13 @@ type leases struct {
 	// owned by the region's turn
 	sessions uint64
 	nextAt   time.Time
+	readAt   time.Time // when the latest reading began
+	logAt    time.Time // when the next failure to get a lease is logged
 	failed   time.Time // since when the attempts to get a lease fail; zero: they don't
 
 	busy    atomic.Bool           // one goroutine at a time asks the store, and owns what follows
 	clients map[int]*owner.Client // by number
+	latest  int                   // the number of this node's latest lease
 	known   core.Leases
 }
 
@@ -48,9 +52,21 @@ type (
 	leaseOwners struct {
 		session uint64
 		begun   time.Time
-		owners  []string
+		reading
 	}
+	// leaseEnds says that the lease of another node may run out now.
+	leaseEnds struct{}
 )
+
+// reading is what the store has said about all leases.
+type reading struct {
+	owners  []string
+	holders []string  // also former ones
+	nextEnd time.Time // of a lease; zero: none has an owner
+}
+
+// failoverTTL is the default TTL with LeaseFailover. A shorter one would restart entities in a pause of 2 s.
+const failoverTTL = 3 * time.Second
 
 // storeMax is how long the store of leases may take to answer.
 const storeMax = 5 * time.Second
@@ -59,7 +75,12 @@ const storeMax = 5 * time.Second
 const leaselessMax = 10 * time.Second
 
 func newLeases(n *node, store lease.Store) *leases {
-	return &leases{node: n, configured: store, store: lease.WithTimeout(n.sys, store, storeMax), clients: map[int]*owner.Client{}}
+	limit := storeMax
+	if n.config.LeaseFailover {
+		ttl := cmp.Or(lease.TTLOf(store), failoverTTL)
+		store, limit = lease.WithTTL(store, ttl), min(limit, ttl/3) // a reading that hangs delays the next lease of this node
+	}
+	return &leases{node: n, configured: store, store: lease.WithTimeout(n.sys, store, limit), clients: map[int]*owner.Client{}}
 }
 
 // nameOf returns the name of one of the leases, which are numbered from 0.
@@ -73,51 +94,72 @@ func (l *leases) holds(number uint64) bool {
 	return s != nil && s.number == number && s.hold.Valid()
 }
 
-// acquire gets the first lease that is free, and begins a session with it.
+// acquire gets the first lease that is free, and begins a session with it. With LeaseFailover, this node tries its latest
+// lease before all others: after an outage of the store, all nodes would otherwise read all leases.
 func (l *leases) acquire(ctx context.Context, number uint64, lost func(error)) (*session, error) {
 	defer l.busy.Store(false) // not in the callback: a region that has restarted gets none
-	self := l.node.self.String()
+	if l.node.config.LeaseFailover && l.latest > 0 {
+		found, err := l.store.Get(ctx, l.nameOf(l.latest))
+		if err != nil {
+			return nil, err
+		}
+		if found.Version > 0 { // else the store has lost its records, and readers wouldn't see a lease behind a gap
+			if s, err := l.take(ctx, l.latest, found, number, lost); !errors.Is(err, lease.ErrHeld) {
+				return s, err
+			}
+		}
+	}
 	for i := 0; ; i++ {
 		found, err := l.store.Get(ctx, l.nameOf(i))
 		if err != nil {
 			return nil, err
 		}
-		if found.Owner != "" && found.Owner != self {
-			continue
-		}
-		at := l.clients[i]
-		if at == nil {
-			if at, err = owner.NewClient(l.node.sys, l.configured, lease.Settings{Name: l.nameOf(i), Owner: self}); err != nil {
-				return nil, err
-			}
-			l.clients[i] = at
-		}
-		hold, err := at.TryAcquire(ctx, lost)
-		switch {
-		case errors.Is(err, lease.ErrHeld): // another node was faster
-		case err == nil && l.ended.Load():
-			return nil, errors.Join(actor.ErrStopped, at.ReleaseAndWait(ctx))
-		default:
-			return &session{number, at, hold}, err
+		if s, err := l.take(ctx, i, found, number, lost); !errors.Is(err, lease.ErrHeld) {
+			return s, err
 		}
 	}
 }
 
+// take begins a session with one lease, which has just been read. It returns lease.ErrHeld if another node has that lease.
+func (l *leases) take(ctx context.Context, i int, found lease.Record, number uint64, lost func(error)) (s *session, err error) {
+	self := l.node.self.String()
+	if found.Owner != "" && found.Owner != self {
+		return nil, lease.ErrHeld
+	}
+	at := l.clients[i]
+	if at == nil {
+		if at, err = owner.NewClient(l.node.sys, l.configured, lease.Settings{Name: l.nameOf(i), Owner: self}); err != nil {
+			return nil, err
+		}
+		l.clients[i] = at
+	}
+	hold, err := at.TryAcquire(ctx, lost)
+	switch {
+	case err != nil:
+		return nil, err
+	case l.ended.Load():
+		return nil, errors.Join(actor.ErrStopped, at.ReleaseAndWait(ctx))
+	}
+	l.latest = i
+	return &session{number, at, hold}, nil
+}
+
 // read returns the owners of all leases. It frees those that have run out.
-func (l *leases) read(ctx context.Context) (owners []string, err error) {
+func (l *leases) read(ctx context.Context) (result reading, err error) {
 	defer l.busy.Store(false)
 	var all []lease.Record
 	for {
 		found, err := l.store.Get(ctx, l.nameOf(len(all)))
 		if err != nil {
-			return nil, err
+			return reading{}, err
 		}
 		if found.Version == 0 {
 			break
 		}
 		all = append(all, found)
 	}
-	for _, i := range l.known.Read(l.node.sys.Clock().Now(), all) {
+	now := l.node.sys.Clock().Now()
+	for _, i := range l.known.Read(now, all) {
 		free := lease.Record{Version: all[i].Version + 1, Token: all[i].Token, TTL: all[i].TTL}
 		if l.store.Swap(ctx, l.nameOf(i), all[i], free) == nil {
 			all[i] = free
@@ -125,10 +167,11 @@ func (l *leases) read(ctx context.Context) (owners []string, err error) {
 	}
 	for _, r := range all {
 		if r.Owner != "" {
-			owners = append(owners, r.Owner)
+			result.owners = append(result.owners, r.Owner)
 		}
 	}
-	return owners, nil
+	result.holders, result.nextEnd = l.known.Holders(), l.known.NextEnd(now)
+	return result, nil
 }
 
 // release releases this node's lease permanently.

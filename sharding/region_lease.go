@@ -26,7 +26,7 @@ func (r *region) maintainLeases(ctx *actor.Context) {
 	}
 	if s := l.mine.Load(); s == nil {
 		r.acquireLease(ctx)
-	} else if r.readsLeases(v) {
+	} else if r.readsLeases(v) && !r.isStandby(ctx.Now(), s) {
 		r.readLeases(ctx, s)
 	}
 }
@@ -64,22 +64,55 @@ func (r *region) acquireLease(ctx *actor.Context) {
 			r.carryOut(ctx)
 			return
 		}
-		l.nextAt, l.failed = ctx.Now().Add(r.config.RetryEvery), cmp.Or(l.failed, ctx.Now())
+		l.nextAt, l.failed = ctx.Now().Add(r.leaseRetry()), cmp.Or(l.failed, ctx.Now())
 		r.registration.storeDown.Store(ctx.Now().Sub(l.failed) >= leaselessMax)
 		r.registration.leaseErr.Store(&err)
-		ctx.Log().Info().Str("sharding", r.name).Err(err).Msg("this node has no lease yet, and hosts no shards")
+		if !ctx.Now().Before(l.logAt) {
+			l.logAt = ctx.Now().Add(r.config.RetryEvery)
+			ctx.Log().Info().Str("sharding", r.name).Err(err).Msg("this node has no lease yet, and hosts no shards")
+		}
 	})
+}
+
+// leaseRetry returns the pause after a failed attempt to get a lease. With LeaseFailover even a short outage ends all
+// leases, and the hosts that return first get all shards.
+func (r *region) leaseRetry() time.Duration {
+	if r.config.LeaseFailover {
+		return min(r.config.RetryEvery, tickEvery)
+	}
+	return r.config.RetryEvery
 }
 
 func (r *region) readLeases(ctx *actor.Context, s *session) {
 	l, begun := r.leases, ctx.Now()
 	l.busy.Store(true)
-	l.nextAt = begun.Add(s.client.Settings().RenewEvery)
-	actor.Go(ctx, l.read, func(owners []string, err error) {
-		if c := r.coordinator.Load(); c != nil && err == nil {
-			ctx.Tell(*c, leaseOwners{s.number, begun, owners})
+	pause := s.client.Settings().RenewEvery
+	if r.config.LeaseFailover {
+		pause /= 2 // with the default TTL, at every tick
+	}
+	l.readAt, l.nextAt = begun, begun.Add(pause)
+	actor.Go(ctx, l.read, func(found reading, err error) {
+		c := r.coordinator.Load()
+		if c == nil || err != nil {
+			return
+		}
+		ctx.Tell(*c, leaseOwners{s.number, begun, found})
+		if wait := found.nextEnd.Sub(ctx.Now()); r.config.LeaseFailover && !found.nextEnd.IsZero() && wait < pause+tickEvery {
+			ctx.AfterKey(leaseEnds{}, max(wait, 0), leaseEnds{})
 		}
 	})
+}
+
+// isStandby reports whether this node has LeaseFailover, doesn't run the coordinator, and has read the leases lately.
+// Only the coordinator's readings add to the gap of a failover.
+func (r *region) isStandby(now time.Time, s *session) bool {
+	return r.config.LeaseFailover && r.coordinator.Load() == nil && now.Sub(r.leases.readAt) < 3*s.client.Settings().RenewEvery
+}
+
+// leaseEnds reads the leases without waiting for a tick.
+func (r *region) leaseEnds(ctx *actor.Context) {
+	r.leases.nextAt = time.Time{}
+	r.maintainLeases(ctx)
 }
 
 // leaseLost stops all shards at once, because they may soon start elsewhere.
@@ -89,6 +122,12 @@ func (r *region) leaseLost(ctx *actor.Context, m leaseLost) {
 	}
 	r.leases.mine.Store(nil)
 	ctx.Log().Warn().Str("sharding", r.name).Err(m.why).Msg("this node has lost its lease, and stops its shards")
+	if r.config.LeaseFailover {
+		r.leases.nextAt = time.Time{}
+		for _, h := range r.core.Hosted() {
+			r.host.Forfeit(h.Shard)
+		}
+	}
 	r.core.Lease(ctx.Now(), 0)
 }
 

@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -47,6 +48,9 @@ func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*e
 	return startUntyped(cl, workerCount, cfg.settings(), reflect.TypeFor[M](), factory)
 }
 
+var errFailoverWithoutLeases = errors.New("LeaseFailover: there is no store of leases: set Leases, too. " +
+	"Only the persistent entities and sagas of package troupe have a default, so in a file, set leaseFailover in the sections of their types")
+
 // startUntyped is the part of startEngine that doesn't depend on the type of the messages. factory is nil if the config has none.
 func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, messages reflect.Type, factory func(*host.Entity) actor.Actor) (*engine, error) {
 	cfg := given.withFallbacks()
@@ -55,6 +59,9 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 	}
 	if err := cfg.validate(factory != nil); err != nil {
 		return fail(err)
+	}
+	if cfg.LeaseFailover && cfg.Leases == nil { // not in Validate, because package troupe adds the store to a config from a file
+		return fail(errFailoverWithoutLeases)
 	}
 	if err := checkMessages(cl.System().Registry(), messages); err != nil {
 		return fail(err)
@@ -146,7 +153,7 @@ func (r *region) checkLeases() error {
 }
 
 // coordinatorMargin returns the removal margin of the coordinator. With leases, a second one does
-// no harm, so none is needed.
+// no harm, so none is needed. With LeaseFailover, the coordinator itself waits for the margin of a predecessor without a lease.
 func (r *region) coordinatorMargin() time.Duration {
 	if r.leases != nil {
 		return -1

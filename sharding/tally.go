@@ -11,10 +11,11 @@ import (
 
 // The coordinators of all types with one role run on the same node, the oldest. They share a tally of their shards
 // there, so that they don't all give their odd shards to the same hosts. Daemons have a tally of their own, because a
-// worker and a shard of entities aren't comparable.
+// worker and a shard of entities aren't comparable. So have the types with LeaseFailover: a short pause moves their shards,
+// and entities without a journal would lose their memory if they made up for that.
 
-// tallies is the extension of a system with its two tallies.
-type tallies struct{ entities, workers tally }
+// tallies is the extension of a system with its tallies.
+type tallies struct{ entities, workers, failover tally }
 
 // tally is safe for concurrent use.
 type tally struct {
@@ -33,13 +34,16 @@ type tallyEntry struct {
 	own   map[membership.Node]int
 }
 
-func newTallyEntry(sys *actor.System, daemon bool) *tallyEntry {
+func newTallyEntry(sys *actor.System, daemon, failover bool) *tallyEntry {
 	all, err := actor.Extension(sys, func(*actor.System) (*tallies, error) { return &tallies{}, nil })
 	if err != nil { // the system has ended
 		all = &tallies{}
 	}
-	if daemon {
+	switch {
+	case daemon:
 		return &tallyEntry{tally: &all.workers}
+	case failover:
+		return &tallyEntry{tally: &all.failover}
 	}
 	return &tallyEntry{tally: &all.entities}
 }

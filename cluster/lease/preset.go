@@ -17,6 +17,12 @@ type preset struct {
 // is for leases that other packages create, such as those of singletons and shards.
 func WithTTL(store Store, ttl time.Duration) Store { return preset{Store: store, ttl: ttl} }
 
+// TTLOf returns the TTL that [WithTTL] has given to a store, or 0 if the store has none.
+func TTLOf(store Store) time.Duration {
+	_, s, _ := unwrap(store, Settings{})
+	return s.TTL
+}
+
 // Watched returns a store whose leases are watched: while another owner has such a lease, this
 // one reads it every [Settings].RenewEvery. So when that owner dies, the time since its last
 // renewal counts, and not only the time since this owner wanted the lease.

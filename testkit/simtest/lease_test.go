@@ -101,13 +101,14 @@ func newRented(w *simtest.World) *rented {
 }
 
 func (s *rented) from(n *simtest.Node) lease.Store {
-	return lease.WithTTL(rentedFrom{s, n}, 5*time.Second)
+	return lease.WithTTL(rentedFrom{s, n, s.Store}, 5*time.Second)
 }
 
 // rentedFrom is the store as a node reaches it.
 type rentedFrom struct {
 	*rented
-	node *simtest.Node
+	node  *simtest.Node
+	Store lease.Store
 }
 
 var errAway = errors.New("the store of leases doesn't answer")

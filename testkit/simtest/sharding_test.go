@@ -35,10 +35,11 @@ type service struct {
 	refs     map[*simtest.Node]*refs
 	adjust   func(n *simtest.Node, cfg *cluster.Config)
 	opened   func(n *simtest.Node, cl *cluster.Cluster) error
-	began    func(n *simtest.Node, id string, epoch actor.Epoch) // called when an instance of a tally starts
-	wrong    *mistakes                                           // nil: users make none
-	rented   *rented                                             // nil: shards need no leases
-	workMax  time.Duration                                       // of the work that tallies start in the background; 0: they start none
+	began    func(n *simtest.Node, id string, epoch actor.Epoch)  // called when an instance of a tally starts
+	wrong    *mistakes                                            // nil: users make none
+	rented   *rented                                              // nil: shards need no leases
+	tenure   func(n *simtest.Node, cfg *sharding.Config[command]) // chooses the leases in place of rented; may be nil
+	workMax  time.Duration                                        // of the work that tallies start in the background; 0: they start none
 	stopped  bool
 }
 
@@ -125,7 +126,9 @@ func (s *service) shard(n *simtest.Node, cl *cluster.Cluster) (*sharding.Shardin
 			return s.hosted(n, s.entities, e.ID(), e.Epoch())
 		},
 	}
-	if s.rented != nil {
+	if s.tenure != nil {
+		s.tenure(n, &cfg)
+	} else if s.rented != nil {
 		cfg.Leases, cfg.LeasePerShard = s.rented.from(n), s.rented.each
 	}
 	return sharding.Start(cl, cfg)
@@ -349,7 +352,7 @@ func survive(w *simtest.World, u *tour, swarm simtest.Swarm, strict bool, with .
 		f(s)
 	}
 	s.entities.Strict, s.clerks.Strict = strict, strict
-	s.verifying = s.r.IntN(2) == 0
+	s.verifying = s.r.IntN(2) == 0 && !s.leased
 	s.exact = s.verifying || strict
 	s.run(8, idCount)
 	w.Chaos(2*time.Minute, s.nodes...)

@@ -111,9 +111,12 @@ type ledger struct {
 	// that a replaced owner never answers from memory: because of verifying, or because
 	// no fault hides one owner from the next.
 	verifying, exact bool
-	count            int // acknowledged operations
-	failed           int // asks without an answer
+	leased           bool // the entities are exact, but not the clerk
+	count            int  // acknowledged operations
+	failed           int  // asks without an answer
 }
+
+func (l *ledger) isExact(id string) bool { return l.exact || l.leased && id != "tally/"+clerk }
 
 func newLedger(w *simtest.World) *ledger {
 	return &ledger{
@@ -147,7 +150,7 @@ func (l *ledger) put(n *simtest.Node, id string, ask asking) {
 		tried := l.w.Elapsed()
 		r, err := ask(put{Op: op})
 		if err == nil {
-			if !l.exact {
+			if !l.isExact(id) {
 				tried = began // the answer was true at some time since then
 			}
 			l.puts[id][at].to = l.w.Elapsed()
@@ -169,7 +172,7 @@ func (l *ledger) look(id string, ask asking) {
 	switch {
 	case err != nil:
 		l.failed++
-	case l.exact:
+	case l.isExact(id):
 		l.saw(id, tried, r)
 	default:
 		l.note(id, r)

@@ -16,10 +16,13 @@ type CoordinatorSettings struct {
 	Term   actor.Epoch // epoch of the singleton instance
 	Shards uint32      // as configured on its own node; the regions with shards may overrule it
 	// Margin is the time between the end of a host and the new homes of its shards. It
-	// doesn't count with leases.
+	// doesn't count for a host with a lease.
 	Margin time.Duration
-	// Leased says that all regions have leases.
+	// Leased says that the coordinator reads the leases. Without Failover, all regions have leases.
 	Leased bool
+	// Failover says that the end of a lease frees the shards of a region that agrees, and that other regions may have no
+	// lease. It needs Leased.
+	Failover bool
 	// Retry is the time between repeats of unanswered messages.
 	Retry time.Duration
 	// RebalanceEvery is the time between two checks of the balance. After a new host has
@@ -65,8 +68,10 @@ type Coordinator struct {
 	retiredNodes map[Node]bool   // nodes that promised to host nothing any more
 	absent       map[Node]string // nodes that host nothing, and why
 
-	owners   map[Node]bool // of leases
-	leasesAt time.Time     // when the last reading of all leases began
+	owners      map[Node]bool // of leases
+	holders     map[Node]bool // see Holders
+	leasesAt    time.Time     // when the last reading of all leases began
+	retellUntil time.Time     // see retellFor
 
 	hosts      []Host  // hosts that may be given shards
 	hostPeers  []*peer // their peers, in the same order
@@ -118,6 +123,7 @@ func NewCoordinator(now time.Time, s CoordinatorSettings, members *roster.Roster
 		CoordinatorSettings: s, roster: members, warnAt: now.Add(5 * time.Second), hostsStale: true,
 		shards: make([]shard, s.Shards), peers: map[Node]*peer{}, retiredNodes: map[Node]bool{}, absent: map[Node]string{},
 		unreachable: map[Node]bool{}, stuck: map[uint32]stuck{}, round: map[uint32]bool{}, owners: map[Node]bool{},
+		holders: map[Node]bool{},
 	}
 	for _, n := range retired {
 		c.retiredNodes[n] = true
@@ -231,6 +237,7 @@ func (c *Coordinator) Tick(now time.Time) {
 		c.recover(now)
 	}
 	if c.active {
+		c.endLapsed(now)
 		c.checkFitness(now)
 		c.reallocate(now)
 		c.advance(now)
@@ -251,20 +258,18 @@ func (c *Coordinator) Tick(now time.Time) {
 // anything.
 func (c *Coordinator) missing(now time.Time) (nodes []Node) {
 	for _, m := range c.roster.Hosts() {
-		if c.Leased && dead(m.Status) {
+		if dead(m.Status) && c.isLeased(m.Node) {
 			continue // only its lease counts
 		}
 		if p := c.peers[m.Node]; (p == nil || !p.registered) && !c.retiredNodes[m.Node] && c.absent[m.Node] == "" {
 			nodes = append(nodes, m.Node)
 		}
 	}
-	if c.Leased {
-		return append(nodes, c.foreignOwners()...)
-	}
+	nodes = append(nodes, c.foreignOwners()...)
 	for _, g := range c.roster.Gone(now, c.Margin) {
 		// If a host answered in this term before it went, its shards are known, and
 		// reallocate deals with them.
-		if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] {
+		if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] && !c.isLeased(g.Node) {
 			nodes = append(nodes, g.Node)
 		}
 	}
@@ -290,7 +295,7 @@ func (c *Coordinator) recover(now time.Time) {
 	if !now.Before(c.warnAt) && len(missing) > 0 {
 		c.warnAt = now.Add(10 * time.Second)
 		until := "if the node is dead, it has to be downed"
-		if c.Leased && dead(c.roster.Status(missing[0])) {
+		if c.owners[missing[0]] && dead(c.roster.Status(missing[0])) {
 			until = "it isn't a member, but has a lease: that ends one TTL after the process; if the process lives, it belongs to another cluster with the same store"
 		}
 		c.note(true, missing[0], -1, "shard coordinator waits for %d regions before it grants anything, first for this one; %s", len(missing), until)
@@ -299,8 +304,11 @@ func (c *Coordinator) recover(now time.Time) {
 
 // knowsFormerHosts reports whether this node knows every host that has gone but may still host shards.
 func (c *Coordinator) knowsFormerHosts(now time.Time) bool {
-	if c.Leased {
-		return !c.leasesAt.IsZero()
+	switch {
+	case c.Leased && c.leasesAt.IsZero():
+		return false
+	case c.Leased && !c.Failover:
+		return true
 	}
 	return c.roster.Knows(now, c.Margin)
 }

@@ -32,4 +32,4 @@
 package core
 
 // Reading order: message, region, region_leave, hosting, lingering, warmup; strategy, planner, evacuation; coordinator, peer, hosts, shard,
-// handoff, remnant, rebalance, load, operator, reason; lease; wire.
+// handoff, remnant, rebalance, load, operator, reason; lease, lapse; wire.

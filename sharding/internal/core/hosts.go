@@ -103,7 +103,7 @@ func preferring(all []*peer, match func(*peer) bool) []*peer {
 
 // acceptsShards reports whether a region wants shards, and may have some.
 func (c *Coordinator) acceptsShards(p *peer) bool {
-	return !p.proxy && !p.leaving && !p.draining && !p.otherJournal && (!c.Leased || p.session != 0)
+	return !p.proxy && !p.leaving && !p.draining && !p.otherJournal && (p.session != 0 || !c.Leased || c.Failover && !p.leased)
 }
 
 // UseOnly says that only the first n shards have entities, so the others don't count for the balance.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -30,7 +31,8 @@ type Leases struct{ seen []seen }
 // seen is a lease as it was last read.
 type seen struct {
 	lease.Record
-	since time.Time // when it was first read like this
+	since  time.Time // when it was first read like this
+	holder string    // its latest owner, also if it is free now
 }
 
 // Read takes all leases as they were just read. It returns the indexes of those that have run
@@ -40,13 +42,33 @@ func (l *Leases) Read(now time.Time, found []lease.Record) (over []int) {
 	l.seen = append(l.seen, make([]seen, max(0, len(found)-len(l.seen)))...)
 	for i, r := range found {
 		if l.seen[i].Record != r {
-			l.seen[i] = seen{r, now}
+			l.seen[i] = seen{r, now, cmp.Or(r.Owner, l.seen[i].holder)}
 		}
 		if r.Owner != "" && now.Sub(l.seen[i].since) >= r.TTL {
 			over = append(over, i)
 		}
 	}
 	return over
+}
+
+// Holders returns the latest owner of each lease, including those that have lost it.
+func (l *Leases) Holders() (holders []string) {
+	for _, s := range l.seen {
+		if s.holder != "" {
+			holders = append(holders, s.holder)
+		}
+	}
+	return holders
+}
+
+// NextEnd returns the first time after now at which a lease runs out, unless it is renewed; zero if there is none.
+func (l *Leases) NextEnd(now time.Time) (end time.Time) {
+	for _, s := range l.seen {
+		if at := s.since.Add(s.TTL); s.Owner != "" && at.After(now) && (end.IsZero() || at.Before(end)) {
+			end = at
+		}
+	}
+	return end
 }
 
 // ownerOf returns the node whose String is owner. If there can't be one, the address says who
@@ -72,7 +94,7 @@ func (c *Coordinator) Owners(now, begun time.Time, owners []string) {
 // hasReleased reports whether a dead region can't host anything any more: its node has been out of the
 // membership for the margin or, with leases, its own has run out.
 func (c *Coordinator) hasReleased(now time.Time, p *peer) bool {
-	if c.Leased {
+	if c.isLeased(p.node) {
 		return dead(c.roster.Status(p.node)) && c.leasesAt.After(p.deadAt) && !c.owners[p.node]
 	}
 	return c.pastMargin(now, p.node)

@@ -18,6 +18,7 @@ const simTTL = 5 * time.Second
 
 // tenant is what a simulated node has with leases.
 type tenant struct {
+	unleased          bool
 	session, sessions uint64
 	slot              int
 	until             time.Time // how long it relies on its lease
@@ -30,11 +31,11 @@ type tenant struct {
 	wake  time.Time // frozen until then
 }
 
-func (s *sim) margin() time.Duration {
-	if s.leased {
-		return 0
+func (t tenant) singletonMargin() time.Duration {
+	if t.unleased {
+		return simMargin
 	}
-	return simMargin
+	return 0
 }
 
 // awake runs f, on a frozen node only when that wakes up.
@@ -56,13 +57,13 @@ func (s *sim) runs(n *simNode, shard uint32) bool {
 }
 
 func (s *sim) during(n *simNode, session uint64) bool {
-	return !s.leased || session == n.session && s.Now.Before(n.until)
+	return n.unleased || session == n.session && s.Now.Before(n.until)
 }
 
 // coordinators returns those of a node that may act.
 func (s *sim) coordinators(n *simNode) (all []*Coordinator) {
-	if n.acting != 0 && !s.during(n, n.acting) {
-		n.coord = nil
+	if n.coord != nil && n.acting != 0 && !s.during(n, n.acting) {
+		n.count, n.coord = n.coord.LastCount(), nil
 	}
 	if n.formerly != 0 && !s.during(n, n.formerly) {
 		n.zombie = nil
@@ -77,7 +78,7 @@ func (s *sim) coordinators(n *simNode) (all []*Coordinator) {
 
 // rent lets a node get a lease, renew it, and read all others.
 func (s *sim) rent(n *simNode) {
-	if !s.leased {
+	if n.unleased {
 		return
 	}
 	s.every(n, simTTL/10, func() {
@@ -164,6 +165,7 @@ func (s *sim) look(n *simNode) func() func() {
 				n.acting = session
 			}
 			for _, c := range s.coordinators(n) {
+				c.Holders(n.leases.Holders())
 				c.Owners(s.Now, begun, owners)
 			}
 			s.carryOut(n)

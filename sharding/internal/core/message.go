@@ -84,6 +84,8 @@ type (
 		Journal string
 		// Busy are the shards whose entities have long work. Releases before 0.6 neither send nor read the field.
 		Busy []uint32
+		// Failover says that the region's shards may get new homes as soon as its lease has ended. Releases before 0.6 neither send nor read the field.
+		Failover bool
 	}
 	// GetHomes asks where shards are, because messages wait for them.
 	GetHomes struct {

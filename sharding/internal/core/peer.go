@@ -10,13 +10,13 @@ import (
 
 // peer is a region as the coordinator sees it.
 type peer struct {
+	tenancy
 	node       Node
 	registered bool // in this term; false: it is dead, and its shards have no new homes yet
 	seq        uint64
 	proxy      bool
 	leaving    bool
 	draining   bool
-	session    uint64
 	weight     uint32
 	deadAt     time.Time
 	byEntity   bool
@@ -83,8 +83,9 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	}
 	delete(c.absent, m.From)
 	p := c.peerOf(now, m.From)
-	fresh := !p.registered
-	changed := p.update(m)
+	fresh, session := !p.registered, p.session
+	m = c.noteSession(now, p, m)
+	changed := p.update(m) || p.session != session
 	c.hostsStale = c.hostsStale || changed
 	c.do(Send{To: m.From, Msg: Registered{Head: c.head(), ByEntity: true}})
 	c.setRemnants(p, m.Remnants) // before the shards that have left them get new hosts
@@ -110,7 +111,7 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	}
 	c.declareOver(p, m.Awaits)
 	c.placeOrphans(now, p)
-	if fresh {
+	if fresh || now.Before(c.retellUntil) {
 		c.tellAll(p, c.allHomes())
 	}
 	if changed && c.acceptsShards(p) && now.Add(c.Retry).Before(c.rebalanceAt) {
@@ -123,8 +124,8 @@ func (c *Coordinator) register(now time.Time, m Register) {
 // update takes what a region says about itself, and reports whether that matters for the placement.
 func (p *peer) update(m Register) (changed bool) {
 	changed = !p.registered || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining ||
-		p.session != m.Session || p.weight != m.Weight || p.unproven != m.Unproven
-	p.registered, p.seq, p.session, p.weight = true, m.Seq, m.Session, m.Weight
+		p.weight != m.Weight || p.unproven != m.Unproven
+	p.registered, p.seq, p.weight = true, m.Seq, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
 	p.byEntity, p.unproven, p.warming, p.recovers = m.ByEntity, m.Unproven, m.Warming, m.Recovers
 	p.entities, p.journal, p.busy = m.Entities, m.Journal, m.Busy
@@ -279,15 +280,20 @@ func (c *Coordinator) reallocate(now time.Time) {
 		if p.registered || !c.hasReleased(now, p) && (!c.retiredNodes[p.node] || c.roster.Status(p.node) != membership.Removed) {
 			continue
 		}
-		shards := slices.Clone(p.shards)
-		for _, id := range shards {
-			c.free(id)
-			c.shards[id].reason = HostDied
-		}
-		c.setRemnants(p, nil)
-		c.forgetIfEmpty(p)
-		for _, id := range shards {
-			c.place(now, id)
-		}
+		c.replace(now, p)
+	}
+}
+
+// replace gives new homes to the shards of a region that runs nothing any more, and ends its remnants.
+func (c *Coordinator) replace(now time.Time, p *peer) {
+	shards := slices.Clone(p.shards)
+	for _, id := range shards {
+		c.free(id)
+		c.shards[id].reason = HostDied
+	}
+	c.setRemnants(p, nil)
+	c.forgetIfEmpty(p)
+	for _, id := range shards {
+		c.place(now, id)
 	}
 }

@@ -25,6 +25,8 @@ type RegionSettings struct {
 	Refresh time.Duration
 	// Leased says that the region hosts shards only while it has a lease.
 	Leased bool
+	// Failover says that the end of the lease frees the region's shards. It needs Leased.
+	Failover bool
 	// Margin is that of the coordinator.
 	Margin time.Duration
 	// Unproven says that the node has never been ready; see [Region.Prove].
@@ -346,7 +348,8 @@ func (r *Region) registration() Register {
 	r.saidProxy = r.proxy()
 	hosted := r.Hosted()
 	return Register{
-		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
+		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
+		Session: r.session, Failover: r.Failover,
 		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
 		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
 	}
@@ -499,8 +502,8 @@ func (r *Region) Receive(now time.Time, msg any) {
 			r.leaveIfEmpty()
 		}
 	case HostShard:
-		if r.admit(m.Head) && r.valid(m.Grant.Shard) && (!r.Leased || r.session != 0 && r.session == m.Session) {
-			r.granted(now, m)
+		if r.admit(m.Head) && r.valid(m.Grant.Shard) {
+			r.grantedInSession(now, m)
 		}
 	case BeginHandOff:
 		if r.admit(m.Head) {

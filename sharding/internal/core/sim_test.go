@@ -94,7 +94,9 @@ type sim struct {
 	fatal         int  // the coordinator's node crashes before it handles this one of them
 
 	leased bool // regions have leases, and there is no margin
-	store  []lease.Record
+	// failover says that the nodes with leases have failover, and mixed that the other nodes have no leases.
+	failover, mixed bool
+	store           []lease.Record
 }
 
 func newSim(t *testing.T, seed uint64) *sim {
@@ -178,7 +180,11 @@ func (s *sim) join(proxy bool) *simNode {
 		role = []string{"web"}
 	}
 	n.roster = roster.New("host", n.node)
-	n.region = NewRegion(RegionSettings{Self: n.node, Shards: simShards, Proxy: proxy, Retry: simRetry, Refresh: 8 * time.Second, Leased: s.leased, Margin: simMargin})
+	n.unleased = !s.leased || s.mixed && s.Random.IntN(2) == 0
+	n.region = NewRegion(RegionSettings{
+		Self: n.node, Shards: simShards, Proxy: proxy, Retry: simRetry, Refresh: 8 * time.Second,
+		Leased: !n.unleased, Failover: s.failover && !n.unleased, Margin: simMargin,
+	})
 	s.nodes = append(s.nodes, n)
 	up := s.ups
 	s.note("%v joins, proxy %v", n.node.Addr, proxy)
@@ -306,7 +312,7 @@ func (s *sim) watchSingleton() {
 					return
 				}
 			}
-			for _, g := range n.roster.Gone(s.Now, s.margin()) {
+			for _, g := range n.roster.Gone(s.Now, n.singletonMargin()) {
 				if g.Older(n.roster.Self()) && !slices.Contains(n.quit, g.Node) {
 					return
 				}
@@ -323,7 +329,7 @@ func (s *sim) startCoordinator(n *simNode) {
 	s.note("coordinator %v at %v", term, n.node.Addr)
 	n.acting = 0
 	n.coord = NewCoordinator(s.Now, CoordinatorSettings{
-		Self: n.node, Term: term, Shards: simShards, Margin: s.margin(), Leased: s.leased, Retry: simRetry,
+		Self: n.node, Term: term, Shards: simShards, Margin: simMargin, Leased: n.region.Leased, Failover: n.region.Failover, Retry: simRetry,
 		RebalanceEvery: 5 * time.Second, HoldMax: 60 * time.Second, Settle: 8 * time.Second, HandOffsMin: 4, Count: n.count,
 	}, n.roster, n.quit)
 	n.coord.Tick(s.Now)
@@ -438,12 +444,16 @@ func (s *sim) effect(n *simNode, e Effect) {
 // started checks that the shard has one host, and that its epochs grow.
 func (s *sim) started(n *simNode, g Grant) {
 	s.note("%v hosts %d under %v", n.node.Addr, g.Shard, g.Epoch)
+	slot := &n.slots[g.Shard]
+	if !s.during(n, n.session) { // it has woken with a late grant, and starts no entity
+		slot.hosted, slot.accepting, slot.epoch, slot.session = true, true, g.Epoch, n.session
+		return
+	}
 	for _, o := range s.nodes {
 		s.require(!o.alive || !s.runs(o, g.Shard), "seed %d: %v hosts shard %d while %v begins to", s.seed, o.node, g.Shard, n.node)
 	}
-	s.require(s.leased || s.newest[g.Shard].Older(g.Epoch), "seed %d: shard %d under %v after %v", s.seed, g.Shard, g.Epoch, s.newest[g.Shard])
+	s.require(s.leased && !s.mixed || s.newest[g.Shard].Older(g.Epoch), "seed %d: shard %d under %v after %v", s.seed, g.Shard, g.Epoch, s.newest[g.Shard])
 	s.newest[g.Shard] = g.Epoch
-	slot := &n.slots[g.Shard]
 	slot.hosted, slot.accepting, slot.epoch, slot.session = true, true, g.Epoch, n.session
 }
 

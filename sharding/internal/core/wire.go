@@ -108,13 +108,15 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(b, uint64(len(m.Remnants)))
 	b = appendShards(appendHomes(b, m.Awaits), m.Loads)
 	b = wire.AppendUvarint(b, uint64(m.Entities))
-	if m.Journal != "" || len(m.Busy) > 0 {
+	if m.Journal != "" || len(m.Busy) > 0 || m.Failover {
 		b = wire.AppendString(b, m.Journal)
 	}
-	if len(m.Busy) == 0 {
-		return b, nil
+	if len(m.Busy) > 0 {
+		b = appendShards(append(b, 1), m.Busy)
+	} else if m.Failover {
+		b = append(b, 0)
 	}
-	return appendShards(append(b, 1), m.Busy), nil
+	return appendFlag(b, m.Failover), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -143,6 +145,7 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		if readOptional(r) == 1 {
 			m.Busy = readShards(r)
 		}
+		m.Failover = readOptional(r) == 1
 	}
 	if remnants > uint64(len(claims)) {
 		r.Fail("%d remnants among %d shards", remnants, len(claims))

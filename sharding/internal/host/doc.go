@@ -22,6 +22,6 @@
 package host
 
 // Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, stopping, buffer, shares, store; the senders' path: remnant, entity, mover,
-// admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, table, relief, remnant_route, delay, ref; route, inbox, report, restless; the shard's actor:
+// admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, forfeit, table, relief, remnant_route, delay, ref; route, inbox, report, restless; the shard's actor:
 // remembered, shard, dependents, holder_ask, handoff, backoff, work, idle, relocate, restore, verify, inherit, lease, holder_news, remnant_store, linger, actor;
 // host, transfer, collect.

@@ -57,6 +57,7 @@ func (t *Table) open(r *route, target actor.PID) {
 	}
 	t.stall.Reset()
 	if !here {
+		t.dropForfeited(r)
 		r.queue.Open(t.towards(target))
 		return
 	}
@@ -135,6 +136,7 @@ func (t *Table) attach(s *entitySet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.routes[s.number].local = s
+	t.routes[s.number].forfeitedAt = time.Time{}
 }
 
 // quiesce buffers the messages for a hosted shard, because the shard is stopping.

@@ -69,6 +69,8 @@ type route struct {
 	former   actor.PID  // the target before the route was held
 	passed   int        // unanswered asks of dependents that went to former meanwhile
 	deferred *actor.PID // the target of an Open that waits for those answers
+
+	forfeitedAt time.Time // see Forfeit; zero: the shard hasn't lost a lease here since it was last hosted
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
@@ -326,6 +328,10 @@ func (t *Table) Excluded() error {
 // releases it.
 func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 	r := &t.routes[shard]
+	if m.hops > 0 && t.isForfeited(r) {
+		r.mu.Unlock()
+		return t.drop(m, actor.DropStopped)
+	}
 	if r.queue.Len() > 0 {
 		return t.forwardPaced(shard, m)
 	}
