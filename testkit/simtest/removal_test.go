@@ -1,11 +1,13 @@
 package simtest_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
@@ -56,4 +58,51 @@ func TestAnIsolatedNodeOfALargeClusterStopsInTime(t *testing.T) {
 		w.Heal()
 		w.Until("all up again", time.Minute, w.AllUp(all...))
 	})
+}
+
+// provingFleet returns a cluster in which all nodes but those named have proof of death.
+func provingFleet(w *simtest.World, size int, without ...string) []*simtest.Node {
+	nodes := fleet(w, size, simtest.Clustered{Adjust: func(n *simtest.Node, c *cluster.Config) {
+		c.ProofOfDeath = !slices.Contains(without, n.Name())
+	}})
+	w.Until("all up", time.Minute, w.AllUp(nodes...))
+	w.Run(5 * time.Second)
+	return nodes
+}
+
+func TestProcessesThatEndTogetherAreRemovedAtOnce(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		all := provingFleet(w, 5)
+		nodes := shuffled(w, all)
+		w.Crash(nodes[0])
+		w.Crash(nodes[1])
+		w.Until("the others go on", time.Second, w.AllUp(nodes[2:]...))
+		w.Restart(nodes[0])
+		w.Restart(nodes[1])
+		w.Until("all up again", time.Minute, w.AllUp(all...))
+	})
+}
+
+func TestWithoutFullProofTheUsualTimingHolds(t *testing.T) {
+	for _, c := range []struct {
+		title   string
+		size    int
+		without []string
+	}{
+		{"a monitor lacks the setting", 3, []string{"c"}},
+		{"the killed node lacks the setting", 3, []string{"a"}},
+		{"the survivor of two would lose", 2, nil},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				all := provingFleet(w, c.size, c.without...)
+				killed := all[0].Cluster().Self()
+				w.Crash(all[0])
+				w.Run(8 * time.Second)
+				require.Equal(w.T(), membership.Up, statusAt(all[1], killed))
+				w.Restart(all[0])
+				w.Until("all up again", time.Minute, w.AllUp(all...))
+			})
+		})
+	}
 }
