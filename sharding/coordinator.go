@@ -46,6 +46,9 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 		Count: max(c.lastGrant.Load(), c.term.Count-1), // a node that has yielded shares the term's Node with earlier coordinators
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
+	if c.leases != nil && c.cluster.Config().ProofOfDeath {
+		c.region.Tell(readLeasesNow{}) // the first reading would be most of the gap
+	}
 	ctx.Every(tickEvery, tick{})
 	c.carryOut(ctx)
 	return nil

@@ -54,8 +54,8 @@ type (
 		begun   time.Time
 		reading
 	}
-	// leaseEnds says that the lease of another node may run out now.
-	leaseEnds struct{}
+	// readLeasesNow says that the lease of another node may run out now, or that a new coordinator waits for a reading.
+	readLeasesNow struct{}
 )
 
 // reading is what the store has said about all leases.

@@ -64,8 +64,8 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.tick(ctx, now)
 	case leaseLost:
 		r.leaseLost(ctx, m)
-	case leaseEnds:
-		r.leaseEnds(ctx)
+	case readLeasesNow:
+		r.readLeasesNow(ctx)
 	case probeStore:
 		if m.again || r.shardLeases.failed.IsZero() { // else it is being asked already, however many shards complain
 			r.probeStore(ctx)

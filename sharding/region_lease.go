@@ -98,7 +98,7 @@ func (r *region) readLeases(ctx *actor.Context, s *session) {
 		}
 		ctx.Tell(*c, leaseOwners{s.number, begun, found})
 		if wait := found.nextEnd.Sub(ctx.Now()); r.config.LeaseFailover && !found.nextEnd.IsZero() && wait < pause+tickEvery {
-			ctx.AfterKey(leaseEnds{}, max(wait, 0), leaseEnds{})
+			ctx.AfterKey(readLeasesNow{}, max(wait, 0), readLeasesNow{})
 		}
 	})
 }
@@ -109,8 +109,8 @@ func (r *region) isStandby(now time.Time, s *session) bool {
 	return r.config.LeaseFailover && r.coordinator.Load() == nil && now.Sub(r.leases.readAt) < 3*s.client.Settings().RenewEvery
 }
 
-// leaseEnds reads the leases without waiting for a tick.
-func (r *region) leaseEnds(ctx *actor.Context) {
+// readLeasesNow reads the leases without waiting for a tick.
+func (r *region) readLeasesNow(ctx *actor.Context) {
 	r.leases.nextAt = time.Time{}
 	r.maintainLeases(ctx)
 }

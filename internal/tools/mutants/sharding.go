@@ -67,8 +67,8 @@ var sharding = area{
 		breaks: "a node leaves while one of its entities is busy, and the entity starts elsewhere beside it",
 	}, {
 		name: "leases-read-before-the-death", file: "sharding/internal/core/lease.go",
-		old:    ` && c.leasesAt.After(p.deadAt) && `,
-		new:    ` && `,
+		old:    `expired := c.leasesAt.After(p.deadAt) && `,
+		new:    `expired := `,
 		breaks: "a shard is granted again while a node that was declared dead still has the lease that it got after the last reading",
 	}, {
 		name: "grant-omits-remnants", file: "sharding/internal/core/shard.go",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // With leases, every region has one that protects all its shards, in place of the margin.
@@ -92,10 +93,11 @@ func (c *Coordinator) Owners(now, begun time.Time, owners []string) {
 }
 
 // hasReleased reports whether a dead region can't host anything any more: its node has been out of the
-// membership for the margin or, with leases, its own has run out.
+// membership for the margin or, with leases, its own has run out. A process that has ended needs neither wait.
 func (c *Coordinator) hasReleased(now time.Time, p *peer) bool {
 	if c.isLeased(p.node) {
-		return dead(c.roster.Status(p.node)) && c.leasesAt.After(p.deadAt) && !c.owners[p.node]
+		expired := c.leasesAt.After(p.deadAt) && !c.owners[p.node]
+		return dead(c.roster.Status(p.node)) && (expired || roster.HasEnded(c.roster, p.node))
 	}
 	return c.pastMargin(now, p.node)
 }
@@ -103,7 +105,7 @@ func (c *Coordinator) hasReleased(now time.Time, p *peer) bool {
 // foreignOwners returns the owners of leases that haven't told this coordinator what they host.
 func (c *Coordinator) foreignOwners() (nodes []Node) {
 	for n := range c.owners { //det:ok sorted below
-		if c.peers[n] == nil && !c.retiredNodes[n] && c.absent[n] == "" {
+		if c.peers[n] == nil && !c.retiredNodes[n] && c.absent[n] == "" && !roster.HasEnded(c.roster, n) {
 			nodes = append(nodes, n)
 		}
 	}
