@@ -88,8 +88,9 @@ const textRepeated = "an earlier attempt of the request has had its effect; the 
 const statusClientClosedRequest = 499
 
 // NotDone reports whether the error of an ask proves that the request had no effect, so that repeating it is safe:
-// the request was refused because of overload, never reached its actor, or the store was unavailable. A timeout, a
-// lost connection or a write in doubt proves nothing.
+// the request was refused because of overload, never reached its actor, or the store was unavailable. A lost connection or a
+// write in doubt proves nothing. Neither does a timeout, unless the request was still waiting on this node for the host of its
+// entity or singleton.
 //
 // Once a handler has had the request, NotDone is false, whichever error the handler answers with, and also if the
 // handler forwards the request to an actor that refuses it. A request that waits in a stash counts as not handled.

@@ -39,7 +39,7 @@ func looksRefused(err error) bool {
 		return !letter.Answer && !letter.Reason.isFinal()
 	}
 	is := func(target error) bool { return errors.Is(err, target) }
-	return is(ErrOverloaded) || is(ErrMailboxFull) || is(ErrStashFull) || is(ErrBackpressure) ||
+	return is(ErrOverloaded) || is(ErrMailboxFull) || is(ErrStashFull) || is(ErrBackpressure) || is(askoutcome.ErrUnsent) ||
 		slices.ContainsFunc(askoutcome.Refusals, is) || slices.ContainsFunc(askoutcome.LeaseRefusals, is)
 }
 

@@ -9,7 +9,7 @@ package actor
 type RequestTraits struct {
 	// ReadOnly says that handling the request changes nothing. A busy entity still answers such a request while its host
 	// leaves. A persistent actor refuses an effect that would store something for the request. Load shedding judges read-only
-	// requests apart from the other requests.
+	// requests apart from the other requests. If the host of an entity or a singleton fails, such an ask is sent to the successor.
 	ReadOnly bool
 
 	// Class names what the request depends on, such as a provider or a database. Load shedding (see [ShedAsks]) judges each

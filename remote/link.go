@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -49,7 +50,7 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 	}
 	known := p.known.Load()
 	if l.to.UID != 0 && known.isGone(l.to.UID) {
-		return nil, p.drop(l.to, msg, from, actor.DropQuarantined, nil)
+		return nil, p.drop(l.to, msg, from, actor.DropQuarantined, askoutcome.ErrUnsent)
 	}
 	if r.closing.Load() {
 		return nil, p.drop(l.to, msg, from, actor.DropUnreachable, errClosing)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/queue"
@@ -101,6 +102,9 @@ const dropsAtOnce = 256
 
 // dropFrames makes dead letters of frames that were never sent.
 func (b *outbox) dropFrames(frames [][]byte, reason actor.DropReason, cause error) {
+	if reason == actor.DropQuarantined || reason == actor.DropUnreachable { // those reasons alone leave the outcome open
+		cause = askoutcome.Unsent(cause)
+	}
 	var envelopes []proto.Envelope
 	for some := range slices.Chunk(frames, dropsAtOnce) {
 		envelopes = envelopes[:0]

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
@@ -64,10 +65,31 @@ type Asks[PID any] interface {
 	// SetForwarded records that a promise stands for an ask whose request a handler has forwarded. The promise then stays open
 	// after a failure, and its error never claims that the request had no effect. Call it before the request is sent.
 	SetForwarded(promise PID)
+	// Withhold returns the ticket of a request that enters a buffer. It returns nil unless asker is an ask of this system whose
+	// request has had no effect.
+	Withhold(asker PID) *askstate.Ticket
+	// NewAttempt returns a stand-in for an ask of this system, or nil for any other ref. The outcome of the attempt ends the
+	// ask, unless that outcome is a failure for which repeats returns true. lost says that the request's node is gone or out of
+	// reach. repeats must not block.
+	NewAttempt(asker PID, repeats func(failure error, lost bool) bool) Attempt[PID]
+	// OnEnd calls f when an ask of this system has ended. f must not block.
+	OnEnd(asker PID, f func())
+	// SetRepeated records that an earlier attempt of a request may have had an effect, so that no error of the ask denies that.
+	SetRepeated(asker PID)
 	// NodeEnded is actor.Port.NodeGone with the facts that let further asks fail.
 	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
 	// AddProxy makes e explain the timeouts of asks to a local actor that passes messages on, and lives as long as its system.
 	AddProxy(proxy PID, e contract.Explainer[PID])
+}
+
+// Attempt is the sender of one copy of a request. Its owner has to end it with Close or FollowAsk.
+type Attempt[PID any] interface {
+	// Sender returns the ref.
+	Sender() PID
+	// Close makes all later answers dead letters, and reports whether the attempt had no outcome yet. It sends nothing.
+	Close() (wasOpen bool)
+	// FollowAsk is Close after the end of the ask, and passes a cancellation on.
+	FollowAsk()
 }
 
 // Supervision serves the components that start and restart a program's actors.

@@ -112,6 +112,9 @@ func ofCause(err error, more []Rule) Class {
 	if letter, dead := errors.AsType[*actor.DeadLetterError](err); dead {
 		return ofDeadLetter(letter)
 	}
+	if errors.Is(err, askoutcome.ErrUnsent) {
+		return ofUnsent(err, more)
+	}
 	if c, ok := match(err, causes); ok {
 		return c
 	}
@@ -122,6 +125,14 @@ func ofCause(err error, more []Rule) Class {
 		return c
 	}
 	return Permanent
+}
+
+// ofUnsent returns the class of an error that wraps the timeout of a request that was never sent.
+func ofUnsent(err error, more []Rule) Class {
+	if slices.ContainsFunc(askoutcome.Beside(err), func(other error) bool { return ofCause(other, more) == InDoubt }) {
+		return InDoubt
+	}
+	return NotDone
 }
 
 func match(err error, rules []Rule) (Class, bool) {
@@ -138,6 +149,10 @@ func ofDeadLetter(letter *actor.DeadLetterError) Class {
 	case actor.DropStopped, actor.DropMailboxFull, actor.DropStashFull, actor.DropBufferFull,
 		actor.DropBackpressure, actor.DropOverBudget, actor.DropOverloaded, actor.DropNoRoutee:
 		if !letter.Answer {
+			return NotDone
+		}
+	case actor.DropUnreachable, actor.DropQuarantined:
+		if !letter.Answer && errors.Is(letter.Cause, askoutcome.ErrUnsent) {
 			return NotDone
 		}
 	case actor.DropTooLarge:
