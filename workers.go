@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/transit"
@@ -91,7 +92,9 @@ type WorkersConfig struct {
 //  2. Nodes that have never been ready. Such a node always uses its own workers too, except for keys, because its
 //     readiness check may need them.
 //  3. Nodes whose workers are starting.
-//  4. Nodes none of whose workers can start. Their doctor reports the cause.
+//  4. Nodes whose connection has broken, or that have been silent for about a second. Keys stay on such a node until it
+//     is unreachable.
+//  5. Nodes none of whose workers can start. Their doctor reports the cause.
 //
 // If no worker can start anywhere, messages wait for a worker, and the error of an ask names the cause. Once the fault
 // has lasted longer than an ask's timeout, the ask fails at once with [router.ErrNoRoutee].
@@ -122,6 +125,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	pools := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil}
 	nodes := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil || balancing}
 	nodes.IsLeaving = func(pool actor.PID) bool { return isLeaving(n.cluster.State(), pool) }
+	nodes.Suspicion = suspicion.Of(n.System())
 	if n.HasRole(role) {
 		pools.Proven, pools.Closing = fitness.Latch(n.cluster), &actor.Latch{}
 		timeout := n.System().PhaseTimeout(actor.PhaseClusterExiting)

@@ -102,6 +102,9 @@ func (a *routerActor) PreStart(ctx *actor.Context) error {
 	if a.ref.hosts != nil {
 		ctx.Every(reviewEvery, reviewDue{})
 	}
+	if w := a.cfg.workers; w != nil && w.Suspicion != nil {
+		w.Suspicion.Subscribe(ctx.Self())
+	}
 	if a.cfg.source != nil {
 		return a.follow(ctx)
 	}

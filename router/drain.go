@@ -116,7 +116,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 	case retireDue:
 		drainRoutee(m.ref)
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:
-	case workpool.Query, workpool.Report, reportDue, stallCheck, reportsOverdue, reviewDue, backlogPassed:
+	case workpool.Query, workpool.Report, workpool.Suspects, reportDue, stallCheck, reportsOverdue, reviewDue, backlogPassed:
 	default:
 		access.Turn(ctx).Release()
 		ctx.System().Drop(a.ref.self, withoutKey(m), asker.Peek(ctx), actor.DropStopped)

@@ -3,6 +3,7 @@ package router
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,6 +31,7 @@ type (
 type hosts struct {
 	mu sync.Mutex
 	workpool.Hosts
+	suspects workpool.Suspects // may be nil
 }
 
 // receiveWorkPool handles the current message if that belongs to the protocol of package workpool.
@@ -43,6 +45,8 @@ func (a *routerActor) receiveWorkPool(ctx *actor.Context) (handled bool) {
 		a.report(ctx, &m)
 	case workpool.Report:
 		a.reported(ctx, m)
+	case workpool.Suspects:
+		return a.suspect(ctx, m)
 	case reviewDue:
 		a.endLingering(ctx)
 		a.reviewHosts(ctx)
@@ -73,8 +77,29 @@ func (a *routerActor) followHosts(ctx *actor.Context) {
 			h.Refused(r.Query)
 		}
 	}
+	if h.suspects != nil {
+		h.Suspect(h.suspects.HasNodeOf)
+	}
 	h.mu.Unlock()
 	a.query(ctx, requests...)
+}
+
+// suspect makes a group of pools prefer the nodes that answer, and reports whether the router is such a group.
+func (a *routerActor) suspect(ctx *actor.Context, suspects workpool.Suspects) bool {
+	h := a.ref.hosts
+	if h == nil {
+		return false
+	}
+	h.mu.Lock()
+	h.suspects = suspects
+	before := h.Preferred(false)
+	h.Suspect(suspects.HasNodeOf)
+	changed := !slices.Equal(before, h.Preferred(false))
+	h.mu.Unlock()
+	if changed {
+		a.hostsChanged(ctx)
+	}
+	return true
 }
 
 // awaitsReports reports whether a group that is about to begin should wait for its pools.

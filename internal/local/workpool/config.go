@@ -23,6 +23,20 @@ type Config struct {
 	Attach func(Backlog)
 	// IsLeaving tells a group whether the node of a pool is leaving gracefully, and is reachable. It may be nil.
 	IsLeaving func(pool actor.PID) bool
+	// Suspicion tells a group which nodes don't answer. It may be nil.
+	Suspicion Suspicion
+}
+
+// Suspicion is the source of [Suspects].
+type Suspicion interface {
+	// Subscribe sends a router the current suspects, and every change.
+	Subscribe(router actor.PID)
+}
+
+// Suspects is the message that names the nodes that don't answer.
+type Suspects interface {
+	// HasNodeOf reports whether a pool is on such a node.
+	HasNodeOf(pool actor.PID) bool
 }
 
 // Backlog is the shared queue of a pool, for the stop task of the pool's node. The methods are safe for concurrent use.

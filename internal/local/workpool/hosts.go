@@ -38,6 +38,7 @@ type host struct {
 	share     share
 	burst     burst
 	lingering bool // its node leaves
+	suspected bool // its node doesn't answer
 
 	asking  bool // the latest query has no answer yet
 	askedAt time.Time
@@ -82,6 +83,14 @@ func (hs *Hosts) Set(now time.Time, pools []actor.PID) (requests []Request) {
 	}
 	hs.elect()
 	return requests
+}
+
+// Suspect says which pools are on nodes that don't answer.
+func (hs *Hosts) Suspect(isSuspected func(pool actor.PID) bool) {
+	for _, h := range hs.all {
+		h.suspected = isSuspected(h.pool)
+	}
+	hs.elect()
 }
 
 // CanLinger reports whether a pool would take waiting jobs while its node leaves.
@@ -197,7 +206,7 @@ func (hs *Hosts) Missed(q Query) {
 func (hs *Hosts) Overdue(now time.Time) (requests []Request) {
 	for _, h := range hs.all {
 		atRest := !h.asking && h.rank(false) == rankFit && h.grade() == HasFreeWorker
-		if !atRest && now.Sub(h.askedAt) >= repeatAfter {
+		if !atRest && !h.suspected && now.Sub(h.askedAt) >= repeatAfter {
 			requests = append(requests, hs.ask(now, h))
 		}
 	}
@@ -219,17 +228,21 @@ const (
 	rankFit rank = iota
 	rankUnproven
 	rankStarting
+	rankSuspected
 	rankFailing
 	rankLingering
 )
 
 // rank returns the rank of a pool. A key waits for the start of its worker, because the key would otherwise move twice.
+// A key also stays on a suspected node, because all routers have to agree on keys.
 func (h *host) rank(byKey bool) rank {
 	switch r := h.report; {
 	case h.lingering:
 		return rankLingering
 	case r.State == Failing:
 		return rankFailing
+	case h.suspected && !byKey:
+		return rankSuspected
 	case h.contact == unknown, r.State == Starting && !byKey:
 		return rankStarting
 	case !r.Proven:
@@ -256,7 +269,7 @@ func (hs *Hosts) preferred(byKey bool) (preferred []*host) {
 func (hs *Hosts) elect() {
 	hs.candidates = hs.preferred(false)
 	for _, h := range hs.all {
-		if h.lingering && h.report.State == Running && !slices.Contains(hs.candidates, h) {
+		if h.lingering && !h.suspected && h.report.State == Running && !slices.Contains(hs.candidates, h) {
 			hs.candidates = append(hs.candidates, h)
 		}
 	}
