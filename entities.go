@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -35,6 +36,12 @@ type EntityConfig[S, C any] struct {
 	// is the type's name, "/" and the entity's id. Journal and Snapshots default to the node's store.
 	// The projections of the entities read their Journal, and a node with another one can't join.
 	Persistence persistence.Config[S]
+	// ResendCommands makes this node send an ask again if its command has an id ([persistence.Identified]), and the entity's host
+	// fails before the answer. The ask then succeeds if its deadline outlasts the failover. It needs Persistence.RememberCommands,
+	// which must exceed the number of commands that an entity gets from all nodes during a failover. A command that leads to no events
+	// may reach Decide twice. Nothing is sent again while some host lacks RememberCommands, or runs release 0.5. The setting may
+	// differ between nodes. Default false: such an ask fails, and its outcome is unknown.
+	ResendCommands bool
 }
 
 // entityType is what the components of a node know about one type of entities.
@@ -227,6 +234,9 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	if err := n.fillLeases(cfg.Sharding.Role, stored.config.Journal, &cfg.Sharding.LeaseFailover, &cfg.Sharding.Leases); err != nil {
 		return nil, entitiesError(name, err)
 	}
+	if err := stored.declareCommands(n, cfg.ResendCommands, reflect.TypeFor[C](), n.hosts(cfg.Sharding.Role, cfg.Sharding.ProxyOnly)); err != nil {
+		return nil, entitiesError(name, err)
+	}
 	cfg.Sharding.New = func(e *Entity) actor.Receiver[C] {
 		c, err := stored.configOf(e)
 		if err != nil {
@@ -271,6 +281,27 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 		s.reminders = t.reminders
 	}
 	return nil
+}
+
+// declareCommands tells sharding whether the entities on this node deduplicate commands, and which commands it may send again.
+func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type, hosts bool) error {
+	c := failover.Commands{Deduplicated: s.config.RememberCommands > 0}
+	switch {
+	case !resend:
+	case hosts && !c.Deduplicated:
+		return errors.New("ResendCommands: a command that comes again would take effect twice: set Persistence.RememberCommands")
+	case commands.Kind() != reflect.Interface && !commands.Implements(reflect.TypeFor[persistence.Identified]()):
+		return fmt.Errorf("ResendCommands: a %v has no id: give it the method CommandID of persistence.Identified", commands)
+	default:
+		c.HasID = hasCommandID
+	}
+	failover.SetCommands(n.System(), s.name, c)
+	return nil
+}
+
+func hasCommandID(msg any) bool {
+	command, ok := msg.(persistence.Identified)
+	return ok && command.CommandID().Key != ""
 }
 
 // fillStores fills in the stores, and reports now what would stop every entity at its start.

@@ -14,6 +14,11 @@
 //     lost when shards are handed off or rebalanced, entities are passivated, nodes leave
 //     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
 //     are lost.
+//   - Messages for a host whose connection has broken, or that has been silent for about a second, wait on the sender's node, and
+//     reach that host or its successor in order. They have at least the room of the connection's buffer, outside [Config].BufferMax.
+//     An ask that times out while it waits on its own node is never sent, and is "not done".
+//   - A read-only ask (see actor.RequestTraits) whose host fails is sent again, ahead of the waiting messages, and so may be
+//     handled twice. So is a command with an id, with troupe.EntityConfig.ResendCommands.
 //   - A rebalance or [Sharding.Move] cancels no work, unless [Config].LingerTimeout is set. A busy entity serves all messages on
 //     its former host, and follows its shard at its first rest: without work of actor.Go, a stash or a message to itself. A
 //     backlog from outside follows after [Config].HandOffTimeout. An idle entity waits 0.2 s for a busy neighbour.
@@ -98,7 +103,7 @@
 package sharding
 
 // Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
-// lease, shardlease; placement, tally, coordinator; zonerouter, region, region_lease, region_transit, region_remnant,
+// lease, shardlease; placement, tally, coordinator; zonerouter, region, region_lease, region_transit, region_hold, region_remnant,
 // region_report, region_actor; engine, health, leave,
 // registry, state, operator, sharding, declaration, start; byid, zone, regions, keeper, daemon. Package internal/core has the
 // protocol as values, internal/move the move of one entity, and internal/host routes messages and runs the entities.

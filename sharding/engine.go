@@ -3,6 +3,7 @@ package sharding
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/sharding/internal/core"
@@ -31,6 +32,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
 		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
 		WorkMax: c.WorkMax, Daemon: daemon, BackoffChosen: cfg.Backoff != actor.Backoff{},
+		Self: n.self, Connection: cl.Remote().Config(), Commands: failover.CommandsOf(n.sys, c.Name),
 	}
 	if byLoad, measures := n.placement().(LeastLoad); measures {
 		s.MeasuresBusyTime = !byLoad.Memory

@@ -113,7 +113,7 @@ func (r *region) carryOut(ctx *actor.Context) {
 	if !r.host.RunsEntities() {
 		r.leaves.NoteIdle()
 	}
-	if r.left && !r.awaitsFetch() && !r.awaitsOtherHandOffs(ctx.Now()) && !r.host.IsPacing() {
+	if r.left && !r.awaitsFetch() && !r.awaitsOtherHandOffs(ctx.Now()) && !r.awaitsHeld() && !r.host.IsPacing() {
 		r.leaves.Complete()
 	}
 	node, registered := r.core.Coordinator()
@@ -155,7 +155,11 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 			target = r.host.InboxAt(e.Node)
 		}
 		r.host.Open(e.Shard, target)
+		r.askWhoDeduplicates(ctx)
 	case core.Close:
+		if v := r.view.Load(); v != nil && !v.roster.SelfEnded() { // the cluster shuts down, and a suspected host may still run
+			r.host.StopHolding()
+		}
 		r.host.Close(e.Shard)
 	case core.StartShard:
 		r.startShard(ctx, e)

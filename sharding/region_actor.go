@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/roster"
@@ -35,6 +36,7 @@ func (r *region) PreStart(ctx *actor.Context) error {
 		r.core.RemnantStopped(ctx.Now(), g)
 	}
 	r.cluster.Subscribe(ctx.Self())
+	suspicion.Of(r.sys).Subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
 	r.carryOut(ctx)
 	return nil
@@ -60,6 +62,8 @@ func (r *region) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case cluster.Change:
 		r.members(ctx, m.View)
+	case suspicion.Set:
+		r.host.Suspect(m)
 	case tick:
 		r.tick(ctx, now)
 	case leaseLost:
@@ -79,8 +83,10 @@ func (r *region) Receive(ctx *actor.Context) {
 	case core.Retired:
 		r.retire(m.From)
 		r.toCoordinator(ctx)
-	case core.Query, core.Registered, core.Refused, core.Homes, core.HandOff, core.LastSent, core.RemnantsOver, core.Released:
+	case core.Query, core.Registered, core.Refused, core.HandOff, core.LastSent, core.RemnantsOver, core.Released:
 		r.core.Receive(now, m)
+	case core.Homes:
+		r.learnHomes(now, m)
 	case core.BeginHandOff:
 		r.noteHandOff(now, m)
 		r.core.Receive(now, m)
@@ -100,6 +106,7 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.core.Leave(now)
 	case owner.Force:
 		r.leaves.Force()
+		r.host.StopHolding()
 		r.core.Force()
 	case scale, getScale, host.Halted:
 		r.toWorkers(ctx)
@@ -118,6 +125,7 @@ func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.reportRestless(ctx, now)
 	r.core.Tick(now)
 	r.noteTransit(now)
+	r.reviewHeld(ctx, now)
 	r.host.ExpireOffers(now)
 	r.host.PassDependents(r.core.HandsOff)
 	r.host.Tick(now.Add(tickEvery + answerMargin))
@@ -173,6 +181,7 @@ func (r *region) members(ctx *actor.Context, now membership.View) {
 		v.unreachable = append(v.unreachable, m.Node)
 	}
 	r.view.Store(v)
+	r.noteMembers(now)
 	r.core.Members(ctx.Now(), next)
 	r.membersAt, r.busyAt = ctx.Now(), time.Time{}
 	if c := r.coordinator.Load(); c != nil && now.SelfMember().Status != membership.Exiting { // then it is about to stop
@@ -198,6 +207,7 @@ func (r *region) counts() (c counts) {
 			c.Shards, c.Entities = append(c.Shards, shard), append(c.Entities, uint32(route.Entities))
 		}
 	}
+	c.Deduplicates = r.host.Commands().Deduplicated
 	c.Restless = r.host.Restless(r.sys.Clock().Now())
 	return c
 }

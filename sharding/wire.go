@@ -30,6 +30,8 @@ type (
 		Shards   []uint32
 		Entities []uint32
 		Restless []host.Restless // releases before 0.6 neither send nor read them
+		// Deduplicates says that the entities recognise a command that comes again. Releases before 0.6 don't say so.
+		Deduplicates bool
 	}
 )
 
@@ -128,12 +130,15 @@ func (*getCounts) DecodeWire(codec.Scope, []byte) error { return nil }
 
 func (c counts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendNumbers(appendNumbers(b, c.Shards), c.Entities)
-	if len(c.Restless) == 0 {
+	if len(c.Restless) == 0 && !c.Deduplicates {
 		return b, nil
 	}
 	b = wire.AppendUvarint(append(b, 1), uint64(len(c.Restless)))
 	for _, some := range c.Restless {
 		b = some.Append(b)
+	}
+	if c.Deduplicates {
+		b = append(b, 1)
 	}
 	return b, nil
 }
@@ -150,6 +155,7 @@ func (c *counts) DecodeWire(_ codec.Scope, b []byte) error {
 	for n := r.Count(3); n > 0 && r.Err() == nil; n-- {
 		c.Restless = append(c.Restless, host.ReadRestless(r))
 	}
+	c.Deduplicates = r.Len() > 0 && r.Byte() == 1
 	return r.Err()
 }
 

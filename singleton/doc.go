@@ -22,6 +22,11 @@
 //     room, as it does for a full connection. After 3 s without progress or a hand-over, the oldest messages become
 //     dead letters. A hand-over loses no message; a crash loses the messages in flight to
 //     the node. If an instance has failed, and the next host leaves while it takes over, later messages may overtake the unhandled messages.
+//   - Messages for a host whose connection has broken, or that has been silent for about a second, wait on the sender's node, and
+//     reach that host or its successor in order. They have at least the room of the connection's buffer, outside [Config].BufferMax.
+//     An ask that times out while it waits on its own node is never sent, and is "not done".
+//   - A read-only ask (see actor.RequestTraits) whose host fails is sent again, ahead of the waiting messages, and so may be
+//     handled twice.
 //   - A node that is declared dead stops its instance immediately.
 //
 // # Duties
@@ -41,6 +46,6 @@
 // in internal/core.
 package singleton
 
-// Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
+// Reading order: wire.go, instance.go, bridge.go (the failure of a host), proxy.go, wait.go (why messages wait),
 // fitness.go (when a host yields), balancer.go (spreads projections), ref.go (makes senders wait), setup.go, succession.go, manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).

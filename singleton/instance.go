@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/warm"
@@ -15,7 +16,8 @@ import (
 type envelope struct {
 	msg      any
 	from     actor.PID
-	admitted bool // it has waited in the proxy's buffer
+	admitted bool             // it has waited in the proxy's buffer
+	ticket   *askstate.Ticket // of an ask in that buffer; may be nil
 }
 
 // Parts implements forward.Message.

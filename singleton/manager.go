@@ -14,7 +14,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
@@ -98,7 +100,9 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 	m.check = access.System(ctx.System()).Sendable
 	m.precondition = owner.PreconditionOf(ctx.System(), m.name)
 	roster.SetEnded(m.core.Roster, ended.Of(ctx.System()).Has)
+	m.proxy.bridge = bridge{sys: ctx.System(), manager: ctx.Self(), peers: failover.NewPeers(ctx.System(), m.connection)}
 	m.subscribe(ctx.Self())
+	suspicion.Of(ctx.System()).Subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
 	m.carryOut(ctx)
 	return nil
@@ -161,6 +165,8 @@ func (m *manager) Receive(ctx *actor.Context) {
 		m.proxy.flushes = append(m.proxy.flushes, ctx.Sender())
 	case connectionFree:
 		m.proxy.flush(ctx)
+	case suspicion.Set:
+		m.proxy.suspect(ctx, msg)
 	case instanceStarted:
 		m.obstacle = nil
 		m.proxy.flush(ctx)
@@ -204,6 +210,9 @@ func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
 	m.core.Tick(now)
 	m.balancer.tick(ctx)
+	if !m.proxy.bridge.peers.IsCalm(now) && m.proxy.bridge.kept.IsWaiting() {
+		m.proxy.flush(ctx)
+	}
 	if m.review(now, m.core) {
 		ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
 	}
@@ -223,6 +232,7 @@ func (m *manager) forceStop(ctx *actor.Context) {
 // forceLeave stops the instance, or its wait for a lease, because the time for the hand-over is up.
 func (m *manager) forceLeave(ctx *actor.Context) {
 	m.leaves.Force()
+	m.stopHolding(ctx)
 	if !m.core.Idle() && !m.succeeding {
 		m.stop(ctx, true)
 	}
@@ -243,6 +253,7 @@ func (m *manager) diagnose(ctx *actor.Context) {
 }
 
 func (m *manager) members(ctx *actor.Context, v membership.View) {
+	m.proxy.bridge.peers.Members(v)
 	m.core.Members(ctx.Now(), uint64(v.Created), v.Members())
 	ctx.After(m.core.Margin, tick{}) // then the hosts that have gone with this change are over
 	roster := m.core.Roster
@@ -279,17 +290,28 @@ func (m *manager) carryOut(ctx *actor.Context) {
 		m.leaves.NoteIdle()
 	}
 	if m.handedOver && !m.awaitsSuccessor() {
+		m.stopHolding(ctx)
 		m.leaves.Complete()
 	}
 }
 
 // endFlush ends the wait for the next instance, unless the buffer is on its way there.
 func (m *manager) endFlush(ctx *actor.Context) {
+	m.stopHolding(ctx)
 	if m.proxy.buffer.IsPaced() {
 		ctx.After(m.core.Retry, flushExpired{})
 		return
 	}
 	m.leaves.Complete()
+}
+
+// stopHolding leaves the held messages to the connection, because this node can't wait for their host any longer.
+func (m *manager) stopHolding(ctx *actor.Context) {
+	wasHeld := m.proxy.peer().IsHeld()
+	m.proxy.bridge.peers.StopHolding()
+	if wasHeld {
+		m.proxy.flush(ctx)
+	}
 }
 
 // awaitsSuccessor reports whether this node has buffered messages that the next instance can get.
@@ -502,7 +524,8 @@ func (m *manager) handOverBuffer(ctx *actor.Context) {
 	if !direct {
 		m.postponed.State = nil
 	}
-	m.sendUnhandled(ctx, m.proxy.buffer.Remove(nil), passOn{next, m.postponed})
+	buffered := slices.DeleteFunc(m.proxy.buffer.Remove(nil), func(e envelope) bool { return !m.proxy.bridge.pass(e) })
+	m.sendUnhandled(ctx, buffered, passOn{next, m.postponed})
 }
 
 // succeeded lets the successor start, whether it has confirmed the succession or not.

@@ -6,6 +6,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -28,6 +31,7 @@ type proxy struct {
 	name      string
 	core      *core.Core
 	bufferMax int
+	bridge    bridge
 
 	life    *life                    // nil unless the instance is on this node
 	buffer  *forward.Queue[envelope] // inherited messages come from the former host
@@ -84,12 +88,16 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 		refuse(ctx, p.name, e, errNodeEnded)
 		return
 	}
+	e.admitted, e.ticket = true, access.System(ctx.System()).Asks.Withhold(e.from)
+	if p.bridge.hold(p.buffer, p.peer(), e) {
+		p.core.Want(ctx.Now(), true)
+		return
+	}
 	limit := p.bufferMax
 	if p.life != nil || paced || p.hostLeaves && limit > 0 {
 		limit = max(limit, startBufferMax)
 	}
 	p.buffer.SetMax(limit)
-	e.admitted = true
 	if _, err := p.buffer.Push(e, false); err == nil { // a drop is counted
 		p.core.Want(ctx.Now(), true)
 	}
@@ -114,6 +122,7 @@ func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 		return
 	}
 	e.admitted = true
+	p.bridge.makeWayForBacklog(p.buffer)
 	p.buffer.Inherit(e)
 	p.wantInstance(ctx)
 }
@@ -175,8 +184,14 @@ func (p *proxy) send(ctx *actor.Context, e envelope) (retry *actor.Latch, err er
 	case p.core.Self:
 		return nil, holdUnless(p.life.offer(e))
 	default:
-		return actor.TellOrRetry(managerAt(ctx.System(), host, p.name), e.wrapped(asCarried), e.from, true)
+		return p.bridge.send(managerAt(ctx.System(), host, p.name), p.peer(), e)
 	}
+}
+
+// peer returns the host of the instance, or nil if that is unknown.
+func (p *proxy) peer() *failover.Peer {
+	host, _ := p.core.Location()
+	return p.bridge.peerOf(host)
 }
 
 func holdUnless(taken bool) error {
@@ -198,16 +213,46 @@ func asCarried(msg any) any { return carried{msg} }
 func (p *proxy) flush(ctx *actor.Context) {
 	if !p.located() {
 		p.buffer.Hold()
+		if p.bridge.kept.IsWaiting() {
+			p.core.Want(ctx.Now(), true)
+		}
 		return
 	}
 	p.answerLookups()
-	p.buffer.Open(func(e envelope, _ bool) (*actor.Latch, error) { return p.send(ctx, e) })
+	p.bridge.requeueDue(p.buffer, p.peer())
+	p.buffer.Open(p.unlessWithdrawn(func(e envelope) (*actor.Latch, error) { return p.send(ctx, e) }))
+	if p.buffer.Len() == 0 {
+		p.bridge.release()
+	}
 	p.core.Want(ctx.Now(), p.buffer.Len() > 0)
+}
+
+// suspect takes the suspected nodes, and holds or releases the buffered messages if the instance's host has changed sides.
+func (p *proxy) suspect(ctx *actor.Context, set suspicion.Set) {
+	wasHeld := p.peer().IsHeld()
+	p.bridge.peers.Suspect(set)
+	if p.peer().IsHeld() != wasHeld {
+		p.flush(ctx)
+	}
 }
 
 // flushTo passes the buffered messages to the instance on this node, for as long as take returns true.
 func (p *proxy) flushTo(take func(envelope) bool) {
-	p.buffer.Open(func(e envelope, _ bool) (*actor.Latch, error) { return nil, holdUnless(take(e)) })
+	p.buffer.Open(p.unlessWithdrawn(func(e envelope) (*actor.Latch, error) { return nil, holdUnless(take(e)) }))
+}
+
+// unlessWithdrawn returns the target that passes the buffered messages to send, except the asks that have timed out.
+func (p *proxy) unlessWithdrawn(send func(envelope) (*actor.Latch, error)) forward.Target[envelope] {
+	return func(e envelope, _ bool) (*actor.Latch, error) {
+		if !p.bridge.pass(e) {
+			return nil, nil
+		}
+		retry, err := send(e)
+		if retry != nil || err == forward.ErrHold {
+			e.ticket.Return()
+		}
+		return retry, err
+	}
 }
 
 // close ends all waits, because this node has ended.

@@ -6,17 +6,19 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
 // setup is the part of a manager that outlives a restart of its actor.
 type setup struct {
-	name      string
-	core      *core.Core // a restarted manager must continue to count its instances
-	bufferMax int
-	stopMax   time.Duration
-	silence   time.Duration // how long a hand-over waits at least for a node that doesn't answer
-	lease     *owner.Client // nil: no lease needed
+	name       string
+	core       *core.Core // a restarted manager must continue to count its instances
+	bufferMax  int
+	connection remote.Config // in force
+	stopMax    time.Duration
+	silence    time.Duration // how long a hand-over waits at least for a node that doesn't answer
+	lease      *owner.Client // nil: no lease needed
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
 	diagnosis diagnosis

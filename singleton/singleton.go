@@ -250,9 +250,10 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 		core: core.New(core.Settings{
 			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin, Backoff: backoff, BackoffChosen: c.Backoff != actor.Backoff{},
 		}),
-		options:   options,
-		factory:   c.incarnate,
-		subscribe: func(self actor.PID) { cl.Subscribe(self) },
+		connection: cl.Remote().Config(),
+		options:    options,
+		factory:    c.incarnate,
+		subscribe:  func(self actor.PID) { cl.Subscribe(self) },
 	}
 }
 

@@ -23,6 +23,7 @@ var (
 	hostTests        = check{"./sharding/internal/host", time.Minute}
 	moveTests        = check{"./sharding/internal/move", time.Minute}
 	shardingTests    = check{"./sharding", time.Minute}
+	bridgingTests    = check{"./internal/clustered/failover", 2 * time.Minute}
 	persistenceTests = check{"./persistence", time.Minute}
 	sagaTests        = check{"./saga", time.Minute}
 	feedTests        = check{"./feed", time.Minute}

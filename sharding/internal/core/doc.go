@@ -31,5 +31,5 @@
 // from theirs gets no shards.
 package core
 
-// Reading order: message, region, region_leave, hosting, lingering, warmup; strategy, planner, evacuation; coordinator, peer, hosts, shard,
+// Reading order: message, region, region_leave, region_doubt, hosting, lingering, warmup; strategy, planner, evacuation; coordinator, peer, hosts, shard,
 // handoff, remnant, rebalance, load, operator, reason; lease, lapse; wire.

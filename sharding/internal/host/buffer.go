@@ -9,8 +9,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
@@ -42,6 +44,7 @@ type Message struct {
 	extra     bool             // it is an ask that waits beyond BufferMax
 	charge    *overload.Charge // while it is buffered
 	share     *share           // while it is in the buffer of a route
+	wait      *wait            // nil unless it is an ask that has waited in the buffer of a route, or has been held for a suspected host
 }
 
 // MessageFor returns the message for an entity that its ref has got.
@@ -53,6 +56,17 @@ func MessageFor(id string, e ref.Envelope) Message {
 func (m Message) Parts() (any, actor.PID) { return m.Msg, m.From }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
+
+func (m Message) ticket() *askstate.Ticket {
+	if m.wait == nil {
+		return nil
+	}
+	return m.wait.ticket
+}
+
+func (m Message) wasHeld() bool { return m.wait != nil && m.wait.held }
+
+func (m Message) repeatsCommand() bool { return m.wait != nil && m.wait.repeats == failover.Command }
 
 // isPlain reports whether the message goes into its entity's mailbox as it is.
 func (m Message) isPlain() bool {
@@ -205,6 +219,9 @@ func (b *buffer) release(messages []Message) {
 func (b *buffer) releaseOne(m *Message) {
 	b.countOf(m).Add(-1)
 	m.charge.Release()
+	if m.wait != nil {
+		m.wait.portion.Release()
+	}
 	if m.bulk {
 		b.bulk.Add(-1)
 	}

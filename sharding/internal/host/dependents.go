@@ -86,7 +86,7 @@ func (r *route) takeUpTo(match func(Message) bool) []Message {
 	position := 0
 	return r.queue.Remove(func(m Message) bool {
 		position++
-		return position <= last[m.ID]
+		return position <= last[m.ID] && m.ticket().Pass() // a withdrawn ask is dropped when the route opens
 	})
 }
 

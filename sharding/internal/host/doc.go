@@ -21,7 +21,7 @@
 // remnant, while the next host runs all other entities; linger.go and holder.go describe the two sides.
 package host
 
-// Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, stopping, buffer, shares, store; the senders' path: remnant, entity, mover,
-// admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, forfeit, table, relief, remnant_route, delay, ref; route, inbox, report, restless; the shard's actor:
+// Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, stopping, wait, buffer, shares, store; the senders' path: remnant, entity, mover,
+// admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, forfeit, bridge, table, relief, remnant_route, delay, ref; hold, route, inbox, report, restless; the shard's actor:
 // remembered, shard, dependents, holder_ask, handoff, backoff, work, idle, relocate, restore, verify, inherit, lease, holder_news, remnant_store, linger, actor;
 // host, transfer, collect.

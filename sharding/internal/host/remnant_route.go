@@ -91,7 +91,7 @@ func (t *Table) remnantOf(shard uint32, epoch actor.Epoch) *entitySet {
 // newHolder returns the way to a remnant, whose node has the inbox.
 func (t *Table) newHolder(shard uint32, at Former, inbox actor.PID) *holder {
 	r := &t.routes[shard]
-	from := &holder{Former: at, inbox: inbox, queue: t.newQueue(&r.mu)}
+	from := &holder{Former: at, inbox: inbox, queue: t.newQueue(&r.mu, t.NewRoom())}
 	from.target = t.towards(from.inbox)
 	if at.Region.IsLocal() {
 		from.target = func(m Message, _ bool) (*actor.Latch, error) { // the inbox would take the lock again

@@ -37,7 +37,7 @@ func (t *Table) Wanted(shard uint32) bool {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.queue.Len() > 0
+	return r.queue.Len() > 0 || r.bridge.kept.IsWaiting()
 }
 
 // EntityIDs returns the sorted ids of the entities of a hosted shard.

@@ -22,6 +22,7 @@ func (t *Table) Hold(shard uint32) {
 		r.since = t.sys.Clock().Now()
 	}
 	r.queue.Hold()
+	r.bridge.room.holds = false
 	r.mu.Unlock()
 	r.sending.Lock() // waits for the senders
 	defer r.sending.Unlock()
@@ -58,23 +59,16 @@ func (t *Table) open(r *route, target actor.PID) {
 	t.stall.Reset()
 	if !here {
 		t.dropForfeited(r)
-		r.queue.Open(t.towards(target))
-		return
 	}
-	r.queue.Hold()
-	waiting := r.queue.Remove(nil) // their room is free before they go into the buffers of their entities
-	t.release(waiting)
-	for _, m := range waiting {
-		found := r.local.records.get(m.ID)
-		_ = r.deliver(m, &found) // a drop is counted
-	}
+	r.bridge.leadTo(t.failing.peerAt(target))
+	t.flow(r)
 }
 
 // Close drops all messages for a shard permanently.
 func (t *Table) Close(shard uint32) {
 	r := &t.routes[shard]
 	r.mu.Lock()
-	r.open, r.closed = false, true
+	r.open, r.closed, r.bridge.room.holds = false, true, false
 	r.queue.Hold()
 	waiting := r.queue.Remove(nil)
 	r.mu.Unlock()

@@ -6,8 +6,11 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding/internal/move"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
@@ -38,6 +41,12 @@ type Settings struct {
 	// ShardCounts has, as the entities of its shard 0, the numbers of shards for which Store may have entities.
 	// It is nil if Store is that of a daemon, which needs no time limits either.
 	ShardCounts Store
+
+	// Self is this node, and Connection has the settings of remoting that are in force.
+	Self       membership.Node
+	Connection remote.Config
+	// Commands says which commands are sent again after the failure of their host.
+	Commands failover.Commands
 }
 
 // moveLimits returns the limits for shards that move entity by entity.

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
@@ -44,6 +45,7 @@ type Table struct {
 	evictFrom  atomic.Uint32 // the shard at which the search for an entity to evict goes on
 	loopLogged atomic.Int64  // when the log has last reported a forwarding loop, in ns
 	asks       *askstats.Stats
+	failing    failing
 	check      sendable.Check // nil outside tests
 	// excluded is the reason why this node takes no part; nil if it does.
 	excluded atomic.Pointer[error]
@@ -71,6 +73,8 @@ type route struct {
 	deferred *actor.PID // the target of an Open that waits for those answers
 
 	forfeitedAt time.Time // see Forfeit; zero: the shard hasn't lost a lease here since it was last hosted
+
+	bridge bridge
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
@@ -81,8 +85,11 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	}
 	t.stall = backpressure.NewStall(sys.Clock(), forward.StallAfter, t.moved.Load)
 	for i := range t.routes {
-		t.routes[i].queue = t.newQueue(&t.routes[i].mu)
+		r := &t.routes[i]
+		r.bridge.room = routeRoom{shares: shares{buffer: &t.buffer}}
+		r.queue = t.newQueue(&r.mu, &r.bridge.room)
 	}
+	t.failing = failing{peers: failover.NewPeers(sys, s.Connection), commands: s.Commands, self: s.Self}
 	if s.EntitiesMax > 0 {
 		t.capacity = &capacity{max: s.EntitiesMax, counters: &t.counters, shards: map[*home]*shardPermits{}}
 	}
@@ -99,14 +106,14 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 }
 
 // newQueue returns a queue that is used under a lock. Its target runs under the lock too, so that Hold waits for it.
-func (t *Table) newQueue(mu *sync.Mutex) (queue *forward.Queue[Message]) {
+func (t *Table) newQueue(mu *sync.Mutex, room forward.Room[Message]) (queue *forward.Queue[Message]) {
 	resume := func() {
 		mu.Lock()
 		defer mu.Unlock()
 		queue.Flush()
 	}
 	queue = forward.New(forward.Config[Message]{
-		System: t.sys, Room: t.NewRoom(), Drop: t.drop, Stall: t.stall, Gauges: &t.gauges, Resume: resume,
+		System: t.sys, Room: room, Drop: t.drop, Stall: t.stall, Gauges: &t.gauges, Resume: resume,
 	})
 	return queue
 }
@@ -332,7 +339,7 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 		r.mu.Unlock()
 		return t.drop(m, actor.DropStopped)
 	}
-	if r.queue.Len() > 0 {
+	if r.queue.Len() > 0 || r.bridge.room.holds {
 		return t.forwardPaced(shard, m)
 	}
 	// The sender of a message from another node can't wait, so the message does.
@@ -353,15 +360,32 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 
 // forwardUnlocked releases the lock of the route, and sends a message before Hold can return.
 func (t *Table) forwardUnlocked(r *route, m Message) error {
-	target := r.target
+	target, peer := r.target, r.bridge.peer
 	r.sending.RLock()
 	r.mu.Unlock()
 	defer r.sending.RUnlock()
+	if !m.From.IsZero() {
+		return t.forwardAsk(r, peer, target, m)
+	}
 	return t.Forward(target, m)
 }
 
-// forwardPaced puts a message behind those that wait for the connection. A patient sender waits instead, so that
-// the buffer empties. The caller holds the lock, and forwardPaced releases it.
+// forwardAsk is Forward for a message with a sender. The route keeps an ask of this node if its request is safe to repeat.
+func (t *Table) forwardAsk(r *route, peer *failover.Peer, inbox actor.PID, m Message) error {
+	kind := t.failing.commands.KindOf(m.Msg)
+	if kind == failover.Unsafe || m.hops > 0 {
+		return t.Forward(inbox, m)
+	}
+	kept := r.bridge.kept.Keep(Message{ID: m.ID, Msg: m.Msg, From: m.From, Origin: m.Origin, sender: m.sender}, kind, m.From, peer)
+	if kept == nil {
+		return t.Forward(inbox, m)
+	}
+	m.From = kept.Sender()
+	return joinRetry(kept.Sent(Retry(t.Forward(inbox, m))))
+}
+
+// forwardPaced puts a message behind those that wait for the connection, or for a suspected host. A patient sender waits for the
+// connection instead, so that the buffer empties. The caller holds the lock, and forwardPaced releases it.
 func (t *Table) forwardPaced(shard uint32, m Message) error {
 	r := &t.routes[shard]
 	retry, reason, fits := r.queue.TryPush(m, m.Patient)

@@ -1,0 +1,16 @@
+// Package failover has what regions and singleton proxies share to bridge the failure of a host. They hold back the
+// messages for a suspected [Peer] in their forwarding queues, within an [Allowance]. A [Keeper] has the asks that are safe to
+// repeat, until those are answered.
+//
+// # Guarantees
+//
+//   - An allowance takes at least as many messages as the buffers of the connection to the peer would, unless those
+//     messages compress to less than a sixteenth.
+//   - Only the outcome of a request's latest attempt reaches the asker. Once an earlier attempt may have had an effect,
+//     no error of the ask is "not done".
+//   - A request is repeated only if its host was suspected, or is gone. A command is repeated only if that host was known
+//     to deduplicate; the component checks the next host with [Peers.Deduplicates].
+//   - A keeper retains nothing of an ask that has ended.
+package failover
+
+// Reading order: commands.go, allowance.go, peers.go, keeper.go.

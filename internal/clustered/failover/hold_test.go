@@ -1,0 +1,156 @@
+package failover_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/router"
+)
+
+func smallBuffers(w *world) { w.buffers = 10 }
+
+func TestHeldMessagesReachTheSuccessorInOrder(t *testing.T) {
+	withBothRefs(t, smallBuffers, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+		w.fail(host, crash)
+		began := time.Now()
+		tell(ref, 1, 2000)
+		require.Zero(t, time.Since(began), "Tell has waited")
+		last := <-ask(ref, request{N: 2001}, 30*time.Second)
+		require.NoError(t, last.err)
+		require.NotEqual(t, host.Self().Addr, last.addr)
+		require.Equal(t, numbers(1, 2001), w.handledAt(last.addr))
+	})
+}
+
+func TestHeldMessagesReachAHostThatAnswersAgain(t *testing.T) {
+	withBothRefs(t, smallBuffers, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+		w.Net.Stall("a:1", "b:1") // the coordinator's node
+		w.Net.Stall("a:1", host.Self().Addr)
+		tell(ref, 1, 100)
+		time.Sleep(1500 * time.Millisecond)
+		tell(ref, 101, 2000)
+		w.Net.Heal("a:1", host.Self().Addr)
+		require.Equal(t, outcome{addr: host.Self().Addr}, <-ask(ref, request{N: 2001}, 100*time.Millisecond))
+		require.Equal(t, numbers(1, 2001), w.handledAt(host.Self().Addr))
+		w.Net.Heal("a:1", "b:1")
+	})
+}
+
+func TestHoldingTakesAsMuchAsTheConnectionAndIsBounded(t *testing.T) {
+	const connection, size, sent = 64 << 10, 500, 1000
+	prepare := func(w *world) {
+		w.buffers = 10
+		w.Configure = func(c *clustertest.Config) { c.Remote.BufferMax, c.Remote.FrameMax = connection, 8<<10 }
+	}
+	withBothRefs(t, prepare, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+		w.fail(host, freeze)
+		for n := 1; n <= sent; n++ {
+			_ = ref.TryTell(request{N: n, Padding: make([]byte, size)})
+		}
+		last := ask(ref, request{}, 5*time.Second)
+		w.Heal(host.Cluster)
+		require.NoError(t, (<-last).err, "tells leave room for asks")
+		got := w.handledAt(host.Self().Addr)
+		require.Equal(t, numbers(1, connection/size), got[:connection/size])
+		require.IsIncreasing(t, got)
+		require.Less(t, len(got), 3*connection/size)
+		require.EqualValues(t, sent-len(got), w.sender.System().Dropped(actor.DropBufferFull))
+	})
+}
+
+func TestAnAskThatTimesOutWhileHeldIsNeverSent(t *testing.T) {
+	withBothRefs(t, nil, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+		w.Stall(host.Cluster)
+		left := ask(ref, request{N: 1}, 2*time.Second)
+		w.fail(host, freeze)
+		held := <-ask(ref, request{N: 2}, time.Second)
+		require.ErrorIs(t, held.err, actor.ErrTimeout)
+		require.True(t, troupe.NotDone(held.err), held.err)
+		inFlight := <-left
+		require.ErrorIs(t, inFlight.err, actor.ErrTimeout)
+		require.False(t, troupe.NotDone(inFlight.err))
+		require.False(t, troupe.NotDone(fmt.Errorf("%w, %w", held.err, inFlight.err)))
+
+		w.Heal(host.Cluster)
+		require.NoError(t, (<-ask(ref, request{N: 3}, time.Second)).err)
+		require.NotContains(t, w.handledAt(host.Self().Addr), 2)
+	})
+}
+
+func TestAnAskThatNeverLeftTheConnectionIsNotDone(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		host := w.hosts[2]
+		w.fail(host, crash)
+		at := actor.Location{System: "test", Addr: host.Self().Addr, UID: host.Self().UID, Path: "/user/worker"}
+		o := <-ask(actor.Narrow[request](w.sender.System().RefOf(at)), request{}, 30*time.Second)
+		require.ErrorIs(t, o.err, actor.ErrDeadLetter)
+		require.True(t, troupe.NotDone(o.err), o.err)
+	})
+}
+
+func TestALeavingNodeDeliversWhatItHolds(t *testing.T) {
+	t.Run("to a host that answers again", func(t *testing.T) {
+		withBothRefs(t, nil, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+			w.fail(host, freeze)
+			tell(ref, 1, 100)
+			time.AfterFunc(2*time.Second, func() { w.Heal(host.Cluster) })
+			w.Stop(w.sender.Cluster)
+			require.Equal(t, numbers(1, 100), w.handledAt(host.Self().Addr))
+		})
+	})
+	t.Run("to the successor", func(t *testing.T) {
+		withBothRefs(t, nil, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+			w.fail(host, crash)
+			tell(ref, 1, 100)
+			began := time.Now()
+			w.Stop(w.sender.Cluster)
+			require.Less(t, time.Since(began), 20*time.Second)
+			var got []int
+			for _, n := range w.hosts {
+				got = append(got, w.handledAt(n.Self().Addr)...)
+			}
+			require.Equal(t, numbers(1, 100), got)
+		})
+	})
+}
+
+func TestWorkersPreferNodesThatAnswer(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		workers, victim := w.sender.workers, w.hosts[2]
+		byKey := func(key int) <-chan outcome {
+			result := make(chan outcome, 1)
+			go func() {
+				addr, err := actor.AskAs[string](t.Context(), workers.PID(), router.Keyed{Key: fmt.Sprint(key), Message: request{}})
+				result <- outcome{addr, err}
+			}()
+			return result
+		}
+		key := 0
+		for (<-byKey(key)).addr != victim.Self().Addr {
+			key++
+		}
+
+		w.fail(victim, freeze)
+		keyed := byKey(key)
+		for range 30 {
+			require.NoError(t, (<-ask(workers, request{}, time.Millisecond)).err)
+		}
+		w.Heal(victim.Cluster)
+		require.Equal(t, outcome{addr: victim.Self().Addr}, <-keyed)
+		w.Until("the node gets jobs again", time.Second, func() bool { return w.hostOf(workers) == victim })
+
+		w.Stall(w.sender.Cluster)
+		time.Sleep(1500 * time.Millisecond)
+		job := ask(workers, request{}, 5*time.Second)
+		w.Heal(w.sender.Cluster)
+		require.NoError(t, (<-job).err, "all nodes were suspected")
+	})
+}

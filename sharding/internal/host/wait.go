@@ -1,0 +1,14 @@
+package host
+
+import (
+	"github.com/troupe-go/troupe/internal/base/askstate"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
+)
+
+// wait is what a message needs only if it waits in the buffer of a route.
+type wait struct {
+	ticket  *askstate.Ticket
+	portion failover.Portion
+	held    bool          // it has been accepted outside BufferMax
+	repeats failover.Kind // Unsafe unless the message was sent before
+}
