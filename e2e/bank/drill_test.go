@@ -34,11 +34,30 @@ var kills = flag.Int("drill.kills", 0, "how many processes are killed on each st
 const betweenKills = 1000 // transfers
 
 func TestMain(m *testing.M) {
-	multinode.Main(pgtest.Tests{M: m}, func() { log.Fatal(keep(os.Args[1], os.Args[2])) })
+	multinode.Main(pgtest.Tests{M: m}, func() { log.Fatal(runProcess(os.Args[1], os.Args[2:])) })
 }
 
-// keep keeps accounts until this node is out of the cluster.
-func keep(seed, data string) (err error) {
+// The programs that the test binary stands in for.
+const (
+	programKeeper       = "keeper"        // SEED DATA
+	programSecureKeeper = "secure-keeper" // SETTINGS, see secureSettings
+	programProxy        = "proxy"         // LISTEN TARGET
+)
+
+func runProcess(program string, args []string) error {
+	switch program {
+	case programKeeper:
+		return keep(cluster.Config{Listen: "127.0.0.1:0", Seeds: args[:1]}, args[1], func(*node) {})
+	case programSecureKeeper:
+		return keepSecurely(args[0])
+	case programProxy:
+		return proxy(args[0], args[1])
+	}
+	return fmt.Errorf("there is no program %q", program)
+}
+
+// keep keeps accounts until this node is out of the cluster. It calls beside in a goroutine.
+func keep(c cluster.Config, data string, beside func(*node)) (err error) {
 	var s store
 	if strings.Contains(data, "://") {
 		s, err = postgres.Open(context.Background(), data, postgres.Config{})
@@ -48,10 +67,12 @@ func keep(seed, data string) (err error) {
 	if err != nil {
 		return err
 	}
-	n, err := open(cluster.Config{Listen: "127.0.0.1:0", Seeds: []string{seed}, Roles: []string{roleAccounts}}, s, slog.Default())
+	c.Roles = []string{roleAccounts}
+	n, err := open(c, s, slog.Default())
 	if err != nil {
 		return err
 	}
+	go beside(n)
 	<-n.cl.Done()
 	return errors.Join(n.cl.Err(), n.sys.Stop(context.Background()))
 }
@@ -76,7 +97,7 @@ func runDrill(t *testing.T, data string) {
 	require.NoError(t, err)
 	b := bank{front: front, Supervisor: &drill.Supervisor{
 		T: t, Kit: multinode.New(t, multinode.Config{}), Patience: patience, Poll: 10 * time.Millisecond,
-		Program: func(string) multinode.Program { return multinode.Self(front.cl.Self().Addr, data) },
+		Program: func(string) multinode.Program { return multinode.Self(programKeeper, front.cl.Self().Addr, data) },
 	}}
 	for _, keeper := range []string{"a", "b", "c"} {
 		b.Start(keeper)
@@ -85,26 +106,35 @@ func runDrill(t *testing.T, data string) {
 	b.complete()
 
 	staff := newTellers(front.accounts, 100, 0)
-	working, stop := context.WithCancel(t.Context())
-	defer stop()
-	done := make(chan error, 1)
-	go func() { done <- staff.work(working, 8) }()
-	transfer := func() {
-		want := staff.transfers.Load() + betweenKills
-		b.Await("more transfers are answered", func() bool { return staff.transfers.Load() >= want })
-	}
+	transfer := func() { b.awaitTransfers(staff, betweenKills) }
 	kill := drill.Fault{Name: "kill", Times: *kills, Inject: func(e *drill.Episode) func() {
 		b.Kit.Kill(e.Victim)
 		return b.complete
 	}}
-	drill.Schedule{Nodes: b.ByAge(), Faults: []drill.Fault{kill}, Before: transfer}.Run(t)
-	transfer()
+	b.underLoad(staff, 8, func() {
+		drill.Schedule{Nodes: b.ByAge(), Faults: []drill.Fault{kill}, Before: transfer}.Run(t)
+		transfer()
+	})
+}
+
+// underLoad has a number of tellers work while faults runs, and then audits the accounts.
+func (b bank) underLoad(staff *tellers, number int, faults func()) {
+	working, stop := context.WithCancel(b.T.Context())
+	defer stop()
+	done := make(chan error, 1)
+	go func() { done <- staff.work(working, number) }()
+	faults()
 	stop()
-	require.NoError(t, <-done)
+	require.NoError(b.T, <-done)
 	sum, err := staff.audit()
-	require.NoError(t, err)
-	require.Zero(t, sum)
-	t.Logf("%d transfers: each account has what it should", staff.transfers.Load())
+	require.NoError(b.T, err)
+	require.Zero(b.T, sum)
+	b.T.Logf("%d transfers: each account has what it should", staff.transfers.Load())
+}
+
+func (b bank) awaitTransfers(staff *tellers, more int64) {
+	want := staff.transfers.Load() + more
+	b.Await("more transfers are answered", func() bool { return staff.transfers.Load() >= want })
 }
 
 // complete waits until the cluster consists of the running processes, and only then starts the missing processes. Otherwise the next

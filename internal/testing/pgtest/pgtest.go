@@ -19,7 +19,7 @@ const urlVariable = "TROUPE_POSTGRES"
 // function that ends it. Call it from TestMain. If PostgreSQL isn't installed it does
 // nothing.
 func Setup() (stop func(), err error) {
-	if _, missing := find("initdb"); missing != nil || os.Getenv(urlVariable) != "" {
+	if CanStart() != nil || os.Getenv(urlVariable) != "" {
 		return func() {}, nil
 	}
 	s, err := Start(Options{})
@@ -27,6 +27,12 @@ func Setup() (stop func(), err error) {
 		return nil, err
 	}
 	return s.Stop, os.Setenv(urlVariable, s.URL("postgres"))
+}
+
+// CanStart returns an error if PostgreSQL isn't installed, so that there can be no private server.
+func CanStart() error {
+	_, err := find("initdb")
+	return err
 }
 
 // Tests are the tests of a package that need a server. TestMain calls their Run.
@@ -49,7 +55,7 @@ func Database(t testing.TB) string {
 	t.Helper()
 	server := os.Getenv(urlVariable)
 	if server == "" {
-		if _, err := find("initdb"); err == nil {
+		if CanStart() == nil {
 			t.Fatal("no server: call pgtest.Setup in TestMain")
 		}
 		servertest.Missing(t, "PostgreSQL (or a server's URL in "+urlVariable+")", servertest.Debian("postgresql"))
