@@ -51,7 +51,7 @@ func TestLeaseFailoverSurvivesChaos(t *testing.T) {
 			defer func() { t.Log(u) }()
 			simtest.Run(t, 1, func(w *simtest.World) {
 				r := w.Rand("swarm")
-				swarm := simtest.DrawSwarm(r)
+				swarm := sometimesFailover(w, simtest.DrawSwarm(r))
 				swarm.Pause, swarm.PauseMax = 10*time.Second, []time.Duration{7 * time.Second, 30 * time.Second}[r.IntN(2)]
 				survive(w, u, swarm, false, withTenures(w, tenures...))
 			})

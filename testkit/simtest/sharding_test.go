@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -40,6 +41,7 @@ type service struct {
 	rented   *rented                                              // nil: shards need no leases
 	tenure   func(n *simtest.Node, cfg *sharding.Config[command]) // chooses the leases in place of rented; may be nil
 	workMax  time.Duration                                        // of the work that tallies start in the background; 0: they start none
+	resends  bool                                                 // nodes send the asks of a failed host again
 	stopped  bool
 }
 
@@ -85,6 +87,9 @@ func newService(w *simtest.World, size int) *service {
 }
 
 func (s *service) configure(n *simtest.Node, cfg *cluster.Config) {
+	if s.w.Swarm().Reject > 0 || s.w.Swarm().ProxyEnd > 0 {
+		cfg.Remote.Transport = unrefusedJoin{cfg.Remote.Transport, s.w, n}
+	}
 	if s.adjust != nil {
 		s.adjust(n, cfg)
 	}
@@ -130,6 +135,9 @@ func (s *service) shard(n *simtest.Node, cl *cluster.Cluster) (*sharding.Shardin
 		s.tenure(n, &cfg)
 	} else if s.rented != nil {
 		cfg.Leases, cfg.LeasePerShard = s.rented.from(n), s.rented.each
+	}
+	if s.resends { // a tally recognises a repeated put, and a look changes nothing
+		failover.SetCommands(n.System(), cfg.Name, failover.Commands{Deduplicated: true, HasID: func(any) bool { return true }})
 	}
 	return sharding.Start(cl, cfg)
 }
@@ -314,7 +322,11 @@ func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 		if strict {
 			swarm = swarm.OnlyCrashes()
 		}
-		survive(w, u, swarm, strict)
+		var with []func(*service)
+		if usesFailover(w) && !strict && r.IntN(2) == 0 {
+			with = append(with, withTenures(w, leaseFailover))
+		}
+		survive(w, u, swarm, strict, with...)
 	})
 }
 
@@ -348,6 +360,7 @@ func TestLeasedEntitiesGiveWayToTheirSuccessors(t *testing.T) {
 func survive(w *simtest.World, u *tour, swarm simtest.Swarm, strict bool, with ...func(*service)) {
 	w.SetSwarm(swarm)
 	s := newService(w, 5)
+	s.resends = swarm.ProofOfDeath > 0
 	for _, f := range with {
 		f(s)
 	}
