@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
 // storeWithLeases is a database that has leases beside its journal.
@@ -74,4 +76,22 @@ func TestLeaseFailoverWithoutAStoreOfLeases(t *testing.T) {
 	require.ErrorContains(t, start(troupe.Backend{Store: persistence.NewMemory()}, sharding.Config[Command]{}), "or set Sharding.Leases")
 	require.ErrorContains(t, start(troupe.Backend{}, sharding.Config[Command]{ProxyOnly: true}), "also with ProxyOnly")
 	require.NoError(t, start(troupe.Backend{}, sharding.Config[Command]{Role: "other"}))
+}
+
+func TestLeaseFailoverWorksInUnitTests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var accounts *troupe.Entities[Command]
+		n := troupetest.Start(t, func(n *troupe.Node) (err error) {
+			require.NoError(t, register(n))
+			var cfg troupe.EntityConfig[Account, Command]
+			cfg.Sharding.LeaseFailover = true
+			accounts, err = troupe.EventSourced(n, "account", Accounts{}, cfg)
+			return err
+		})
+		require.NoError(t, errOf(actor.Ask(t.Context(), accounts.Ref("a"), Change{By: 1})))
+		n.Restart()
+		account, err := actor.Ask(t.Context(), accounts.Ref("a"), Change{By: 1})
+		require.NoError(t, err)
+		require.Equal(t, 2, account.Balance)
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -30,6 +31,15 @@ type Node struct {
 	created int64 // the stamp of the last cluster
 }
 
+// memoryStore has leases beside its journal, as a database does.
+type memoryStore struct {
+	*persistence.Memory
+	leases *lease.Memory
+}
+
+// Leases returns the store for entities with LeaseFailover.
+func (s memoryStore) Leases() lease.Store { return s.leases }
+
 const (
 	address = "test:2551"
 	// upWithin only ends a test that hangs: a single node is Up at once.
@@ -47,7 +57,8 @@ func Start(t testing.TB, setup func(n *troupe.Node) error, cfg ...Config) *Node 
 			n.tryWithoutStore(role)
 		}
 	}
-	n.backend = troupe.Backend{Store: persistence.NewMemory(), Reminders: &reminder.Memory{}, Offsets: &projection.Memory{}, DB: n.cfg.openDB(t)}
+	store := memoryStore{persistence.NewMemory(), lease.NewMemory()}
+	n.backend = troupe.Backend{Store: store, Reminders: &reminder.Memory{}, Offsets: &projection.Memory{}, DB: n.cfg.openDB(t)}
 	n.start()
 	return n
 }
