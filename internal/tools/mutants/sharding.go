@@ -25,8 +25,8 @@ var sharding = area{
 		breaks: "a shard is granted again while a node that was declared dead may still host it",
 	}, {
 		name: "does-not-wait-for-the-dead", file: "sharding/internal/core/coordinator.go",
-		old:    `if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] {`,
-		new:    `if c.peers[g.Node] != nil && !c.retiredNodes[g.Node] {`,
+		old:    `if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] && !c.isLeased(g.Node) {`,
+		new:    `if c.peers[g.Node] != nil && !c.retiredNodes[g.Node] && !c.isLeased(g.Node) {`,
 		breaks: "a new coordinator grants shards at once that a host which has just died may still run",
 	}, {
 		name: "two-grants-of-one-epoch", file: "sharding/internal/core/shard.go",

@@ -1,6 +1,10 @@
 package host
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
 
 // A shard whose lease has ended moves without a hand-off, so other nodes send to its new host while their earlier
 // messages are still on the way to this node. Forwarding those messages would reorder them, so they are dropped, as if
@@ -9,29 +13,13 @@ import "time"
 // forfeitFor is how long such messages may still arrive: a node that is cut off for longer is downed.
 const forfeitFor = 15 * time.Second
 
-// Forfeit says that the lease of a hosted shard has ended.
-func (t *Table) Forfeit(shard uint32) {
-	r := &t.routes[shard]
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.forfeitedAt = t.sys.Clock().Now()
+// forfeiture is the end of the lease under which this node has last hosted a shard. The zero value says that there was none.
+type forfeiture struct {
+	at       time.Time
+	homeless bool // the route hasn't led to another node since then
 }
 
-// isForfeited reports whether the route must not forward the messages of other nodes. The caller holds the lock.
-func (t *Table) isForfeited(r *route) bool {
-	return !r.forfeitedAt.IsZero() && t.sys.Clock().Now().Sub(r.forfeitedAt) < forfeitFor
-}
-
-// dropForfeited drops the buffered messages of other nodes, if the route must not forward them. They may have waited for
-// longer than forfeitFor. The caller holds the lock.
-func (t *Table) dropForfeited(r *route) {
-	if r.forfeitedAt.IsZero() {
-		return
-	}
-	if late := r.queue.Remove(func(m Message) bool { return m.hops > 0 }); len(late) > 0 {
-		t.soon(func() { t.discard(late) })
-	}
-	if !t.isForfeited(r) {
-		r.forfeitedAt = time.Time{}
-	}
+// lasts reports whether the route must not forward the messages that arrive from other nodes.
+func (f forfeiture) lasts(clock actor.Clock) bool {
+	return !f.at.IsZero() && clock.Now().Sub(f.at) < forfeitFor
 }

@@ -64,6 +64,26 @@ func (t *Table) open(r *route, target actor.PID) {
 	t.flow(r)
 }
 
+// Forfeit says that the lease of a hosted shard has ended.
+func (t *Table) Forfeit(shard uint32) {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forfeiture = forfeiture{at: t.sys.Clock().Now(), homeless: true}
+}
+
+// dropForfeited drops the buffered messages of other nodes after a forfeiture, however long they have waited. The caller
+// holds the lock.
+func (t *Table) dropForfeited(r *route) {
+	if !r.forfeiture.homeless && !r.forfeiture.lasts(t.sys.Clock()) {
+		return
+	}
+	r.forfeiture.homeless = false
+	if late := r.queue.Remove(func(m Message) bool { return m.hops > 0 }); len(late) > 0 {
+		t.soon(func() { t.discard(late) })
+	}
+}
+
 // Close drops all messages for a shard permanently.
 func (t *Table) Close(shard uint32) {
 	r := &t.routes[shard]
@@ -130,7 +150,7 @@ func (t *Table) attach(s *entitySet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.routes[s.number].local = s
-	t.routes[s.number].forfeitedAt = time.Time{}
+	t.routes[s.number].forfeiture = forfeiture{}
 }
 
 // quiesce buffers the messages for a hosted shard, because the shard is stopping.

@@ -72,9 +72,8 @@ type route struct {
 	passed   int        // unanswered asks of dependents that went to former meanwhile
 	deferred *actor.PID // the target of an Open that waits for those answers
 
-	forfeitedAt time.Time // see Forfeit; zero: the shard hasn't lost a lease here since it was last hosted
-
-	bridge bridge
+	bridge     bridge
+	forfeiture forfeiture
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
@@ -335,7 +334,7 @@ func (t *Table) Excluded() error {
 // releases it.
 func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 	r := &t.routes[shard]
-	if m.hops > 0 && t.isForfeited(r) {
+	if m.hops > 0 && r.forfeiture.lasts(t.sys.Clock()) {
 		r.mu.Unlock()
 		return t.drop(m, actor.DropStopped)
 	}
