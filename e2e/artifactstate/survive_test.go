@@ -309,12 +309,12 @@ func stopAndStartAll(t *testing.T, p places) {
 	awaitExit(t, launcher, 30*time.Second, exitLeft)
 	left := time.Since(asked)
 
-	again := p.spawn("launcher again", p.flags()...)
+	again := p.spawn("launcher again", p.flags("-proof-of-death=false")...)
 	formedAgain := p.awaitUp(t, 0, p.listen...)
 	w.readBack(t, r)
 	t.Logf("formed after %.1f s, left after %.1f s, formed again after %.1f s; %d pairs read back", formed.Seconds(), left.Seconds(), formedAgain.Seconds(), r.Verified.Pairs)
 
-	// A process that is killed is restarted at once, while the others still consider its
+	// A process that is killed is restarted at once. Without proof of death, the others still consider its
 	// predecessor a member.
 	before := p.incarnations(t)[p.listen[2]]
 	pid, err := strconv.Atoi(awaitOutput(t, again, 30*time.Second, `entity-3 +│ .*pid=(\d+)`, 1)[0][1])
