@@ -138,11 +138,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	case Command:
 		d.execute(ctx, m)
 	case tick:
-		d.tickAt = time.Time{}
-		d.stepZones(ctx, d.zones.Tick(ctx.Now()))
-		d.prover.apply(ctx, proof.Tick{})
-		d.remover.apply(ctx, removal.Tick{})
-		d.step(ctx, membership.Tick{})
+		d.tick(ctx)
 	case removal.Input, proof.Notice, ended.Departure, lifeline.Ended:
 		d.receiveEvidence(ctx)
 	case remote.NotConnected:
@@ -188,6 +184,17 @@ func (d *daemon) Receive(ctx *actor.Context) {
 			ctx.Unhandled()
 		}
 	}
+}
+
+// tick does whatever is due.
+func (d *daemon) tick(ctx *actor.Context) {
+	d.tickAt = time.Time{}
+	d.stepZones(ctx, d.zones.Tick(ctx.Now()))
+	if !d.over {
+		d.prover.apply(ctx, proof.Tick{})
+		d.remover.apply(ctx, removal.Tick{})
+	}
+	d.step(ctx, membership.Tick{})
 }
 
 // received passes a message of another node to the core. A plain request to join has to pass the admission first.
