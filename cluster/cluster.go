@@ -65,7 +65,7 @@ type Config struct {
 	Downing downing.Strategy
 	// Lease is the lease that [downing.LeaseMajority] needs; it also keeps a duplicate cluster from becoming ready.
 	Lease Lease
-	// ProofOfDeath replaces a member within a second after its process has ended, instead of after
+	// ProofOfDeath replaces a member as soon as its process has ended, instead of after
 	// the failure detector, StableAfter and the removal margin. The proof is that the operating system
 	// has closed an idle connection whose two ends see the same addresses and ports. Set ProofOfDeath only
 	// if no proxy between the nodes preserves both addresses and ports: the end of such a proxy would
