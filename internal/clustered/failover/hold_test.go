@@ -112,6 +112,7 @@ func TestALeavingNodeDeliversWhatItHolds(t *testing.T) {
 			began := time.Now()
 			w.Stop(w.sender.Cluster)
 			require.Less(t, time.Since(began), 20*time.Second)
+			time.Sleep(time.Second) // the successor is still starting
 			var got []int
 			for _, n := range w.hosts {
 				got = append(got, w.handledAt(n.Self().Addr)...)

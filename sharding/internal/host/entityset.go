@@ -112,7 +112,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	} else if !s.hasMemoryFor(m) {
 		return s.buffer.drop(m, actor.DropOverBudget)
 	}
-	m.exempt = s.inheriting || s.mayBeHeld(m.ID) || m.wasHeld() // senders on other nodes can't wait for the backlog
+	m.exempt = s.inheriting || s.mayBeHeld(m.ID) || m.sender.Held // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
 		if m.Patient && len(queue) > 0 && r.state != backingOff {
 			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.stall.Timeout(r.filledSince)); retry != nil {

@@ -45,7 +45,7 @@ const (
 	hopsBacklog = 255
 )
 
-// Sender is what an entity in a forced move needs to know of a message's sender.
+// Sender is what a host needs to know of a message's sender, mostly for an entity in a forced move.
 type Sender struct {
 	// Node is the node that has sent the message.
 	Node move.Source
@@ -53,9 +53,11 @@ type Sender struct {
 	Caller move.Source
 	// Dependent marks the ask of an entity in a forced move, and Outside an ask that is known to come from no actor.
 	Dependent, Outside bool
+	// Held says that the sender's node has held the message for a suspected host, and has bounded such messages.
+	Held bool
 }
 
-// On the wire, a Sender is a 1 and two bytes. Each byte has a source, and a flag in flagBit.
+// On the wire, a Sender is a 1 and two bytes. Each byte has a source, and a flag in flagBit. Another 1 follows for Held.
 const flagBit = move.SourceMax + 1
 
 func flagged(source move.Source, flag bool) byte {
@@ -70,7 +72,11 @@ func (s Sender) append(b []byte) []byte {
 	if s == (Sender{}) {
 		return b
 	}
-	return append(b, 1, flagged(s.Node, s.Dependent), flagged(s.Caller, s.Outside))
+	b = append(b, 1, flagged(s.Node, s.Dependent), flagged(s.Caller, s.Outside))
+	if s.Held {
+		b = append(b, 1)
+	}
+	return b
 }
 
 // readSender reverses append.
@@ -81,6 +87,7 @@ func readSender(b []byte) Sender {
 	return Sender{
 		Node: move.Source(b[1] &^ flagBit), Dependent: b[1]&flagBit != 0,
 		Caller: move.Source(b[2] &^ flagBit), Outside: b[2]&flagBit != 0,
+		Held: len(b) > 3 && b[3] == 1,
 	}
 }
 
