@@ -29,10 +29,6 @@ type heartbeatActor struct {
 }
 
 type (
-	// viewChanged gives the heartbeat actor the current view.
-	viewChanged struct{ view membership.View }
-	beatDue     struct{}
-	reapDue     struct{}
 	// zoneUnconnected says that a connection to a member of another zone has failed.
 	zoneUnconnected struct{ addr string }
 )

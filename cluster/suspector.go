@@ -10,6 +10,14 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
+// Messages of the heartbeat actor that the suspector sees too.
+type (
+	// viewChanged gives the heartbeat actor the current view.
+	viewChanged struct{ view membership.View }
+	beatDue     struct{}
+	reapDue     struct{}
+)
+
 // suspector drives a [suspicionState] on the turn of the heartbeat actor, and publishes the suspects.
 type suspector struct {
 	c     *Cluster

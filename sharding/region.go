@@ -292,3 +292,28 @@ const otherHandOffsMax = time.Second
 func (r *region) awaitsOtherHandOffs(now time.Time) bool {
 	return now.Sub(r.leftAt) < otherHandOffsMax && r.core.CoordinatesHandOffs()
 }
+
+// askWhoDeduplicates finds out to which hosts commands may be sent again. Every release answers getCounts.
+func (r *region) askWhoDeduplicates(ctx *actor.Context) {
+	if r.host.Commands().HasID == nil {
+		return
+	}
+	for _, peer := range r.host.Peers().ToAsk(ctx.Now(), r.config.RetryEvery) {
+		actor.AskAsThen(ctx, r.regionAt(peer.Node), any(getCounts{}), func(c counts, err error) {
+			if err == nil {
+				peer.SetDeduplicates(c.Deduplicates)
+				r.host.Review()
+			}
+		})
+	}
+}
+
+// awaitsHeld reports whether a region that has handed over its shards still waits for a suspected host, or for its
+// successor. The hand-over limits that wait. Nothing is held afterwards, because nobody would release it.
+func (r *region) awaitsHeld() bool {
+	if r.leaves.Waiting() && r.host.IsHolding() {
+		return true
+	}
+	r.host.StopHolding()
+	return false
+}

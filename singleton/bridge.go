@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // bridge is what a proxy needs to bridge the failure of the instance's host: it holds messages while that host is suspected,
@@ -114,3 +115,11 @@ func (b *bridge) pass(e envelope) bool {
 	}
 	return passes
 }
+
+// wrapped returns the message inside one for another node's manager, with its trace around both.
+func (e envelope) wrapped(wrap func(msg any) any) any {
+	msg, inherited := wire.Split(e.msg)
+	return inherited.On(wrap(msg))
+}
+
+func asCarried(msg any) any { return carried{msg} }

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
-	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -200,14 +199,6 @@ func holdUnless(taken bool) error {
 	}
 	return forward.ErrHold
 }
-
-// wrapped returns the message inside one for another node's manager, with its trace around both.
-func (e envelope) wrapped(wrap func(msg any) any) any {
-	msg, inherited := wire.Split(e.msg)
-	return inherited.On(wrap(msg))
-}
-
-func asCarried(msg any) any { return carried{msg} }
 
 // flush sends the buffered messages, as far as the instance takes them.
 func (p *proxy) flush(ctx *actor.Context) {

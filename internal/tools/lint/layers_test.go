@@ -174,8 +174,8 @@ var foreign = map[string][]string{
 	"github.com/stretchr/testify":          {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
 	"github.com/anishathalye/porcupine":    {"testkit/simtest"}, // only tests import the simulator
 	"go.uber.org/goleak":                   {"testkit"},
-	"github.com/twmb/franz-go":             {"kafka", "examples", "e2e"}, // a module of its own
-	"github.com/klauspost/compress":        {"remote"},
+	"github.com/twmb/franz-go":             {"kafka", "examples", "e2e"},              // a module of its own
+	"github.com/klauspost/compress":        {"remote", "internal/clustered/failover"}, // measures messages as package remote, which it imports, does
 	"github.com/netresearch/go-cron":       {"persistence/reminder"},
 	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
 	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
