@@ -59,6 +59,7 @@ func (r *region) PostStop(ctx *actor.Context) {
 // Receive handles the protocol, changes of the membership, and requests of this node.
 func (r *region) Receive(ctx *actor.Context) {
 	now := ctx.Now()
+	r.checkLease(ctx)
 	switch m := ctx.Message().(type) {
 	case cluster.Change:
 		r.members(ctx, m.View)

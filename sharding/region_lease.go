@@ -3,9 +3,11 @@ package sharding
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
@@ -113,6 +115,18 @@ func (r *region) isStandby(now time.Time, s *session) bool {
 func (r *region) readLeasesNow(ctx *actor.Context) {
 	r.leases.nextAt = time.Time{}
 	r.maintainLeases(ctx)
+}
+
+// checkLease notices the end of a lease with LeaseFailover before the lease's timer does. After a pause, the news that
+// a shard has another home may come first, and would begin an orderly stop that forwards the shard's messages.
+func (r *region) checkLease(ctx *actor.Context) {
+	if !r.config.LeaseFailover {
+		return
+	}
+	if s := r.leases.mine.Load(); s != nil && !s.hold.Valid() && !r.leases.ended.Load() {
+		r.leaseLost(ctx, leaseLost{s.number, fmt.Errorf("%w: it was not renewed in time", lease.ErrLost)})
+		r.carryOut(ctx)
+	}
 }
 
 // leaseLost stops all shards at once, because they may soon start elsewhere.

@@ -87,7 +87,7 @@ func (l numberLog) Receive(_ *actor.Context, m serial) {
 // A host wakes with messages that its successor's messages have overtaken, and must not forward those. The shards of a type
 // without the setting stay where they are.
 func TestAPausedHostLosesOnlyItsLeasedShards(t *testing.T) {
-	simtest.Run(t, 2, func(w *simtest.World) {
+	simtest.Run(t, 10, func(w *simtest.World) {
 		w.StaysBusy()
 		const entities = 30
 		got, host, rooms := make([][]int, entities), make([]string, entities), 0

@@ -1,6 +1,6 @@
 package main
 
-var pausedHostSim = scenarios(5, "TestAPausedHostLosesOnlyItsLeasedShards")
+var pausedHostSim = scenarios(30, "TestAPausedHostLosesOnlyItsLeasedShards")
 
 var leaseFailover = area{
 	name:   "lease-failover",

@@ -8,7 +8,7 @@ import (
 
 // A shard whose lease has ended moves without a hand-off, so other nodes send to its new host while their earlier
 // messages are still on the way to this node. Forwarding those messages would reorder them, so they are dropped, as if
-// this node had crashed. The messages of this node keep their order, and follow the shard.
+// this node had crashed. The messages of this node keep their order, and follow the shard unless they had reached it.
 
 // forfeitFor is how long such messages may still arrive: a node that is cut off for longer is downed.
 const forfeitFor = 15 * time.Second

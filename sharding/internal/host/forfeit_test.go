@@ -32,6 +32,15 @@ func TestAForfeitedShardForwardsOnlyTheMessagesOfItsNode(t *testing.T) {
 			_ = tab.Send(there("theirs"))
 			open()
 		}, []any{"theirs"}},
+		{"they had reached the shard", func(tab *Table, sh *entitySet, open func()) {
+			tab.attach(sh)
+			tab.Forfeit(0)
+			sh.records.get("e").buffered = []Message{here("from a mailbox")}
+			tab.waiting.Add(1)
+			tab.detach(sh)
+			_ = tab.Send(here("mine"))
+			open()
+		}, []any{"mine"}},
 		{"the shard has been here again", func(tab *Table, sh *entitySet, open func()) {
 			tab.attach(sh)
 			tab.detach(sh)

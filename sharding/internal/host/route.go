@@ -198,16 +198,16 @@ func (t *Table) detach(s *entitySet) {
 		t.capacity.releaseAll(&s.home)
 	}
 	s.dropPolicy()
-	s.records = records{} // refs may cache a record, and with it the set
-	closed := r.closed
-	if !closed {
+	s.records = records{}                     // refs may cache a record, and with it the set
+	lost := r.closed || r.forfeiture.homeless // a message from a mailbox no longer says which node has sent it
+	if !lost {
 		if r.queue.Len() == 0 {
 			r.since = t.sys.Clock().Now()
 		}
 		r.queue.Prepend(waiting...)
 	}
 	r.mu.Unlock()
-	if closed {
+	if lost {
 		t.discard(waiting)
 	}
 }
