@@ -66,6 +66,13 @@ type region struct {
 	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated
 	arrivals   map[membership.Node]*backpressure.Progress // while a leave waits for markers
 	departures backpressure.Progress
+	markers    []marker // that wait behind held messages
+}
+
+// marker is a LastSent for the owner of a hand-off.
+type marker struct {
+	to  membership.Node
+	msg core.LastSent
 }
 
 // regionRef is the region as its host sees it.
@@ -116,11 +123,29 @@ func (r *region) carryOut(ctx *actor.Context) {
 	if r.left && !r.awaitsFetch() && !r.awaitsOtherHandOffs(ctx.Now()) && !r.awaitsHeld() && !r.host.IsPacing() {
 		r.leaves.Complete()
 	}
+	r.sendMarkers(ctx)
 	node, registered := r.core.Coordinator()
 	r.registration.update(ctx.Now(), node, registered)
 	if r.core.Drained() {
 		r.endDrains(nil)
 	}
+}
+
+// addMarker queues a marker, in place of an earlier marker of the same hand-off.
+func (r *region) addMarker(m marker) {
+	r.markers = slices.DeleteFunc(r.markers, func(o marker) bool { return o.to == m.to && o.msg.HandOff == m.msg.HandOff })
+	r.markers = append(r.markers, m)
+}
+
+// sendMarkers sends the markers that no held message has to precede any more.
+func (r *region) sendMarkers(ctx *actor.Context) {
+	r.markers = slices.DeleteFunc(r.markers, func(m marker) bool {
+		settled := r.host.Settle(m.to)
+		if settled {
+			r.send(ctx, m.to, wire.Behind{Path: host.InboxRoot + r.name, Msg: m.msg})
+		}
+		return settled
+	})
 }
 
 func (r *region) endDrains(err error) {
@@ -142,8 +167,10 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 			m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
 			e.Msg = m
 		}
-		if _, ok := e.Msg.(core.LastSent); ok { // never for this node
-			e.Msg = wire.Behind{Path: host.InboxRoot + r.name, Msg: e.Msg}
+		if m, ok := e.Msg.(core.LastSent); ok { // never for this node
+			r.addMarker(marker{e.To, m})
+			r.sendMarkers(ctx)
+			return
 		}
 		r.send(ctx, e.To, e.Msg)
 	case core.Hold:

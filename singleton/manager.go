@@ -210,6 +210,7 @@ func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
 	m.core.Tick(now)
 	m.balancer.tick(ctx)
+	m.proxy.bridge.expire(m.proxy.buffer, m.proxy.peer())
 	if !m.proxy.bridge.peers.IsCalm(now) && m.proxy.bridge.kept.IsWaiting() {
 		m.proxy.flush(ctx)
 	}

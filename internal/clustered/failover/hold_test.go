@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/router"
 )
@@ -153,5 +154,78 @@ func TestWorkersPreferNodesThatAnswer(t *testing.T) {
 		job := ask(workers, request{}, 5*time.Second)
 		w.Heal(w.sender.Cluster)
 		require.NoError(t, (<-job).err, "all nodes were suspected")
+	})
+}
+
+func TestHoldingIsBoundedInBytesWhateverBufferMaxIs(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const connection, size = 64 << 10, 4 << 10
+		w.Configure = func(c *clustertest.Config) {
+			c.Remote.BufferMax, c.Remote.FrameMax, c.Remote.CompressFrom = connection, 8<<10, -1
+		}
+		w.start()
+		host := w.hosts[1]
+		ref := w.entityOn(w.sender.rooms, host)
+		w.fail(host, freeze)
+		accepted := 0
+		for accepted < 1000 && ref.TryTell(request{Padding: make([]byte, size)}) == nil {
+			accepted++
+		}
+		require.InDelta(t, 2*connection/size, accepted, 2)
+		w.Heal(host.Cluster)
+	})
+}
+
+func TestHeldTellsExpireAfterDeliverBy(t *testing.T) {
+	prepare := func(w *world) { w.Configure = func(c *clustertest.Config) { c.Remote.DeliverBy = 2 * time.Second } }
+	withBothRefs(t, prepare, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+		w.fail(host, crash)
+		tell(ref, 1, 10)
+		last := <-ask(ref, request{N: 11}, 30*time.Second)
+		require.NoError(t, last.err, "an ask has its own deadline")
+		require.Equal(t, []int{11}, w.handledAt(last.addr))
+		require.GreaterOrEqual(t, w.sender.System().Dropped(actor.DropUnreachable), uint64(10))
+	})
+}
+
+func TestAnUnregisteredMessageIsRefusedInsteadOfHeld(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		host := w.hosts[1]
+		ref := w.entityOn(w.sender.rooms, host)
+		w.fail(host, freeze)
+		require.ErrorContains(t, ref.PID().TellFrom(outcome{}, actor.PID{}), "outcome")
+		w.Heal(host.Cluster)
+	})
+}
+
+func TestMessagesHeldForALeavingHost(t *testing.T) {
+	// stall holds 100 tells for a host that only the sender can't reach.
+	stall := func(w *world) *node {
+		w.start()
+		host := w.hosts[1]
+		ref := w.entityOn(w.sender.rooms, host)
+		w.fail(host, func(*clustertest.World, ...*cluster.Cluster) { w.Net.Stall("a:1", host.Self().Addr) })
+		tell(ref, 1, 100)
+		return host
+	}
+	t.Run("reach that host before its hand-off", func(t *testing.T) {
+		inWorld(t, func(t *testing.T, w *world) {
+			host := stall(w)
+			time.AfterFunc(time.Second, func() { w.Net.Heal("a:1", host.Self().Addr) })
+			w.Stop(host.Cluster)
+			require.Equal(t, numbers(1, 100), w.handledAt(host.Self().Addr))
+		})
+	})
+	t.Run("reach the successor if the host dies meanwhile", func(t *testing.T) {
+		inWorld(t, func(t *testing.T, w *world) {
+			host := stall(w)
+			host.System().BeginStop("the test")
+			time.Sleep(time.Second)
+			w.Cut(host.Cluster)
+			w.Until("another host has the messages", 30*time.Second, func() bool {
+				return len(w.handledAt("b:1"))+len(w.handledAt("d:1")) == 100
+			})
+		})
 	})
 }

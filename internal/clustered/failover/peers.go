@@ -63,6 +63,19 @@ func NewPeers(sys *actor.System, connection remote.Config) *Peers {
 // IsHeld reports whether the messages for the peer should wait. p may be nil.
 func (p *Peer) IsHeld() bool { return p != nil && p.held.Load() }
 
+// IsGone reports whether the peer has been downed or removed.
+func (p *Peer) IsGone() bool {
+	p.peers.mu.Lock()
+	defer p.peers.mu.Unlock()
+	return p.gone
+}
+
+// IsOverdue reports whether a tell that has been held since some time has waited as long as a connection would let it. The
+// zero time is never overdue.
+func (ps *Peers) IsOverdue(since time.Time) bool {
+	return !since.IsZero() && ps.connection.DeliverBy > 0 && ps.sys.Clock().Now().Sub(since) >= ps.connection.DeliverBy
+}
+
 // Of returns the peer of a member.
 func (ps *Peers) Of(n membership.Node) *Peer {
 	ps.mu.Lock()

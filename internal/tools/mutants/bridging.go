@@ -34,7 +34,7 @@ var bridging = area{
 		new:    "replaced = true",
 		breaks: "a host that was only slow gets its requests twice",
 	}, {
-		name: "leaves-what-it-holds", file: "sharding/region_hold.go",
+		name: "leaves-what-it-holds", file: "sharding/region.go",
 		old:    "if r.leaves.Waiting() && r.host.IsHolding() {",
 		new:    "if false {",
 		breaks: "a leaving node sends its held messages to a dead host",

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"time"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
@@ -30,6 +32,7 @@ type bridge struct {
 	peer     *failover.Peer // the latest home; nil: there has been none
 	epoch    actor.Epoch    // of the latest grant that the region has heard of
 	replaced bool           // the shard has started anew since kept was last examined
+	owedTo   actor.PID      // the inbox for which messages were held when the route stopped leading there; see Table.Settle
 	room     routeRoom
 	kept     failover.Keeper[Message]
 }
@@ -37,7 +40,7 @@ type bridge struct {
 // leadTo takes the home of a route that opens.
 func (b *bridge) leadTo(peer *failover.Peer) {
 	b.replaced = b.replaced || b.peer != peer
-	b.peer = peer
+	b.peer, b.owedTo = peer, actor.PID{}
 }
 
 // routeRoom is the forward.Room of a route. From the suspicion of the host until the queue is empty again, messages take the
@@ -46,16 +49,17 @@ type routeRoom struct {
 	shares
 	holds     bool                // the route is open, but its messages wait
 	allowance *failover.Allowance // may be nil
+	since     time.Time           // when the oldest held tell arrived
 	held      int                 // messages that have taken the allowance
 	repeats   bool                // some messages may be commands that were sent before
 }
 
-// Reserve lets the excess of a suspected host use only half of BufferMax, because the entities of healthy hosts need room
-// to start.
+// Reserve refuses what exceeds the allowance of a suspected host, as a full connection does. Only a shard's first message
+// is exempt, because no sender waits for an empty queue.
 func (r *routeRoom) Reserve(m *Message, length int) (reason actor.DropReason, fits bool) {
 	switch {
 	case r.takeAllowance(m):
-	case r.holds && r.buffer.waiting.Load() >= r.buffer.max/2:
+	case r.holds && length > 0:
 		return actor.DropBufferFull, false
 	default:
 		reason, fits = r.shares.Reserve(m, max(length-r.held, 0))
@@ -64,6 +68,9 @@ func (r *routeRoom) Reserve(m *Message, length int) (reason actor.DropReason, fi
 		}
 	}
 	r.withhold(m)
+	if r.since.IsZero() && r.holds && !m.isAsk() {
+		r.since = r.buffer.sys.Clock().Now()
+	}
 	return 0, true
 }
 
@@ -110,7 +117,7 @@ func (r *routeRoom) Release(m *Message) {
 
 func (r *routeRoom) Emptied() {
 	r.shares.Emptied()
-	r.held, r.repeats = 0, false
+	r.held, r.repeats, r.since = 0, false, time.Time{}
 	if !r.holds {
 		r.allowance = nil
 	}

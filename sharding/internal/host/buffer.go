@@ -257,7 +257,7 @@ func (b *buffer) drop(m Message, reason actor.DropReason) error {
 		return fmt.Errorf("entity %s/%s: %w: %w", b.name, m.ID, actor.ErrMailboxFull, &actor.DeadLetterError{Reason: reason})
 	}
 	if reason == actor.DropBufferFull {
-		return fmt.Errorf("entity %s/%s: %w: %d messages wait on this node for shards or entities", b.name, m.ID, actor.ErrMailboxFull, b.waiting.Load())
+		return fmt.Errorf("entity %s/%s: %w: %d messages wait on this node for shards or entities", b.name, m.ID, actor.ErrMailboxFull, b.Waiting())
 	}
 	return fmt.Errorf("entity %s/%s: %w", b.name, m.ID, actor.ErrStopped)
 }
@@ -297,8 +297,14 @@ func (m Message) canFollow() bool {
 // travels reports whether a message that has waited in a mailbox can go to another node.
 func (b *buffer) travels(left lifecycle.Message[actor.PID]) bool {
 	msg, _ := wire.Untrace(left.Msg)
-	_, err := b.sys.Registry().Of(msg)
-	return err == nil && Message{Msg: msg, From: left.From}.canFollow()
+	return b.isRegistered(msg) && Message{Msg: msg, From: left.From}.canFollow()
+}
+
+// isRegistered reports whether the type of a message, which may carry a trace, has a name on the wire.
+func (b *buffer) isRegistered(msg any) bool {
+	plain, _ := wire.Split(msg)
+	_, err := b.sys.Registry().Of(plain)
+	return err == nil
 }
 
 // isPortable reports whether the next host can get a message that has waited in a mailbox. A feed sends its record again.

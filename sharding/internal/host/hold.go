@@ -35,6 +35,37 @@ func (t *Table) StopHolding() {
 	if t.failing.peers.StopHolding() {
 		t.Review()
 	}
+	for i := range t.routes {
+		t.settle(&t.routes[i], func(*failover.Peer) bool { return true })
+	}
+}
+
+// Settle sends a host the messages that were held for it when the hand-off of their shard began. The shard may get no
+// other home, as when all nodes stop. Settle reports false while such messages have to wait, and then the marker of the
+// hand-off has to wait too.
+func (t *Table) Settle(host membership.Node) (settled bool) {
+	settled = true
+	for i := range t.routes {
+		settled = t.settle(&t.routes[i], func(p *failover.Peer) bool { return p.Node == host }) && settled
+	}
+	return settled
+}
+
+// settle is Settle for one route, if its former host matches. The messages for a host that is gone wait for the successor.
+func (t *Table) settle(r *route, matches func(*failover.Peer) bool) (settled bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := &r.bridge
+	switch {
+	case b.owedTo.IsZero() || !matches(b.peer) || b.peer.IsGone():
+	case b.peer.IsHeld():
+		return false
+	default:
+		r.queue.Open(t.towardsHost(r, b.owedTo))
+		r.queue.Hold()
+		b.owedTo = actor.PID{}
+	}
+	return true
 }
 
 // Review holds or releases the messages of each route, and sends the requests again that are due. It returns the shards
@@ -55,7 +86,26 @@ func (t *Table) review(r *route) (waits bool) {
 	if r.open && (b.room.holds || b.peer.IsHeld() || b.kept.IsWaiting()) {
 		t.flow(r)
 	}
+	if b.room.holds && t.failing.peers.IsOverdue(b.room.since) {
+		t.expire(r)
+	}
 	return b.room.holds && r.queue.Len() > 0 || b.kept.IsWaiting()
+}
+
+// expire drops the held tells of a route, as a connection does after DeliverBy. Asks have their own deadlines. The caller
+// holds the lock.
+func (t *Table) expire(r *route) {
+	room := &r.bridge.room
+	expired := r.queue.Remove(func(m Message) bool { return !m.isAsk() })
+	room.since = time.Time{}
+	for i := range expired {
+		room.Release(&expired[i])
+	}
+	t.soon(func() {
+		for _, m := range expired {
+			_ = t.drop(m, actor.DropUnreachable) // the drop is counted
+		}
+	})
 }
 
 // IsHolding reports whether messages wait for a suspected host, or for its successor.
@@ -115,7 +165,7 @@ func (t *Table) flow(r *route) {
 	case r.target.IsZero():
 		t.flowHere(r)
 	default:
-		r.queue.Open(t.towardsHome(r))
+		r.queue.Open(t.towardsHost(r, r.target))
 	}
 	if r.queue.Len() == 0 {
 		b.room.allowance = nil
@@ -135,9 +185,9 @@ func (t *Table) flowHere(r *route) {
 	}
 }
 
-// towardsHome returns the target of an open route to another node. The caller holds the lock.
-func (t *Table) towardsHome(r *route) forward.Target[Message] {
-	peer, inbox := r.bridge.peer, r.target
+// towardsHost returns the target that leads to the inbox of a route's latest home. The caller holds the lock.
+func (t *Table) towardsHost(r *route, inbox actor.PID) forward.Target[Message] {
+	peer := r.bridge.peer
 	return func(m Message, _ bool) (*actor.Latch, error) {
 		if !t.pass(m) {
 			return nil, nil

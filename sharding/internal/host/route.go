@@ -16,6 +16,9 @@ import (
 func (t *Table) Hold(shard uint32) {
 	r := &t.routes[shard]
 	r.mu.Lock()
+	if r.bridge.room.holds && !r.bridge.room.repeats && r.queue.Len() > 0 {
+		r.bridge.owedTo = r.target
+	}
 	r.open, r.target, r.former = false, actor.PID{}, r.target
 	t.endDeferral(r)
 	if r.queue.IsPaced() {

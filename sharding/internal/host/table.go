@@ -338,6 +338,9 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 		r.mu.Unlock()
 		return t.drop(m, actor.DropStopped)
 	}
+	if r.bridge.room.holds && !t.isRegistered(m.Msg) {
+		return t.forwardUnlocked(r, m) // the connection refuses the message with the cause
+	}
 	if r.queue.Len() > 0 || r.bridge.room.holds {
 		return t.forwardPaced(shard, m)
 	}
