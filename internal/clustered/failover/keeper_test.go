@@ -39,6 +39,7 @@ func TestWhatTheFirstAttemptOnASuspectedHostMeansForTheAsk(t *testing.T) {
 			var keeper failover.Keeper[string]
 			first := keeper.Keep("command", failover.Command, ask, peers.Of(host))
 			peers.Suspect(suspicion.Set{host})
+			require.Empty(t, keeper.TakeDue(false), "a suspicion alone repeats nothing")
 			if tc.failure != nil {
 				first.Sender().Tell(actor.Failure{Err: tc.failure})
 			}
