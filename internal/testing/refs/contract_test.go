@@ -18,7 +18,7 @@ var receivers = []string{
 	"actor.Selection", "ref.handler", // the exported forms of refs that have a row
 	"relay.Step", "pubsub.streamInput", "crossing.departures", "crossing.endings",
 	"management.askCycleLog", "management.deadLetterLog", "management.slowTurnLog",
-	"doctor.blocked", "doctor.journalFailures", "doctor.stuckShards", "simtest.decisions",
+	"doctor.blocked", "doctor.journalFailures", "doctor.stuckShards", "simtest.decisions", "simtest.proofs",
 }
 
 // refsOfClients are covered by the variant "from a client" of each row, and by the tests of lagging clients.
