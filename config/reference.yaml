@@ -382,12 +382,12 @@ cluster:
     name:
     # ttl is how long the lease stays taken after its owner has died. Default 30 s.
     ttl:
-  # proofOfDeath replaces a member within a second after its process has ended, instead of after the
-  # failure detector, StableAfter and the removal margin. The proof is that the operating system has
-  # closed an idle connection whose two ends see the same addresses and ports. Set proofOfDeath only
-  # if no proxy between the nodes preserves both addresses and ports: the end of such a proxy would
-  # look like the end of the node. The setting takes effect among the nodes that have it, so it can
-  # be changed node by node. Default false.
+  # proofOfDeath replaces a member as soon as its process has ended, instead of after the failure
+  # detector, StableAfter and the removal margin. The proof is that the operating system has closed
+  # an idle connection whose two ends see the same addresses and ports. Set proofOfDeath only if no
+  # proxy between the nodes preserves both addresses and ports: the end of such a proxy would look
+  # like the end of the node. The setting takes effect among the nodes that have it, so it can be
+  # changed node by node. Default false.
   proofOfDeath: false
   # logGossip logs every message of the membership protocol that this node sends or receives, at the
   # level info. Default false. It writes several lines a second.
