@@ -1,13 +1,10 @@
 package singleton
 
 import (
-	"time"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/local/access"
-	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -23,7 +20,6 @@ type bridge struct {
 	peer     *failover.Peer     // the latest host; may be nil
 	replaced bool               // the host has changed since kept was last examined
 	portions []failover.Portion // of the messages that have been held since the buffer was last empty
-	since    time.Time          // when the oldest held tell arrived
 	full     bool               // later messages wait by the rules of BufferMax
 }
 
@@ -68,9 +64,6 @@ func (b *bridge) hold(buffer *forward.Queue[envelope], host *failover.Peer, e en
 		return false
 	}
 	b.portions = append(b.portions, portion)
-	if b.since.IsZero() && !asker.Is(e.from) {
-		b.since = b.sys.Clock().Now()
-	}
 	if buffer.OwnLen() > 0 { // they have waited for the connection, and must stay ahead
 		for _, earlier := range buffer.Remove(nil) {
 			buffer.Inherit(earlier)
@@ -85,18 +78,7 @@ func (b *bridge) release() {
 	for i := range b.portions {
 		b.portions[i].Release()
 	}
-	b.portions, b.full, b.since = nil, false, time.Time{}
-}
-
-// expire drops the held tells, as a connection does after DeliverBy. Asks have their own deadlines. host may be nil.
-func (b *bridge) expire(buffer *forward.Queue[envelope], host *failover.Peer) {
-	if !b.peers.IsOverdue(b.since) || !host.IsHeld() {
-		return
-	}
-	for _, e := range buffer.Remove(func(e envelope) bool { return !asker.Is(e.from) }) {
-		b.sys.Drop(b.manager, e.msg, e.from, actor.DropUnreachable)
-	}
-	b.release()
+	b.portions, b.full = nil, false
 }
 
 // makeWayForBacklog lets the backlog of a former host go ahead of the held messages, which are younger.

@@ -166,7 +166,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case connectionFree:
 		m.proxy.flush(ctx)
 	case suspicion.Set:
-		m.proxy.suspect(ctx, msg)
+		m.proxy.reviewHost(ctx, func() { m.proxy.bridge.peers.Suspect(msg) })
 	case instanceStarted:
 		m.obstacle = nil
 		m.proxy.flush(ctx)
@@ -210,7 +210,7 @@ func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
 	m.core.Tick(now)
 	m.balancer.tick(ctx)
-	m.proxy.bridge.expire(m.proxy.buffer, m.proxy.peer())
+	m.proxy.reviewHost(ctx, m.proxy.bridge.peers.Review)
 	if !m.proxy.bridge.peers.IsCalm(now) && m.proxy.bridge.kept.IsWaiting() {
 		m.proxy.flush(ctx)
 	}

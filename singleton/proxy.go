@@ -7,7 +7,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
@@ -218,10 +217,10 @@ func (p *proxy) flush(ctx *actor.Context) {
 	p.core.Want(ctx.Now(), p.buffer.Len() > 0)
 }
 
-// suspect takes the suspected nodes, and holds or releases the buffered messages if the instance's host has changed sides.
-func (p *proxy) suspect(ctx *actor.Context, set suspicion.Set) {
+// reviewHost updates the peers, and holds or releases the buffered messages if the update has affected the instance's host.
+func (p *proxy) reviewHost(ctx *actor.Context, update func()) {
 	wasHeld := p.peer().IsHeld()
-	p.bridge.peers.Suspect(set)
+	update()
 	if p.peer().IsHeld() != wasHeld {
 		p.flush(ctx)
 	}

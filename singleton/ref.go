@@ -16,14 +16,17 @@ type front struct {
 	manager actor.PID // set before the ref is used
 	limit   int       // of admitted and buffered together; 0: nobody waits
 	timeout backpressure.After
-	moved   atomic.Uint64 // changes while the buffer moves, or waits for a connection, which has a timeout of its own
+	// overflowTimeout replaces timeout while more is held for a suspected host than its connection would take.
+	overflowTimeout backpressure.After
+	moved           atomic.Uint64 // changes while the buffer moves, or waits for a connection, which has a timeout of its own
 
-	mu       sync.Mutex
-	admitted int       // messages of patient senders in the manager's mailbox
-	buffered int       // in the proxy
-	paced    bool      // the buffered messages wait for the connection
-	instance actor.PID // zero unless it runs on this node
-	senders  backpressure.Waiters
+	mu        sync.Mutex
+	admitted  int       // messages of patient senders in the manager's mailbox
+	buffered  int       // in the proxy
+	paced     bool      // the buffered messages wait for the connection
+	overflows bool      // see overflowTimeout
+	instance  actor.PID // zero unless it runs on this node
+	senders   backpressure.Waiters
 }
 
 // Actor makes watches, and other nodes, use the manager.
@@ -51,6 +54,8 @@ func (f *front) admit() *actor.Latch {
 	switch {
 	case f.admitted+f.buffered < f.limit && !f.paced:
 		f.admitted++
+	case f.limit > 0 && f.overflows:
+		return f.senders.Wait(&f.mu, f.overflowTimeout)
 	case f.limit > 0:
 		return f.senders.Wait(&f.mu, f.timeout)
 	}
@@ -72,8 +77,10 @@ func (f *front) update(p *proxy, handled int) {
 	if p.buffer.Len() > 0 {
 		buffered, paced = p.buffer.OwnLen(), p.buffer.IsPaced()
 	}
+	overflows := p.bridge.full && p.peer().IsHeld()
 	f.mu.Lock()
-	f.paced = paced
+	timeoutChanges := overflows != f.overflows
+	f.paced, f.overflows = paced, overflows
 	if paced || buffered < f.buffered {
 		f.moved.Add(1)
 	}
@@ -81,7 +88,7 @@ func (f *front) update(p *proxy, handled int) {
 	if p.life != nil {
 		f.instance = p.life.pid
 	}
-	if f.admitted+f.buffered <= f.limit/2 && !f.paced { // so that senders wake for many messages
+	if timeoutChanges || f.admitted+f.buffered <= f.limit/2 && !f.paced { // so that senders wake for many messages
 		waiting = f.senders.Release()
 	}
 	f.mu.Unlock()

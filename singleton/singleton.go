@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/failover"
 	readiness "github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/access"
@@ -173,6 +174,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	s := c.setup(cl)
 	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
 	s.front.timeout = backpressure.Idle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
+	s.front.overflowTimeout = failover.Timeout(sys, &s.connection)
 	s.silence = transit.Silence(sys, actor.PhaseClusterExiting)
 	s.core.PauseMax, s.core.PauseLimit = max(s.core.Retry, s.silence), transit.Limit(sys)
 	if tally := spread.Of(sys); tally.Has(c.Name) {

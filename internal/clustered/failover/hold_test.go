@@ -176,15 +176,48 @@ func TestHoldingIsBoundedInBytesWhateverBufferMaxIs(t *testing.T) {
 	})
 }
 
-func TestHeldTellsExpireAfterDeliverBy(t *testing.T) {
+func TestAfterDeliverByTheConnectionDecides(t *testing.T) {
 	prepare := func(w *world) { w.Configure = func(c *clustertest.Config) { c.Remote.DeliverBy = 2 * time.Second } }
 	withBothRefs(t, prepare, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
 		w.fail(host, crash)
 		tell(ref, 1, 10)
-		last := <-ask(ref, request{N: 11}, 30*time.Second)
-		require.NoError(t, last.err, "an ask has its own deadline")
+		time.Sleep(15 * time.Second)
+		last := <-ask(ref, request{N: 11}, time.Second)
+		require.NoError(t, last.err)
 		require.Equal(t, []int{11}, w.handledAt(last.addr))
-		require.GreaterOrEqual(t, w.sender.System().Dropped(actor.DropUnreachable), uint64(10))
+	})
+}
+
+func TestAFullAllowanceMakesTellWaitAsAConnectionDoes(t *testing.T) {
+	const sent = 500
+	// flood returns how long the tells to a frozen host have taken. The host wakes after 4.5 s.
+	flood := func(t *testing.T, timeout time.Duration, check func(t *testing.T, took time.Duration, handled []int)) {
+		prepare := func(w *world) {
+			w.buffers = 100
+			w.Configure = func(c *clustertest.Config) {
+				c.Remote.BufferMax, c.Remote.FrameMax, c.Remote.CompressFrom, c.Remote.BackpressureTimeout = 64<<10, 8<<10, -1, timeout
+			}
+		}
+		withBothRefs(t, prepare, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+			w.fail(host, freeze)
+			time.AfterFunc(4500*time.Millisecond, func() { w.Heal(host.Cluster) })
+			began := time.Now()
+			for n := 1; n <= sent; n++ {
+				ref.Tell(request{N: n, Padding: make([]byte, 4<<10)})
+			}
+			took := time.Since(began)
+			time.Sleep(10 * time.Second)
+			check(t, took, w.handledAt(host.Self().Addr))
+		})
+	}
+	t.Run("once", func(t *testing.T) {
+		flood(t, 200*time.Millisecond, func(t *testing.T, took time.Duration, _ []int) { require.Equal(t, 200*time.Millisecond, took) })
+	})
+	t.Run("never", func(t *testing.T) {
+		flood(t, -1, func(t *testing.T, took time.Duration, _ []int) { require.Zero(t, took) })
+	})
+	t.Run("until the host answers", func(t *testing.T) {
+		flood(t, time.Minute, func(t *testing.T, _ time.Duration, handled []int) { require.Equal(t, numbers(1, sent), handled) })
 	})
 }
 

@@ -50,6 +50,7 @@ type Peer struct {
 
 	// The lock of the peers guards the rest.
 	suspected, gone bool
+	suspectedAt     time.Time
 	doubtedUntil    time.Time
 	deduplicates    Answer
 	askedAt         time.Time // whether it deduplicates
@@ -68,12 +69,6 @@ func (p *Peer) IsGone() bool {
 	p.peers.mu.Lock()
 	defer p.peers.mu.Unlock()
 	return p.gone
-}
-
-// IsOverdue reports whether a tell that has been held since some time has waited as long as a connection would let it. The
-// zero time is never overdue.
-func (ps *Peers) IsOverdue(since time.Time) bool {
-	return !since.IsZero() && ps.connection.DeliverBy > 0 && ps.sys.Clock().Now().Sub(since) >= ps.connection.DeliverBy
 }
 
 // Of returns the peer of a member.
@@ -99,6 +94,16 @@ func (ps *Peers) Suspect(set suspicion.Set) {
 	}
 }
 
+// Review ends the holding for peers that have been suspected for DeliverBy. Their connections then decide whether the
+// messages expire. The component calls Review at each tick.
+func (ps *Peers) Review() {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for _, p := range ps.all {
+		ps.judge(p)
+	}
+}
+
 // StopHolding makes messages go to the connections from now on, because this node can't wait any longer. It reports
 // whether that is news.
 func (ps *Peers) StopHolding() (changed bool) {
@@ -115,11 +120,19 @@ func (ps *Peers) StopHolding() (changed bool) {
 func (ps *Peers) judge(p *Peer) {
 	was := p.suspected
 	p.suspected = ps.suspects.Has(p.Node)
-	p.held.Store(p.suspected && !ps.stopped)
+	if p.suspected && !was {
+		p.suspectedAt = ps.sys.Clock().Now()
+	}
+	p.held.Store(p.suspected && !ps.stopped && !ps.isOverdue(p))
 	if was && !p.suspected {
 		p.doubtedUntil = ps.sys.Clock().Now().Add(doubtFor)
 		ps.calmAt = p.doubtedUntil
 	}
+}
+
+func (ps *Peers) isOverdue(p *Peer) bool {
+	limit := ps.connection.DeliverBy
+	return limit > 0 && ps.sys.Clock().Now().Sub(p.suspectedAt) >= limit
 }
 
 // Members forgets the peers that have been downed or removed, and reports whether there are any.

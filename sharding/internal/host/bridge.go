@@ -1,8 +1,6 @@
 package host
 
 import (
-	"time"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
@@ -49,17 +47,15 @@ type routeRoom struct {
 	shares
 	holds     bool                // the route is open, but its messages wait
 	allowance *failover.Allowance // may be nil
-	since     time.Time           // when the oldest held tell arrived
 	held      int                 // messages that have taken the allowance
 	repeats   bool                // some messages may be commands that were sent before
 }
 
-// Reserve refuses what exceeds the allowance of a suspected host, as a full connection does. Only a shard's first message
-// is exempt, because no sender waits for an empty queue.
+// Reserve refuses what exceeds the allowance of a suspected host, as a full connection does.
 func (r *routeRoom) Reserve(m *Message, length int) (reason actor.DropReason, fits bool) {
 	switch {
 	case r.takeAllowance(m):
-	case r.holds && length > 0:
+	case r.holds:
 		return actor.DropBufferFull, false
 	default:
 		reason, fits = r.shares.Reserve(m, max(length-r.held, 0))
@@ -68,9 +64,6 @@ func (r *routeRoom) Reserve(m *Message, length int) (reason actor.DropReason, fi
 		}
 	}
 	r.withhold(m)
-	if r.since.IsZero() && r.holds && !m.isAsk() {
-		r.since = r.buffer.sys.Clock().Now()
-	}
 	return 0, true
 }
 
@@ -117,7 +110,7 @@ func (r *routeRoom) Release(m *Message) {
 
 func (r *routeRoom) Emptied() {
 	r.shares.Emptied()
-	r.held, r.repeats, r.since = 0, false, time.Time{}
+	r.held, r.repeats = 0, false
 	if !r.holds {
 		r.allowance = nil
 	}

@@ -71,6 +71,7 @@ func (t *Table) settle(r *route, matches func(*failover.Peer) bool) (settled boo
 // Review holds or releases the messages of each route, and sends the requests again that are due. It returns the shards
 // for whose next home some message or request waits.
 func (t *Table) Review() (waiting []uint32) {
+	t.failing.peers.Review()
 	for i := range t.routes {
 		if t.review(&t.routes[i]) {
 			waiting = append(waiting, uint32(i))
@@ -86,26 +87,7 @@ func (t *Table) review(r *route) (waits bool) {
 	if r.open && (b.room.holds || b.peer.IsHeld() || b.kept.IsWaiting()) {
 		t.flow(r)
 	}
-	if b.room.holds && t.failing.peers.IsOverdue(b.room.since) {
-		t.expire(r)
-	}
 	return b.room.holds && r.queue.Len() > 0 || b.kept.IsWaiting()
-}
-
-// expire drops the held tells of a route, as a connection does after DeliverBy. Asks have their own deadlines. The caller
-// holds the lock.
-func (t *Table) expire(r *route) {
-	room := &r.bridge.room
-	expired := r.queue.Remove(func(m Message) bool { return !m.isAsk() })
-	room.since = time.Time{}
-	for i := range expired {
-		room.Release(&expired[i])
-	}
-	t.soon(func() {
-		for _, m := range expired {
-			_ = t.drop(m, actor.DropUnreachable) // the drop is counted
-		}
-	})
 }
 
 // IsHolding reports whether messages wait for a suspected host, or for its successor.

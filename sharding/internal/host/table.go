@@ -390,7 +390,11 @@ func (t *Table) forwardAsk(r *route, peer *failover.Peer, inbox actor.PID, m Mes
 // connection instead, so that the buffer empties. The caller holds the lock, and forwardPaced releases it.
 func (t *Table) forwardPaced(shard uint32, m Message) error {
 	r := &t.routes[shard]
-	retry, reason, fits := r.queue.TryPush(m, m.Patient)
+	room := &r.bridge.room
+	retry, reason, fits := r.queue.TryPush(m, m.Patient && !room.holds)
+	if !fits && m.Patient && room.holds {
+		retry = room.allowance.Wait()
+	}
 	if fits && !r.queue.IsPaced() {
 		r.queue.Flush()
 	}
