@@ -3,7 +3,7 @@ package main
 var pausedHostSim = scenarios(30, "TestAPausedHostLosesOnlyItsLeasedShards")
 
 var leaseFailover = area{
-	name:   "lease-failover",
+	name:   "lapse",
 	checks: []check{shardingCore},
 	mutants: []mutant{{
 		name: "lapses-by-an-early-reading", file: "sharding/internal/core/lapse.go",
