@@ -10,10 +10,11 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
+const gapGroup group = "G"
+
 const (
-	gapGroup      group = "G"
-	noSeed              = "-"
-	startedFigure       = "started"
+	noSeed        = "-"
+	startedFigure = "started"
 
 	gapHosts    = 3
 	gapEntities = 30
