@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261230202616-ca23a24a7fc9
+	github.com/troupe-go/troupe v0.0.0-20261230235341-5b142cc2a137
 	google.golang.org/protobuf v1.36.12
 )
 
