@@ -1,14 +1,17 @@
 package simtest_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -39,7 +42,11 @@ func TestTheLastLinksBreakJustBeforeTheDecision(t *testing.T) {
 func TestOneBrokenLinkDoesNotDelayTheRemoval(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		all := formed(w, 5)
-		self := all[4].Cluster().Self()
+		self, sys := all[4].Cluster().Self(), all[4].System()
+		// A process that exits in the instant of its decision may lose its confirmation, and its removal then waits.
+		require.NoError(w.T(), sys.OnStop(actor.PhaseBeforeServiceUnbind, "take a moment", func(ctx context.Context) error {
+			return await.Sleep(ctx, sys, 50*time.Millisecond)
+		}))
 		w.Partition(all[1:2], all[4:])
 		w.Until("the victim is removed", 9500*time.Millisecond, simtest.That(func() bool { return statusAt(all[0], self) == membership.Removed }))
 		w.Heal()
