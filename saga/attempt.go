@@ -31,9 +31,16 @@ const repeatAfter = time.Second
 const overdueAfter = 10 * time.Second
 
 func (e *entity) call() Call {
-	key := e.name + "/" + e.id + "/" + e.step().Name
-	call := Call{ID: e.id, Key: key, ActionKey: key, Attempt: e.failures + 1}
-	if e.reversed {
+	v := &visit{planned: e.step()}
+	if e.path != nil {
+		v = e.path.current
+	}
+	key := e.name + "/" + e.id + "/" + v.label()
+	call := Call{ID: e.id, Key: key, ActionKey: key, Attempt: e.failures + 1, Visit: max(1, v.number)}
+	switch {
+	case e.closing():
+		call.Outcome, call.Cause = e.endStatus(), e.cause.text()
+	case e.reversed:
 		call.Key += ":compensate"
 	}
 	return call
@@ -52,6 +59,12 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 		c, cancel := context.WithCancelCause(c)
 		defer cancel(nil)
 		a.abort.Notify(func() { cancel(errors.New("the saga was aborted")) })
+		if t.limited {
+			if err := e.limiter.acquire(c, e.sys); err != nil {
+				return result{err: err, harmless: true}, nil
+			}
+			defer e.limiter.release()
+		}
 		if c.Err() != nil {
 			return result{err: context.Cause(c), harmless: true}, nil
 		}
@@ -113,11 +126,15 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 		return
 	}
 	events := e.outcome(ctx.Now(), a, r)
-	if r.succeeded && e.atLastIrreversible() {
+	done := events[0].Kind == eventDone
+	if done {
+		events = e.unlessInterrupted(events[0], a.cause)
+	}
+	if done && r.succeeded && e.atLastIrreversible() {
 		if r.err != nil {
 			ctx.Log().Error().Str("saga", e.name).Str("id", e.id).Err(r.err).Msg("saga completes without the last step's changes to its state")
 		}
-		e.local.setCompletion(e.id, events)
+		e.local.setCompletion(e.id, completion{e.at, events})
 	}
 	e.persist(ctx, events, func() {
 		var reply answer
@@ -128,6 +145,19 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 			ctx.Tell(asker, reply)
 		}
 	})
+}
+
+// unlessInterrupted returns the events for the success of a step. If a cause has waited for that result, and
+// the step turns out not to be the last, the cause takes effect now.
+func (e *entity) unlessInterrupted(done event, cause error) []event {
+	if cause == nil || e.path == nil {
+		return []event{done}
+	}
+	after := e.apply(disguise(done))
+	if next, err := e.release.rules.choose(after); err == nil && after.apply(next).closing() {
+		return []event{done, next}
+	}
+	return append([]event{done}, e.abort(cause)...)
 }
 
 // failedByStop reports whether an attempt may have failed because its node is stopping. A step can hide that cause in its
@@ -143,11 +173,11 @@ func (e *entity) failedByStop(r result) bool {
 func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	retry, step := a.retry, e.step().Name
 	switch {
-	case r.err == nil && e.reversed:
+	case r.err == nil && e.undoing():
 		return []event{{Kind: eventCompensated, Step: step, JSON: r.state}}
 	case r.err == nil && !r.waits:
 		return []event{{Kind: eventDone, Step: step, JSON: r.state}}
-	case r.succeeded && e.atLastIrreversible():
+	case r.succeeded && e.mustComplete():
 		return []event{{Kind: eventDone, Step: step, Failure: e.failureOf(r.err)}}
 	case a.cause != nil:
 		return e.abort(a.cause)
@@ -163,6 +193,8 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 		_, _ = seed.Write([]byte(e.id)) // never fails
 		pause := retry.backoff().Delay(e.failures, rand.New(rand.NewPCG(seed.Sum64(), uint64(e.version))))
 		return []event{{Kind: eventFailed, Step: step, Failure: e.failureOf(r.err), Until: optional(now.Add(pause))}}
+	case e.closing():
+		return []event{{Kind: eventParked, Step: step, Failure: e.failureOf(fmt.Errorf("final action %q: %w", step, r.err))}}
 	case e.reversed:
 		return []event{{Kind: eventParked, Step: step, Failure: e.failureOf(fmt.Errorf("compensation of %q: %w", step, r.err))}}
 	}

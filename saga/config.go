@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -21,9 +22,21 @@ type Config[S any] struct {
 	// Name is the type of the sagas, such as "checkout": 1 to 32 letters, digits, - and _. It must never
 	// change. The entities, their persistence ids and their reminders have the kind "saga-" + Name.
 	Name string
-	// Steps are the steps in their order, 1 to 256. A release may add steps anywhere; sagas that have
-	// begun don't run them.
+	// Steps are the steps in their order, 1 to 256. A release may add steps, conditions and successors anywhere;
+	// sagas that have begun continue without them.
 	Steps []Step[S]
+	// Finally is an action that runs after the last step or the last compensation; [Call].Outcome says which. It has a Name and
+	// a Do, and may have a Timeout, a Retry and Inactive. The saga ends when the action has succeeded. Neither the Deadline nor a
+	// cancellation interrupts the action, and if it fails permanently, the saga is parked. Default: none. A change applies to new sagas.
+	Finally Step[S]
+	// MaxVisits is how often a saga may visit one step, 1 to 10,000. Instead of a further visit, the saga is compensated with
+	// [ErrMaxVisits]. Default 100. A higher value allows longer loops, whose events each recovery reads.
+	MaxVisits int
+	// MaxConcurrentSteps is how many actions and compensations of this type run at once on a node. Further ones wait in the order
+	// of their arrival; the wait counts towards the Deadline, but not towards their Timeout or attempts. Default 0: no limit.
+	// A lower value protects the services that the steps call, and delays sagas. A step that waits for another saga of its type
+	// keeps its permit meanwhile.
+	MaxConcurrentSteps int
 	// Deadline is how long a saga may take. After that time it is compensated with [ErrDeadline], which
 	// itself has no time limit. Default 0: no limit. A change applies to new sagas.
 	Deadline time.Duration
@@ -46,6 +59,7 @@ const (
 	stepNameMax = 64
 	stepsMax    = 256
 	attemptsMax = 10_000
+	visitsMax   = 10_000
 	idMax       = 170
 	stateMax    = 256 << 10
 	signalMax   = 64 << 10
@@ -64,6 +78,9 @@ type settings struct {
 	Journal           persistence.Journal
 	Reminders         reminder.Store
 	Sharding          sharding.Config[any]
+
+	Finally                       step
+	MaxVisits, MaxConcurrentSteps int
 }
 
 func (c Config[S]) settings() *settings {
@@ -71,7 +88,10 @@ func (c Config[S]) settings() *settings {
 	for i, s := range c.Steps {
 		steps[i] = s.untyped()
 	}
-	return &settings{reflect.TypeFor[S](), c.Name, steps, c.Deadline, c.KeepFor, c.Journal, c.Reminders, c.Sharding}
+	return &settings{
+		reflect.TypeFor[S](), c.Name, steps, c.Deadline, c.KeepFor, c.Journal, c.Reminders, c.Sharding,
+		c.Finally.untyped(), c.MaxVisits, c.MaxConcurrentSteps,
+	}
 }
 
 func (c *settings) validate() error {
@@ -91,6 +111,10 @@ func (c *settings) check() error {
 		return errors.New("all Steps are Inactive; want at least one for new sagas")
 	case c.Deadline < 0 || c.KeepFor < 0:
 		return fmt.Errorf("the Deadline is %v and KeepFor is %v; neither can be negative", c.Deadline, c.KeepFor)
+	case c.MaxVisits < 0 || c.MaxVisits > visitsMax:
+		return fmt.Errorf("MaxVisits is %d; want 1 to %d, or 0 for the default", c.MaxVisits, visitsMax)
+	case c.MaxConcurrentSteps < 0:
+		return fmt.Errorf("MaxConcurrentSteps is %d; want more than 0, or 0 for no limit", c.MaxConcurrentSteps)
 	case c.Journal == nil:
 		return errors.New("the Journal is missing")
 	case c.Reminders == nil:
@@ -105,11 +129,40 @@ func (c *settings) check() error {
 		if slices.ContainsFunc(c.Steps[:i], func(earlier step) bool { return earlier.Name == s.Name }) {
 			return fmt.Errorf("two steps are named %q; give each a name of its own", s.Name)
 		}
-		if err := s.check(); err != nil {
+		if err := cmp.Or(s.check(), c.checkSuccessor(s, "Next", s.Next), c.checkSuccessor(s, "OnTimeout", s.OnTimeout)); err != nil {
 			return fmt.Errorf("step %d (%.100q): %w", i+1, s.Name, err)
 		}
 	}
+	if err := c.checkFinally(); err != nil {
+		return fmt.Errorf("the action Finally: %w", err)
+	}
 	return nil
+}
+
+// checkSuccessor checks the name in a field of the step from.
+func (c *settings) checkSuccessor(from step, field, name string) error {
+	i := slices.IndexFunc(c.Steps, func(s step) bool { return s.Name == name })
+	switch {
+	case name == "" || name == End:
+	case i < 0:
+		return fmt.Errorf("its %s is %.100q; want the name of one of the Steps, or saga.End", field, name)
+	case c.Steps[i].Inactive && !from.Inactive:
+		return fmt.Errorf("its %s is %q, which is Inactive; name that step in the release that activates it", field, name)
+	}
+	return nil
+}
+
+func (c *settings) checkFinally() error {
+	f := c.Finally
+	switch {
+	case f.kind != kindAction || f.Compensate != nil || f.planned().branches():
+		return errors.New("it can't wait, and has no Compensate, If, Next, Choose or OnTimeout")
+	case f.Name == "" && f.Do == nil:
+		return nil
+	case slices.ContainsFunc(c.Steps, func(s step) bool { return s.Name == f.Name }):
+		return fmt.Errorf("a step is named %q too; give each a name of its own", f.Name)
+	}
+	return f.check()
 }
 
 func (s step) check() error {
@@ -121,6 +174,8 @@ func (s step) check() error {
 		return errors.New("the action Do is missing")
 	case s.kind != kindAction && (s.Do != nil || s.Compensate != nil || s.Timeout != 0 || s.Retry != Retry{}):
 		return errors.New("a step that waits has no Do, Compensate, Timeout or Retry; put them into a step of their own")
+	case s.OnTimeout != "" && !s.expires:
+		return errors.New("only an Await with a timeout can have OnTimeout")
 	case s.Timeout < 0:
 		return fmt.Errorf("the Timeout is %v; want more than 0, or 0 for the default", s.Timeout)
 	case s.Retry.Attempts < 0 || s.Retry.Attempts > attemptsMax:

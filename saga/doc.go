@@ -3,7 +3,7 @@
 //
 // # Guarantees
 //
-//   - A saga ends [Completed], with all its steps done in order, or [Compensated], with the
+//   - A saga ends [Completed], with all steps of its path done in order, or [Compensated], with the
 //     compensations run in reverse order. If it can do neither, it is [Parked] for an operator.
 //   - The result of a step is stored before the next step begins. After a crash or a move, a saga
 //     resumes without being asked, and repeats the step that was under way.
@@ -20,6 +20,19 @@
 //   - A saga keeps the list of steps with which it began. If a release lacks a step that a saga
 //     needs, or can't read its state, the saga is parked until a release that can continue it runs.
 //   - A step that panics has failed one attempt. Other sagas aren't affected.
+//   - With [Config].MaxConcurrentSteps, an attempt holds its permit until its function has returned, and no longer.
+//
+// A saga is branching if a step has a condition or names a successor, or if it has a final action. Other sagas are linear.
+//
+//   - Each decision is stored before the chosen step begins, and is never made again.
+//   - Each visit of a step has its own key, and is compensated once, in the reverse order of the visits.
+//     A step whose condition was false isn't compensated.
+//   - Loops end: instead of exceeding [Config].MaxVisits, a saga is compensated with [ErrMaxVisits].
+//   - An unknown successor, or a panic in [Step].If or [Step].Choose, parks the saga with the results of all its steps.
+//   - [Config].Finally runs after either outcome, which doesn't change any more. Only when it has succeeded or was skipped
+//     does the saga end, so that [Sagas.Wait] returns the outcome and the saga can be deleted.
+//   - A saga that began linear stays linear. A node of Troupe 0.5 parks a branching saga, and keeps a cancellation
+//     and one value of each signal for the release that continues the saga.
 //
 // # Duties
 //
@@ -32,7 +45,8 @@
 // # Tour
 //
 // A [Config] has the [Step] values of one type of sagas. [Sleep], [SleepUntil] and [Await] make steps
-// that wait. [Start] returns [Sagas], with which a program begins sagas and waits for their results;
+// that wait. The fields If, Next, Choose and OnTimeout of a step make branches and loops.
+// [Start] returns [Sagas], with which a program begins sagas and waits for their results;
 // [Send] sends a [Signal]. Operators use [Type], which [Types] finds.
 //
 // Each saga is an event-sourced entity. Sharding remembers it while it works, and a reminder wakes it
@@ -40,5 +54,6 @@
 package saga
 
 // Read step.go, config.go, errors.go, sagas.go, operate.go, info.go, list.go; then event.go and
-// progress.go, which are the stored format and its meaning; state.go, prepare.go, attempt.go, entity.go,
+// progress.go, which are the stored format and its meaning; path.go, inbox.go, choose.go and mirror.go, which
+// add branching sagas to them; state.go, prepare.go, limiter.go, attempt.go, entity.go,
 // request.go, rest.go, index.go, local.go, failing.go, monitor.go, type.go.

@@ -64,12 +64,16 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	e.doubt = p.exists() && (p.parking == "" || p.inDoubt) // an attempt leaves no event before it has ended
 	e.local.set(e, p.status())
 	e.recoverRest(ctx.Now())
-	if events := e.local.completion(e.id); events != nil && e.atLastIrreversible() {
-		e.persist(ctx, events, nil)
+	if c := e.local.completion(e.id); c.events != nil && c.at == e.at && e.atLastIrreversible() {
+		e.persist(ctx, c.events, nil)
 		return
 	}
-	e.local.setCompletion(e.id, nil)
+	e.local.setCompletion(e.id, completion{})
 	e.overtime = due(p.deadline, ctx.Now()) && p.mayHaveCompleted()
+	if e.overtime && e.parking != "" {
+		_, err := e.release.prepare(p, e.call())
+		e.overtime = err == nil
+	}
 	e.advance(ctx)
 }
 
@@ -143,6 +147,9 @@ func (e *entity) confirmExpiry(ctx *actor.Context) {
 // persist stores events, calls then unless it is nil, and advances.
 func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	now := ctx.Now()
+	if e.path != nil || events[0].Route != nil {
+		events = e.extend(events, now, e.decision)
+	}
 	for i := range events {
 		events[i].At = now
 	}
@@ -151,7 +158,11 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	}
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
-		e.progress, e.passivation.used, e.repeatAt, e.overtime = p, now, time.Time{}, false
+		e.progress, e.passivation.used, e.repeatAt = p, now, time.Time{}
+		e.overtime = e.overtime && events[0].Kind == eventResumed
+		if before.path != nil && p.at != before.at {
+			e.local.setCompletion(e.id, completion{})
+		}
 		e.failing.observe(e, events)
 		e.doubt = e.doubt && p.at == before.at
 		if p.status() != before.status() {
@@ -164,6 +175,9 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	}))
 }
 
+// decision returns the events that end the undecided phase of a branching saga, or that park the saga.
+func (e *entity) decision(p progress) []event { return e.release.rules.decide(p, e.failureOf) }
+
 func (e *entity) statusChanged(ctx *actor.Context, before Status) {
 	e.local.set(e, e.status())
 	e.passivation.unasked = e.status().finished() && len(e.waiters) == 0
@@ -173,7 +187,7 @@ func (e *entity) statusChanged(ctx *actor.Context, before Status) {
 	switch e.status() {
 	case Completed:
 		e.counts.completed.Add(1)
-		e.local.setCompletion(e.id, nil)
+		e.local.setCompletion(e.id, completion{})
 	case Compensated:
 		e.counts.compensated.Add(1)
 	case Parked:
@@ -230,6 +244,8 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 		return nil
 	case e.cause != nil && !e.reversed:
 		return []event{e.reversal()}
+	case e.undecided():
+		return e.decideLate()
 	case e.parking != "":
 	case e.waiting && !e.signalled():
 		if !due(e.until, now) {
@@ -237,6 +253,9 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 		}
 		if step.Kind == kindSleep {
 			return []event{{Kind: eventDone, Step: step.Name}}
+		}
+		if step.OnTimeout != "" {
+			return []event{{Kind: pathTimedOut, Step: step.Name}}
 		}
 		return e.abort(fmt.Errorf("%w: no signal %q has come", ErrTimeout, step.Name))
 	case !e.waiting && e.until.After(now), e.repeatAt.After(now):
@@ -249,10 +268,21 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	case err == nil:
 		e.begin(ctx, t)
 	case e.parking == "":
-		err = fmt.Errorf("incompatible release: %w; the saga resumes when a compatible release runs", err)
-		return []event{{Kind: eventIncompatible, Step: step.Name, Failure: e.failureOf(err), InDoubt: e.doubt}}
+		return []event{{Kind: eventIncompatible, Step: step.Name, Failure: e.failureOf(incompatibility(err)), InDoubt: e.doubt}}
 	}
 	return nil
+}
+
+// decideLate returns the events of a saga that another release has left undecided.
+func (e *entity) decideLate() []event {
+	events := e.decision(e.progress)
+	switch {
+	case e.parking == "":
+		return events
+	case events[0].Kind == eventIncompatible:
+		return nil
+	}
+	return append([]event{{Kind: eventResumed}}, events...)
 }
 
 // expiry returns when the saga is deleted, or the zero time. A saga that ended without Config.KeepFor is never deleted, and a

@@ -17,7 +17,7 @@ var (
 	// ErrCompensated: the saga has failed, and its steps are compensated. The error also wraps the cause,
 	// if that is one of the causes below, or has a name from codec.NewError or codec.RegisterError.
 	ErrCompensated = codec.NewError("troupe.saga.Compensated", "compensated")
-	// ErrParked: a compensation has failed, and the saga waits for an operator.
+	// ErrParked: a compensation, the final action or the choice of a step has failed, and the saga waits for an operator.
 	ErrParked = codec.NewError("troupe.saga.Parked", "parked")
 )
 
@@ -27,6 +27,8 @@ var (
 	ErrTimeout = codec.NewError("troupe.saga.Timeout", "timeout")
 	// ErrDeadline: the saga has exceeded [Config].Deadline.
 	ErrDeadline = codec.NewError("troupe.saga.Deadline", "the deadline of the saga has passed")
+	// ErrMaxVisits: a loop has reached [Config].MaxVisits.
+	ErrMaxVisits = codec.NewError("troupe.saga.MaxVisits", "too many visits")
 	// ErrCancelled: [Type.Cancel] was called.
 	ErrCancelled = codec.NewError("troupe.saga.Cancelled", "cancelled")
 )
@@ -35,7 +37,7 @@ var (
 var errTooLarge = codec.NewError("troupe.saga.TooLarge", "too large")
 
 // Permanent marks an error as a refusal: the attempt had no effect, and a retry would fail too. From an
-// action it starts the compensations, and from a compensation it parks the saga. Permanent(nil) is nil.
+// action it starts the compensations, and from a compensation or [Config].Finally it parks the saga. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

@@ -2,6 +2,7 @@ package saga
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// event is the stored form of all that happens to a saga. Its field names and kinds never change. An
-// event of a new kind needs a new registered name, so that older releases refuse it.
+// event is the stored form of all that happens to a saga. Its field names and kinds never change. Older
+// releases ignore events of new kinds, so a saga with such events must make them park it; see mirror.go.
 type event struct {
 	Kind eventKind `msgpack:"kind"`
 	At   time.Time `msgpack:"at"`
@@ -26,18 +27,35 @@ type event struct {
 	Omittable []string `msgpack:"omittable,omitempty"`
 	// InDoubt says that the action of the step may have had an effect.
 	InDoubt bool `msgpack:"in_doubt,omitempty"`
+
+	// Only branching sagas have the following fields.
+
+	// Route is in the first event, and in an event with which the saga takes over the steps of a later release.
+	Route *route `msgpack:"route,omitempty"`
+	// Visit is the number of the visit that begins; 0 for the final action.
+	Visit int `msgpack:"visit,omitempty"`
+	// Signal is the value of a signal, and Token identifies the call that has sent it.
+	Signal []byte `msgpack:"signal,omitempty"`
+	Token  string `msgpack:"token,omitempty"`
+	// Certain overrules InDoubt in a parking, where that is always set, so that release 0.5 stays at its guard.
+	Certain bool `msgpack:"certain,omitempty"`
+	// Mirror marks an event that is meant only for release 0.5.
+	Mirror bool `msgpack:"mirror,omitempty"`
 }
 
 // String describes the event, for the reports of the simulator.
 func (e event) String() string {
-	text := strings.TrimSpace(string(e.Kind) + " " + e.Step)
-	if e.InDoubt {
+	if e.Mirror {
+		return "mirror for release 0.5"
+	}
+	text := strings.TrimSpace(e.Kind.shown() + " " + e.Step)
+	if e.InDoubt && !e.Certain {
 		text += " (in doubt)"
 	}
 	if e.Failure != nil {
 		text += ": " + e.Failure.Text
 	}
-	return strings.TrimSpace(text + " " + string(e.JSON))
+	return strings.TrimSpace(text + " " + string(e.JSON) + string(e.Signal))
 }
 
 type eventKind string
@@ -51,17 +69,56 @@ const (
 	eventAborted      eventKind = "aborted"      // the saga won't complete; an attempt may still be running
 	eventReversed     eventKind = "reversed"     // no attempt is running, and the compensations begin
 	eventCompensated  eventKind = "compensated"  // a step
-	eventParked       eventKind = "parked"       // a compensation has failed permanently
+	eventParked       eventKind = "parked"       // a compensation, the final action or a decision has failed permanently
 	eventIncompatible eventKind = "incompatible" // parked, because the release can't continue the saga
 	eventResumed      eventKind = "resumed"
 	eventSkipped      eventKind = "skipped"
 )
+
+// The kinds that only branching sagas have. Most replace the kind with the same name.
+const (
+	pathPrefix eventKind = "path-"
+
+	pathEntered     = pathPrefix + "entered"   // a visit, or the final action
+	pathTimedOut    = pathPrefix + "timed-out" // a wait that has a successor for that case
+	pathEnded       = pathPrefix + "ended"
+	pathSignalled   = pathPrefix + eventSignalled
+	pathDone        = pathPrefix + eventDone
+	pathReversed    = pathPrefix + eventReversed
+	pathCompensated = pathPrefix + eventCompensated
+	pathSkipped     = pathPrefix + eventSkipped
+)
+
+func (k eventKind) ofPath() bool { return strings.HasPrefix(string(k), string(pathPrefix)) }
+
+// shown returns the kind as users see it.
+func (k eventKind) shown() string { return strings.TrimPrefix(string(k), string(pathPrefix)) }
+
+// route is what a branching saga begins with. A saga is branching if a step has a condition or names a successor, or if there is a
+// final action. All other sagas are linear.
+type route struct {
+	Steps    []planned  `msgpack:"steps"`
+	Final    string     `msgpack:"final,omitempty"`
+	Deadline *time.Time `msgpack:"deadline,omitempty"`
+}
 
 // planned is a step as it was when a saga began.
 type planned struct {
 	Name        string   `msgpack:"name"`
 	Kind        stepKind `msgpack:"kind,omitempty"`
 	Compensates bool     `msgpack:"compensates,omitempty"`
+	Conditional bool     `msgpack:"conditional,omitempty"`
+	Chooses     bool     `msgpack:"chooses,omitempty"`
+	Next        string   `msgpack:"next,omitempty"`
+	OnTimeout   string   `msgpack:"on_timeout,omitempty"`
+}
+
+func (s planned) jumps() bool { return s.Chooses || s.Next != "" || s.OnTimeout != "" }
+
+func (s planned) branches() bool { return s.Conditional || s.jumps() }
+
+func indexOf(steps []planned, name string) int {
+	return slices.IndexFunc(steps, func(s planned) bool { return s.Name == name })
 }
 
 type stepKind string

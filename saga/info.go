@@ -17,7 +17,7 @@ const (
 	Running      Status = "running"      // it runs an action, or pauses before a retry
 	Waiting      Status = "waiting"      // it sleeps, or waits for a signal
 	Compensating Status = "compensating" // it has failed or was cancelled, and undoes its steps
-	Parked       Status = "parked"       // a compensation has failed, or the release is incompatible
+	Parked       Status = "parked"       // a compensation, the final action or a decision has failed, or the release is incompatible
 	Completed    Status = "completed"    // all steps are done
 	Compensated  Status = "compensated"  // all steps that may have had an effect are undone
 )
@@ -30,7 +30,7 @@ type Info struct {
 	ID string
 	// Status is its status.
 	Status Status
-	// Step is the name of the current step; empty after the end.
+	// Step is the name of the current step; empty after the end, and for a saga that is parked between two steps.
 	Step string
 	// Failures is how many attempts of the current action or compensation have failed.
 	Failures int
@@ -53,6 +53,9 @@ type Details struct {
 	Info
 	// Steps are the names of the steps with which the saga began.
 	Steps []string
+	// Path has the last 200 steps that a branching saga has visited, oldest first, and then its final action. From the second visit
+	// of a step, the name is followed by the number, as in "review:2". It is empty for a linear saga, which follows Steps.
+	Path []string
 	// State is the stored state.
 	State json.RawMessage
 	// History has the last 200 events, oldest first.
@@ -64,7 +67,7 @@ type Event struct {
 	// Time is when it happened.
 	Time time.Time
 	// Kind is started, waiting, signalled, done, failed, aborted, reversed, compensated, parked, incompatible,
-	// resumed or skipped.
+	// resumed or skipped; in a branching saga also entered, timed-out or ended.
 	Kind string
 	// Step is the name of the step concerned, if there is one.
 	Step string
@@ -78,13 +81,19 @@ const historyMax = 200
 func (t *Type) Inspect(ctx context.Context, id string) (Details, error) {
 	var history []Event
 	p, err := t.read(ctx, id, func(e event) {
-		history = append(history[max(0, len(history)+1-historyMax):], Event{e.At, string(e.Kind), e.Step, e.Failure.text()})
+		if !e.Mirror {
+			history = append(history[max(0, len(history)+1-historyMax):], Event{e.At, e.Kind.shown(), e.Step, e.Failure.text()})
+		}
 	})
 	if err != nil {
 		return Details{}, t.wrap("inspect", id, err)
 	}
 	d := Details{Info: p.info(id), State: p.state, History: history}
-	for _, s := range p.plan {
+	steps := p.plan
+	if p.path != nil {
+		steps, d.Path = p.path.Steps, p.path.labels(historyMax)
+	}
+	for _, s := range steps {
 		d.Steps = append(d.Steps, s.Name)
 	}
 	return d, nil

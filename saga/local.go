@@ -17,9 +17,15 @@ type local struct {
 	queue    []func()                // calls that wait, one for each entity at most
 	// completions has, by id, the last events of sagas whose irreversible last step has succeeded, until they are stored. An
 	// entity that restarts after a failed write must not take the outcome of that step for unknown.
-	completions map[string][]event
+	completions map[string]completion
 	writeErr    error
 	failedAt    time.Time
+}
+
+// completion has the events for the success of the step at which a saga is.
+type completion struct {
+	at     int // see [progress].at
+	events []event
 }
 
 const (
@@ -55,21 +61,21 @@ func (l *local) count() int {
 	return len(l.entities)
 }
 
-// setCompletion remembers the last events of a saga, or forgets them if events is nil.
-func (l *local) setCompletion(id string, events []event) {
+// setCompletion remembers the last events of a saga, or forgets them if c is zero.
+func (l *local) setCompletion(id string, c completion) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case events == nil:
+	case c.events == nil:
 		delete(l.completions, id)
 	case l.completions == nil:
-		l.completions = map[string][]event{id: events}
+		l.completions = map[string]completion{id: c}
 	case len(l.completions) < completionsMax:
-		l.completions[id] = events
+		l.completions[id] = c
 	}
 }
 
-func (l *local) completion(id string) []event {
+func (l *local) completion(id string) completion {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.completions[id]

@@ -13,7 +13,7 @@ func (t *Type) Name() string { return t.name }
 
 // Cancel makes a saga compensate its steps, with [ErrCancelled] and the reason as the cause. It ends the context
 // of a running action, and returns when the cancellation is stored. For a saga that has failed or was cancelled
-// before, it does nothing. For one that has completed, the error is [ErrStatus]. While a last step without a compensation
+// before, it does nothing. For one that has completed or has only its final action left, the error is [ErrStatus]. While a last step without a compensation
 // is running, Cancel waits for the attempt: if the attempt succeeds, the saga completes.
 func (t *Type) Cancel(ctx context.Context, id, reason string) error {
 	_, err := t.ask(ctx, id, request{Op: opCancel, Text: cmp.Or(reason[:min(len(reason), failureTextMax)], "no reason given")})
@@ -43,6 +43,9 @@ func (t *Type) unpark(ctx context.Context, id string, op operation, step string)
 	if err == nil {
 		err = p.refuseUnless(p.status() == Parked)
 	}
+	if err == nil && op == opSkip && p.undecided() { // before the name is compared, for the better error
+		err = errBetweenSteps
+	}
 	if err == nil && step != "" && step != p.step().Name {
 		err = fmt.Errorf("%w: the saga is parked at the step %q, not at %.80q", ErrStatus, p.step().Name, step)
 	}
@@ -71,6 +74,8 @@ type Stats struct {
 	LastFailure string
 	// InMemory is how many sagas are in memory now.
 	InMemory int
+	// Queued is how many attempts are waiting because of [Config].MaxConcurrentSteps.
+	Queued int
 	// Overdue is how many attempts are still running 10 s after their timeout. Their sagas wait for them.
 	Overdue int
 	// Parked is how many sagas are parked in the whole cluster, up to 10,000. It is counted every 10 s.
@@ -82,7 +87,7 @@ func (t *Type) Stats() Stats {
 	c := &t.counts
 	failing, last := t.failing.count(t.sys.Clock().Now())
 	return Stats{
-		Failing: failing, LastFailure: last,
+		Failing: failing, LastFailure: last, Queued: t.limiter.queued(),
 		Started: c.started.Load(), Completed: c.completed.Load(), Compensated: c.compensated.Load(), FailedAttempts: c.failures.Load(),
 		InMemory: t.local.count(), Overdue: int(c.overdue.Load()), Parked: int(c.parked.Load()),
 	}

@@ -19,6 +19,8 @@ type request struct {
 	JSON []byte `msgpack:"json,omitempty"`
 	// Parked identifies the parking that a retry or a skip ends; see [progress].parkedVersion.
 	Parked int `msgpack:"parked,omitempty"`
+	// Token identifies a call of Send, so that a loop doesn't take a repeated request for another signal.
+	Token string `msgpack:"token,omitempty"`
 	// FromProgram is true. Programs can cause any number of requests, so these must respect the node's limits. The value of a
 	// field of type any is what distinguishes such work from Troupe's own messages; see overload.IsOwn.
 	FromProgram any `msgpack:"program,omitempty"`
@@ -100,7 +102,7 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 	case e.deleted:
 		return nil, errDeleted
 	case !e.exists() && (r.Op == opBegin || r.Op == opRun):
-		first := event{Kind: eventStarted, Plan: e.release.plan, Omittable: e.release.omittable, JSON: r.JSON}
+		first := event{Kind: eventStarted, Plan: e.release.plan, Route: e.release.route, Omittable: e.release.omittable, JSON: r.JSON}
 		if e.timeLimit > 0 {
 			first.Until = optional(now.Add(e.timeLimit))
 		}
@@ -122,6 +124,9 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 		if e.parking == "" || e.parkedVersion != r.Parked {
 			return nil, nil // the caller has seen the parking, so it has ended since
 		}
+		if r.Op == opSkip && e.undecided() {
+			return nil, errBetweenSteps
+		}
 		if r.Op == opSkip {
 			return []event{{Kind: eventSkipped, Step: e.step().Name}}, nil
 		}
@@ -136,13 +141,18 @@ func cancellation(r request) error { return fmt.Errorf("%w: %s", ErrCancelled, r
 
 var errDeleted = fmt.Errorf("%w: it was deleted, and its id can't be used again", ErrNotFound)
 
+var errBetweenSteps = fmt.Errorf("%w: the saga is parked between two steps, so there is no step to skip; %s", ErrStatus, fixAndRetry)
+
 func (e *entity) decideSignal(r request) ([]event, error) {
+	if e.path != nil {
+		return e.receive(letter{r.Text, r.JSON}, r.Token)
+	}
 	if _, repeated := e.signals[r.Text]; repeated {
 		return nil, nil
 	}
 	at := slices.Index(e.plan, planned{Name: r.Text, Kind: kindSignal})
 	if at < 0 {
-		return nil, fmt.Errorf("%w: none of the steps with which the saga began waits for this signal", ErrStatus)
+		return nil, errNoSuchWait
 	}
 	if err := e.refuseUnless(e.abortable() && at >= e.at); err != nil {
 		return nil, err
@@ -153,6 +163,9 @@ func (e *entity) decideSignal(r request) ([]event, error) {
 func (p progress) refuseUnless(possible bool) error {
 	if possible {
 		return nil
+	}
+	if p.closing() && !p.settled() {
+		return fmt.Errorf("%w: the saga is %s, and only its final action remains", ErrStatus, p.status())
 	}
 	return fmt.Errorf("%w: the saga is %s", ErrStatus, p.status())
 }

@@ -96,6 +96,10 @@ func (t *Type) get(ctx context.Context, id string, into any) (Status, error) {
 // A signal may come before the step that waits for it. A saga takes each signal once: a repetition returns nil,
 // even after the end, and its value is ignored.
 //
+// In a loop, each visit of the wait takes one signal, in the order of their arrival; up to 16 can wait for their visits. There a
+// signal is a repetition if it has the value of the previous one, unless the saga is waiting for the signal again. If callers
+// repeat Send, put into the value what the signal refers to, such as the number of a revision, and check that in the saga.
+//
 // The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for the signal.
 func Send[S, T any](ctx context.Context, to *Sagas[S], id string, signal Signal[T], value T) error {
 	return to.sendSignal(ctx, id, string(signal), &value)
@@ -107,7 +111,11 @@ func (t *Type) sendSignal(ctx context.Context, id, signal string, value any) err
 		err = fmt.Errorf("%w: no step waits for this signal; add one with Await", persistence.ErrInvalid)
 	}
 	if err == nil {
-		_, err = t.ask(ctx, id, request{Op: opSignal, Text: signal, JSON: stored})
+		r := request{Op: opSignal, Text: signal, JSON: stored}
+		if t.release.route != nil {
+			r.Token = fmt.Sprintf("%x-%x", t.cluster.Self().UID, t.sends.Add(1))
+		}
+		_, err = t.ask(ctx, id, r)
 	}
 	return t.wrap(fmt.Sprintf("send %q to", signal), id, err)
 }

@@ -32,8 +32,24 @@ type Step[S any] struct {
 	// release before the one that adds a step, so that a rollback parks no saga, and before removing a step.
 	Inactive bool
 
+	// If is a condition, which is evaluated whenever a saga reaches the step. If it is false, the saga continues with the following
+	// step in [Config].Steps. Default nil: the step always runs. If and Choose must depend only on the state, and must not block.
+	If func(state S) bool
+	// Next is the name of the step that comes after this step has run, or [End]. An earlier step makes a loop; see
+	// [Config].MaxVisits. Default "": the following step in [Config].Steps.
+	Next string
+	// Choose returns the name of the successor, or [End], for the state that the step has left. The result "" stands for Next.
+	// An unknown name, like a panic in If or Choose, parks the saga. Default nil: Next applies.
+	Choose func(state S) string
+	// OnTimeout is the name of the successor, or [End], if the step is an [Await] whose signal doesn't come in time.
+	// Default "": the saga is compensated with [ErrTimeout].
+	OnTimeout string
+
 	waiting waiting
 }
+
+// End is the successor with which a saga completes; see [Step].Next.
+const End = ":end"
 
 // step is a [Step] without the type of its state. Its functions get a pointer to the state.
 type step struct {
@@ -43,13 +59,22 @@ type step struct {
 	Retry          Retry
 	Inactive       bool
 	waiting
+	branching
+}
+
+// branching is how a step departs from the order of the list.
+type branching struct {
+	If              func(state any) bool
+	Choose          func(state any) string
+	Next, OnTimeout string
 }
 
 type action func(ctx context.Context, call Call, state any) error
 
 // waiting is what a step waits for. It is zero for an action.
 type waiting struct {
-	kind stepKind
+	kind    stepKind
+	expires bool // a wait for a signal has a timeout
 	// until returns the end of a sleep, or the time limit of a wait for a signal.
 	until func(now time.Time, state any) time.Time
 	// receive decodes a signal, and returns the function that applies it.
@@ -58,7 +83,22 @@ type waiting struct {
 }
 
 func (s Step[S]) untyped() step {
-	return step{s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive, s.waiting}
+	b := branching{ruleOf(s.If), ruleOf(s.Choose), s.Next, s.OnTimeout}
+	return step{s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive, s.waiting, b}
+}
+
+func ruleOf[S, R any](rule func(S) R) func(state any) R {
+	if rule == nil {
+		return nil
+	}
+	return func(state any) R { return rule(*state.(*S)) }
+}
+
+func (s step) planned() planned {
+	return planned{
+		Name: s.Name, Kind: s.kind, Compensates: s.Compensate != nil,
+		Conditional: s.If != nil, Chooses: s.Choose != nil, Next: s.Next, OnTimeout: s.OnTimeout,
+	}
 }
 
 func actionOf[S any](do func(context.Context, Call, *S) error) action {
@@ -73,12 +113,19 @@ type Call struct {
 	// ID is the id of the saga.
 	ID string
 	// Key is the idempotency key: "type/id/step" for an action, followed by ":compensate" for a
-	// compensation. It has at most 280 bytes.
+	// compensation. From the second visit of a step, its name is followed by the Visit, as in "type/id/step:2".
+	// The key has at most 280 bytes, and 285 with a Visit.
 	Key string
 	// ActionKey is the Key of the step's action, by which a compensation finds what to undo.
 	ActionKey string
 	// Attempt counts from 1. An attempt that a crash or a move has interrupted is repeated with its number.
 	Attempt int
+	// Visit counts from 1 how often the saga has come to the step. A compensation has the Visit of its action.
+	Visit int
+	// Outcome is [Completed] or [Compensated] in a call of [Config].Finally, and empty in other calls.
+	Outcome Status
+	// Cause is why the saga was compensated, if that is the Outcome.
+	Cause string
 }
 
 // Retry says how often an action or a compensation is tried.
@@ -141,7 +188,7 @@ type Signal[T any] string
 // ends the wait at once. apply puts the value into the state, and may be nil. It must have no other effects.
 //
 // The saga is compensated if apply returns an error, or with [ErrTimeout] if no signal comes within the
-// timeout. A timeout of 0 means no limit besides [Config].Deadline.
+// timeout and the step has no [Step].OnTimeout. A timeout of 0 means no limit besides [Config].Deadline.
 func Await[S, T any](signal Signal[T], timeout time.Duration, apply func(state *S, value T) error) Step[S] {
 	return Step[S]{Name: string(signal), waiting: awaiting(reflect.TypeFor[T](), timeout, func(state, value any) error {
 		if apply == nil {
@@ -153,7 +200,7 @@ func Await[S, T any](signal Signal[T], timeout time.Duration, apply func(state *
 
 // awaiting is [Await] for a signal of a type. apply gets pointers to the state and the value.
 func awaiting(typ reflect.Type, timeout time.Duration, apply func(state, value any) error) waiting {
-	w := waiting{kind: kindSignal, invalid: checkJSON(typ)}
+	w := waiting{kind: kindSignal, expires: timeout > 0, invalid: checkJSON(typ)}
 	if timeout < 0 {
 		w.invalid = fmt.Errorf("its timeout is %v; want more than 0, or 0 for no limit", timeout)
 	}

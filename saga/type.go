@@ -30,7 +30,7 @@ import (
 // such a failure the change may or may not be stored, and the call can be repeated.
 type Type struct {
 	name               string
-	release            release
+	release            *release
 	timeLimit, keepFor time.Duration
 
 	sys       *actor.System
@@ -42,6 +42,8 @@ type Type struct {
 	entities  *sharding.Sharding[any]
 
 	local    local
+	limiter  limiter
+	sends    atomic.Uint64 // the calls of Send
 	failing  failing
 	indexErr atomic.Pointer[error]
 	counts   struct {
@@ -79,8 +81,9 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 		return nil, err
 	}
 	t := &Type{
-		name: cfg.Name, release: releaseOf(cfg.state, cfg.Steps), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
+		name: cfg.Name, release: releaseOf(cfg), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
 		journal: cfg.Journal, permits: persistence.NewPermits(recoveriesMax), index: index{kind, cfg.Reminders},
+		limiter: limiter{most: cfg.MaxConcurrentSteps},
 	}
 	found, err := types.Start(cfg.Name, started.Settings{Messages: cfg.state}, func() (*Type, error) {
 		return t, t.start(cfg.Sharding)

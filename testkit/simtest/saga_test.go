@@ -19,7 +19,10 @@ import (
 )
 
 // journey is the state of a saga: the keys of its bookings.
-type journey struct{ Booked []string }
+type journey struct {
+	Booked []string
+	Legs   int // how many flights a branching saga books
+}
 
 const permit saga.Signal[bool] = "permit"
 
@@ -39,11 +42,18 @@ type agency struct {
 	cancelled map[string]bool     // by the key of the booking
 	sagas     map[*simtest.Node]*saga.Sagas[journey]
 	repeated  int
+	branches  bool
+	reported  map[string]saga.Status // by the final action
 }
 
 func (a *agency) handle(c agencyCall) (bool, error) {
 	at := slices.Index(a.booked[c.ID], c.ActionKey)
 	switch {
+	case c.Outcome != "":
+		if earlier, ok := a.reported[c.ID]; ok && earlier != c.Outcome {
+			a.w.Failf("%s was reported as %s, and now as %s", c.ID, earlier, c.Outcome)
+		}
+		a.reported[c.ID] = c.Outcome
 	case c.Cancels:
 		a.cancelled[c.ActionKey] = true
 		if at >= 0 {
@@ -81,13 +91,61 @@ func (a *agency) step(name string) saga.Step[journey] {
 }
 
 func (a *agency) open(n *simtest.Node, cl *cluster.Cluster) (err error) {
-	a.sagas[n], err = saga.Start(cl, saga.Config[journey]{
+	cfg := saga.Config[journey]{
 		Name: "journey", Journal: n.Store(), Reminders: n.Store().Reminders(), Deadline: 90 * time.Second, Sharding: sharding.Config[any]{Shards: 6},
 		Steps: []saga.Step[journey]{
 			a.step("flight"), saga.Sleep[journey]("nap", 4*time.Second), a.step("hotel"), saga.Await[journey](permit, time.Minute, nil), a.step("car"),
 		},
-	})
+	}
+	if a.branches {
+		a.addBranches(&cfg)
+	}
+	a.sagas[n], err = saga.Start(cl, cfg)
 	return err
+}
+
+// legsMax is the limit of the loop, which some journeys exceed.
+const legsMax = 3
+
+// addBranches repeats the flight for each leg, books a hotel only for several legs, and takes a train if no permit comes.
+func (a *agency) addBranches(cfg *saga.Config[journey]) {
+	nap, hotel, wait, car := &cfg.Steps[1], &cfg.Steps[2], &cfg.Steps[3], &cfg.Steps[4]
+	nap.Choose = func(j journey) string {
+		if len(j.Booked) < j.Legs {
+			return "flight"
+		}
+		return ""
+	}
+	hotel.If = func(j journey) bool { return j.Legs > 1 }
+	*wait = saga.Await[journey](permit, 10*time.Second, nil)
+	wait.OnTimeout, car.Next = "train", saga.End
+	cfg.Steps = append(cfg.Steps, a.step("train"))
+	cfg.MaxVisits, cfg.MaxConcurrentSteps = legsMax, 2
+	cfg.Finally = saga.Step[journey]{Name: "report", Timeout: 3 * time.Second, Do: func(ctx context.Context, call saga.Call, _ *journey) error {
+		_, err := a.service.Call(ctx, agencyCall{Call: call})
+		return err
+	}}
+}
+
+// bookings returns the keys that a completed saga must have booked.
+func (a *agency) bookings(id string, j journey) (keys []string) {
+	steps := []string{"flight", "hotel", "car"}
+	if a.branches {
+		steps = []string{"flight", "flight:2", "flight:3", "too many"}[:j.Legs]
+		if j.Legs > 1 {
+			steps = append(steps, "hotel")
+		}
+		last := "car"
+		if slices.Contains(j.Booked, "journey/"+id+"/train") {
+			last = "train"
+		}
+		steps = append(steps, last)
+		a.w.Sometimes("journeys by "+last, 1)
+	}
+	for _, step := range steps {
+		keys = append(keys, "journey/"+id+"/"+step)
+	}
+	return keys
 }
 
 // travel begins a saga, and then mostly sends its signal, but sometimes cancels or forgets the saga.
@@ -102,8 +160,9 @@ func (a *agency) travel(c *simtest.Client, begun map[string]bool) {
 		})
 		return err
 	}
+	first := journey{Legs: 1 + int(crc32.ChecksumIEEE([]byte(id))%(legsMax+1))}
 	begun[id] = false
-	begun[id] = call(func(ctx context.Context, s *saga.Sagas[journey]) error { return s.Begin(ctx, id, journey{}) }) == nil
+	begun[id] = call(func(ctx context.Context, s *saga.Sagas[journey]) error { return s.Begin(ctx, id, first) }) == nil
 	c.Sleep(time.Duration(c.Rand().IntN(8000)) * time.Millisecond)
 	switch c.Rand().IntN(8) {
 	case 0:
@@ -125,7 +184,7 @@ func (a *agency) ended(s *saga.Sagas[journey], id string, acknowledged bool) (sa
 	case status == saga.Compensated:
 		require.Empty(a.w.T(), a.booked[id], "the saga %s is %q", id, status)
 	case status == saga.Completed:
-		want := []string{"journey/" + id + "/flight", "journey/" + id + "/hotel", "journey/" + id + "/car"}
+		want := a.bookings(id, state)
 		require.Equal(a.w.T(), want, state.Booked)
 		require.Equal(a.w.T(), want, a.booked[id])
 	case status == saga.Parked:
@@ -137,12 +196,22 @@ func (a *agency) ended(s *saga.Sagas[journey], id string, acknowledged bool) (sa
 	default:
 		return status, false
 	}
+	if a.branches {
+		require.Equal(a.w.T(), status, a.reported[id], "the report of the saga %s", id)
+	}
 	return status, true
 }
 
-func TestEverySagaCompletesOrIsFullyCompensated(t *testing.T) {
+func TestEverySagaCompletesOrIsFullyCompensated(t *testing.T) { simulateJourneys(t, false) }
+
+func TestEveryBranchingSagaCompletesOrIsCompensatedAlongItsPath(t *testing.T) {
+	simulateJourneys(t, true)
+}
+
+func simulateJourneys(t *testing.T, branches bool) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		a := &agency{w: w, booked: map[string][]string{}, cancelled: map[string]bool{}, sagas: map[*simtest.Node]*saga.Sagas[journey]{}}
+		a.branches, a.reported = branches, map[string]saga.Status{}
 		a.service = simtest.NewService(w, "agency", a.handle)
 		a.service.Latency = time.Second // so that faults interrupt steps
 		swarm := w.Swarm()

@@ -23,6 +23,66 @@ var saga = area{
 		old:    `e.keepFor == 0 || e.expires.IsZero()`,
 		new:    `e.keepFor == 0 || !e.status().finished()`,
 		breaks: "a read deletes a saga that ended without KeepFor",
+	}, {
+		name: "visits-share-a-key", file: "saga/path.go",
+		old:    `if v.number < 2 {`,
+		new:    `if v.number < 3 {`,
+		breaks: "the second visit of a step has the idempotency key of the first",
+	}, {
+		name: "refused-visit-is-compensated", file: "saga/path.go",
+		old:    `from != nil && !e.InDoubt:`,
+		new:    `from != nil && e.Mirror:`,
+		breaks: "a visit that certainly had no effect is compensated",
+	}, {
+		name: "signal-serves-two-visits", file: "saga/path.go",
+		old:    `q.inbox = q.inbox.without(left.Name)`,
+		new:    `q.inbox = q.inbox.without("")`,
+		breaks: "one signal ends every wait of a loop",
+	}, {
+		name: "fixed-outcome-is-cancelled", file: "saga/progress.go",
+		old:    `return p.cause == nil && !p.path.closing`,
+		new:    `return p.cause == nil && !p.path.ended`,
+		breaks: "a saga is compensated after its final action has reported the completion",
+	}, {
+		name: "repeated-request-is-a-signal", file: "saga/inbox.go",
+		old:    `if slices.Contains(b.tokens, token) {`,
+		new:    `if slices.Contains(b.tokens, "") {`,
+		breaks: "a loop takes one signal twice",
+	}, {
+		name: "one-visit-too-many", file: "saga/choose.go",
+		old:    `if entered.Visit > r.maxVisits {`,
+		new:    `if entered.Visit > r.maxVisits+1 {`,
+		breaks: "a loop exceeds its limit",
+	}, {
+		name: "no-final-action-after-compensation", file: "saga/choose.go",
+		old:    `if q.Final != "" && !q.closing {`,
+		new:    `if q.Final != "" && !q.closing && q.old.cause == nil {`,
+		breaks: "a compensated saga ends without its final action",
+	}, {
+		name: "old-release-ends-a-wait", file: "saga/mirror.go",
+		old:    `case p.waiting && !old.signalled():`,
+		new:    `case p.waiting && !old.exists():`,
+		breaks: "release 0.5 compensates a branching saga whose sleep ends",
+	}, {
+		name: "old-release-reaches-the-end", file: "saga/mirror.go",
+		old:    `homeGuard = 1`,
+		new:    `homeGuard = 0`,
+		breaks: "release 0.5 reports a branching saga as compensated without running a compensation",
+	}, {
+		name: "interruption-is-forgotten", file: "saga/attempt.go",
+		old:    `if cause == nil || e.path == nil {`,
+		new:    `if cause == nil || e.exists() {`,
+		breaks: "a cancellation is lost when a step that might have been the last succeeds",
+	}, {
+		name: "stale-completion", file: "saga/entity.go",
+		old:    `c.events != nil && c.at == e.at &&`,
+		new:    `c.events != nil &&`,
+		breaks: "after a write in doubt, the result of one visit is stored for the next visit too",
+	}, {
+		name: "cancelled-attempt-keeps-its-place", file: "saga/limiter.go",
+		old:    `l.queue.Remove(place)`,
+		new:    `l.queue.MoveToBack(place)`,
+		breaks: "a permit goes to an attempt that has stopped waiting, and is lost",
 	}},
 }
 

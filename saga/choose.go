@@ -1,0 +1,107 @@
+package saga
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+)
+
+// rules is what the running release contributes to the decisions of a branching saga.
+type rules struct {
+	steps     []planned // of new sagas
+	maxVisits int
+	// holds calls Step.If, and chosen calls Step.Choose.
+	holds  func(p progress, step string) (bool, error)
+	chosen func(p progress, step string) (string, error)
+}
+
+// incompatibleError says why the running release can't make a decision.
+type incompatibleError struct{ error }
+
+// choose returns the event that follows when a saga is undecided.
+func (r rules) choose(p progress) (event, error) {
+	q := p.path
+	if q.closing || p.reversed {
+		return q.close(), nil
+	}
+	name, err := r.successor(p)
+	if err != nil {
+		return event{}, err
+	}
+	if name == End {
+		return q.close(), nil
+	}
+	entered, steps, from := event{Kind: pathEntered}, q.Steps, 0
+	switch {
+	case name == "" && q.last != nil:
+		from = indexOf(steps, q.last.Name) + 1
+	case name == "":
+	case indexOf(steps, name) >= 0:
+		from = indexOf(steps, name)
+	case indexOf(r.steps, name) >= 0: // a step that is newer than the saga, which takes over the release's list
+		steps, from, entered.Route = r.steps, indexOf(r.steps, name), &route{Steps: r.steps}
+	default:
+		return event{}, fmt.Errorf("step %q has chosen the successor %.80q, but no active step has that name; %s", q.last.Name, name, fixAndRetry)
+	}
+	for _, s := range steps[from:] {
+		if s.Conditional {
+			holds, err := r.holds(p, s.Name)
+			if err != nil {
+				return event{}, err
+			}
+			if !holds {
+				continue
+			}
+		}
+		entered.Step, entered.Visit = s.Name, q.visits(s.Name)+1
+		if entered.Visit > r.maxVisits {
+			return event{}, fmt.Errorf("%w: step %q has had %d; end the loop, or raise Config.MaxVisits", ErrMaxVisits, s.Name, entered.Visit-1)
+		}
+		return entered, nil
+	}
+	return q.close(), nil
+}
+
+const fixAndRetry = "correct the program and retry the saga, or cancel the saga"
+
+// successor returns the name that the latest visit gives to its successor, or "" for the following step.
+func (r rules) successor(p progress) (string, error) {
+	v := p.path.last
+	switch {
+	case v == nil:
+		return "", nil
+	case v.timedOut:
+		return v.OnTimeout, nil
+	case v.Chooses:
+		name, err := r.chosen(p, v.Name)
+		return cmp.Or(name, v.Next), err
+	}
+	return v.Next, nil
+}
+
+// close returns the event that begins the final action, or else ends the saga.
+func (q *path) close() event {
+	if q.Final != "" && !q.closing {
+		return event{Kind: pathEntered, Step: q.Final}
+	}
+	return event{Kind: pathEnded}
+}
+
+// decide is [rules.choose] with the events for its errors: a loop at its limit is compensated, and otherwise the saga is parked.
+func (r rules) decide(p progress, failureOf func(error) *failure) []event {
+	e, err := r.choose(p)
+	_, incompatible := errors.AsType[incompatibleError](err)
+	switch {
+	case err == nil:
+		return []event{e}
+	case incompatible:
+		return []event{{Kind: eventIncompatible, Failure: failureOf(incompatibility(err))}}
+	case errors.Is(err, ErrMaxVisits):
+		return []event{{Kind: eventAborted, Failure: failureOf(err)}, {Kind: eventReversed}}
+	}
+	return []event{{Kind: eventParked, Failure: failureOf(err)}}
+}
+
+func incompatibility(err error) error {
+	return fmt.Errorf("incompatible release: %w; the saga resumes when a compatible release runs", err)
+}

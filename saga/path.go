@@ -1,0 +1,201 @@
+package saga
+
+import (
+	"slices"
+	"strconv"
+	"time"
+)
+
+// path is the part of [progress] that only a branching saga has. Such a saga alternates between two phases: it visits a step,
+// and then it is undecided until an event names the next step, or the end. So a recovery repeats no decision.
+type path struct {
+	route
+	last    *visit    // the latest visit; nil before the first
+	current *visit    // the visit that runs or is compensated, or the final action; nil between visits
+	entered time.Time // when the latest visit began
+	closing bool      // the outcome is fixed, and only the final action remains
+	ended   bool
+	inbox   inbox
+	old     progress // what release 0.5 makes of the same events; see mirror.go
+}
+
+// visit is one pass through a step. Visits never change, so copies of a path share them.
+type visit struct {
+	planned
+	number   int // among the visits of the step, from 1; 0 for the final action
+	timedOut bool
+	previous *visit
+}
+
+// label is the name of the visit in keys and in [Details].Path.
+func (v *visit) label() string {
+	if v.number < 2 {
+		return v.Name
+	}
+	return v.Name + ":" + strconv.Itoa(v.number)
+}
+
+// toUndo returns the latest visit up to v that has a compensation, or nil.
+func (v *visit) toUndo() *visit {
+	for v != nil && !v.Compensates {
+		v = v.previous
+	}
+	return v
+}
+
+// visits returns how often the saga has visited a step.
+func (q *path) visits(step string) int {
+	for v := q.last; v != nil; v = v.previous {
+		if v.Name == step {
+			return v.number
+		}
+	}
+	return 0
+}
+
+// labels returns the latest visits, oldest first.
+func (q *path) labels(most int) (labels []string) {
+	if q.closing && q.Final != "" {
+		labels = append(labels, q.Final)
+	}
+	for v := q.last; v != nil && len(labels) < most; v = v.previous {
+		labels = append(labels, v.label())
+	}
+	slices.Reverse(labels)
+	return labels
+}
+
+// mayEndAfter reports whether the saga can reach its end from a step without visiting another.
+func (q *path) mayEndAfter(s planned) bool {
+	if s.Chooses || s.Next == End {
+		return true
+	}
+	from := indexOf(q.Steps, s.Name) + 1
+	if s.Next != "" {
+		from = max(0, indexOf(q.Steps, s.Next))
+	}
+	return !slices.ContainsFunc(q.Steps[from:], func(later planned) bool { return !later.Conditional })
+}
+
+// mustEndAfter reports whether the end follows a step, whatever the state is.
+func (q *path) mustEndAfter(s planned) bool {
+	return !s.Chooses && (s.Next == End || s.Next == "" && indexOf(q.Steps, s.Name) == len(q.Steps)-1)
+}
+
+// mayReach reports whether the saga may still visit the step with an index.
+func (q *path) mayReach(index int) bool {
+	if q.last == nil {
+		return true
+	}
+	at := indexOf(q.Steps, q.last.Name)
+	return index >= at || slices.ContainsFunc(q.Steps[at:], planned.jumps)
+}
+
+// follow is [progress.apply] for a branching saga.
+func (p progress) follow(e event) progress {
+	var q path
+	if p.path != nil {
+		q = *p.path
+	}
+	q.old = q.old.applyLinear(e)
+	p.path = &q
+	p.version++
+	if e.Mirror || q.ended {
+		return p
+	}
+	p.updated = e.At
+	if e.JSON != nil && (e.Kind == eventStarted || e.Kind.ofPath()) {
+		p.state = e.JSON
+	}
+	switch e.Kind {
+	case eventStarted:
+		q.route, p.omittable, p.started = *e.Route, e.Omittable, e.At
+		p.deadline = event{Until: q.Deadline}.until()
+	case pathSignalled:
+		q.inbox = q.inbox.with(letter{e.Step, e.Signal}, e.Token)
+	case eventSignalled: // from release 0.5, which can't recognise a repetition
+		if l := (letter{e.Step, e.JSON}); !p.repeats(l, "") {
+			q.inbox = q.inbox.with(l, "")
+		}
+	case eventAborted:
+		if p.abortable() {
+			p = p.note(e)
+		}
+	case eventParked, eventIncompatible:
+		e.InDoubt = !e.Certain // release 0.5 knows nothing about the attempts, and is never certain
+		p = p.note(e)
+	case eventWaiting, eventFailed, eventResumed:
+		p = p.note(e)
+	case eventSkipped: // from release 0.5, where only a failed step can be skipped
+		if p.parking != eventParked || q.current == nil {
+			return p.note(event{Kind: eventResumed})
+		}
+		p = p.move(event{Kind: pathSkipped})
+	case eventReversed, pathReversed:
+		if p.cause != nil && !p.reversed {
+			p.reversed = true
+			p = p.move(event{Kind: pathReversed, InDoubt: e.InDoubt || isGuard(e.Step)})
+		}
+	case pathEntered, pathDone, pathTimedOut, pathCompensated, pathSkipped, pathEnded:
+		p = p.move(e)
+	}
+	return p
+}
+
+// move begins or ends a visit. The caller must have copied the path.
+func (p progress) move(e event) progress {
+	q := p.path
+	from := q.current
+	q.current = nil
+	switch {
+	case e.Kind == pathEnded:
+		q.closing, q.ended = true, true
+	case e.Kind == pathEntered && e.Visit == 0:
+		q.closing, q.current = true, &visit{planned: planned{Name: e.Step}}
+	case e.Kind == pathEntered:
+		if e.Route != nil {
+			q.Steps = e.Route.Steps
+		}
+		step := planned{Name: e.Step}
+		if i := indexOf(q.Steps, e.Step); i >= 0 {
+			step = q.Steps[i]
+		}
+		q.last = &visit{planned: step, number: e.Visit, previous: q.last}
+		q.current, q.entered = q.last, e.At
+	case e.Kind == pathReversed && from != nil && !e.InDoubt:
+		q.current = from.previous.toUndo()
+	case e.Kind == pathReversed:
+		q.current = q.last.toUndo()
+	case q.closing || from == nil:
+	case p.reversed:
+		q.current = from.previous.toUndo()
+	default:
+		left := *from
+		left.timedOut = e.Kind == pathTimedOut
+		left.Compensates = left.Compensates && e.Kind != pathSkipped
+		q.last = &left
+		if left.Kind == kindSignal {
+			q.inbox = q.inbox.without(left.Name)
+		}
+	}
+	return p.fresh(p.at + 1)
+}
+
+// undecided reports whether the saga is between two visits.
+func (p progress) undecided() bool {
+	return p.path != nil && !p.path.ended && p.path.current == nil && (p.cause == nil || p.reversed)
+}
+
+// closing reports whether the outcome of a branching saga is fixed.
+func (p progress) closing() bool { return p.path != nil && p.path.closing }
+
+// undoing reports whether the saga runs the compensation of the current step.
+func (p progress) undoing() bool { return p.reversed && !p.closing() }
+
+// endStatus returns the status with which a closing saga ends.
+func (p progress) endStatus() Status {
+	if p.cause != nil {
+		return Compensated
+	}
+	return Completed
+}

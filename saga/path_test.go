@@ -1,0 +1,234 @@
+package saga
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// walk drives the pure core of a branching saga.
+type walk struct {
+	progress
+	rules rules
+}
+
+// newWalk begins a saga. The conditions in off are false, and Choose returns the choices in turn.
+func newWalk(r route, off string, choices ...string) *walk {
+	w := &walk{rules: rules{steps: append(slices.Clip(r.Steps), planned{Name: "newer"}), maxVisits: 3}}
+	w.rules.holds = func(_ progress, step string) (bool, error) { return !strings.Contains(off, step), nil }
+	w.rules.chosen = func(progress, string) (name string, _ error) {
+		name, choices = choices[0], choices[1:]
+		return name, nil
+	}
+	w.store(event{Kind: eventStarted, Route: &r, Until: r.Deadline})
+	return w
+}
+
+func plainFailure(err error) *failure { return &failure{Text: err.Error()} }
+
+func (w *walk) store(events ...event) {
+	for _, e := range w.extend(events, time.Unix(1, 0), func(p progress) []event { return w.rules.decide(p, plainFailure) }) {
+		w.progress = w.evolve(e)
+	}
+}
+
+func abortion(inDoubt bool) []event {
+	return []event{{Kind: eventAborted, Failure: plainFailure(errors.New("refused"))}, {Kind: eventReversed, InDoubt: inDoubt}}
+}
+
+// finish runs the saga until it has a result, and returns its calls. All succeed, except the visits in special.
+func (w *walk) finish(special map[string][]event) (calls []string) {
+	for !w.settled() {
+		label := w.path.current.label()
+		switch {
+		case w.undoing():
+			label = "-" + label
+			w.store(event{Kind: eventCompensated})
+		case special[label] != nil:
+			w.store(special[label]...)
+		default:
+			w.store(event{Kind: eventDone})
+		}
+		calls = append(calls, label)
+	}
+	return calls
+}
+
+func TestPathsOfBranchingSagas(t *testing.T) {
+	type steps = []planned
+	a, b, c := planned{Name: "a", Compensates: true}, planned{Name: "b", Compensates: true}, planned{Name: "c", Compensates: true}
+	maybe := planned{Name: "maybe", Compensates: true, Conditional: true, Next: "c"}
+	chooser, loop := planned{Name: "choose", Chooses: true}, planned{Name: "loop", Compensates: true, Next: "a"}
+	wait := planned{Name: "wait", Kind: kindSignal, Next: End, OnTimeout: "b"}
+	for _, test := range []struct {
+		name, final, off string
+		steps            steps
+		choices          []string
+		special          map[string][]event
+		calls            string
+		status           Status
+	}{
+		{name: "true condition", steps: steps{a, maybe, b, c}, calls: "a maybe c", status: Completed},
+		{name: "false condition ignores Next", steps: steps{a, maybe, b, c}, off: "maybe", calls: "a b c", status: Completed},
+		{name: "no step applies", steps: steps{maybe}, off: "maybe", status: Completed},
+		{name: "condition of a successor", steps: steps{chooser, a, maybe, b}, off: "maybe", choices: []string{"maybe"}, calls: "choose b", status: Completed},
+		{name: "choice of the end", steps: steps{chooser, a}, choices: []string{End}, calls: "choose", status: Completed},
+		{name: "no choice means Next", steps: steps{{Name: "x", Chooses: true, Next: "b"}, a, b}, choices: []string{""}, calls: "x b", status: Completed},
+		{name: "step of a later release", steps: steps{chooser, a}, choices: []string{"newer"}, calls: "choose newer", status: Completed},
+		{name: "unknown successor", steps: steps{a, chooser}, choices: []string{"x"}, calls: "a choose", status: Parked},
+		{name: "signal in time", steps: steps{wait, a, b}, calls: "wait", status: Completed},
+		{name: "timeout", steps: steps{wait, a, b}, special: map[string][]event{"wait": {{Kind: pathTimedOut}}}, calls: "wait b", status: Completed},
+		{
+			name: "refusal in a loop", steps: steps{a, chooser, b, c}, choices: []string{"a", "c"}, special: map[string][]event{"c": abortion(false)},
+			calls: "a choose a:2 choose:2 c -a:2 -a", status: Compensated,
+		},
+		{name: "doubt in a loop", steps: steps{a, loop}, special: map[string][]event{"a:2": abortion(true)}, calls: "a loop a:2 -a:2 -loop -a", status: Compensated},
+		{name: "endless loop", steps: steps{{Name: "a"}, loop}, calls: "a loop a:2 loop:2 a:3 loop:3 -loop:3 -loop:2 -loop", status: Compensated},
+		{
+			name: "skipped visit", steps: steps{a, loop}, special: map[string][]event{"a": {{Kind: eventSkipped}}, "loop:2": abortion(false)},
+			calls: "a loop a:2 loop:2 -a:2 -loop", status: Compensated,
+		},
+		{
+			name: "success after a cancellation", steps: steps{a, maybe}, special: map[string][]event{"a": {abortion(false)[0], {Kind: eventDone}, abortion(false)[1]}},
+			calls: "a -a", status: Compensated,
+		},
+		{name: "final action", final: "z", steps: steps{a}, calls: "a z", status: Completed},
+		{name: "final action after compensations", final: "z", steps: steps{a, b}, special: map[string][]event{"b": abortion(false)}, calls: "a b -a z", status: Compensated},
+		{name: "fixed outcome", final: "z", steps: steps{a}, special: map[string][]event{"z": append(abortion(true), event{Kind: eventDone})}, calls: "a z", status: Completed},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			w := newWalk(route{Steps: test.steps, Final: test.final}, test.off, test.choices...)
+			require.Equal(t, test.calls, strings.Join(w.finish(test.special), " "))
+			require.Equal(t, test.status, w.status())
+		})
+	}
+}
+
+func TestWhichStepsMayBeTheLast(t *testing.T) {
+	steps := []planned{{Name: "a"}, {Name: "b", Chooses: true}, {Name: "c", Next: End}, {Name: "d", Next: "a"}, {Name: "e"}, {Name: "f", Conditional: true}}
+	q, may, must := path{route: route{Steps: steps}}, "", ""
+	for _, s := range steps {
+		if q.mayEndAfter(s) {
+			may += s.Name
+		}
+		if q.mustEndAfter(s) {
+			must += s.Name
+		}
+	}
+	require.Equal(t, []string{"bcef", "cf"}, []string{may, must})
+}
+
+func TestEachVisitTakesOneSignal(t *testing.T) {
+	w := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal}, {Name: "again", Next: "wait"}}}, "")
+	send := func(value, token string) (stored bool) {
+		events, err := w.receive(letter{"wait", []byte(value)}, token)
+		require.NoError(t, err)
+		w.store(events...)
+		return events != nil
+	}
+	require.True(t, send("no", "1"))
+	require.False(t, send("no", "2"), "a caller's repetition")
+	w.store(event{Kind: eventDone})
+	require.False(t, send("no", "3"), "the saga isn't waiting again yet")
+	w.store(event{Kind: eventDone})
+	require.False(t, w.signalled())
+	require.False(t, send("no", "1"), "a repeated request")
+	require.True(t, send("no", "4"))
+	for i := range unreadMax - 1 {
+		require.True(t, send(fmt.Sprint(i), ""))
+	}
+	value, _ := w.signal()
+	require.Equal(t, "no", string(value))
+	_, err := w.receive(letter{"wait", []byte("more")}, "5")
+	require.ErrorIs(t, err, ErrStatus)
+	_, err = w.receive(letter{"again", nil}, "6")
+	require.ErrorIs(t, err, ErrStatus)
+}
+
+// onOldRelease stores what a node of release 0.5 stores when it recovers the saga and gets requests.
+func (w *walk) onOldRelease(t *testing.T, requests ...operation) {
+	doubt := w.path.old.parking == "" || w.path.old.inDoubt
+	store := func(e event) {
+		before := w.path.old
+		e.Step = before.step().Name
+		w.progress = w.evolve(e)
+		doubt = doubt && w.path.old.at == before.at
+	}
+	for _, op := range append([]operation{opWait}, requests...) {
+		switch old := w.path.old; {
+		case op == opCancel && old.abortable():
+			store(abortion(doubt)[0])
+		case op == opRetry && old.parking != "":
+			store(event{Kind: eventResumed})
+		case op == opSkip && old.parking != "":
+			store(event{Kind: eventSkipped})
+		}
+		if old := w.path.old; old.cause != nil && !old.reversed && !old.settled() {
+			store(abortion(doubt)[1])
+		}
+		old := w.path.old
+		require.True(t, isGuard(old.step().Name), "release 0.5 has left the guards")
+		require.True(t, !old.waiting || old.signalled(), "release 0.5 would end the wait")
+		require.Zero(t, old.deadline)
+		if old.parking == "" {
+			store(event{Kind: eventIncompatible, InDoubt: doubt})
+		}
+	}
+}
+
+// randomEvents returns events that the running release may store next.
+func (w *walk) randomEvents(r *rand.Rand) []event {
+	switch n := r.IntN(12); {
+	case w.parking == eventParked && n < 6:
+		return []event{{Kind: eventSkipped}}
+	case w.parking != "":
+		return []event{{Kind: eventResumed}}
+	case n == 0 && w.abortable():
+		return abortion(r.IntN(2) == 0)
+	case n < 3 && !w.abortable():
+		return []event{{Kind: eventParked}}
+	case w.step().Kind != kindAction && !w.waiting:
+		return []event{{Kind: eventWaiting}}
+	case n < 5 && !w.waiting:
+		return []event{{Kind: eventFailed}}
+	case w.undoing():
+		return []event{{Kind: eventCompensated}}
+	}
+	return []event{{Kind: eventDone}}
+}
+
+func TestTheOldReleaseSeesTheStatusAndLeavesThePathAlone(t *testing.T) {
+	deadline := time.Unix(100, 0)
+	steps := []planned{{Name: "a", Compensates: true}, {Name: "nap", Kind: kindSleep}, {Name: "wait", Kind: kindSignal}, {Name: "b", Compensates: true, Chooses: true}}
+	for seed := range uint64(1000) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		w := newWalk(route{Steps: steps, Final: []string{"", "z"}[seed%2], Deadline: &deadline}, "", "a", "")
+		skips, faithful := 1, true
+		for !w.status().finished() {
+			if r.IntN(6) == 0 {
+				requests := []operation{opCancel, opRetry, opWait, opWait, opSkip}[:4+skips]
+				r.Shuffle(len(requests), func(i, j int) { requests[i], requests[j] = requests[j], requests[i] })
+				requests = requests[:r.IntN(4)]
+				before := w.progress
+				w.onOldRelease(t, requests...)
+				if slices.Contains(requests, opSkip) {
+					skips = 0
+				}
+				require.Equal(t, before.path.last, w.path.last, "seed %d", seed)
+				require.Equal(t, before.cause != nil || before.abortable() && slices.Contains(requests, opCancel), w.cause != nil, "seed %d", seed)
+				faithful = faithful && (w.cause == nil) == (w.path.old.cause == nil) // it can't refuse a cancellation during the final action
+			}
+			w.store(w.randomEvents(r)...)
+			if faithful {
+				require.Equal(t, w.status(), w.path.old.status(), "seed %d", seed)
+			}
+		}
+		require.Equal(t, deadline, w.deadline)
+	}
+}
