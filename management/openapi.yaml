@@ -1028,6 +1028,7 @@ components:
       required: [steps, history, writes]
       properties:
         steps: {type: array, items: {type: string}, description: The steps with which the saga began}
+        path: {type: array, items: {type: string}, description: "The last 200 steps that a branching saga has visited, oldest first; a repeated visit has its number, as in review:2"}
         state: {description: Only if the node shows stored events}
         history: {type: array, items: {type: object, required: [time, kind], properties: {time: {type: string}, kind: {type: string}, step: {type: string}, error: {type: string}}}}
         writes: {type: boolean, description: Whether clients may change the saga}

@@ -195,7 +195,7 @@ func listSagas(ctx context.Context, t *saga.Type, form url.Values) (adminapi.Sag
 
 func (h sagasHandler) inspect(ctx context.Context, t *saga.Type, id string) (adminapi.SagaDetails, error) {
 	d, err := t.Inspect(ctx, id)
-	body := adminapi.SagaDetails{Saga: sagaOf(t, d.Info), Steps: d.Steps, Writes: h.peers.writes}
+	body := adminapi.SagaDetails{Saga: sagaOf(t, d.Info), Steps: d.Steps, Path: d.Path, Writes: h.peers.writes}
 	if h.showStates {
 		body.State = d.State
 	}

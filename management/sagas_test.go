@@ -107,6 +107,25 @@ func TestSagasInTroubleAreReportedUntilTheyRecover(t *testing.T) {
 	})
 }
 
+func TestThePathOfABranchingSagaIsShown(t *testing.T) {
+	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
+		poll := saga.Step[int]{Name: "poll", Do: func(_ context.Context, _ saga.Call, n *int) error { *n++; return nil }}
+		poll.Choose = func(n int) string { return []string{"poll", "typo"}[n-1] }
+		var polls *saga.Sagas[int]
+		cfg := saga.Config[int]{Name: "polls", Journal: persistence.NewMemory(), Reminders: &reminder.Memory{}, Steps: []saga.Step[int]{poll}}
+		for _, n := range nodes {
+			var err error
+			polls, err = saga.Start(n.cl, cfg)
+			require.NoError(t, err)
+		}
+		_, err := polls.Run(t.Context(), "1", 0)
+		require.ErrorIs(t, err, saga.ErrParked)
+		d := get[adminapi.SagaDetails](nodes[0], "/api/v1/sagas/polls/1")
+		require.Equal(t, [][]string{{"poll"}, {"poll", "poll:2"}}, [][]string{d.Steps, d.Path})
+		nodes[0].refusesPut(409, "there is no step to skip", "/api/v1/sagas/polls/1?operation=Skip&step=poll")
+	})
+}
+
 func TestSagasAreOperatedThroughANodeThatDoesNotRunThem(t *testing.T) {
 	inClusterWith(t, withWrites, func(t *testing.T, nodes []*node) {
 		const id = "shop/17 ü?%2F/"

@@ -68,7 +68,8 @@ func sagaShow(c *call, args []string) error {
 	}
 	return show(c, path, func(s adminapi.SagaDetails, t *table) {
 		for _, field := range [][2]string{
-			{"status", s.Status}, {"step", s.Step}, {"steps", strings.Join(s.Steps, ", ")}, {"error", s.Error}, {"cause", s.Cause},
+			{"status", s.Status}, {"step", s.Step}, {"steps", strings.Join(s.Steps, ", ")}, {"path", strings.Join(s.Path, ", ")},
+			{"error", s.Error}, {"cause", s.Cause},
 			{"wakes", optionalTime(s.Wake)}, {"deadline", optionalTime(s.Deadline)},
 			{"state", cmp.Or(string(s.State), "not shown: the node's management.Config has no Journal")},
 		} {

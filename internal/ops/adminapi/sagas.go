@@ -57,6 +57,7 @@ type Sagas struct {
 type SagaDetails struct {
 	Saga
 	Steps   []string        `json:"steps"`
+	Path    []string        `json:"path,omitempty"`  // the visits of a branching saga
 	State   json.RawMessage `json:"state,omitempty"` // only if the node shows stored events
 	History []SagaEvent     `json:"history"`
 	Writes  bool            `json:"writes"` // clients may change the saga

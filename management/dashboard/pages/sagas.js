@@ -71,7 +71,7 @@ function actions(saga, context) {
 	const button = (text, fields, question) => h("button", { type: "button", key: text, name: fields.operation, onclick: () => change(saga, fields, question, context) }, text);
 	const offered = [
 		parked && button("Retry", { operation: "Retry" }),
-		parked && button("Skip step", { operation: "Skip", step: saga.step }, `Continue ${name} as if step ${saga.step}, or its compensation, had been carried out?`),
+		parked && saga.step && button("Skip step", { operation: "Skip", step: saga.step }, `Continue ${name} as if step ${saga.step}, or its compensation, had been carried out?`),
 		!saga.cause && saga.status !== "completed" && button("Cancel saga", { operation: "Cancel" }, `Compensate the steps of ${name}? It will never complete.`),
 	].filter(Boolean);
 	if (offered.length === 0) return null;
@@ -88,7 +88,7 @@ function detail(saga, context) {
 		h("div", { class: "head" }, h("h2", {}, h("code", {}, query.id)), h("button", { type: "button", class: "quiet", onclick: () => go({ id: undefined }) }, "Close")),
 		saga.refused ? h("p", {}, state("bad", saga.refused)) : [
 			h("dl", { class: "pairs" }, pair("Status", status(saga)), pair("Step", saga.step && h("code", {}, saga.step)), pair("Steps", saga.steps.join(", ")),
-				pair("Error", saga.error), pair("Cause", saga.cause), pair("Wakes", time(saga.wake)), pair("Deadline", time(saga.deadline))),
+				pair("Path", saga.path?.join(" → ")), pair("Error", saga.error), pair("Cause", saga.cause), pair("Wakes", time(saga.wake)), pair("Deadline", time(saga.deadline))),
 			actions(saga, context),
 			refusal.path === pathOf(saga.type, saga.id) && h("p", { class: "notice", role: "alert" }, refusal.text),
 			saga.state === undefined ? h("p", { class: "soft" }, "The state needs Journal in management.Config.") : h("pre", { tabindex: "0", "aria-label": "State" }, JSON.stringify(saga.state, null, 2)),
