@@ -2,9 +2,11 @@ package await
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // Sleep waits for d. If ctx ends first, Sleep returns the error of [actor.System.Wait].
@@ -24,4 +26,16 @@ func Within(ctx context.Context, sys *actor.System, l *actor.Latch, d time.Durat
 	l.Notify(func() { wake.Open() })
 	_ = Wake(ctx, sys, &wake, d) // l has the outcome
 	return l.IsOpen()
+}
+
+// Limit returns a context that ends with parent, or after d on the system's clock.
+func Limit(parent context.Context, sys *actor.System, d time.Duration) (_ context.Context, cancel func()) {
+	ctx := ending.New()
+	timer := sys.Clock().AfterFunc(d, func() { ctx.End(fmt.Errorf("%w (%v)", actor.ErrTimeout, d)) })
+	stop := ending.AfterFuncOn(parent, sys.Executor(), func() { ctx.End(context.Cause(parent)) })
+	return ctx, func() {
+		timer.Stop()
+		stop()
+		ctx.End(context.Canceled)
+	}
 }
