@@ -255,19 +255,7 @@ func (p *partition) retry(ctx *actor.Context, a *attempts, cause error, msg any)
 }
 
 func (p *partition) send(self actor.PID, l *lane, items []relay.Item) {
-	promise := p.sys.Promise(p.timeout, func(answer any, err error) {
-		result, ok := answer.(relay.Result)
-		if !ok || result.Confirmed > len(items) {
-			result = relay.Result{Err: err}
-			if err == nil {
-				result.Err = fmt.Errorf("the answer to %d records is %+v", len(items), answer)
-			}
-		}
-		p.post(self, answered{l, result})
-	})
-	if err := p.to.ref(l.id).Offer(relay.Batch{Log: p.log, Items: items}, promise.PID()); err != nil {
-		promise.Fail(err)
-	}
+	relay.Send(p.sys, p.to.ref(l.id), relay.Batch{Log: p.log, Items: items}, p.timeout, func(r relay.Result) { p.post(self, answered{l, r}) })
 }
 
 func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {

@@ -12,8 +12,8 @@ import (
 
 // A batch has at most batchRecords records. It ends with the record that takes it to batchBytes.
 const (
-	batchRecords = 512
-	batchBytes   = 256 << 10
+	batchRecords = relay.BatchItems
+	batchBytes   = relay.BatchBytes
 )
 
 const (

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -35,6 +36,8 @@ type Item struct {
 	Msg   any
 	Trace actor.Trace
 	At    Position
+	// Durable is set for a durable message, which has neither Trace nor At. Only the entity recognises its duplicates.
+	Durable *outbox.Posted
 }
 
 // Batch is the oldest records of one log that an entity hasn't confirmed. Nobody changes Items.
@@ -61,6 +64,7 @@ func Register(reg *codec.Registry) error {
 	return errors.Join(
 		// Each item is checked against the limit of its own type.
 		codec.Register[Batch](reg, "troupe.feed.Batch.v1", codec.PermissionMember, codec.MaxSize(64<<20)),
+		codec.Register[DurableBatch](reg, "troupe.outbox.Batch.v1", codec.PermissionMember, codec.MaxSize(64<<20)),
 		codec.Register[Result](reg, "troupe.feed.Result.v1", codec.PermissionMember, codec.HighPriority),
 	)
 }

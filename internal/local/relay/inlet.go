@@ -209,6 +209,9 @@ func (s *Step) IsFor(entityType, id string) bool {
 // Message returns the record's message, with its trace.
 func (s *Step) Message() any {
 	item := &s.run.items[s.index]
+	if item.Durable != nil {
+		return item.Durable.Carried.On(item.Msg)
+	}
 	return actor.WithTrace(item.Msg, item.Trace)
 }
 
@@ -281,7 +284,7 @@ func (s *Step) Confirm(duplicate bool) {
 // confirmAndUnlock moves the batch past this record. The caller holds the lock.
 func (s *Step) confirmAndUnlock(duplicate bool) {
 	r := s.run
-	if c, at := r.cursor, r.items[s.index].At; !c.begun || at.After(c.confirmed) {
+	if c, at := r.cursor, r.items[s.index].At; s.Durable() == nil && (!c.begun || at.After(c.confirmed)) {
 		c.confirmed, c.begun = at, true
 	}
 	r.next++

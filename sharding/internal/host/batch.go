@@ -2,9 +2,10 @@ package host
 
 import "github.com/troupe-go/troupe/internal/local/relay"
 
-// deliverBatch passes the first record of a feed's batch to an entity. The entity's inlet sends the other
+// deliverBatch passes the first record of a batch to an entity. The entity's inlet sends the other
 // records. The caller holds the route's lock.
-func (s *entitySet) deliverBatch(m Message, batch relay.Batch, at **record) error {
+func (s *entitySet) deliverBatch(m Message, at **record) error {
+	batch, _ := relay.BatchOf(m.Msg)
 	var inlet *relay.Inlet
 	if r := *at; r != nil && r.rare != nil {
 		inlet = r.rare.inlet
@@ -16,7 +17,7 @@ func (s *entitySet) deliverBatch(m Message, batch relay.Batch, at **record) erro
 	if step == nil {
 		return nil
 	}
-	m.Msg, m.From = step.Message(), step.PID()
+	m.Msg, m.From, m.Patient = step.Message(), step.PID(), false
 	err := s.deliver(m, at)
 	if err != nil {
 		step.Fail(err)

@@ -71,7 +71,7 @@ func (m Message) repeatsCommand() bool { return m.wait != nil && m.wait.repeats 
 // isPlain reports whether the message goes into its entity's mailbox as it is.
 func (m Message) isPlain() bool {
 	switch m.Msg.(type) {
-	case Wake, Halt, relay.Batch:
+	case Wake, Halt, relay.Batch, relay.DurableBatch:
 		return false
 	}
 	return true

@@ -275,10 +275,10 @@ func (r *route) deliver(m Message, at **record) error {
 
 // deliverIn passes a message to the hosted shard or a remnant. The caller holds the lock.
 func (r *route) deliverIn(s *entitySet, m Message, at **record) (err error) {
-	if batch, ok := m.Msg.(relay.Batch); ok {
-		m.Patient = false
-		err = s.deliverBatch(m, batch, at)
-	} else {
+	switch m.Msg.(type) {
+	case relay.Batch, relay.DurableBatch:
+		err = s.deliverBatch(m, at)
+	default:
 		err = s.deliver(m, at)
 	}
 	if err == nil {
