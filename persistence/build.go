@@ -3,6 +3,7 @@ package persistence
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -15,10 +16,11 @@ type write struct {
 	command
 	surviving positions // all that a deletion keeps; the command stays as it is, because build may still refuse it
 
-	batch   batch
-	events  []any        // as Evolve gets them
-	next    statePointer // the state after events
-	outcome outcome      // without a key unless the command is remembered
+	deletion uint64 // the number of the event DeletedName
+	batch    batch
+	events   []any        // as Evolve gets them
+	next     statePointer // the state after events
+	outcome  outcome      // without a key unless the command is remembered
 
 	outcomeAt int        // the place in batch that is reserved for outcome
 	few       [2]any     // spares most commands an allocation for events
@@ -57,12 +59,17 @@ func (w *write) reserveOutcome() {
 // build lays out the append. It returns an error for a batch that can't be read back, or that no store accepts. Records
 // in brackets are left out if they are empty:
 //
-//	events      [command] [position] [tokens] events…
-//	tail        events… [earlier commands] [command] [checkpoint] last event; see tail.go
-//	deletion    Deleted [earlier commands] [command] [all positions]
+//	events      [messages…] [command] [position] [tokens] events…
+//	tail        [messages…] events… [earlier commands] [command] [checkpoint] last event; see tail.go
+//	deletion    [messages…] Deleted [earlier commands] [command] [all positions]
 func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	w.batch = batch{after: e.seq, time: ctx.Now(), events: slices.Grow(w.single[:0], len(w.plan.events))}
 	w.events = w.few[:0]
+	if w.postable {
+		if err := e.addMessages(ctx, w); err != nil {
+			return err
+		}
+	}
 	switch {
 	case w.plan.deletes:
 		e.layOutDeletion(w)
@@ -83,8 +90,8 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 // layOutEvents puts the records first, so that the command's last event is the last of the append.
 func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 	w.reserveOutcome()
-	if w.position != nil {
-		w.batch.addRecord(w.position.record())
+	if p := w.positions(); p != nil {
+		w.batch.addRecord(p.record())
 	}
 	if len(w.tokens) > 0 {
 		w.batch.addRecord(w.tokens.record())
@@ -92,18 +99,23 @@ func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 	return e.encode(ctx, w, w.plan.events)
 }
 
-// layOutTail repeats what a recovery must know just before the last event. Such an entity has no reminders, so there is an event.
+// layOutTail repeats what a recovery must know just before the last event. If the command only sends or decides a durable message,
+// a durable state is stored again, because a recovery reads only the last events.
 func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
-	last := len(w.plan.events) - 1
-	if err := e.encode(ctx, w, w.plan.events[:last]); err != nil {
+	events := w.plan.events
+	if len(events) == 0 && e.states.exists {
+		events = []any{reflect.ValueOf(e.state).Elem().Interface()}
+	}
+	last := max(len(events)-1, 0)
+	if err := e.encode(ctx, w, events[:last]); err != nil {
 		return err
 	}
 	e.addCommands(w)
-	all, erasing := e.feeds.with(w.position), e.erasingTo()
+	all, erasing := e.feeds.with(w.positions()), e.erasingTo()
 	if len(all) > 0 || erasing > 0 {
 		w.batch.addRecord(checkpoint(all, erasing))
 	}
-	return e.encode(ctx, w, w.plan.events[last:])
+	return e.encode(ctx, w, events[last:])
 }
 
 // deletionEventsMax is the most events that layOutDeletion adds.
@@ -111,7 +123,7 @@ const deletionEventsMax = 4
 
 // layOutDeletion adds the deletion, followed by what recognises redeliveries.
 func (e *entity) layOutDeletion(w *write) {
-	w.batch.add(Event{Name: DeletedName, Tags: w.plan.tags})
+	w.deletion = w.batch.add(Event{Name: DeletedName, Tags: w.plan.tags}).Seq
 	e.addCommands(w)
 	if len(w.surviving) > 0 {
 		w.batch.addRecord(w.surviving.record())
@@ -179,7 +191,7 @@ func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload 
 func (e *entity) evolve(ctx *actor.Context, w *write) error {
 	behaviour, at := e.store.behaviour, Position{e.store.cfg.ID, w.batch.last()}
 	if w.plan.deletes {
-		w.next, at.Seq = behaviour.initialState(), e.seq+1
+		w.next, at.Seq = behaviour.initialState(), w.deletion
 	} else {
 		w.next = behaviour.copyState(e.state)
 	}

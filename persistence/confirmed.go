@@ -210,7 +210,7 @@ func (f *feedPositions) collect(ctx *actor.Context, current positions, then func
 	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
 		// The known deliveries precede an earlier deletion, so they come first, where trimming begins.
 		oldest := slices.DeleteFunc(slices.Clone(f.known), func(p logPosition) bool { return !p.isDelivery() })
-		all := oldest.latest(last.positions).latest(f.unsaved).latest(f.known).latest(current)
+		all := oldest.latest(last.positions).latest(f.unsaved).latest(f.known).merge(current)
 		then(f.store.cfg.trimDeliveries(all), err)
 	})
 }

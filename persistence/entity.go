@@ -101,7 +101,7 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	e.state, e.erased, e.commands = r.state, r.erase, r.window
 	e.feeds = feedPositions{store: store, known: r.positions}
 	e.reminders = reminderSet{store: store, current: r.reminders}
-	e.states = wholeStates{store: store, original: r.original}
+	e.states = wholeStates{store: store, original: r.original, exists: r.hasEvent && store.durableState}
 	e.snapshots = newSnapshotter(store, r.snapshot, r.omissions)
 
 	e.snapshots.warnOfIgnored(ctx)
@@ -175,7 +175,7 @@ func (e *entity) signal(ctx *actor.Context, sig any) bool {
 //
 //go:noinline
 func (e *entity) runtimeSignal(ctx *actor.Context, sig any) {
-	if !e.signal(ctx, sig) {
+	if !e.receiveOtherType(ctx) && !e.signal(ctx, sig) {
 		ctx.Unhandled()
 	}
 }

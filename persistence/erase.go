@@ -43,7 +43,7 @@ func (r *recovery) reset(deletion uint64) {
 		r.erase = deletion - 1
 	}
 	r.state, r.window = r.store.behaviour.initialState(), newDedupWindow(r.store.cfg.RememberCommands)
-	r.snapshot, r.deletion, r.reminders = 0, deletion, nil
+	r.snapshot, r.deletion, r.reminders, r.hasEvent = 0, deletion, nil, false
 	r.omissions, r.lost, r.original = omissions{}, nil, nil
 }
 

@@ -33,7 +33,7 @@ func checkReplies(ctx *actor.Context, p *plan) {
 			mistakesOf(ctx.System()).ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
 		}
 	}
-	if len(p.then) > 0 || p.verdict != handled || command == nil {
+	if p.answers() || p.verdict != handled || command == nil {
 		return
 	}
 	if _, asked := actor.AskDeadline(asker.Peek(ctx)); asked && !sendable.IsOwn(reflect.TypeOf(command)) {

@@ -17,20 +17,20 @@ import (
 //
 //	admit    Duplicates and outdated reminders end here, so that Decide never sees them.
 //	decide   The behaviour returns its effect. New reminders are added to their store.
-//	build    The events are encoded, read back and numbered, and Evolve computes the next state.
+//	build    The events and durable messages are encoded, read back and numbered, and Evolve computes the next state.
 //	append   The journal stores the batch. Messages wait in the mailbox meanwhile.
 //	apply    The entity and its parts take on what the batch has changed.
 //	reply    The side effects run in their order, and a feed's record is confirmed.
 //
 // A command that stores nothing skips build and apply. It appends an empty batch if its answer needs proof that the
-// entity still owns its id. A deletion erases the earlier data between apply and reply.
+// entity still owns its id. A durable message always stores its position. A deletion erases the earlier data between apply and reply.
 //
 // Invariants:
 //
 //  1. One command is in the pipeline at a time, so Decide sees the stored state.
 //  2. Evolve has succeeded on the events, as a recovery will read them, before they are appended.
-//  3. All that a command changes is in one append: its events, its id and replies, its position in a feed, and the tokens
-//     of its reminders. So a command has either taken effect and is recognised when it comes again, or neither.
+//  3. All that a command changes is in one append: its events, its messages, its id and replies, its position in a feed, and
+//     the tokens of its reminders. So a command has either taken effect and is recognised when it comes again, or neither.
 //  4. What a recovery would rebuild changes only in apply, after the journal has confirmed the append.
 //  5. Success is reported only after apply, and a feed's record is confirmed only after its position is stored.
 //  6. An error before Evolve refuses the command, and the entity goes on. Any later error ends the incarnation: Evolve may
@@ -40,19 +40,33 @@ import (
 type command struct {
 	// Set by receive and admit.
 	id       CommandID   // zero unless the entity remembers the command
-	record   *relay.Step // nil unless a feed has sent the command to this entity
+	record   *relay.Step // nil unless a feed or a courier has sent the command to this entity
 	position positions   // of record; nil if the entity stores no positions
 	delivery bool        // the command has an id, and its sender repeats it until it is confirmed
 	reminder string      // the name of the reminder that the command delivers, if once is set
 	once     bool        // the command delivers a reminder that doesn't repeat
+	durable  bool        // record is a durable message
 
 	// Set by decide.
-	plan   plan
-	tokens tokens // the change of the reminders
+	refuses     bool // the plan refuses a durable message
+	postable    bool // the journal is prepared for messages
+	marksSender bool // the command stores the entity's first message
+	plan        plan
+	tokens      tokens // the change of the reminders
 }
 
 // stores reports whether the command changes anything.
-func (c *command) stores() bool { return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes }
+func (c *command) stores() bool {
+	return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes || c.plan.sends
+}
+
+// positions returns the positions that the command's append stores.
+func (c *command) positions() positions {
+	if c.marksSender {
+		return append(positions{{log: senderLog}}, c.position...)
+	}
+	return c.position
+}
 
 // currentCommand returns the variable with the command that is being received. Reflection spares each behaviour generic code.
 func (e *entity) currentCommand() reflect.Value {
@@ -63,6 +77,10 @@ func (e *entity) currentCommand() reflect.Value {
 func (e *entity) receive(ctx *actor.Context) {
 	c := command{record: relay.OwnStep(ctx)}
 	switch {
+	case c.record != nil && c.record.Durable() != nil:
+		if e.admitMessage(ctx, &c, c.record.Durable()) {
+			e.decide(ctx, &c)
+		}
 	case c.record != nil && e.feeds.needsLoad(c.record):
 		e.receiveAfterLoad(ctx, c.record)
 	case e.admit(ctx, &c):
@@ -150,6 +168,7 @@ func (e *entity) decide(ctx *actor.Context, c *command) {
 	}
 	checkReplies(ctx, &c.plan)
 	switch {
+	case c.durable && !e.classifyDecision(ctx, c):
 	case c.plan.verdict == stashed:
 		_ = ctx.Stash() // if the stash is full, the command becomes a dead letter
 	case c.plan.verdict == unhandled:
@@ -192,9 +211,11 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 	case c.stores() && e.store.readOnly():
 		e.refuse(ctx, c, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; "+
 			"send the command to one without Config.RecoverTo", ErrInvalid, e.seq))
+	case (c.plan.sends || c.refuses) && !c.postable:
+		e.prepareMessages(ctx, *c)
 	case c.plan.deletes:
 		e.prepareDeletion(ctx, &write{command: *c})
-	case c.stores():
+	case c.stores() || c.durable:
 		e.commit(ctx, &write{command: *c})
 	case (e.store.cfg.VerifyOwner || c.record != nil) && !e.store.readOnly(): // a replaced owner must not confirm a record
 		e.verify(ctx, c)
@@ -205,7 +226,7 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 
 // prepareDeletion gathers the positions that a deletion must keep.
 func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
-	e.feeds.collect(ctx, w.position, func(all positions, err error) {
+	e.feeds.collect(ctx, w.positions(), func(all positions, err error) {
 		if err != nil {
 			e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
 			return
@@ -252,7 +273,7 @@ func (e *entity) apply(ctx *actor.Context, w *write) {
 	before := e.seq
 	e.state, e.seq = w.next, w.batch.last()
 	e.commands.add(w.outcome)
-	e.feeds.apply(w.position)
+	e.feeds.apply(w.positions())
 	e.reminders.apply(ctx, w.tokens)
 	e.snapshots.apply(w.batch.events)
 	e.states.apply(ctx, w.batch.events)
@@ -266,7 +287,7 @@ func (e *entity) apply(ctx *actor.Context, w *write) {
 
 // applyDeletion lets a stored deletion take effect. Only what recognises redeliveries stays.
 func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
-	e.state, e.erased, e.seq = w.next, e.seq, w.batch.last()
+	e.state, e.erased, e.seq = w.next, w.deletion-1, w.batch.last()
 	e.commands.setErased(e.commands.erasedRecord())
 	e.commands.add(w.outcome)
 	e.feeds.applyDeletion(w.surviving)
@@ -316,8 +337,12 @@ func (e *entity) verify(ctx *actor.Context, current *command) {
 
 // reply carries out the rest of the effect.
 func (e *entity) reply(ctx *actor.Context, c *command) {
+	if c.durable {
+		c.record.Confirm(false) // the decision is stored, so no reply can change it
+	}
 	for _, s := range c.plan.then {
 		switch {
+		case s.kind == durableMessage:
 		case s.kind == typedAction:
 			e.store.behaviour.run(ctx, s.value, e.state)
 		case s.kind == ownAction:
@@ -380,6 +405,8 @@ func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	err := e.errorAt("persist", cause)
 	switch {
+	case c.durable:
+		c.record.Fail(err) // the program or its store is at fault, not the message
 	case asker.Peek(ctx).IsZero():
 		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg("command refused; nobody waits for its answer")
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):

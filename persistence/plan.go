@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
@@ -19,6 +20,7 @@ type plan struct {
 	deletes   bool // delete everything; there are no events in this case
 	stop      bool
 	unstash   bool
+	sends     bool // then has a durableMessage
 }
 
 // verdict says what happens to the command itself.
@@ -30,7 +32,8 @@ const (
 	unhandled
 )
 
-// sideEffect is a reply or a function that follows the storing of the events.
+// sideEffect is a reply or a function that follows the storing of the events, or a durable message. Messages have no slice of
+// their own, which every command would have to copy.
 type sideEffect struct {
 	kind    sideEffectKind
 	value   any
@@ -41,10 +44,11 @@ type sideEffect struct {
 type sideEffectKind uint8
 
 const (
-	fixedReply    sideEffectKind = iota // the message
-	computedReply                       // a func(S, Position) any
-	typedAction                         // a func(*actor.Context, S)
-	ownAction                           // a func(*actor.Context) of this package
+	fixedReply     sideEffectKind = iota // the message
+	computedReply                        // a func(S, Position) any
+	typedAction                          // a func(*actor.Context, S)
+	ownAction                            // a func(*actor.Context) of this package
+	durableMessage                       // a Message
 )
 
 // eventSlots returns room for the events of a plan; nil for none, so that all effects without events are equal.
@@ -68,6 +72,43 @@ func refusal(err error) (p plan) {
 //go:noinline
 func (p *plan) add(kind sideEffectKind, value, request any) {
 	p.then = append(slices.Clip(p.then), sideEffect{kind, value, request})
+}
+
+// refusal returns the error with which the plan refuses its command, or nil.
+func (p *plan) refusal() error {
+	if len(p.then) == 0 || len(p.events) > 0 || p.deletes {
+		return nil
+	}
+	failure, refuses := p.then[0].value.(actor.Failure)
+	if refuses && failure.Err == nil {
+		return errNoCause
+	}
+	return failure.Err
+}
+
+var errNoCause = errors.New("the entity has refused the command without an error")
+
+//go:noinline
+func (p *plan) send(messages []Message) {
+	p.then = slices.Grow(slices.Clip(p.then), len(messages))
+	for _, m := range messages {
+		p.then, p.sends = append(p.then, sideEffect{kind: durableMessage, value: m}), true
+	}
+}
+
+//go:noinline
+func (p *plan) messages() (messages []Message) {
+	for _, s := range p.then {
+		if s.kind == durableMessage {
+			messages = append(messages, s.value.(Message))
+		}
+	}
+	return messages
+}
+
+// answers reports whether the plan has a reply, or a function that may send a reply.
+func (p *plan) answers() bool {
+	return slices.ContainsFunc(p.then, func(s sideEffect) bool { return s.kind != durableMessage })
 }
 
 //go:noinline
@@ -128,10 +169,10 @@ func (p *plan) cancelReminder(name string) {
 	p.changeReminder(reminderChange{Reminder: Reminder{Name: name}, cancels: true})
 }
 
-// endReminder cancels a reminder that doesn't repeat, if its delivery leads to events and the plan doesn't change it.
+// endReminder cancels a reminder that doesn't repeat, if its delivery leads to events or messages, and the plan doesn't change it.
 func (p *plan) endReminder(name string) {
 	changed := slices.ContainsFunc(p.reminders, func(c reminderChange) bool { return c.Name == name })
-	if len(p.events) > 0 && !changed {
+	if (len(p.events) > 0 || p.sends) && !changed {
 		p.cancelReminder(name)
 	}
 }

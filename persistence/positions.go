@@ -3,7 +3,9 @@ package persistence
 import (
 	"errors"
 	"slices"
+	"strings"
 
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -41,7 +43,51 @@ func (p positions) merge(newer positions) positions {
 	for _, n := range newer {
 		p = append(slices.DeleteFunc(p, func(one logPosition) bool { return one.log == n.log }), n)
 	}
-	return p[max(0, len(p)-positionsMax):]
+	surplus := len(p) - positionsMax
+	if surplus <= 0 {
+		return p
+	}
+	return slices.DeleteFunc(p, func(one logPosition) bool {
+		evicts := surplus > 0 && !one.isOfOutbox()
+		if evicts {
+			surplus--
+		}
+		return evicts
+	})
+}
+
+// The logs of durable messages are never evicted. An entity has two for each type that sends to it, because an offset is too large
+// for one position, and release 0.5 keeps only ordinary positions in its snapshots.
+const (
+	outboxPrefix = "\x00outbox."
+	commitPrefix = outboxPrefix + "c"
+	indexPrefix  = outboxPrefix + "i"
+	// senderLog has no position. It says that the entity has stored a durable message, so that its deletions have to wait.
+	senderLog = outboxPrefix + "s"
+)
+
+func (p logPosition) isOfOutbox() bool { return strings.HasPrefix(p.log, outboxPrefix) }
+
+// hasSent reports whether the entity has ever stored a durable message.
+func (p positions) hasSent() bool { return p.includes(senderLog, relay.Position{}) }
+
+// offsetPositions returns the two positions of a durable message. Only the pair grows, so they must not be passed to latest.
+func offsetPositions(log string, at outbox.Offset) positions {
+	return positions{{commitPrefix + log, relay.Position{Offset: int64(at.Commit)}}, {indexPrefix + log, relay.Position{Offset: int64(at.Index)}}}
+}
+
+// includesOffset reports whether the entity has decided the durable message at an offset.
+func (p positions) includesOffset(log string, at outbox.Offset) bool {
+	var last outbox.Offset
+	for _, one := range p {
+		if rest, ok := strings.CutPrefix(one.log, commitPrefix); ok && rest == log {
+			last.Commit = uint64(one.at.Offset)
+		}
+		if rest, ok := strings.CutPrefix(one.log, indexPrefix); ok && rest == log {
+			last.Index = uint64(one.at.Offset)
+		}
+	}
+	return !at.After(last)
 }
 
 // latest returns the later position of p and q for each log. It changes neither.

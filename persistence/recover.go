@@ -161,8 +161,11 @@ func (s *storage) claim(l *idleTimeout) (highest uint64, err error) {
 func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
 	r := newRecovery(s, l, highest)
 	err := r.restore()
-	if err == nil {
-		err = r.completeErasure()
+	if err != nil {
+		return &r.recovered, err
 	}
-	return &r.recovered, err
+	if r.positions.hasSent() {
+		s.senders() // before the first deletion
+	}
+	return &r.recovered, r.completeErasure()
 }

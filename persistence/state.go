@@ -77,6 +77,7 @@ type wholeStates struct {
 	store    *storage
 	original *Event // the stored state, if it has fields that this release lacks
 	dropped  uint64 // the states up to this event are deleted
+	exists   bool   // a state is stored, and no deletion follows it
 	dropping bool   // earlier states are being deleted
 }
 
@@ -108,6 +109,7 @@ func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 		return
 	}
 	last := &stored[len(stored)-1]
+	w.exists = last.Name != HandledName
 	if w.original != nil {
 		w.original = w.store.ifUnknownFields(last)
 	}
@@ -117,7 +119,7 @@ func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 }
 
 // applyDeletion forgets the states up to an event.
-func (w *wholeStates) applyDeletion(to uint64) { w.original, w.dropped = nil, to }
+func (w *wholeStates) applyDeletion(to uint64) { w.original, w.exists, w.dropped = nil, false, to }
 
 // drop deletes the events up to a number in the background.
 func (w *wholeStates) drop(ctx *actor.Context, to uint64) {

@@ -47,6 +47,7 @@ type counts struct {
 	mistakes *mistake.Reporter // the system's, which saves each start a look-up
 	layouts  fields.Index
 	logged   sync.Map // of loggedField, and of the reflect.Type of a struct without a key
+	senders  sync.Map // of *senders, by the type of the entities
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64

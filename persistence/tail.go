@@ -22,7 +22,7 @@ func checkpoint(all positions, erasing uint64) outcome {
 // skip reads only the checkpoint or the deletion at the end of the journal.
 func (r *recovery) skip() error {
 	r.seq = r.highest
-	if r.highest < 2 {
+	if r.highest == 0 {
 		return nil
 	}
 	for e, err := range r.tail(deletionEventsMax) {

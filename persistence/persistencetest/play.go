@@ -14,6 +14,8 @@ type Step[S, E any] struct {
 	Events []E
 	// Replies are the messages sent to the command's sender.
 	Replies []any
+	// Messages are the durable messages that the command sends.
+	Messages []persistence.Message
 	// State is the state afterwards.
 	State S
 	// Deleted says that everything was deleted. Stashed, Unhandled and Stopped say what else happened
@@ -27,6 +29,8 @@ type Played[S, E any] struct {
 	State S
 	// Events are all events in order, since the last deletion.
 	Events []E
+	// Messages are the durable messages of all commands, in order.
+	Messages []persistence.Message
 	// Steps has one entry for each decision. A stashed command has another one when it
 	// comes back.
 	Steps []Step[S, E]
@@ -37,7 +41,7 @@ type Played[S, E any] struct {
 // command is decided after a stop. Functions given to Effect.Then are not run.
 //
 // It fails the test if Decide or Evolve turns out not to be pure: deciding again must store
-// the same events, and applying all events from the beginning must lead to the same state.
+// the same events and messages, and applying all events from the beginning must lead to the same state.
 func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands ...C) Played[S, E] {
 	t.Helper()
 	p := Played[S, E]{State: initial.State[S](b)}
@@ -46,11 +50,16 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 		command := queue[0]
 		queue = queue[1:]
 		effect := b.Decide(p.State, command)
-		if again := b.Decide(p.State, command); !reflect.DeepEqual(effect.Events(), again.Events()) {
+		again := b.Decide(p.State, command)
+		if !reflect.DeepEqual(effect.Events(), again.Events()) {
 			t.Errorf("deciding %+v twice stores %+v and %+v: Decide is not pure", command, effect.Events(), again.Events())
 		}
+		if !reflect.DeepEqual(effect.Messages(), again.Messages()) {
+			t.Errorf("deciding %+v twice sends %+v and %+v: Decide is not pure", command, effect.Messages(), again.Messages())
+		}
 		step := Step[S, E]{
-			Events: effect.Events(), Deleted: effect.Deletes(), Stashed: effect.Stashes(), Unhandled: effect.IsUnhandled(), Stopped: effect.Stops(),
+			Events: effect.Events(), Messages: effect.Messages(),
+			Deleted: effect.Deletes(), Stashed: effect.Stashes(), Unhandled: effect.IsUnhandled(), Stopped: effect.Stops(),
 		}
 		if step.Stashed {
 			stash = append(stash, command)
@@ -62,6 +71,7 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 			p.State = b.Evolve(p.State, event)
 		}
 		p.Events = append(p.Events, step.Events...)
+		p.Messages = append(p.Messages, step.Messages...)
 		step.State, step.Replies = p.State, effect.Replies(p.State)
 		p.Steps = append(p.Steps, step)
 		if effect.Unstashes() {

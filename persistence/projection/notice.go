@@ -2,9 +2,11 @@ package projection
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -76,6 +78,8 @@ func (p *projection) noteConflict(ctx *actor.Context) {
 
 // missed reports events that were deleted before the projection had read them.
 func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
+	// A courier's own records are no events. A courier misses no message, because deletions wait for messages.
+	deleted = slices.DeleteFunc(slices.Clone(deleted), func(e scan.Event) bool { return p.cfg.Filter.Tag == outbox.Tag || outbox.IsOwnID(e.ID) })
 	p.status.Missed += uint64(len(deleted))
 	if len(deleted) > 0 && due(&p.notices.missedLogged, ctx.Now()) {
 		e := deleted[0]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -206,6 +207,10 @@ func (r reader) peek(ctx context.Context, t *task) error {
 // event's id, kind or tag.
 func (r reader) decode(e persistence.Event) ([]any, error) {
 	f := r.cfg.Filter
+	if f.Tag == outbox.Tag && e.Name == persistence.HandledName { // the projection reads for a courier
+		m, err := outbox.DecodeMessage(e.Payload)
+		return []any{m}, err
+	}
 	if f.ID == "" && f.Kind == "" && f.Tag == "" && systemevent.Is(e.Name, e.Tags) {
 		return nil, nil
 	}

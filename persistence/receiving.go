@@ -1,0 +1,103 @@
+package persistence
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/local/relay"
+)
+
+// A durable message arrives like the record of a feed, but every decision about it is appended to the entity's own history, with the
+// message's position. A refusal shares that append with the message that reports it. Whatever isn't a decision fails the attempt,
+// and the courier repeats the message.
+
+// admitMessage is admit for a durable message.
+func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) bool {
+	log, _ := c.record.Origin()
+	if e.feeds.known.includesOffset(log, m.Offset) {
+		c.record.Confirm(true)
+		return false
+	}
+	c.durable, c.position = true, offsetPositions(log, m.Offset)
+	if absent, ok := ctx.Message().(relay.NoCommand); ok {
+		e.admitWithoutCommand(ctx, c, absent)
+		return false
+	}
+	variable := e.currentCommand()
+	if m.Purpose == outbox.Returned {
+		setRefusal(variable, m.Reason)
+	}
+	id := e.commands.identify(variable.Interface())
+	if _, repeated := e.commands.find(id); repeated {
+		e.carryOut(ctx, c)
+		return false
+	}
+	c.id = id
+	return true
+}
+
+// admitWithoutCommand stores the rejection of a message by an operator, or fails a message that can't be decoded.
+func (e *entity) admitWithoutCommand(ctx *actor.Context, c *command, absent relay.NoCommand) {
+	if absent.Err != nil {
+		c.record.Fail(absent.Err)
+		return
+	}
+	c.plan, c.refuses = refusal(ErrRejected), true
+	e.carryOut(ctx, c)
+}
+
+// receiveOtherType deals with a durable message whose command doesn't have the entity's type of commands. It reports false if the
+// current message isn't a durable message.
+func (e *entity) receiveOtherType(ctx *actor.Context) bool {
+	step := relay.OwnStep(ctx)
+	if step == nil || step.Durable() == nil {
+		return false
+	}
+	if _, absent := ctx.Message().(relay.NoCommand); absent {
+		e.receive(ctx)
+	} else {
+		step.Fail(fmt.Errorf("%w: a %T is no %v, which the entity takes in this release", ErrInvalid, ctx.Message(), e.currentCommand().Type()))
+	}
+	return true
+}
+
+var errStashed = errors.New("the entity has stashed the message")
+
+// classifyDecision completes the plan for a durable message, and reports whether the plan is a decision.
+func (e *entity) classifyDecision(ctx *actor.Context, c *command) bool {
+	switch c.plan.verdict {
+	case stashed: // a stash would keep a copy from each attempt
+		c.record.Fail(errStashed)
+		return false
+	case unhandled:
+		ctx.Unhandled()
+		c.plan = refusal(fmt.Errorf("%w %T", errUnhandled, ctx.Message()))
+	}
+	cause := c.plan.refusal()
+	if errors.Is(cause, errclass.ErrTemporary) {
+		c.record.Fail(cause)
+		return false
+	}
+	c.refuses = cause != nil
+	if !c.stores() && len(c.plan.reminders) == 0 {
+		c.id = CommandID{} // only commands that change something are remembered
+	}
+	return true
+}
+
+// reasonMax limits the text of a refusal, in bytes.
+const reasonMax = 1 << 10
+
+// refusalOf returns the message that reports the refusal of m.
+func refusalOf(m *outbox.Posted, cause error) outbox.Message {
+	reason := cause.Error()
+	reason = strings.ToValidUTF8(reason[:min(len(reason), reasonMax)], "")
+	if m.IfRefused.Name == "" {
+		return outbox.Message{Purpose: outbox.Dead, To: m.From, Command: outbox.Encoded{Name: m.Command.Name}, Reason: reason}
+	}
+	return outbox.Message{Purpose: outbox.Returned, To: m.From, Command: m.IfRefused, Reason: reason}
+}

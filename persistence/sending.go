@@ -1,0 +1,127 @@
+package persistence
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+)
+
+// An entity sends a durable message by adding a record to its append. The courier of its type reads the record from the journal, so the
+// entity neither tracks nor confirms the message.
+
+// prepareMessages makes sure that the courier will find the command's messages, and then passes the command on.
+func (e *entity) prepareMessages(ctx *actor.Context, c command) {
+	kind := KindOf(e.store.cfg.ID)
+	if err := admitSending(outbox.Of(e.store.sys, kind), &c); err != nil {
+		e.refuse(ctx, &c, err)
+		return
+	}
+	c.postable, c.marksSender = true, !e.feeds.known.hasSent()
+	senders := e.store.senders()
+	if senders.started.Load() {
+		e.carryOut(ctx, &c)
+		return
+	}
+	actor.Await(ctx, timed(&e.store, e.store.cfg.storeStart), func(_ any, err error) {
+		if err != nil {
+			e.refuse(ctx, &c, fmt.Errorf("%w: prepare the journal for durable messages: %v", ErrUnavailable, err))
+			return
+		}
+		senders.started.Store(true)
+		e.carryOut(ctx, &c)
+	})
+}
+
+// admitSending refuses a command that would add to the lag of the courier. Durable messages always pass, because a cycle of
+// entities could never catch up otherwise.
+func admitSending(declared *outbox.Declaration, c *command) error {
+	if declared == nil || c.durable {
+		return nil
+	}
+	return declared.Admit()
+}
+
+// storeStart stores the event that precedes all messages of the entity's type, unless it exists.
+func (c *settings) storeStart(l *idleTimeout) (any, error) {
+	id := outbox.StartID(KindOf(c.ID))
+	if highest, err := c.Journal.HighestSeq(l, id); err != nil || highest > 0 {
+		return nil, err
+	}
+	err := c.Journal.Append(l, id, actor.Epoch{}, []Event{{Seq: 1, Name: HandledName, Time: l.progress()}})
+	if errors.Is(err, ErrConflict) { // another entity or the courier was faster
+		return nil, nil
+	}
+	return nil, err
+}
+
+// addMessages adds the records of the command's messages, and of the refusal of a durable message.
+func (e *entity) addMessages(ctx *actor.Context, w *write) error {
+	carried := access.Turn(ctx).Carried()
+	add := func(m outbox.Message) {
+		m.Carried = carried
+		w.batch.add(Event{Name: HandledName, Tags: []string{outbox.Tag}, Payload: m.Append(nil)})
+	}
+	for _, m := range w.plan.messages() {
+		record, err := e.store.encodeMessage(m)
+		if err != nil {
+			return fmt.Errorf("the message %T to %.200q isn't stored: %w", m.Command, m.Type+"/"+m.ID, err)
+		}
+		add(record)
+	}
+	if w.refuses {
+		add(refusalOf(w.record.Durable(), w.plan.refusal()))
+	}
+	return nil
+}
+
+// encodeMessage returns the record of a message that its receiver can get.
+func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
+	kind, id, _ := strings.Cut(s.cfg.ID, "/")
+	var receiver outbox.Receiver
+	declared := outbox.Of(s.sys, kind)
+	if declared != nil {
+		receiver = declared.Receivers[m.Type]
+	}
+	if receiver.Commands == nil {
+		return record, fmt.Errorf("%w: this node has no outbox from %q to %q: call troupe.Outbox in setup, and give its result to the behaviour",
+			ErrInvalid, kind, m.Type)
+	}
+	record.To = outbox.Address{Type: m.Type, ID: m.ID}
+	if record.Command, err = s.encodeCommand(receiver, m.ID, m.Command); err != nil {
+		return record, err
+	}
+	if m.Refused != nil {
+		if record.IfRefused, err = s.encodeCommand(declared.Self, id, m.Refused); err != nil {
+			return record, fmt.Errorf("IfRefused: %w", err)
+		}
+	}
+	if size := len(record.Command.Payload) + len(record.IfRefused.Payload); size > outbox.SizeMax {
+		return record, fmt.Errorf("%w: it has %d bytes, at most %d are allowed; store the data elsewhere, and send its key", ErrInvalid, size, outbox.SizeMax)
+	}
+	return record, nil
+}
+
+// encodeCommand returns the stored form of a command, if an entity can get the command as it is read back.
+func (s *storage) encodeCommand(to outbox.Receiver, id string, command any) (outbox.Encoded, error) {
+	if err := to.CheckID(id); err != nil {
+		return outbox.Encoded{}, err
+	}
+	registry, scope := s.sys.Registry(), s.sys.Scope()
+	name, payload, err := registry.Encode(scope, nil, command)
+	if err != nil {
+		return outbox.Encoded{}, err
+	}
+	read, err := registry.Decode(scope, name, payload)
+	if err != nil {
+		return outbox.Encoded{}, fmt.Errorf("it could not be read again: %w", err)
+	}
+	if t := reflect.TypeOf(read); t == nil || !t.AssignableTo(to.Commands) {
+		return outbox.Encoded{}, fmt.Errorf("%w: a %T is no %v, which the entity takes", ErrInvalid, read, to.Commands)
+	}
+	return outbox.Encoded{Name: name, Payload: payload}, nil
+}
