@@ -1,0 +1,134 @@
+package courier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/local/relay"
+)
+
+// answerWithin is how long a receiver may take to answer a batch. A batch begins no further message after 250 ms.
+const answerWithin = 15 * time.Second
+
+// attempt is one batch on its way to a receiver. Its methods run outside the dispatcher's turns.
+type attempt struct {
+	core.Send
+	store  store
+	log    string
+	reject outbox.Offset // the messages up to this offset are rejected
+}
+
+func (d *dispatcher) send(ctx *actor.Context, s core.Send) {
+	a := attempt{Send: s, store: d.store, log: d.log, reject: d.requests.beginAttempt(s.To)}
+	if s.Messages != nil && s.To != core.DeadLetters() { // the common case needs no goroutine
+		self := ctx.Self()
+		a.offer(s.Messages, func(sent core.Sent) {
+			if !d.stopped.Load() {
+				self.Tell(sent)
+			}
+		})
+		return
+	}
+	actor.Go(ctx, a.run, func(sent core.Sent, err error) {
+		d.stopIfReplaced(ctx, err)
+		sent.To, sent.Err = s.To, errors.Join(sent.Err, err)
+		d.sent(ctx, sent)
+	})
+}
+
+// sent ends an attempt.
+func (d *dispatcher) sent(ctx *actor.Context, s core.Sent) {
+	if s.To == core.DeadLetters() {
+		d.deadLetters += uint64(s.Decided)
+	}
+	d.requests.endAttempt(ctx, s)
+	d.step(ctx, s)
+}
+
+// offer sends messages to the receiver, and calls done once. done must not block.
+func (a attempt) offer(messages []*outbox.Posted, done func(core.Sent)) {
+	sys := a.store.sys
+	entity, err := a.store.cfg.Entity(a.To)
+	if err != nil {
+		done(core.Sent{To: a.To, Err: err})
+		return
+	}
+	items := make([]relay.Item, len(messages))
+	for i, m := range messages {
+		items[i] = relay.DurableItem(sys.Scope(), m, !m.Offset.After(a.reject))
+	}
+	relay.Send(sys, entity, relay.DurableBatch{Log: a.log, Items: items}, answerWithin, func(r relay.Result) {
+		if errors.Is(r.Err, relay.ErrMoved) { // the next batch finds the new host
+			r.Err = nil
+		}
+		done(core.Sent{To: a.To, Decided: r.Confirmed, Through: latest(messages[:r.Confirmed]), Err: r.Err})
+	})
+}
+
+// run carries out an attempt that needs the journal. Its error is that of the courier's own access.
+func (a attempt) run(ctx context.Context) (core.Sent, error) {
+	if a.Messages != nil {
+		return a.deliver(ctx, a.Messages)
+	}
+	queue := a.store.queue(outbox.ParkedID(a.store.cfg.Senders, a.To))
+	page, err := timed(a.store, func(c context.Context) (page, error) { return queue.read(c, a.Parked, a.Most) })(ctx)
+	if err != nil {
+		return core.Sent{}, fmt.Errorf("read parked messages: %w", err)
+	}
+	if len(page.messages) == 0 {
+		return core.Sent{Parked: &page.extent}, nil
+	}
+	sent, err := a.deliver(ctx, page.messages)
+	sent.Parked = &page.extent
+	if err != nil || sent.Decided == 0 {
+		return sent, err
+	}
+	rest := page.after(sent.Decided)
+	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return queue.deleteTo(c, rest.Done) }); err != nil {
+		return sent, fmt.Errorf("delete parked messages: %w", err)
+	}
+	sent.Parked = &rest
+	return sent, nil
+}
+
+// deliver waits until the receiver has answered, or dead letters are stored.
+func (a attempt) deliver(ctx context.Context, messages []*outbox.Posted) (core.Sent, error) {
+	if a.To == core.DeadLetters() {
+		err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return a.storeDeadLetters(c, messages) })
+		if err != nil {
+			return core.Sent{}, fmt.Errorf("store dead letters: %w", err)
+		}
+		return core.Sent{Decided: len(messages), Through: latest(messages)}, nil
+	}
+	var sent core.Sent
+	var answered actor.Latch
+	a.offer(messages, func(s core.Sent) {
+		sent = s
+		answered.Open()
+	})
+	if err := a.store.sys.Wait(ctx, &answered); err != nil {
+		return core.Sent{}, err
+	}
+	return sent, nil
+}
+
+// storeDeadLetters logs refusals, and keeps the latest [ListMax].
+func (a attempt) storeDeadLetters(ctx context.Context, refusals []*outbox.Posted) error {
+	queue := a.store.queue(outbox.RefusedID(a.store.cfg.Senders))
+	extent, err := queue.append(ctx, refusals)
+	if err != nil {
+		return err
+	}
+	first := summaryOf(refusals[0])
+	a.store.sys.Log().Warn().Stringer("sender", first.From).Stringer("receiver", first.To).Str("command", first.Command).Str("reason", first.Reason).
+		Int("messages", len(refusals)).Msg("a durable message without IfRefused was refused; troupe outbox refused lists such messages")
+	if extent.Last-extent.Done <= ListMax {
+		return nil
+	}
+	return queue.deleteTo(ctx, extent.Last-ListMax)
+}

@@ -1,0 +1,200 @@
+package courier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
+	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+func limits() core.Limits {
+	return core.Limits{
+		Window: 16_384, WindowBytes: 32 << 20, Batch: relay.BatchItems, BatchBytes: relay.BatchBytes, Write: 4096, WriteBytes: 4 << 20,
+		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: 65_536,
+		SlowAfter: time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
+	}
+}
+
+const (
+	tickEvery = 250 * time.Millisecond
+	// retryMin and retryMax are the first and the longest pause of a lane that fails.
+	retryMin, retryMax = 50 * time.Millisecond, 30 * time.Second
+	// lastSaveWithin limits the save of a courier that stops. Without that save, the successor only repeats more.
+	lastSaveWithin = time.Second
+)
+
+// dispatcher is the actor that carries out the effects of the core.
+type dispatcher struct {
+	store   store
+	random  *rand.Rand
+	stopped atomic.Bool // answers to batches are no longer wanted
+
+	core   *core.Core    // nil until the ledger is read
+	ledger *ledger       // belongs to the running save, if there is one
+	log    string        // see relay.Batch
+	start  outbox.Offset // see outbox.Progress
+
+	offered   core.Read // waits for room in the window
+	offeredBy actor.PID // zero: nothing waits
+
+	requests    requests
+	deadLetters uint64
+	shownAt     time.Time
+}
+
+// storeFailed tells the dispatcher of an error that may be a fence.
+type storeFailed struct{ err error }
+
+func (d *dispatcher) PreStart(ctx *actor.Context) error {
+	d.random = ctx.System().Rand("courier " + d.store.cfg.Senders)
+	return nil
+}
+
+// PostStop saves the progress, and answers those who wait.
+func (d *dispatcher) PostStop(ctx *actor.Context) {
+	d.stopped.Store(true)
+	d.hide(ctx)
+	ended := actor.Failure{Err: fmt.Errorf("%w: the courier has stopped; ask its successor", persistence.ErrUnavailable)}
+	d.requests.dismiss(ctx, ended)
+	if !d.offeredBy.IsZero() {
+		ctx.Tell(d.offeredBy, ended)
+	}
+	if d.core == nil {
+		return
+	}
+	if save, ok := d.core.Unsaved(); ok {
+		_ = d.store.within(context.Background(), lastSaveWithin, func(c context.Context) error { return d.ledger.save(c, save) })
+	}
+}
+
+func (d *dispatcher) Receive(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case getProgress:
+		d.reportProgress(ctx)
+	case handOver:
+		// After a rewind in a copy of a journal, the earlier messages would look new to their receivers.
+		m.read.Messages = slices.DeleteFunc(m.read.Messages, func(p *outbox.Posted) bool { return !p.Offset.After(d.start) })
+		d.offered, d.offeredBy = m.read, ctx.Sender()
+		d.takeOffered(ctx)
+	case core.Sent:
+		d.sent(ctx, m)
+	case core.Input:
+		d.step(ctx, m)
+	case storeFailed:
+		d.stopIfReplaced(ctx, m.err)
+	case show:
+		d.show(ctx)
+	default:
+		d.operate(ctx)
+	}
+}
+
+// reportProgress tells the projection where to continue. A read that still waits for room is void, because the projection repeats it.
+func (d *dispatcher) reportProgress(ctx *actor.Context) {
+	d.offered, d.offeredBy = core.Read{}, actor.PID{}
+	if d.core != nil {
+		read := d.core.Reached()
+		ctx.Reply(projection.Progress{Offset: persistence.Offset(read.Reached), Paused: read.Paused})
+		return
+	}
+	actor.Await(ctx, timed(d.store, d.store.openLedger), func(l *ledger, err error) {
+		if err != nil {
+			ctx.Reply(actor.Failure{Err: err})
+			return
+		}
+		d.ledger, d.log, d.start = l, l.log, l.progress.Start
+		d.core = core.New(limits(), l.start())
+		d.reportProgress(ctx)
+		d.step(ctx, core.Tick{})
+	})
+}
+
+func (d *dispatcher) takeOffered(ctx *actor.Context) {
+	if d.offeredBy.IsZero() || len(d.offered.Messages) > 0 && !d.core.HasRoom() {
+		return
+	}
+	read, reader := d.offered, d.offeredBy
+	d.offered, d.offeredBy = core.Read{}, actor.PID{}
+	ctx.Tell(reader, done{})
+	d.step(ctx, read)
+}
+
+// step passes an input to the core, and carries out all that follows.
+func (d *dispatcher) step(ctx *actor.Context, in core.Input) {
+	ctx.Detach() // the work doesn't belong to the ask that happens to start it
+	for _, e := range d.core.Step(ctx.Now(), in) {
+		d.carryOut(ctx, e)
+	}
+	d.requests.releaseSenders(ctx, d.core)
+	if d.core.NeedsTick() && !ctx.HasTimer(core.Tick{}) {
+		ctx.AfterKey(core.Tick{}, tickEvery, core.Tick{})
+	}
+	d.showSoon(ctx)
+	d.takeOffered(ctx)
+}
+
+func (d *dispatcher) carryOut(ctx *actor.Context, effect core.Effect) {
+	switch e := effect.(type) {
+	case core.Send:
+		d.send(ctx, e)
+	case core.Park:
+		d.park(ctx, e)
+	case core.Save:
+		d.save(ctx, e)
+	case core.Pause:
+		ctx.AfterKey(e.To, actor.Backoff{Min: retryMin, Max: retryMax}.Delay(e.Failures-1, d.random), e.Due)
+	case core.Stuck:
+		ctx.Log().Warn().Str("senders", d.store.cfg.Senders).Stringer("receiver", e.To).Err(e.Cause).
+			Msg("a receiver of durable messages is stuck; its messages are parked and retried. Deploy a fix, or use troupe outbox reject")
+	case core.Ended:
+		d.requests.answerRetries(ctx, e.To, func(*retrying) bool { return true }, nil)
+	}
+}
+
+func (d *dispatcher) park(ctx *actor.Context, p core.Park) {
+	queue := d.store.queue(outbox.ParkedID(d.store.cfg.Senders, p.To))
+	work := timed(d.store, func(c context.Context) (core.Extent, error) { return queue.append(c, p.Messages) })
+	actor.Go(ctx, work, func(extent core.Extent, err error) {
+		d.stopIfReplaced(ctx, err)
+		d.step(ctx, core.Parked{To: p.To, Through: latest(p.Messages), Extent: extent, Err: err})
+	})
+}
+
+func (d *dispatcher) save(ctx *actor.Context, s core.Save) {
+	l := d.ledger
+	work := timed(d.store, func(c context.Context) (done, error) { return done{}, l.save(c, s) })
+	actor.Go(ctx, work, func(_ done, err error) {
+		d.stopIfReplaced(ctx, err)
+		d.step(ctx, core.Saved{Err: err})
+	})
+}
+
+// stopIfReplaced stops the courier if an error of its own write is a fence.
+func (d *dispatcher) stopIfReplaced(ctx *actor.Context, err error) {
+	if !errors.Is(err, persistence.ErrFenced) || d.stopped.Swap(true) {
+		return
+	}
+	persistence.Fenced(ctx.System()).Add(1)
+	ctx.System().Publish(condition.Refusal{Err: err})
+	ctx.Log().Warn().Str("senders", d.store.cfg.Senders).Err(err).Msg("replaced by another courier, stopping")
+	ctx.Stop(ctx.Parent())
+}
+
+// latest returns the latest offset of some messages. After a rewind, that needn't be the offset of the last message.
+func latest(messages []*outbox.Posted) (at outbox.Offset) {
+	for _, m := range messages {
+		at = at.Max(m.Offset)
+	}
+	return at
+}

@@ -1,0 +1,110 @@
+package core
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/local/outbox"
+)
+
+// delivery is the state of a lane's batches.
+type delivery uint8
+
+const (
+	idle          delivery = iota
+	ready                  // the lane waits for its turn
+	sending                // a batch from memory is in flight
+	overdue                // as sending, but the batch no longer counts towards Limits.Batches
+	sendingParked          // a batch from the journal is in flight
+	pausing                // after a failure
+)
+
+// listing says whether a successor would look for the lane's parked messages.
+type listing uint8
+
+const (
+	unlisted  listing = iota
+	enlisting         // the listing isn't saved yet
+	listed
+)
+
+// parking is the state of the move of a lane's messages from memory to the journal.
+type parking uint8
+
+const (
+	resting parking = iota
+	wanted          // the move waits for the listing, or for its turn
+	writing
+)
+
+// lane has the messages for one receiver.
+type lane struct {
+	to      outbox.Address
+	entries []*entry
+	bytes   int // of entries
+	parked  Extent
+	unknown bool // parked may lack messages
+
+	delivery delivery
+	sentAt   time.Time
+	attempt  uint64 // identifies the current pause
+	hurried  bool   // no pause follows the batch in flight
+	failures int    // consecutive
+	cause    error  // of the last failure
+
+	listing      listing
+	parking      parking
+	parksNotTill time.Time
+}
+
+// DeadLetters is the address of the lane whose messages are listed instead of delivered.
+func DeadLetters() outbox.Address { return outbox.Address{} }
+
+func laneAddress(m *outbox.Posted) outbox.Address {
+	if m.Purpose == outbox.Dead {
+		return DeadLetters()
+	}
+	return m.To
+}
+
+func (l *lane) hasParked() bool { return l.unknown || l.parked.Last > l.parked.Done }
+
+// isTroubled reports whether the lane's messages in memory won't be decided soon.
+func (l *lane) isTroubled() bool { return l.failures > 0 || l.delivery == overdue || l.hasParked() }
+
+// learn merges an extent. A read and a write run at the same time, so either may report an outdated end.
+func (l *lane) learn(e Extent) {
+	if e.Done >= l.parked.Done && !e.Oldest.IsZero() {
+		l.parked.Oldest = e.Oldest
+	}
+	l.parked.Done, l.parked.Last = max(l.parked.Done, e.Done), max(l.parked.Last, e.Last)
+}
+
+// first returns at most count messages from memory. The result ends with the message that takes it to a size.
+func (l *lane) first(count, bytes int) []*outbox.Posted {
+	messages := make([]*outbox.Posted, 0, min(count, len(l.entries)))
+	for _, e := range l.entries[:cap(messages)] {
+		if bytes <= 0 {
+			break
+		}
+		messages, bytes = append(messages, e.message), bytes-e.message.Size()
+	}
+	return messages
+}
+
+// queue has the lanes that wait for one kind of work, of which a limited amount runs at a time.
+type queue struct {
+	waiting []*lane
+	running int
+}
+
+func (q *queue) add(l *lane) { q.waiting = append(q.waiting, l) }
+
+// next removes and returns the first lane, or returns nil if there is none, or limit are running.
+func (q *queue) next(limit int) *lane {
+	if len(q.waiting) == 0 || q.running >= limit {
+		return nil
+	}
+	l := q.waiting[0]
+	q.waiting[0], q.waiting = nil, q.waiting[1:]
+	return l
+}

@@ -1,0 +1,89 @@
+package core
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/local/outbox"
+)
+
+// parkTroubled finds the slow lanes, and parks the lanes that have held the window for too long.
+func (c *Core) parkTroubled(now time.Time) {
+	patience := c.limits.ParkAfter
+	if c.fills(c.window.entries.Len(), c.window.bytes, 2) {
+		patience = c.limits.SlowAfter
+	}
+	for e := range c.window.all() {
+		waited := now.Sub(e.readAt)
+		if waited < c.limits.SlowAfter {
+			break
+		}
+		l := c.lanes[laneAddress(e.message)]
+		if l.delivery == sending && now.Sub(l.sentAt) >= c.limits.SlowAfter {
+			l.delivery = overdue
+			c.batches.running--
+		}
+		if waited >= patience && l.isTroubled() {
+			c.park(now, l)
+		}
+		c.parkIfLarge(now, l)
+	}
+}
+
+// parkIfLarge parks a lane that takes a quarter of the window, even if its receiver is only slower than its senders.
+func (c *Core) parkIfLarge(now time.Time, l *lane) {
+	if c.fills(len(l.entries), l.bytes, 4) {
+		c.park(now, l)
+	}
+}
+
+// park begins to move a lane's messages to the journal, unless it has to wait.
+func (c *Core) park(now time.Time, l *lane) {
+	if l.parking != resting || now.Before(l.parksNotTill) || l.listing == unlisted && c.listed >= c.limits.Listed {
+		return
+	}
+	l.parking = wanted
+	if l.listing == listed {
+		c.writes.add(l)
+		return
+	}
+	l.listing = enlisting
+	c.listed++
+	c.saver.listings = append(c.saver.listings, outbox.Listing{Receiver: l.to, Listed: true})
+	if l.cause != nil {
+		c.effects = append(c.effects, Stuck{l.to, l.cause})
+	}
+}
+
+// enlisted lets a lane be parked, now that a successor would find the parked messages.
+func (c *Core) enlisted(l *lane) {
+	l.listing = listed
+	c.writes.add(l)
+}
+
+func (c *Core) startParks() {
+	for l := c.writes.next(c.limits.Writes); l != nil; l = c.writes.next(c.limits.Writes) {
+		if len(l.entries) == 0 { // the receiver has caught up
+			l.parking = resting
+			c.tidy(l)
+			continue
+		}
+		l.parking = writing
+		c.writes.running++
+		c.effects = append(c.effects, Park{l.to, l.first(c.limits.Write, c.limits.WriteBytes)})
+	}
+}
+
+func (c *Core) parked(now time.Time, l *lane, p Parked) {
+	c.writes.running--
+	l.parking = resting
+	if p.Err == nil {
+		l.learn(p.Extent)
+		c.release(l, p.Through)
+	} else { // the write may be stored nevertheless
+		l.unknown, l.parksNotTill = true, now.Add(c.limits.SaveEvery)
+	}
+	c.parkIfLarge(now, l)
+	if l.delivery == idle {
+		c.proceed(l)
+	}
+}

@@ -1,0 +1,114 @@
+package courier
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+const (
+	// showEvery is how outdated the figures of [Running] may be.
+	showEvery = time.Second
+	// causeMax limits the text of a receiver's error, in bytes.
+	causeMax = 1 << 10
+)
+
+// report has the figures of a courier. Ages are computed when the report is read.
+type report struct {
+	core.Report    // with at most ListMax lanes
+	senders        string
+	stuckLanes     int
+	stuckMessages  uint64
+	deadLetters    uint64
+	deadLettersErr error
+}
+
+// Running returns the status of the couriers that run on a system, sorted by name. It doesn't block.
+func Running(sys *actor.System) (all []Status) {
+	for _, r := range started.All[*report](sys) {
+		all = append(all, r.status(sys))
+	}
+	return all
+}
+
+// show makes the dispatcher update the figures of [Running].
+type show struct{}
+
+func (d *dispatcher) showSoon(ctx *actor.Context) {
+	if !ctx.HasTimer(show{}) {
+		ctx.AfterKey(show{}, max(d.shownAt.Add(showEvery).Sub(ctx.Now()), time.Millisecond), show{})
+	}
+}
+
+func (d *dispatcher) show(ctx *actor.Context) {
+	d.shownAt = ctx.Now()
+	_ = started.Put(ctx.System(), d.store.cfg.Senders, d.report()) // it fails only if the system has ended
+}
+
+func (d *dispatcher) hide(ctx *actor.Context) {
+	started.Remove[*report](ctx.System(), d.store.cfg.Senders)
+}
+
+func (d *dispatcher) report() *report {
+	r := &report{Report: d.core.Report(), senders: d.store.cfg.Senders, deadLetters: d.deadLetters}
+	all := r.Stuck
+	r.Stuck = nil
+	for _, l := range all {
+		if l.To == core.DeadLetters() {
+			r.deadLettersErr = l.Cause
+			continue
+		}
+		if l.Waiting+l.Parked == 0 { // the lane may be empty
+			continue
+		}
+		r.stuckLanes++
+		r.stuckMessages += l.Waiting + l.Parked
+		if len(r.Stuck) < ListMax {
+			r.Stuck = append(r.Stuck, l)
+		}
+	}
+	return r
+}
+
+func (r *report) status(sys *actor.System) Status {
+	now := sys.Clock().Now()
+	s := Status{
+		Senders: r.senders, Moving: r.Moving, Lag: age(now, r.MovingSince), StuckReceivers: r.stuckLanes, StuckMessages: r.stuckMessages,
+		Decided: r.Decided - r.deadLetters, Retries: r.Retries, DeadLetters: r.deadLetters,
+	}
+	for _, l := range r.Stuck {
+		one := Receiver{Address: l.To, Messages: l.Waiting + l.Parked, Parked: l.Parked, Age: age(now, l.Since), Failures: l.Failures}
+		if l.Cause != nil {
+			text := l.Cause.Error()
+			one.Cause = strings.ToValidUTF8(text[:min(len(text), causeMax)], "")
+		}
+		s.Stuck, s.StuckFor = append(s.Stuck, one), max(s.StuckFor, one.Age)
+	}
+	for _, reader := range projection.Running(sys) {
+		if reader.Name == Name(r.senders) {
+			s.Lag, s.Trouble = max(s.Lag, reader.Status.Behind), reader.Status.Trouble
+		}
+	}
+	switch {
+	case r.SaveErr != nil:
+		s.Trouble = fmt.Sprintf("the progress can't be saved: %v", r.SaveErr)
+	case r.deadLettersErr != nil:
+		s.Trouble = r.deadLettersErr.Error()
+	case r.Full:
+		s.Trouble = fmt.Sprintf("%d receivers are stuck, and a further one delays all messages; repair the receivers", limits().Listed)
+	}
+	return s
+}
+
+// age returns the time since an instant; 0 for the zero time.
+func age(now, since time.Time) time.Duration {
+	if since.IsZero() {
+		return 0
+	}
+	return max(now.Sub(since), 0)
+}

@@ -1,0 +1,59 @@
+package courier
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// storeTimeout limits one operation on the journal, which may consist of several calls.
+const storeTimeout = 20 * time.Second
+
+// store is the journal as one instance of a courier uses it. It never changes.
+type store struct {
+	sys   *actor.System
+	cfg   Config
+	epoch actor.Epoch
+}
+
+// within runs work with a time limit. A journal may be user code, so a panic is an error.
+func (s store) within(ctx context.Context, limit time.Duration, work func(context.Context) error) (err error) {
+	ctx, cancel := await.Limit(ctx, s.sys, limit)
+	defer cancel()
+	defer contain.PanicAs(&err)
+	return work(ctx)
+}
+
+// timed returns work for actor.Go or actor.Await that is limited by storeTimeout.
+func timed[R any](s store, work func(context.Context) (R, error)) func(context.Context) (R, error) {
+	return func(ctx context.Context) (result R, err error) {
+		err = s.within(ctx, storeTimeout, func(ctx context.Context) (err error) {
+			result, err = work(ctx)
+			return err
+		})
+		return result, err
+	}
+}
+
+// append stores payloads after the event last of a persistence id.
+func (s store) append(ctx context.Context, id string, last uint64, payloads [][]byte) error {
+	events, now := make([]persistence.Event, len(payloads)), s.sys.Clock().Now()
+	for i, payload := range payloads {
+		events[i] = persistence.Event{Seq: last + uint64(i) + 1, Name: persistence.HandledName, Time: now, Payload: payload}
+	}
+	if err := s.cfg.Journal.Append(ctx, id, s.epoch, events); err != nil {
+		return fmt.Errorf("append to %q: %w", id, err)
+	}
+	return nil
+}
+
+// verify returns nil if no successor has claimed the progress.
+func (s store) verify(ctx context.Context) error {
+	return s.append(ctx, outbox.ProgressID(s.cfg.Senders), 0, nil)
+}
