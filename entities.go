@@ -51,6 +51,12 @@ type entityType struct {
 	adapters   *persistence.Adapters
 	journal    persistence.Journal // nil: the node's store
 	reminders  *entityReminders    // nil: none
+
+	// These are set once the type has started.
+	role     string
+	commands reflect.Type
+	entity   func(id string) actor.PID
+	entities interface{ ShardOf(id string) int }
 }
 
 // entityReminders is a [reminder.Service] without its type parameter, so that a program without reminders doesn't compile one.
@@ -138,7 +144,13 @@ func startEntities[M any](n *Node, c *sharding.Config[M], journal persistence.Jo
 	if err != nil {
 		return nil, err
 	}
+	n.entityType(c.Name).describe(entities, c.Role, reflect.TypeFor[M]())
 	return entities, nil
+}
+
+//go:noinline
+func (t *entityType) describe(entities interface{ ShardOf(id string) int }, role string, commands reflect.Type) {
+	t.entities, t.role, t.commands = entities, role, commands
 }
 
 // startType is the part of startEntities that is compiled once. entity may be called after start has succeeded.
@@ -162,7 +174,7 @@ func (n *Node) startType(kind erasures.Kind, hosts bool, entities reflect.Type, 
 	if err := start(); err != nil {
 		return err
 	}
-	t.started = true
+	t.started, t.entity = true, entity
 	if ledger != nil {
 		ledger.Start(entity)
 	}

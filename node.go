@@ -33,6 +33,7 @@ type Node struct {
 	life     *ending.Context
 	types    map[string]*entityType
 	hosted   []hostedType
+	outboxes []declaredOutbox
 	tasks    []func(context.Context) error
 	web      web
 	sealed   bool // setup has returned
@@ -85,6 +86,9 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	}
 	n.sealed = true
 	if err := errors.Join(n.checkTypes(), config.CheckEntityTypes(sys, n.settings.Config)); err != nil {
+		return nil, err
+	}
+	if err := n.startCouriers(); err != nil {
 		return nil, err
 	}
 	n.reportMainJournal()

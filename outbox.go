@@ -1,0 +1,160 @@
+package troupe
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/singleton"
+)
+
+// OutboxConfig configures an [Outbox]. The zero value is fit for production.
+type OutboxConfig struct {
+	// LagMax is how far the delivery of the senders' messages may lag before commands that would send are refused with
+	// actor.ErrOverloaded. Durable messages are never refused for that reason, and the messages of stuck receivers don't count
+	// as lag. Default 1 minute; negative means no limit. A higher value lets the backlog grow further. If a type has several
+	// outboxes, the lowest limit applies.
+	LagMax time.Duration
+}
+
+// Outbox declares that the entities of the type from send durable messages to those of the type to, whose commands are C; see
+// [persistence.Effect.Send]. Give the result to the senders' behaviour. Both types must be [EventSourced] or [DurableState], and
+// may be the same. setup may start the types before or after this call.
+//
+//	drivers, err := troupe.Outbox[DriverCommand](n, "trip", "driver")
+//
+// Each of the two types gets a courier, which delivers its messages and refusals. A courier is a projection named "outbox-" and
+// the type's name, so every node with the type's role must call Outbox, and needs the type's journal. Events of both types are
+// deleted only after the courier has read them.
+func Outbox[C any](n *Node, from, to string, cfg ...OutboxConfig) (persistence.Outbox[C], error) {
+	return persistence.Outbox[C]{Type: to}, n.declareOutbox(declaredOutbox{from: from, to: to, commands: reflect.TypeFor[C]()}, cfg)
+}
+
+// declaredOutbox is a call of [Outbox].
+type declaredOutbox struct {
+	from, to string
+	commands reflect.Type
+	lagMax   time.Duration
+}
+
+func (o declaredOutbox) wrap(err error) error {
+	return fmt.Errorf("outbox from %q to %q: %w", o.from, o.to, err)
+}
+
+const lagMaxDefault = time.Minute
+
+func (n *Node) declareOutbox(o declaredOutbox, optional []OutboxConfig) error {
+	cfg, err := admit(n, optional)
+	if err != nil {
+		return o.wrap(err)
+	}
+	o.lagMax = cmp.Or(cfg.LagMax, lagMaxDefault)
+	n.outboxes = append(n.outboxes, o)
+	return nil
+}
+
+// startCouriers checks the declared outboxes against the types that setup has started, and starts the courier of each type involved.
+func (n *Node) startCouriers() error {
+	bySender := map[string][]declaredOutbox{}
+	for _, o := range n.outboxes {
+		if err := n.checkOutbox(o); err != nil {
+			return o.wrap(err)
+		}
+		bySender[o.from] = append(bySender[o.from], o)
+		bySender[o.to] = slices.Clip(bySender[o.to]) // a receiver sends its refusals
+	}
+	for _, name := range slices.Sorted(maps.Keys(bySender)) {
+		if err := n.startCourier(name, bySender[name]); err != nil {
+			return fmt.Errorf("outbox of %q: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (n *Node) checkOutbox(o declaredOutbox) error {
+	for _, name := range []string{o.from, o.to} {
+		switch t := n.types[name]; {
+		case t == nil || !t.started:
+			return fmt.Errorf("setup has started no entities named %q: correct the name, or start them on this node too", name)
+		case !t.persistent:
+			return fmt.Errorf("the entities %q can't store durable messages or decisions: start them with EventSourced or DurableState", name)
+		}
+	}
+	if taken := n.types[o.to].commands; !o.commands.AssignableTo(taken) {
+		return fmt.Errorf("the receivers take a %v, which a %v isn't: call Outbox[%[1]v]", taken, o.commands)
+	}
+	return nil
+}
+
+// startCourier starts the courier of a type, and then lets the type send through its outboxes.
+func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) {
+	role := n.types[name].role
+	cfg := courier.Config{Senders: name, Entity: n.receiverAt, LagMax: -1}
+	declaration := &outbox.Declaration{Self: n.receiverNamed(name), Receivers: map[string]outbox.Receiver{}}
+	for _, o := range outboxes {
+		declaration.Receivers[o.to] = n.receiverNamed(o.to)
+		if cfg.LagMax < 0 || o.lagMax > 0 && o.lagMax < cfg.LagMax {
+			cfg.LagMax = o.lagMax
+		}
+	}
+	if n.HasRole(role) {
+		if cfg.Journal, cfg.Reader, err = n.journalOfSenders(n.types[name]); err != nil {
+			return err
+		}
+	}
+	spread.Of(n.System()).Add(courier.Name(name))
+	started, err := courier.Start(n.System(), cfg, func(newInstance func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error) {
+		return singleton.Start(n.cluster, singleton.Config[any]{Name: courier.Name(name), Role: role, NewWithEpoch: newInstance})
+	})
+	if err != nil {
+		return err
+	}
+	declaration.Admit = started.Admit
+	return outbox.Declare(n.System(), name, declaration)
+}
+
+var errUnreadableJournal = errors.New("the journal of the entities isn't a persistence.ReadJournal, so no courier can read their messages: " +
+	"let the type that wraps the store embed a persistence.Store")
+
+func (n *Node) journalOfSenders(t *entityType) (persistence.Journal, persistence.ReadJournal, error) {
+	if t.journal == nil && n.backend.Store == nil {
+		return nil, nil, errNoStore
+	}
+	if t.journal == nil {
+		return n.backend.Store, n.backend.Store, nil
+	}
+	reader, ok := withoutBreakers(t.journal).(persistence.ReadJournal)
+	if !ok {
+		return nil, nil, errUnreadableJournal
+	}
+	return t.journal, reader, nil
+}
+
+func (n *Node) receiverNamed(name string) outbox.Receiver {
+	t := n.types[name]
+	return outbox.Receiver{Commands: t.commands, CheckID: func(id string) error {
+		if t.entities.ShardOf(id) < 0 || persistence.CheckID(name+"/"+id) != nil {
+			return fmt.Errorf("%w %.40q: it must have 1 to 170 bytes of UTF-8 without zero bytes, and a shard", sharding.ErrInvalidID, id)
+		}
+		return nil
+	}}
+}
+
+// receiverAt returns the ref to an entity of any persistent type, so that pending messages outlast the declaration of their outbox.
+func (n *Node) receiverAt(to outbox.Address) (actor.PID, error) {
+	t := n.types[to.Type]
+	if t == nil || !t.started || !t.persistent {
+		return actor.PID{}, fmt.Errorf("the courier's node has started no persistent entities named %q: start them in setup", to.Type)
+	}
+	return t.entity(to.ID), nil
+}
