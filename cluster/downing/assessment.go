@@ -99,6 +99,20 @@ func (s assessment) delays(before assessment, g *graph) bool {
 		slices.ContainsFunc(s.survivors, joined)
 }
 
+// leavesBehind reports whether the next view downs all members that count at once, but not the viewing node. The member that
+// decided so didn't know that node yet. Some of the downed members may never hear of the decision, and keep running.
+func (s assessment) leavesBehind(next membership.View) bool {
+	downed := false
+	for _, n := range s.counted {
+		m, member := next.Member(n)
+		if member && m.Status != membership.Down {
+			return false
+		}
+		downed = downed || member
+	}
+	return downed && len(s.counted) > 1
+}
+
 // keepsLosing reports whether the viewing node loses to other members as before, and no link has recovered.
 func (s assessment) keepsLosing(before assessment) bool {
 	return s.loses && before.loses && len(s.survivors) > 0 && len(s.graph.recovered(before)) == 0

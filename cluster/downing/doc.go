@@ -11,7 +11,7 @@
 //     [KeepOldest]; the other sides down themselves. Under [LeaseMajority] this holds in any
 //     partition, provided that the lease keeps its guarantees.
 //   - Members whose processes are proven to have ended are downed at once, if the strategy would down no other member.
-//   - Otherwise no node decides until nothing has changed for StableAfter. If links keep breaking
+//   - Otherwise no node decides about unreachable members until nothing has changed for StableAfter. If links keep breaking
 //     and recovering for StableAfter and UnstableFor together, a majority that was connected
 //     throughout carries on, and the other members go down. Without such a majority, or under
 //     [LeaseMajority] or a strategy of an application, all members go down.
@@ -26,7 +26,8 @@
 // outcome as a sudden partition.
 //
 // Members that are joining or weakly up don't count. Such members survive or go down together with
-// the members that they can reach.
+// the members that they can reach. If a decision downs all members that count, and these are at least two, such
+// a member goes down at once, even if the decision doesn't name it.
 //
 // Every strategy is wrong for some failure. [KeepMajority] downs all members when more than half
 // crash at once, [KeepOldest] may keep only two of a hundred members, [StaticQuorum] fails when the

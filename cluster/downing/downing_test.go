@@ -511,6 +511,35 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 	})
 }
 
+func TestAJoiningMemberDoesNotOutliveAllThatCount(t *testing.T) { // SB-5
+	for _, c := range []struct {
+		title         string
+		strategy      Strategy
+		before, after string
+		stops         bool
+	}{
+		{"a decision downs all others", KeepMajority{}, "{cj a b}", "{cj ad bd}", true},
+		{"the member has made itself Up already", KeepMajority{}, "{cj a b}", "{c ad bd}", true},
+		{"one of the others is removed already", LeaseMajority{}, "{cw a b}", "{c ad}", true},
+		{"a member that counts remains", KeepMajority{}, "{cj a b d}", "{cj ad bd d}", false},
+		{"the member counts itself", KeepMajority{}, "{c a b}", "{c ad bd}", false},
+		{"the only other member is replaced", KeepMajority{}, "{cj a}", "{c ad}", false},
+		{"the others have left", KeepMajority{}, "{cj al bl}", "{c}", false},
+		{"an operator decides", Off{}, "{cj a b}", "{c ad bd}", false},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			r, now := NewResolver(c.strategy), time.Unix(1000, 0)
+			require.Zero(t, r.Step(now, view(t, sides(c.before), 0, "", "")))
+			d := r.Step(now, view(t, sides(c.after), 0, "", ""))
+			if c.stops {
+				require.Equal(t, []membership.Node{node("c")}, d.Down)
+			} else {
+				require.Zero(t, d)
+			}
+		})
+	}
+}
+
 func TestVerdictNames(t *testing.T) {
 	for v, want := range map[Verdict]string{Nothing: "nothing", DownOthers: "down the others", DownOwn: "down the own side", DownAll: "down all", 9: "verdict 9"} {
 		require.Equal(t, want, v.String())

@@ -71,6 +71,10 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	before := r.seen
 	r.seen = r.assess(v)
 	g := r.seen.graph
+	if _, off := r.strategy.(Off); !off && g.has(v.Self) && before.leavesBehind(v) {
+		r.reset()
+		return Decision{Verdict: DownOwn, Down: []membership.Node{v.Self}, Why: "all members that count have gone down"}
+	}
 	if g.whole() || !g.has(v.Self) {
 		r.reset()
 		return Decision{}

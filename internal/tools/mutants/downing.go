@@ -9,6 +9,11 @@ var downing = area{
 		new:    `return ok && leader.Node == v.Self`,
 		breaks: "a node that was never Up declares others dead",
 	}, {
+		name: "joiner-outlives-the-cluster", file: "cluster/downing/assessment.go",
+		old:    `return downed && len(s.counted) > 1`,
+		new:    `return downed && len(s.counted) < 0`,
+		breaks: "a joining node goes on alone after all members were downed, although some of them still run",
+	}, {
 		name: "losing-member-waits-for-its-leader", file: "cluster/downing/resolver.go",
 		old:    `case !leads && !(slices.Contains(d.Down, v.Self) && slices.Contains(r.seen.counted, v.Self)):`,
 		new:    `case !leads:`,
