@@ -23,20 +23,23 @@ type downed struct {
 	phase phase
 	due   time.Time // when the phase ends; zero: not by time
 
-	downAt      time.Time     // when this node first saw the member Down
-	brokenAt    time.Time     // since when a link between the member and a survivor has been reported as broken
+	downAt      time.Time     // when this node saw the member become Down; zero: before this node joined
+	brokenAt    time.Time     // since when this node has known of a broken link of the member
 	stableAfter time.Duration // the wait of the downing strategy
-	heardAt     time.Time     // the latest heartbeat of the member that a survivor has answered; zero: none
+	indirectAt  time.Time     // this node's latest contact through another downed member; zero: none
+	heardAt     time.Time     // the latest contact that a survivor has reported; zero: none
 	awaited     []membership.Node
 }
 
 // newDowned begins to follow a member that has become Down since the view before.
 func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.View) *downed {
-	d := &downed{node: m.Node, downAt: now, stableAfter: g.Timing.OrDefaults(counted(before)).StableAfter}
+	members := max(counted(before), counted(g.view)+1)
+	d := &downed{node: m.Node, stableAfter: g.Timing.OrDefaults(members).StableAfter, indirectAt: g.indirectContact(m.Node)}
+	if now.After(g.joinedAt) {
+		d.downAt = now
+	}
 	for _, l := range g.broken {
-		withSurvivor := l.observer == m.Node && g.status(l.subject) != membership.Down ||
-			l.subject == m.Node && g.status(l.observer) != membership.Down
-		if withSurvivor && (d.brokenAt.IsZero() || l.since.Before(d.brokenAt)) {
+		if (l.observer == m.Node || l.subject == m.Node) && (d.brokenAt.IsZero() || l.since.Before(d.brokenAt)) {
 			d.brokenAt = l.since
 		}
 	}
@@ -45,6 +48,27 @@ func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.
 		d.phase = released
 	}
 	return d
+}
+
+// indirectContact returns until when a downed member may have been answered by another one; zero: never. Downed members
+// can't be asked, so each counts as a contact until its last heartbeat to this node, or until the link between the two broke.
+func (g *Guard) indirectContact(n membership.Node) (last time.Time) {
+	for _, other := range g.view.Members() {
+		if other.Status != membership.Down || other.Node == n {
+			continue
+		}
+		at := g.LastHeartbeat(other.Node)
+		for _, l := range []link{{observer: n, subject: other.Node}, {observer: other.Node, subject: n}} {
+			i, broken := slices.BinarySearchFunc(g.broken, l, compareLinks)
+			if broken && g.broken[i].since.Add(-g.Pause).Before(at) {
+				at = g.broken[i].since.Add(-g.Pause)
+			}
+		}
+		if at.After(last) {
+			last = at
+		}
+	}
+	return last
 }
 
 // counts reports whether a member takes part in downing decisions.
@@ -82,11 +106,11 @@ func (g *Guard) advance(now time.Time, d *downed) {
 	if d.phase == following || d.phase == asking && len(d.awaited) > 0 && now.Before(d.due) {
 		return
 	}
-	if d.heardAt.After(d.brokenAt.Add(-g.Pause)) {
-		g.wait(now, d, d.heardAt.Add(g.Pause+d.stableAfter+g.Margin))
+	if d.brokenAt.After(g.joinedAt) && !d.heardAt.After(d.brokenAt.Add(-g.Pause)) { // all links broke together
+		d.phase, d.due = released, time.Time{}
 		return
 	}
-	d.phase, d.due = released, time.Time{} // all links broke together
+	g.wait(now, d, d.heardAt.Add(g.Pause+d.stableAfter+g.Margin))
 }
 
 // ask sends a query to all survivors. Only the members that count are awaited: the others may be about to end.

@@ -68,6 +68,7 @@ func (Delayed) effect() {}
 type Guard struct {
 	Settings
 	view     membership.View
+	joinedAt time.Time                     // when this node got its first view, whose reports are of unknown age
 	broken   []link                        // as in the view's records
 	downed   []*downed                     // the members of the view that are Down
 	stopping map[membership.Node]time.Time // when the stop of a member was confirmed
@@ -122,6 +123,9 @@ func (g *Guard) send(to membership.Node, m Input) { g.effects = append(g.effects
 func (g *Guard) setView(now time.Time, v membership.View) {
 	before := g.view
 	g.view = v
+	if len(before.Members()) == 0 {
+		g.joinedAt = now
+	}
 	g.followLinks(now)
 	g.downed = slices.DeleteFunc(g.downed, func(d *downed) bool { return g.status(d.node) == membership.Removed })
 	for n := range g.stopping { //det:ok what is deleted doesn't depend on the order
@@ -177,7 +181,11 @@ func (g *Guard) find(n membership.Node) *downed {
 func (g *Guard) report(now time.Time, subject membership.Node) Report {
 	r := Report{From: g.Self, Subject: subject}
 	_, r.Stopping = g.stopping[subject]
-	if at := g.LastHeartbeat(subject); !at.IsZero() {
+	at := g.LastHeartbeat(subject)
+	if d := g.find(subject); d != nil && d.indirectAt.After(at) {
+		at = d.indirectAt
+	}
+	if !at.IsZero() {
 		r.Heard, r.Silence = true, max(now.Sub(at), 0)
 	}
 	return r
@@ -206,21 +214,15 @@ func (g *Guard) confirm(now time.Time, n membership.Node) {
 	}
 }
 
-// retain reports the members that must not be removed yet. Members with a broken link are among them before they
-// are downed, because the leader may down and remove a member in one step.
+// retain reports the members that must not be removed yet. Members are among them before they are downed, because
+// the leader may learn of a decision and remove a member in one step.
 func (g *Guard) retain() {
 	var nodes []membership.Node
-	for _, l := range g.broken {
-		nodes = append(nodes, l.observer, l.subject)
-	}
-	nodes = slices.DeleteFunc(nodes, func(n membership.Node) bool { return g.status(n) == membership.Down })
-	for _, d := range g.downed {
-		if d.phase != released {
-			nodes = append(nodes, d.node)
+	for _, m := range g.view.Members() {
+		if d := g.find(m.Node); d == nil || d.phase != released {
+			nodes = append(nodes, m.Node)
 		}
 	}
-	slices.SortFunc(nodes, membership.Node.Compare)
-	nodes = slices.Compact(nodes)
 	if !slices.Equal(nodes, g.retained) {
 		g.retained = nodes
 		g.effects = append(g.effects, Retain{nodes})

@@ -17,7 +17,8 @@ type (
 	// it monitors, and by those members to the leader.
 	Report struct {
 		From, Subject membership.Node
-		// Heard says that the sender has answered a heartbeat of Subject, and Silence how long ago it last did so.
+		// Heard says that the sender has answered a heartbeat of Subject, or of a downed member that still reached
+		// Subject. Silence is the time since the latest such answer.
 		Heard   bool
 		Silence time.Duration
 		// Stopping says that Subject knows that it is no longer a member.

@@ -22,23 +22,31 @@ const (
 var (
 	start   = time.Unix(1000, 0)
 	a, b, x = membership.Node{Addr: "a:1", UID: 1}, membership.Node{Addr: "b:1", UID: 2}, membership.Node{Addr: "x:1", UID: 3}
+	y       = membership.Node{Addr: "y:1", UID: 4}
 )
 
 // bench has the guard of one node in a cluster of a, b and x.
 type bench struct {
 	*Guard
-	heard    time.Time // this node's last answer to x
+	heard    map[membership.Node]time.Time // this node's last answers
+	others   []membership.Member           // further members of the next view
 	retained []membership.Node
 	sent     []Send
 }
 
 func newBench(self membership.Node) *bench {
-	n := &bench{}
+	n := newcomer(self)
+	n.see(0, membership.Up)
+	return n
+}
+
+// newcomer returns a bench that has seen no view yet.
+func newcomer(self membership.Node) *bench {
+	n := &bench{heard: map[membership.Node]time.Time{}}
 	n.Guard = New(Settings{
 		Self: self, Pause: 3 * sec, Skew: 2475 * ms, Margin: 2750 * ms, AnswerWithin: sec,
-		LastHeartbeat: func(membership.Node) time.Time { return n.heard },
+		LastHeartbeat: func(of membership.Node) time.Time { return n.heard[of] },
 	})
-	n.see(0, membership.Up)
 	return n
 }
 
@@ -60,7 +68,7 @@ func (n *bench) see(at time.Duration, status membership.Status, reports ...[2]me
 	if status != membership.Removed {
 		members = append(members, membership.Member{Node: x, Status: status, UpNumber: 3})
 	}
-	n.step(at, ViewChanged{membership.ViewOf(membership.Assemble(1, members, reports...), n.Self)})
+	n.step(at, ViewChanged{membership.ViewOf(membership.Assemble(1, append(members, n.others...), reports...), n.Self)})
 }
 
 func (n *bench) retains(node membership.Node) bool { return slices.Contains(n.retained, node) }
@@ -104,16 +112,83 @@ func TestTheRemovalWaitsForTheLastContact(t *testing.T) {
 
 func TestTheLeadersOwnContactCounts(t *testing.T) {
 	n := newBench(a)
-	n.heard = start.Add(8 * sec)
+	n.heard[x] = start.Add(8 * sec)
 	n.see(4*sec, membership.Up, [2]membership.Node{x, b})
 	n.see(9*sec, membership.Down, [2]membership.Node{x, b})
 	n.step(9*sec, Report{From: b, Subject: x})
 	require.Equal(t, start.Add(8*sec+stopsWithin), n.Next())
 }
 
+func TestAnotherDownedMemberCountsAsAContact(t *testing.T) {
+	for _, c := range []struct {
+		title    string
+		heard    time.Duration // the last heartbeat of y
+		reported time.Duration // when y reports x; 0: never
+		removal  time.Duration
+	}{
+		{"both were cut off together", 500 * ms, 0, 9 * sec},
+		{"the other member ran until the decision", 8500 * ms, 0, 8500*ms + stopsWithin},
+		{"the other member lost the link with the survivors", 8500 * ms, 4 * sec, 9 * sec},
+		{"the other member lost the link later", 8500 * ms, 8 * sec, 5*sec + stopsWithin},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			n := newBench(a)
+			n.heard[x], n.heard[y] = start.Add(500*ms), start.Add(c.heard)
+			n.others = []membership.Member{{Node: y, Status: membership.Up, UpNumber: 4}}
+			reports := [][2]membership.Node{{a, x}}
+			n.see(4*sec, membership.Up, reports...)
+			if c.reported > 0 {
+				reports = append(reports, [2]membership.Node{y, x})
+				n.see(c.reported, membership.Up, reports...)
+			}
+			n.others[0].Status = membership.Down
+			n.see(9*sec, membership.Down, reports...)
+			n.step(9*sec, Report{From: b, Subject: x})
+			if c.removal > 9*sec {
+				n.step(c.removal-ms, Tick{})
+				require.True(t, n.retains(x))
+				n.step(c.removal, Tick{})
+			}
+			require.False(t, n.retains(x))
+		})
+	}
+}
+
+func TestAContactOutlastsTheRemovalOfTheOtherMember(t *testing.T) {
+	n := newBench(b)
+	n.heard[y], n.others = start.Add(8*sec), []membership.Member{{Node: y, Status: membership.Down, UpNumber: 4}}
+	n.see(9*sec, membership.Down, [2]membership.Node{b, x})
+	n.heard, n.others = nil, nil
+	n.see(10*sec, membership.Down, [2]membership.Node{b, x})
+	n.step(11*sec, Query{a, x})
+	require.Equal(t, []Send{{a, Report{From: b, Subject: x, Heard: true, Silence: 3 * sec}}}, n.sent)
+}
+
+func TestALeaderThatJoinedLateWaitsForTheLastContact(t *testing.T) {
+	const heard = 4500 * ms
+	for _, c := range []struct {
+		title    string
+		first    membership.Status
+		at, down time.Duration
+	}{
+		{"after the first link broke", membership.Up, 8 * sec, 9 * sec},
+		{"after the decision", membership.Down, 14 * sec, 14 * sec},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			n := newcomer(a)
+			n.see(c.at, c.first, [2]membership.Node{b, x})
+			n.see(c.down, membership.Down, [2]membership.Node{b, x})
+			n.step(c.down, Report{From: b, Subject: x, Heard: true, Silence: c.down - heard})
+			require.True(t, n.retains(x))
+			require.Equal(t, start.Add(heard+stopsWithin), n.Next())
+		})
+	}
+}
+
 func TestAMemberWithoutBrokenLinksIsNotRetained(t *testing.T) {
 	n := newBench(a)
-	n.heard = start.Add(sec)
+	require.True(t, n.retains(x), "a report and the decision may arrive together")
+	n.heard[x] = start.Add(sec)
 	n.see(sec, membership.Down)
 	require.False(t, n.retains(x))
 	require.Empty(t, n.sent)
@@ -153,7 +228,7 @@ func TestAConfirmationEndsTheWait(t *testing.T) {
 
 func TestAMemberReportsToTheLeader(t *testing.T) {
 	n := newBench(b)
-	n.heard = start.Add(8 * sec)
+	n.heard[x] = start.Add(8 * sec)
 	n.see(4*sec, membership.Up, [2]membership.Node{b, x})
 	n.see(9*sec, membership.Down, [2]membership.Node{b, x})
 	require.Empty(t, n.sent, "only the leader asks")
