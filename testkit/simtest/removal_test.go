@@ -39,6 +39,53 @@ func TestTheLastLinksBreakJustBeforeTheDecision(t *testing.T) {
 	})
 }
 
+// The victim has one broken link, which the strategy would settle in its favor. The victim loses its other links at the
+// moment when an operator downs it, so its own wait only begins after the removal margin.
+func TestADownedNodeThatExpectsToWinIsNotReplacedWhileItRuns(t *testing.T) {
+	for _, c := range []struct {
+		title    string
+		with     []int // the members that are downed just before the victim
+		newcomer bool  // the node with the lowest address joins after the decision
+	}{
+		{title: "the leader asks the other members"},
+		{title: "its last contacts are downed too", with: []int{2, 3}},
+		{title: "a new member becomes the leader", newcomer: true},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			simtest.Run(t, 2, func(w *simtest.World) {
+				all := formed(w, 5)
+				first, victim, judge := all[0], all[1], all[4]
+				self := victim.Cluster().Self()
+				w.Until("the first node has left", time.Minute, w.Stop(first))
+				w.Until("the others go on", time.Minute, w.AllUp(all[1:]...))
+				w.Partition(w.Side(victim), w.Side(judge))
+				w.Run(6 * time.Second)
+				w.Partition(w.Side(victim), w.Side(first, all[2], all[3]))
+				judge.Go(func() {
+					for _, i := range append(c.with, 1) {
+						require.NoError(w.T(), judge.Cluster().Down(all[i].Addr()))
+					}
+				})
+				w.Run(4 * time.Second)
+				require.False(w.T(), victim.Cluster().Ended().IsOpen(), "the victim outlives the margin")
+				if c.newcomer {
+					w.Restart(first)
+					w.Until("the first node is back", 3*time.Second, simtest.That(func() bool {
+						leader, _ := judge.Cluster().State().Leader()
+						return leader.Addr == first.Addr()
+					}))
+				}
+				w.Until("the victim is removed", 8*time.Second, simtest.That(func() bool { return statusAt(judge, self) == membership.Removed }))
+				w.Heal()
+				if !c.newcomer {
+					w.Restart(first)
+				}
+				w.Until("all up again", time.Minute, w.AllUp(all...))
+			})
+		})
+	}
+}
+
 func TestOneBrokenLinkDoesNotDelayTheRemoval(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		all := formed(w, 5)

@@ -21,9 +21,24 @@ var removal = area{
 		breaks: "a downed member is removed before its own wait is over",
 	}, {
 		name: "delays-after-a-crash", file: "cluster/internal/removal/downed.go",
-		old:    `if d.heardAt.After(d.brokenAt.Add(-g.Pause)) {`,
-		new:    `if !d.heardAt.IsZero() {`,
+		old:    `!d.heardAt.After(d.brokenAt.Add(-g.Pause)) {`,
+		new:    `d.heardAt.IsZero() {`,
 		breaks: "a crashed member that an operator has downed stays for ten seconds",
+	}, {
+		name: "newcomer-dates-old-reports", file: "cluster/internal/removal/downed.go",
+		old:    `if d.brokenAt.After(g.joinedAt) && `,
+		new:    `if `,
+		breaks: "a leader that has just joined takes links that broke one after another for a clean partition",
+	}, {
+		name: "newcomer-relies-on-its-margin", file: "cluster/internal/removal/downed.go",
+		old:    `if now.After(g.joinedAt) {`,
+		new:    `if !now.IsZero() {`,
+		breaks: "a leader that has just joined removes a running member when the margin of the other members is over",
+	}, {
+		name: "ignores-downed-contacts", file: "cluster/internal/removal/guard.go",
+		old:    `d != nil && d.indirectAt.After(at) {`,
+		new:    `d != nil && false {`,
+		breaks: "a member is replaced while it runs, because its last contact was downed with it",
 	}, {
 		name: "unseen-reports-restart-the-wait", file: "cluster/downing/resolver.go",
 		old:    `slices.ContainsFunc(r.seen.survivors, v.Seen) {`,
