@@ -108,7 +108,9 @@ type Cluster struct {
 	self   membership.Node
 	daemon actor.PID
 	audit  *audit.Audit
-	links  crossingLinks
+	// lastReceipt confirms the last messages of a downed node; nil for other nodes. The daemon sets the field before it stops.
+	lastReceipt *actor.Latch
+	links       crossingLinks
 
 	contacts *contacts
 	counters counters

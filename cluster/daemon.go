@@ -441,7 +441,7 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	logEvent(ctx, event)
 	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
 	if reason == membership.Downed {
-		d.remover.announceStop(d.core.View())
+		d.c.lastReceipt = d.remover.announceStop(d.core.View())
 	}
 	d.c.ended.Open()
 	d.c.settled.Open()

@@ -43,8 +43,8 @@
 //   - If you run something that may exist only once in the cluster, subscribe, and stop that work
 //     when [membership.Ended] arrives.
 //   - Restart processes that exit, or let a [Runner] restart the node within the process.
-//   - Exit a process only after its system has stopped: by then, its last messages, such
-//     as "my side goes down", have been sent.
+//   - Exit a process only after its system has stopped. By then, the members that a downed node monitors and
+//     can reach have read its last messages, such as "my side goes down", or half a second has passed.
 //
 // # Tour
 //

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
@@ -62,7 +63,9 @@ func (c *Cluster) addLeaveTasks() error {
 			// its mailbox would become dead letters.
 			err := c.sys.Wait(ctx, &c.silent)
 			c.sys.StopActor(c.daemon)
-			return errors.Join(err, c.sys.Wait(ctx, &c.stopped))
+			err = errors.Join(err, c.sys.Wait(ctx, &c.stopped))
+			c.awaitLastReceipt(ctx)
+			return err
 		}},
 	} {
 		add := (*actor.System).AddStopTask
@@ -82,6 +85,18 @@ func (c *Cluster) addLeaveTasks() error {
 		}
 	}
 	return nil
+}
+
+// lastReceiptWithin is how long a downed node waits for the receipt of its last messages. Only a link that has
+// broken without being noticed yet takes that long.
+const lastReceiptWithin = 500 * time.Millisecond
+
+// awaitLastReceipt waits until the members have read that this node is down. A process may exit as soon as its last
+// actor has stopped, which is before the goodbye of remoting. Without either message, the removal of the node is delayed.
+func (c *Cluster) awaitLastReceipt(ctx context.Context) {
+	if c.stopped.IsOpen() && c.lastReceipt != nil {
+		await.Within(ctx, c.sys, c.lastReceipt, lastReceiptWithin)
+	}
 }
 
 // flush waits until the others have read what this node has sent, because they close its connections when they

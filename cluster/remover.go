@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/removal"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // remover drives the guard that delays the removal of downed members; see package removal. It runs on the turn of
@@ -60,12 +61,17 @@ func (r remover) next() time.Time {
 	return r.guard.Next()
 }
 
-// announceStop tells the members that receive this node's heartbeats that this node knows of its end.
-func (r remover) announceStop(v membership.View) {
-	if r.guard == nil {
-		return
-	}
+// announceStop tells the members that receive this node's heartbeats that this node knows of its end. It returns the
+// receipt for this node's last messages to the members that it can reach.
+func (r remover) announceStop(v membership.View) *actor.Latch {
+	var reachable []string
 	for _, n := range membership.HeartbeatTargets(v, r.c.cfg.Heartbeat.MonitoredBy) {
-		r.c.refTo(n, daemonPath).Tell(removal.Report{From: r.c.self, Subject: r.c.self, Stopping: true})
+		if r.guard != nil {
+			r.c.refTo(n, daemonPath).Tell(removal.Report{From: r.c.self, Subject: r.c.self, Stopping: true})
+		}
+		if v.Reachability().Status(v.Self, n) == membership.Reachable {
+			reachable = append(reachable, n.Addr)
+		}
 	}
+	return transit.ControlReceipt(r.c.sys, reachable)
 }

@@ -43,6 +43,17 @@ func (r *endpoint) Flush(ctx context.Context) error {
 	return nil
 }
 
+// controlReceipts is the system's transit.ControlReceipts.
+func (r *endpoint) controlReceipts(addrs []string) *actor.Latch {
+	var each []*actor.Latch
+	for _, addr := range addrs {
+		if p := r.known(addr); p != nil {
+			each = append(each, p.controlReceipt())
+		}
+	}
+	return allOf(each)
+}
+
 // progressOf returns a counter that changes while any of the peers takes user messages, or awaited system messages.
 func progressOf(peers []*peer) func() uint64 {
 	return func() (n uint64) {

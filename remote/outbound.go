@@ -51,6 +51,7 @@ type outbound struct {
 
 	stream queue.Stream
 	rest   unwritten
+	over   actor.Latch // the stream has ended
 
 	// Only the runner of the peer touches the rest.
 	to      uint64 // the incarnation that the stream led to once it was open
@@ -241,7 +242,7 @@ func (o *outbound) pong(a *assoc.Association, now time.Time) {
 	o.pongs++
 	pongs, last := o.pongs, o.pongs == o.lastPong
 	o.mu.Unlock()
-	if o.kind.CarriesMessages() {
+	if o.kind != proto.LaneProbe {
 		o.box.lanes[o.kind].Answered(&o.stream, pongs)
 	}
 	if last {

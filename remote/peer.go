@@ -300,6 +300,7 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 // had a connection, and forgets it.
 func (p *peer) streamEnded(o *outbound) {
 	o.settle()
+	o.over.Open()
 	p.live = slices.DeleteFunc(p.live, func(l *outbound) bool { return l == o })
 	p.node.alive.end()
 }

@@ -29,6 +29,23 @@ func (p *peer) receipts() *actor.Latch {
 	return allOf(each)
 }
 
+// controlReceipt returns a latch that opens when the control messages sent to the peer so far were read, or the
+// current control connection has ended. The latch doesn't wait for another connection.
+func (p *peer) controlReceipt() *actor.Latch {
+	settled := &actor.Latch{}
+	p.post(func(*assoc.Association, time.Time) {
+		o := p.streams[proto.LaneControl]
+		if o == nil {
+			settled.Open()
+			return
+		}
+		settle := func() { settled.Open() }
+		o.over.Notify(settle)
+		allOf([]*actor.Latch{p.receipt(proto.LaneControl, false)}).Notify(settle)
+	})
+	return settled
+}
+
 // stopsReceipt returns a latch that opens when the peer has the stops that have waited for the window, or is gone.
 func (p *peer) stopsReceipt() *actor.Latch {
 	arrived := &actor.Latch{}

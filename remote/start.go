@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/release"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -61,6 +62,7 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	}
 	r.listener = listener
 	_, _ = actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return r.lifelines, nil }) // the function can't fail
+	_, _ = actor.Extension(sys, func(*actor.System) (transit.ControlReceipts, error) { return r.controlReceipts, nil })
 	r.closed.Notify(releaseKeys)
 	r.plaintext = !secure && isExposed(listener.Addr())
 	r.log().Info().Str("addr", addr).Str("bound", listener.Addr()).Uint64("uid", r.self.UID).Msg("remoting started" + protection(secure, len(cfg.Secrets) > 0))

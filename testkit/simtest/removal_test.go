@@ -1,17 +1,14 @@
 package simtest_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -89,16 +86,49 @@ func TestADownedNodeThatExpectsToWinIsNotReplacedWhileItRuns(t *testing.T) {
 func TestOneBrokenLinkDoesNotDelayTheRemoval(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		all := formed(w, 5)
-		self, sys := all[4].Cluster().Self(), all[4].System()
-		// A process that exits in the instant of its decision may lose its confirmation, and its removal then waits.
-		require.NoError(w.T(), sys.OnStop(actor.PhaseBeforeServiceUnbind, "take a moment", func(ctx context.Context) error {
-			return await.Sleep(ctx, sys, 50*time.Millisecond)
-		}))
+		self := all[4].Cluster().Self()
 		w.Partition(all[1:2], all[4:])
 		w.Until("the victim is removed", 9500*time.Millisecond, simtest.That(func() bool { return statusAt(all[0], self) == membership.Removed }))
 		w.Heal()
 		w.Until("all up again", time.Minute, w.AllUp(all...))
 	})
+}
+
+func TestADownedNodeWaitsForTheReceiptOfItsLastMessages(t *testing.T) {
+	const distance = 50 * time.Millisecond
+	for _, c := range []struct {
+		title       string
+		fault       func(w *simtest.World, victim *simtest.Node, rest []*simtest.Node)
+		least, most time.Duration
+	}{
+		{"a round trip if the members answer", func(w *simtest.World, victim *simtest.Node, rest []*simtest.Node) {
+			w.Distance(w.Side(victim), rest, distance)
+			victim.Go(func() { require.NoError(w.T(), victim.Cluster().Down(victim.Addr())) })
+		}, distance, 400 * time.Millisecond},
+		{"half a second if a link has just broken", func(w *simtest.World, victim *simtest.Node, rest []*simtest.Node) {
+			w.Partition(w.Side(victim), rest[:1])
+			victim.Go(func() { require.NoError(w.T(), victim.Cluster().Down(victim.Addr())) })
+		}, 500 * time.Millisecond, 600 * time.Millisecond},
+		{"not at all after a partition", func(w *simtest.World, victim *simtest.Node, rest []*simtest.Node) {
+			w.Partition(w.Side(victim), rest)
+		}, 0, distance},
+	} {
+		t.Run(c.title, func(t *testing.T) {
+			simtest.Run(t, 2, func(w *simtest.World) {
+				all := formed(w, 3)
+				victim := all[2]
+				var endedAt, stoppedAt time.Duration
+				victim.Cluster().Ended().Notify(func() { endedAt = w.Elapsed() })
+				victim.System().Stopped().Notify(func() { stoppedAt = w.Elapsed() })
+				c.fault(w, victim, all[:2])
+				w.Until("the victim has stopped", 15*time.Second, simtest.That(func() bool { return stoppedAt > 0 }))
+				require.GreaterOrEqual(w.T(), stoppedAt-endedAt, c.least)
+				require.Less(w.T(), stoppedAt-endedAt, c.most)
+				w.Heal()
+				w.Until("all up again", time.Minute, w.AllUp(all...))
+			})
+		})
+	}
 }
 
 // A node monitors only some members, so it discovers a partition of a large cluster in several rounds.

@@ -9,4 +9,4 @@
 //   - A phase doesn't end before its tasks of [AddStopTask] have returned, however short the budget is.
 package transit
 
-// Reading order: limits.go, await.go, task.go.
+// Reading order: limits.go, await.go, task.go, control.go.

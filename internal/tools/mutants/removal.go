@@ -40,6 +40,12 @@ var removal = area{
 		new:    `d != nil && false {`,
 		breaks: "a member is replaced while it runs, because its last contact was downed with it",
 	}, {
+		name: "exits-before-the-receipt", file: "cluster/leave.go",
+		old:    `c.awaitLastReceipt(ctx)`,
+		new:    `_ = c.awaitLastReceipt`,
+		checks: []check{removalSim},
+		breaks: "a downed process exits before its confirmation is written, so its removal waits ten seconds",
+	}, {
 		name: "unseen-reports-restart-the-wait", file: "cluster/downing/resolver.go",
 		old:    `slices.ContainsFunc(r.seen.survivors, v.Seen) {`,
 		new:    `len(v.Members()) > 0 {`,
