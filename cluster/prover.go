@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -29,7 +28,7 @@ func newProver(c *Cluster, proven func(*actor.Context, membership.Node)) (*prove
 		return p, nil
 	}
 	var err error
-	if p.lifelines, err = keeperOf(c.sys); err != nil {
+	if p.lifelines, err = ended.Lifelines(c.sys); err != nil {
 		return nil, err
 	}
 	p.lifelines.Enable()
@@ -93,9 +92,4 @@ func (p *prover) next() time.Time {
 		return time.Time{}
 	}
 	return p.tally.Next()
-}
-
-// keeperOf returns the keeper that remoting has registered.
-func keeperOf(sys *actor.System) (lifeline.Keeper, error) {
-	return actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
 }

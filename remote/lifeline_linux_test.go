@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -34,7 +35,7 @@ const (
 )
 
 func keeperOf(n *node) lifeline.Keeper {
-	k, err := actor.Extension(n.sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errTest })
+	k, err := ended.Lifelines(n.sys)
 	require.NoError(n.t, err)
 	return k
 }

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -26,6 +25,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/dbusage"
 	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/internal/local/retention"
 	"github.com/troupe-go/troupe/internal/ops/cgroup"
 	"github.com/troupe-go/troupe/management/internal/health"
@@ -169,7 +169,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 }
 
 func lifelinesOf(sys *actor.System) []lifeline.Report {
-	keeper, err := actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
+	keeper, err := ended.Lifelines(sys)
 	if err != nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -65,7 +66,7 @@ func (m *monitored) boot(n *simtest.Node) (err error) {
 	if m.remotes[n], err = startRemote(n); err != nil {
 		return err
 	}
-	m.keepers[n], err = actor.Extension(n.System(), func(*actor.System) (lifeline.Keeper, error) { return nil, errors.New("no keeper") })
+	m.keepers[n], err = ended.Lifelines(n.System())
 	if err != nil {
 		return err
 	}
