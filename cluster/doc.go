@@ -14,8 +14,11 @@
 //   - A node that crashes or is cut off is marked unreachable after about four seconds.
 //     Unless [Config.Downing] says otherwise, the side with the majority declares the
 //     rest dead after five more seconds, and those nodes stop themselves.
-//   - A node that may still be running isn't removed before it must have stopped itself, even if its links broke
-//     one after another. That needs a strategy other than downing.Off, and no member of release 0.5.
+//   - The work of a node that the strategy has downed starts elsewhere only when that node must have stopped itself,
+//     even if its links broke one after another. That assumes that no process is paused, that the members answer the
+//     leader within a second, and that no member is of release 0.5. A node that loses all links at once and is downed
+//     early gets only the removal margin. Under downing.LeaseMajority, so does a side whose own links keep breaking.
+//     docs/concepts/split-brain.md lists these cases.
 //   - With [Config.ProofOfDeath], a member whose process has ended is removed at once, if the strategy would down no
 //     other member. Silence, a reset and a refused connection are never proof.
 //   - A node that leaves or is declared dead ([Cluster.Ended]) first tells its
