@@ -141,7 +141,7 @@ func (q *Queue[T]) discard(i int, reason actor.DropReason, after *effects[T]) {
 	q.removeAt(i, after)
 }
 
-// removeAt removes an entry near the front, and frees its room.
+// removeAt removes an entry, and frees its room. The shorter side closes the gap: an evicted entry may lie behind a long backlog.
 func (q *Queue[T]) removeAt(i int, after *effects[T]) {
 	e := &q.entries[i]
 	if q.cfg.Room != nil {
@@ -149,9 +149,13 @@ func (q *Queue[T]) removeAt(i int, after *effects[T]) {
 	}
 	q.account.Release(q.bytesOf(e), e.bytes)
 	q.count(e, -1)
-	copy(q.entries[1:i+1], q.entries[:i])
-	q.entries[0] = entry[T]{}
-	q.entries = q.entries[1:]
+	if i > len(q.entries)/2 {
+		q.entries = slices.Delete(q.entries, i, i+1)
+	} else {
+		copy(q.entries[1:i+1], q.entries[:i])
+		q.entries[0] = entry[T]{}
+		q.entries = q.entries[1:]
+	}
 	q.shrunk(after)
 }
 
