@@ -109,11 +109,14 @@ func (ps *Peers) Review() {
 func (ps *Peers) StopHolding() (changed bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	changed, ps.stopped = !ps.stopped, true
+	if ps.stopped {
+		return false
+	}
+	ps.stopped = true
 	for _, p := range ps.all {
 		ps.judge(p)
 	}
-	return changed
+	return true
 }
 
 // judge updates a peer. The caller holds the lock.

@@ -30,11 +30,13 @@ func (t *Table) Suspect(set suspicion.Set) {
 	}
 }
 
-// StopHolding leaves the held messages to their connections, because this node can't wait for their hosts any longer.
+// StopHolding leaves the held messages to their connections, because this node can't wait for their hosts any longer. Nothing is
+// held afterwards, so further calls do nothing.
 func (t *Table) StopHolding() {
-	if t.failing.peers.StopHolding() {
-		t.Review()
+	if !t.failing.peers.StopHolding() {
+		return
 	}
+	t.Review()
 	for i := range t.routes {
 		t.settle(&t.routes[i], func(*failover.Peer) bool { return true })
 	}
