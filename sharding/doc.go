@@ -16,6 +16,8 @@
 //     are lost.
 //   - Messages for a host whose connection has broken, or that has been silent for about a second, wait on the sender's node, and
 //     reach that host or its successor in order. They have at least the room of the connection's buffer, outside [Config].BufferMax.
+//     They become dead letters if the connection is still stalled when the host answers, and are left to the connection after
+//     remote.Config.DeliverBy.
 //     An ask that times out while it waits on its own node is never sent, and is "not done".
 //   - A read-only ask (see actor.RequestTraits) whose host fails is sent again, ahead of the waiting messages, and so may be
 //     handled twice. So is a command with an id, with troupe.EntityConfig.ResendCommands.

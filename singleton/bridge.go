@@ -21,6 +21,7 @@ type bridge struct {
 	replaced bool               // the host has changed since kept was last examined
 	portions []failover.Portion // of the messages that have been held since the buffer was last empty
 	full     bool               // later messages wait by the rules of BufferMax
+	settles  bool               // messages go to the host although it is suspected; see proxy.settle
 }
 
 // peerOf returns the peer of the current host, or nil for the zero node.
@@ -36,7 +37,7 @@ func (b *bridge) peerOf(host membership.Node) *failover.Peer {
 
 // send sends a message to the manager of another node. Its results are those of a forward.Target.
 func (b *bridge) send(manager actor.PID, host *failover.Peer, e envelope) (retry *actor.Latch, err error) {
-	if host.IsHeld() {
+	if host.IsHeld() && !b.settles {
 		return nil, forward.ErrHold
 	}
 	var kept *failover.Kept[envelope]
@@ -69,7 +70,7 @@ func (b *bridge) hold(buffer *forward.Queue[envelope], host *failover.Peer, e en
 			buffer.Inherit(earlier)
 		}
 	}
-	buffer.Inherit(e)
+	buffer.InheritUncounted(e)
 	return true
 }
 

@@ -154,6 +154,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		}
 	case core.Pause:
 		m.pausedAt = now
+		m.proxy.settle(ctx, msg.From)
 		m.core.Message(now, msg)
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
 		m.core.Message(now, msg)

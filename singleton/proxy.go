@@ -3,6 +3,7 @@ package singleton
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -85,6 +86,14 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 	if p.core.Roster.SelfEnded() {
 		refuse(ctx, p.name, e, errNodeEnded)
 		return
+	}
+	if host := p.peer(); host.IsHeld() {
+		var encodable bool
+		e.msg, encodable = failover.Copy(ctx.System(), e.msg)
+		if !encodable { // the connection refuses the message with the cause
+			_ = managerAt(ctx.System(), host.Node, p.name).TellFrom(e.wrapped(asCarried), e.from)
+			return
+		}
 	}
 	e.admitted, e.ticket = true, access.System(ctx.System()).Asks.Withhold(e.from)
 	if p.bridge.hold(p.buffer, p.peer(), e) {
@@ -224,6 +233,22 @@ func (p *proxy) reviewHost(ctx *actor.Context, update func()) {
 	if p.peer().IsHeld() != wasHeld {
 		p.flush(ctx)
 	}
+}
+
+// settle sends a suspected host its held messages, ahead of the answer to its pause, if no successor may get them: this node
+// stops, or knows no other host that stays.
+func (p *proxy) settle(ctx *actor.Context, pausing membership.Node) {
+	host := p.peer()
+	if !host.IsHeld() || host.Node != pausing {
+		return
+	}
+	stays := func(h membership.Member) bool { return h.Node != pausing && h.Status.IsUp() && !h.Status.Closing() }
+	if !ctx.System().Stopping() && slices.ContainsFunc(p.core.Roster.Hosts(), stays) {
+		return
+	}
+	p.bridge.settles = true
+	p.flush(ctx)
+	p.bridge.settles = false
 }
 
 // flushTo passes the buffered messages to the instance on this node, for as long as take returns true.

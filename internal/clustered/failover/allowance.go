@@ -7,8 +7,8 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -18,6 +18,8 @@ const (
 	frameMin = 8
 	// compressionMax limits the credit for compression, because a held message takes its full size in memory.
 	compressionMax = 16
+	// messageOverhead is about the memory that a held message takes besides its contents, in bytes.
+	messageOverhead = 200
 )
 
 // Allowance is the room for the held messages of one peer. Without holding, those messages would wait in the connection, so
@@ -28,6 +30,7 @@ type Allowance struct {
 	connection *remote.Config
 
 	ordinary, asks, large atomic.Int64 // bytes; asks are those beyond the bound of ordinary
+	memory                atomic.Int64 // bytes that all those messages take on the heap
 
 	mu      sync.Mutex
 	senders backpressure.Waiters
@@ -62,13 +65,20 @@ func (a *Allowance) wake() {
 type Portion struct {
 	owner *Allowance
 	of    *atomic.Int64
-	bytes int64
+	size
+}
+
+// size is what a held message takes, in bytes.
+type size struct {
+	frame  int64 // at most the size of the message's frame
+	memory int64
 }
 
 // Release frees the room. Further calls do nothing.
 func (p *Portion) Release() {
 	if p.of != nil {
-		p.of.Add(-p.bytes)
+		p.of.Add(-p.frame)
+		p.owner.memory.Add(-p.memory)
 		p.of = nil
 		p.owner.wake()
 	}
@@ -77,35 +87,43 @@ func (p *Portion) Release() {
 // Take makes room for a message, and reports whether the message fits. address is the size of what names the receiver.
 func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Portion, fits bool) {
 	c := a.connection
-	size := a.sizeOf(msg) + int64(address)
 	buffered := 2 * int64(c.BufferMax) // a connection has a full buffer, and writes the previous one
-	if size > int64(c.FrameMax) {
-		return a.take(&a.large, size, int64(c.LargeBufferMax))
+	if a.memory.Load() > buffered && access.System(a.sys).Account.IsExhausted() {
+		return Portion{}, false
 	}
-	p, fits := a.take(&a.ordinary, size, buffered)
+	s, known := a.sizeOf(msg, address)
+	if !known {
+		return Portion{}, false
+	}
+	if s.frame > int64(c.FrameMax) {
+		return a.take(&a.large, s, int64(c.LargeBufferMax))
+	}
+	p, fits := a.take(&a.ordinary, s, buffered)
 	if _, isAsk := actor.AskDeadline(from); !fits && isAsk {
-		return a.take(&a.asks, size, buffered/4)
+		return a.take(&a.asks, s, buffered/4)
 	}
 	return p, fits
 }
 
-func (a *Allowance) take(used *atomic.Int64, size, most int64) (_ Portion, fits bool) {
-	if used.Add(size) > most {
-		used.Add(-size)
+func (a *Allowance) take(used *atomic.Int64, s size, most int64) (_ Portion, fits bool) {
+	if used.Add(s.frame) > most {
+		used.Add(-s.frame)
 		return Portion{}, false
 	}
-	return Portion{a, used, size}, true
+	a.memory.Add(s.memory)
+	return Portion{a, used, s}, true
 }
 
-// sizeOf returns at most the size of a message's frame. A message that can't be encoded is dropped when it is sent.
-func (a *Allowance) sizeOf(msg any) (size int64) {
-	size = frameMin
-	defer contain.Panic(func(*actor.PanicError) {})
+// sizeOf measures a message by encoding the message.
+func (a *Allowance) sizeOf(msg any, address int) (_ size, known bool) {
 	plain, _ := wire.Split(msg)
-	body, _ := a.sys.Registry().Append(a.sys.Scope(), nil, plain)
-	n := len(body)
-	if from := a.connection.CompressFrom; from > 0 && n >= from {
-		n = max(min(n, len(s2.Encode(nil, body))), n/compressionMax)
+	body, err := a.sys.Registry().Append(a.sys.Scope(), nil, plain)
+	if err != nil {
+		return size{}, false
 	}
-	return size + int64(n)
+	sent := len(body)
+	if from := a.connection.CompressFrom; from > 0 && sent >= from {
+		sent = max(min(sent, len(s2.Encode(nil, body))), sent/compressionMax)
+	}
+	return size{frame: int64(frameMin + address + sent), memory: int64(messageOverhead + address + len(body))}, true
 }

@@ -5,7 +5,8 @@
 // # Guarantees
 //
 //   - An allowance takes at least as many messages as the buffers of the connection to the peer would, unless those
-//     messages compress to less than a sixteenth.
+//     messages compress to less than a sixteenth, or the heap is exhausted. In an exhausted heap, an allowance still takes
+//     messages until those need as much memory as the connection's buffers.
 //   - Only the outcome of a request's latest attempt reaches the asker. Once an earlier attempt may have had an effect,
 //     no error of the ask is "not done".
 //   - A request is repeated only if its host was suspected, or is gone. A command is repeated only if that host was known
@@ -13,4 +14,4 @@
 //   - A keeper retains nothing of an ask that has ended.
 package failover
 
-// Reading order: commands.go, allowance.go, peers.go, keeper.go.
+// Reading order: commands.go, copy.go, allowance.go, peers.go, keeper.go.

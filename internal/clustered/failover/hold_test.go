@@ -3,6 +3,7 @@ package failover_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,8 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/router"
 )
@@ -260,5 +263,49 @@ func TestMessagesHeldForALeavingHost(t *testing.T) {
 				return len(w.handledAt("b:1"))+len(w.handledAt("d:1")) == 100
 			})
 		})
+	})
+}
+
+// A host's request to pause can arrive before the heartbeat that ends its suspicion.
+func TestASingletonWithoutASuccessorGetsTheHeldMessages(t *testing.T) {
+	hold := func(w *world) {
+		w.sender.clerk.PID().Tell(suspicion.Set{w.hostOf(w.sender.clerk).Self()}) // no heartbeat ends this suspicion
+		tell(w.sender.clerk, 1, 100)
+		require.Empty(w.t, w.handledAt("b:1"))
+	}
+	t.Run("the last host leaves", func(t *testing.T) {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.start()
+			w.Stop(w.hosts[2].Cluster)
+			w.Stop(w.hosts[1].Cluster)
+			hold(w)
+			w.Stop(w.hosts[0].Cluster)
+			require.Equal(t, numbers(1, 100), w.handledAt("b:1"))
+		})
+	})
+	t.Run("the sender's node stops too", func(t *testing.T) {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.start()
+			hold(w)
+			w.sender.System().BeginStop("the test")
+			w.Stop(w.hosts[0].Cluster)
+			require.Equal(t, numbers(1, 100), w.handledAt("b:1"))
+		})
+	})
+}
+
+func TestHeldMessagesTakeNoRoomFromMailboxes(t *testing.T) {
+	const limit = 1 << 20
+	prepare := func(w *world) { w.Configure = func(c *clustertest.Config) { c.System.MailboxBytes = limit } }
+	withBothRefs(t, prepare, func(t *testing.T, w *world, ref actor.Ref[request], host *node) {
+		w.fail(host, freeze)
+		for range 200 {
+			ref.Tell(request{Padding: make([]byte, 10<<10)})
+			synctest.Wait()
+		}
+		used := access.System(w.sender.System()).Account.Used()
+		w.Heal(host.Cluster)
+		require.Zero(t, w.sender.System().Dropped(actor.DropOverBudget))
+		require.Less(t, used, int64(limit/10))
 	})
 }

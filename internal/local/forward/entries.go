@@ -11,16 +11,29 @@ import (
 // Prepend puts messages ahead of all waiting messages, except one that the target is getting. The node has accepted the
 // messages before, so no bound refuses them; with a Config.Room, the caller has reserved their room. Inherited messages
 // count towards Config.Max from now on.
-func (q *Queue[T]) Prepend(older ...T) { q.insert(older, false) }
+func (q *Queue[T]) Prepend(older ...T) { q.insert(q.newEntries(older), false) }
 
 // Inherit is Prepend for a backlog that arrives message by message: m goes behind the earlier inherited messages. Inherited
 // messages don't count towards Config.Max, and aren't evicted.
-func (q *Queue[T]) Inherit(m T) { q.insert([]T{m}, true) }
+func (q *Queue[T]) Inherit(m T) { q.insert([]entry[T]{q.newEntry(m)}, true) }
 
-func (q *Queue[T]) insert(messages []T, inherited bool) {
-	older := make([]entry[T], len(messages))
+// InheritUncounted is Inherit for a message whose bytes the owner bounds. Those bytes take no room from the node's mailboxes.
+func (q *Queue[T]) InheritUncounted(m T) {
+	e := q.newEntry(m)
+	e.bytes = 0
+	q.insert([]entry[T]{e}, true)
+}
+
+func (q *Queue[T]) newEntries(messages []T) []entry[T] {
+	entries := make([]entry[T], len(messages))
 	for i, m := range messages {
-		older[i] = q.newEntry(m)
+		entries[i] = q.newEntry(m)
+	}
+	return entries
+}
+
+func (q *Queue[T]) insert(older []entry[T], inherited bool) {
+	for i := range older {
 		older[i].inherited = inherited
 	}
 	var after effects[T]

@@ -39,6 +39,16 @@ var bridging = area{
 		new:    "if false {",
 		breaks: "a leaving node sends its held messages to a dead host",
 	}, {
+		name: "holds-the-senders-slice", file: "internal/clustered/failover/copy.go",
+		old:    "return carried.On(decoded), true",
+		new:    "return carried.On([]any{plain, decoded}[0]), true",
+		breaks: "a sender that reuses a slice changes its held messages",
+	}, {
+		name: "pauses-before-held-messages", file: "singleton/proxy.go",
+		old:    "p.bridge.settles = true",
+		new:    "p.bridge.settles = false",
+		breaks: "the last instance of a singleton stops without its held messages",
+	}, {
 		name: "keys-leave-a-suspect", file: "internal/local/workpool/hosts.go",
 		old:    "case h.suspected && !byKey:",
 		new:    "case h.suspected:",

@@ -42,6 +42,7 @@ type Message struct {
 	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
 	bulk      bool             // it has been buffered, and its sender has waited for room or would have
 	extra     bool             // it is an ask that waits beyond BufferMax
+	copying   copying          // whether Msg still belongs to the sender
 	charge    *overload.Charge // while it is buffered
 	share     *share           // while it is in the buffer of a route
 	wait      *wait            // nil unless it is an ask that has waited in the buffer of a route, or has been held for a suspected host
@@ -67,6 +68,16 @@ func (m Message) ticket() *askstate.Ticket {
 func (m Message) wasHeld() bool { return m.wait != nil && m.wait.held }
 
 func (m Message) repeatsCommand() bool { return m.wait != nil && m.wait.repeats == failover.Command }
+
+// copy returns the message to hold for a suspected host; see [failover.Copy].
+func (m Message) copy(sys *actor.System) Message {
+	msg, encodable := failover.Copy(sys, m.Msg)
+	m.Msg, m.copying = msg, copied
+	if !encodable {
+		m.copying = unencodable
+	}
+	return m
+}
 
 // isPlain reports whether the message goes into its entity's mailbox as it is.
 func (m Message) isPlain() bool {

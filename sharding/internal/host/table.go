@@ -338,11 +338,8 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 		r.mu.Unlock()
 		return t.drop(m, actor.DropStopped)
 	}
-	if r.bridge.room.holds && !t.isRegistered(m.Msg) {
-		return t.forwardUnlocked(r, m) // the connection refuses the message with the cause
-	}
 	if r.queue.Len() > 0 || r.bridge.room.holds {
-		return t.forwardPaced(shard, m)
+		return t.forwardLater(shard, m, at)
 	}
 	// The sender of a message from another node can't wait, so the message does.
 	passing := m.hops > 0
@@ -356,6 +353,19 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 	if !r.open || r.local != nil {
 		r.mu.Unlock()
 		return t.deliverTo(shard, nil, m, at)
+	}
+	return t.forwardPaced(shard, m)
+}
+
+// forwardLater sends a message along an open route whose messages wait. The caller holds the lock, and forwardLater releases it.
+func (t *Table) forwardLater(shard uint32, m Message, at **record) error {
+	r := &t.routes[shard]
+	switch {
+	case r.bridge.room.allowance != nil && m.copying == uncopied:
+		r.mu.Unlock() // a ref in the message may lead to this route
+		return t.deliverTo(shard, nil, m.copy(t.sys), at)
+	case m.copying == unencodable:
+		return t.forwardUnlocked(r, m) // the connection refuses the message with the cause
 	}
 	return t.forwardPaced(shard, m)
 }
@@ -374,8 +384,11 @@ func (t *Table) forwardUnlocked(r *route, m Message) error {
 
 // forwardAsk is Forward for a message with a sender. The route keeps an ask of this node if its request is safe to repeat.
 func (t *Table) forwardAsk(r *route, peer *failover.Peer, inbox actor.PID, m Message) error {
+	if m.hops > 0 {
+		return t.Forward(inbox, m)
+	}
 	kind := t.failing.commands.KindOf(m.Msg)
-	if kind == failover.Unsafe || m.hops > 0 {
+	if kind == failover.Unsafe {
 		return t.Forward(inbox, m)
 	}
 	kept := r.bridge.kept.Keep(Message{ID: m.ID, Msg: m.Msg, From: m.From, Origin: m.Origin, sender: m.sender}, kind, m.From, peer)

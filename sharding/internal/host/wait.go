@@ -12,3 +12,12 @@ type wait struct {
 	held    bool          // it has been accepted outside BufferMax
 	repeats failover.Kind // Unsafe unless the message was sent before
 }
+
+// copying is the result of [Message.copy].
+type copying uint8
+
+const (
+	uncopied copying = iota
+	copied
+	unencodable
+)
