@@ -1,0 +1,27 @@
+package persistence
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/local/relay"
+)
+
+func TestFeedsDoNotEvictThePositionsOfDurableMessages(t *testing.T) {
+	at := outbox.Offset{Commit: 1<<63 - 1, Index: 7}
+	p := append(offsetPositions("log", at), logPosition{log: senderLog})
+	for i := range positionsMax + 10 {
+		p = p.merge(positions{{fmt.Sprint("feed", i), relay.Position{}}})
+	}
+	p = readPositions(p.record())
+
+	require.Len(t, p, positionsMax)
+	require.False(t, p.includes("feed0", relay.Position{}))
+	require.True(t, p.hasSent())
+	require.True(t, p.includesOffset("log", at))
+	require.False(t, p.includesOffset("log", outbox.Offset{Commit: at.Commit, Index: 8}))
+	require.False(t, p.includesOffset("other", outbox.Offset{Commit: 1}))
+}
