@@ -27,6 +27,8 @@ var (
 	persistenceTests = check{"./persistence", time.Minute}
 	sagaTests        = check{"./saga", time.Minute}
 	feedTests        = check{"./feed", time.Minute}
+	courierCore      = check{"./internal/clustered/courier/internal/core", time.Minute}
+	courierTests     = check{"./internal/clustered/courier -sim.budget=1s", 3 * time.Minute}
 	streamTests      = check{"./stream", time.Minute}
 	sqliteTests      = check{"./persistence/sqlite", 2 * time.Minute}
 	postgresTests    = check{"./persistence/postgres", 2 * time.Minute}

@@ -1,0 +1,77 @@
+package main
+
+const (
+	courierDir     = "internal/clustered/courier/"
+	courierCoreDir = courierDir + "internal/core/"
+)
+
+var outbox = area{
+	name:   "outbox",
+	checks: []check{courierCore, courierTests},
+	mutants: []mutant{{
+		name: "decides-a-message-again", file: "persistence/positions.go",
+		old:    "return !at.After(last)",
+		new:    "return last.After(at)",
+		breaks: "the last message takes effect twice",
+	}, {
+		name: "forgets-a-decision-without-events", file: "persistence/pipeline.go",
+		old:    "case c.stores() || c.durable:\n\t\te.commit(ctx, &write{command: *c})",
+		new:    "case c.stores() || c.refuses:\n\t\te.commit(ctx, &write{command: *c})\n\tcase c.durable:\n\t\te.reply(ctx, c)",
+		breaks: "a message that had no effect is decided again, in a later state",
+	}, {
+		name: "drops-the-refusal", file: "persistence/receiving.go",
+		old:    "c.refuses = cause != nil",
+		new:    "c.refuses = false",
+		breaks: "the sender never learns of a refusal",
+	}, {
+		name: "a-message-hides-the-state", file: "persistence/build.go",
+		old:    "if len(events) == 0 && e.states.exists {",
+		new:    "if false {",
+		breaks: "a durable state is lost behind the records of messages",
+	}, {
+		name: "deletion-mixes-two-offsets", file: "persistence/confirmed.go",
+		old:    ".latest(f.known).merge(current)",
+		new:    ".latest(f.known).latest(current)",
+		breaks: "a deleted receiver skips messages",
+	}, {
+		name: "undeclared-node-deletes-messages", file: "persistence/recover.go",
+		old:    "if r.positions.hasSent() {",
+		new:    "if false {",
+		breaks: "a node without the outbox deletes pending messages",
+	}, {
+		name: "deletion-waits-only-for-the-read", file: courierDir + "operate.go",
+		old:    "case d.core.Needs(m.ID, m.Seq):",
+		new:    "case false:",
+		breaks: "a crash of the courier loses a message whose record was deleted",
+	}, {
+		name: "former-courier-reads-on", file: courierDir + "instance.go",
+		old:    "if len(messages) > 0 {",
+		new:    "if false {",
+		breaks: "a message overtakes one that the successor has parked",
+	}, {
+		name: "compaction-drops-the-listings", file: courierDir + "ledger.go",
+		old:    "slices.Chunk(listings, recordsMax)",
+		new:    "slices.Chunk(listings[:0], recordsMax)",
+		breaks: "a successor doesn't find parked messages",
+	}, {
+		name: "saves-past-pending-messages", file: courierCoreDir + "saving.go",
+		old:    "return e.before",
+		new:    "return e.message.Offset",
+		breaks: "a crash of the courier loses a message",
+	}, {
+		name: "parks-before-the-listing", file: courierCoreDir + "parking.go",
+		old:    "\tl.listing = enlisting\n",
+		new:    "\tl.listing = enlisting\n\tc.release(l, l.entries[0].message.Offset)\n",
+		breaks: "a message leaves the window before a successor could find it",
+	}, {
+		name: "memory-overtakes-parked-messages", file: courierCoreDir + "core.go",
+		old:    "if l.hasParked() || len(l.entries) == 0 { //",
+		new:    "if len(l.entries) == 0 { //",
+		breaks: "a receiver skips its parked messages",
+	}, {
+		name: "never-parks-a-large-lane", file: courierCoreDir + "parking.go",
+		old:    "if c.fills(len(l.entries), l.bytes, 4) {",
+		new:    "if false {",
+		breaks: "a stuck receiver delays the others",
+	}},
+}
