@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -54,7 +55,7 @@ func (s *scribe) writing(p *process, id string, text func() string) *entry {
 
 // appending records an append, with its events decoded.
 func (s *scribe) appending(p *process, id string, events []persistence.Event) *entry {
-	if strings.HasPrefix(id, rememberedPrefix) || len(events) == 0 { // an empty append verifies the owner
+	if strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || len(events) == 0 { // an empty append verifies the owner
 		return nil
 	}
 	return s.writing(p, id, func() string {
@@ -68,6 +69,11 @@ func (s *scribe) appending(p *process, id string, events []persistence.Event) *e
 
 // decoded describes an event, or returns its name if p can't decode it.
 func decoded(p *process, e persistence.Event) string {
+	if e.Name == persistence.HandledName && slices.Contains(e.Tags, outbox.Tag) {
+		if m, err := outbox.DecodeMessage(e.Payload); err == nil {
+			return describeMessage(p, m)
+		}
+	}
 	if p.sys != nil {
 		reg := p.sys.Registry()
 		if v, err := reg.Decode(codec.Scope{Registry: reg}, e.Name, e.Payload); err == nil {
@@ -77,9 +83,21 @@ func decoded(p *process, e persistence.Event) string {
 	return e.Name
 }
 
+// describeMessage describes the record of a durable message.
+func describeMessage(p *process, m outbox.Message) string {
+	if m.Purpose == outbox.Dead {
+		return fmt.Sprintf("the refusal of %s from %v (%s)", m.Command.Name, m.To, m.Reason)
+	}
+	command := decoded(p, persistence.Event{Name: m.Command.Name, Payload: m.Command.Payload})
+	if m.Purpose == outbox.Returned {
+		return fmt.Sprintf("the refusal %s for %v (%s)", command, m.To, m.Reason)
+	}
+	return fmt.Sprintf("the message %s for %v", command, m.To)
+}
+
 // claimed records that an entity recovers in p.
 func (s *scribe) claimed(p *process, id string, highest uint64) {
-	if !s.w.chronicle.detailed || strings.HasPrefix(id, rememberedPrefix) {
+	if !s.w.chronicle.detailed || strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) {
 		return
 	}
 	e := s.starting[instanceKey{p, id}]
