@@ -26,6 +26,8 @@
 //     stored with its events.
 //   - A reminder that an effect sets or cancels ([Effect.Remind]) changes if and only if the
 //     effect's events are stored.
+//   - A durable message ([Effect.Send]) exists if and only if the effect's events are stored. Its receiver stores exactly one
+//     decision about it, and gets the messages of one sender in order. No deletion loses a message, unless the actor runs on release 0.5.
 //   - Snapshots are only an optimization. A damaged or unreadable snapshot is skipped, and events
 //     are deleted only when a stored snapshot contains them.
 //   - A release destroys no stored field that its types lack. A durable state keeps such a field with the struct
@@ -78,10 +80,11 @@ package persistence
 
 // Reading order:
 //
-//   - what programs use: behaviour.go, effect.go, reminders.go, config.go, errors.go;
+//   - what programs use: behaviour.go, effect.go, reminders.go, outbox.go, config.go, errors.go;
 //   - from the program's types to code that is compiled once: eventsourced.go, plan.go;
 //   - the actor: pipeline.go, which has the stages and their invariants, build.go, append.go, entity.go, storage.go;
 //   - its parts: outcome.go, deduplication.go, positions.go, confirmed.go, reminder_set.go, snapshotting.go, archive.go, state.go;
+//   - durable messages: sending.go, receiving.go, senders.go;
 //   - recovery and deletion: recover.go, replay.go, tail.go, erase.go, retention.go, unknown.go, adapter.go, timeout.go, deadline.go,
 //     permits.go;
 //   - stores: event.go, head.go, journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go,
