@@ -40,7 +40,7 @@ var (
 	crashSim     = scenarios(5, "TestACrashIsKnownAndDecidedInTime|TestAKilledNodeComesBackAsAnother|TestShortPausesHarmNobody|TestASleeperDoesNotGoOnFromThePast|TestAFlappingLink|TestAFirewallForgetsConnections")
 	sleeperSim   = scenarios(60, "TestASleeperDoesNotGoOnFromThePast")
 	cutSim       = scenarios(5, "TestWhoSurvivesACut|TestHalvesAndThirds|TestABridge|TestTheLeaseDecides|TestNothingRunsTwiceUnderCleanPartitions")
-	removalSim   = scenarios(2, "TestTheLastLinksBreakJustBeforeTheDecision|TestADownedNodeThatExpectsToWin|TestADownedNodeWaitsForTheReceipt|TestOneBrokenLinkDoesNotDelayTheRemoval|TestAnIsolatedNodeOfALargeClusterStopsInTime")
+	removalSim   = scenarios(2, "TestTheLastLinksBreakJustBeforeTheDecision|TestADownedNodeThatExpectsToWinIsNotReplacedWhileItRuns|TestADownedNodeWaitsForTheReceiptOfItsLastMessages|TestOneBrokenLinkDoesNotDelayTheRemoval|TestAnIsolatedNodeOfALargeClusterStopsInTime")
 	leaseSim     = scenarios(5, "TestTheLeaseDecides|TestAMinorityGoesOnWithTheLease|TestTheLeaseInChaos|TestALeaseDoesNotLookAtTheWall")
 	singletonSim = scenarios(5, "TestNumbersOfASingletonOnlyIncrease|TestEverythingIsBackSoonAfterACrash|TestNothingRunsTwiceUnderCleanPartitions")
 	shardingSim  = scenarios(10, "TestShardedPersistentEntitiesSurviveChaos|TestARollingRestartUnderLoad|TestUsersMistakesBreakNoPromise|TestLeasedEntitiesGiveWayToTheirSuccessors")
