@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -15,8 +16,9 @@ import (
 
 // attempt is a task that is running.
 type attempt struct {
-	retry Retry
-	abort actor.Latch // ends the context of the task
+	retry  Retry
+	abort  actor.Latch // ends the context of the task
+	queued atomic.Bool // it has no permit yet
 	// cause is why the saga is to be compensated unless the attempt succeeds; see [entity.interrupt].
 	cause      error
 	cancellers []actor.PID // wait to learn whether their cancellation has taken effect
@@ -53,6 +55,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 	if e.overtime {
 		a.cause = ErrDeadline
 	}
+	a.queued.Store(t.limited && e.limiter.most > 0)
 	e.failing.attempting(e.id, ctx.Now().Add(t.timeout))
 	actor.Go(ctx, func(c context.Context) (result, error) {
 		defer e.local.exclude(e.sys, e.id)()
@@ -64,6 +67,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 				return result{err: err, harmless: true}, nil
 			}
 			defer e.limiter.release()
+			a.queued.Store(false)
 		}
 		if c.Err() != nil {
 			return result{err: context.Cause(c), harmless: true}, nil
@@ -112,6 +116,17 @@ func (e *entity) interrupt(cause error) bool {
 	}
 	e.attempt.cause = cmp.Or(e.attempt.cause, cause)
 	e.attempt.abort.Open()
+	return true
+}
+
+// extendDeadline lets the repetition of a last step that may have succeeded keep its place in the queue for permits, and reports
+// whether that is the case. Otherwise a backlog after a crash would compensate sagas that have completed.
+func (e *entity) extendDeadline() bool {
+	a := e.attempt
+	if a == nil || !a.queued.Load() || !e.doubt || !e.mayHaveCompleted() {
+		return false
+	}
+	e.overtime, a.cause = true, cmp.Or(a.cause, error(ErrDeadline))
 	return true
 }
 

@@ -307,6 +307,61 @@ func TestQueuedStepsMoveWithoutLosingAttemptsOrPermits(t *testing.T) {
 	})
 }
 
+func TestALastStepInDoubtIsRepeatedAfterTheDeadline(t *testing.T) {
+	for name, between := range map[string]func(w *world, cfg saga.Config[trip]){
+		"in the queue": func(*world, saga.Config[trip]) {},
+		"after a parking": func(w *world, cfg saga.Config[trip]) {
+			cfg.Steps = cfg.Steps[:1]
+			n := w.Start("a:1")[0]
+			s := startAs(w, n, cfg)
+			w.awaitStatus(s.Type, "1", saga.Parked)
+			w.awaitStatus(s.Type, "2", saga.Parked)
+			w.Stop(n)
+			time.Sleep(time.Hour)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				pay, n, ids := w.action("pay"), w.Start("a:1")[0], []string{"1", "2"}
+				pay.Compensate, pay.Next, pay.Timeout = nil, saga.End, time.Hour
+				cfg := saga.Config[trip]{Steps: []step{w.action("flight"), pay}, Deadline: 2 * time.Minute}
+				s := startAs(w, n, cfg)
+				for _, id := range ids {
+					w.hang(id + "/pay")
+					require.NoError(t, s.Begin(t.Context(), id, trip{}))
+					w.awaitCall(id, "pay")
+					w.when(id+"/pay", func(context.Context, saga.Call) error { time.Sleep(3 * time.Minute); return nil })
+				}
+				w.Stop(n)
+				between(w, cfg)
+				cfg.MaxConcurrentSteps = 1
+				s = w.aloneWith(cfg)
+				for _, id := range ids {
+					_, err := s.Wait(t.Context(), id)
+					require.NoError(t, err)
+				}
+			})
+		})
+	}
+}
+
+func TestALinearSagaStoresNothingAboutBranches(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		unused, final := w.action("hotel"), w.final()
+		unused.Inactive, unused.Next, final.Inactive = true, saga.End, true
+		s := w.aloneWith(saga.Config[trip]{Steps: []step{w.action("car"), unused}, Finally: final, MaxVisits: 5, MaxConcurrentSteps: 1})
+		_, err := s.Run(t.Context(), "1", trip{})
+		require.NoError(t, err)
+		var stored []persistence.Event
+		for e, err := range w.journal.Replay(t.Context(), "saga-trip/1", 1, persistence.SeqMax) {
+			require.NoError(t, err)
+			require.NotRegexp(t, "route|path-|mirror|conditional|next|visit|certain", string(e.Payload))
+			stored = append(stored, e)
+		}
+		require.Len(t, stored, 2)
+	})
+}
+
 func TestBranchesAreCheckedAtTheStart(t *testing.T) {
 	type config = saga.Config[trip]
 	w := &world{}

@@ -231,7 +231,7 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	step := e.step()
 	switch {
 	case e.abortable() && due(e.deadline, now) && !e.overtime:
-		if e.interrupt(ErrDeadline) {
+		if e.extendDeadline() || e.interrupt(ErrDeadline) {
 			return nil
 		}
 		return e.abort(ErrDeadline)

@@ -79,6 +79,11 @@ var saga = area{
 		new:    `c.events != nil &&`,
 		breaks: "after a write in doubt, the result of one visit is stored for the next visit too",
 	}, {
+		name: "deadline-ends-a-queued-repetition", file: "saga/attempt.go",
+		old:    `if a == nil || !a.queued.Load() ||`,
+		new:    `if a == nil || a.queued.Load() ||`,
+		breaks: "a backlog after a crash compensates a saga whose irreversible last step has succeeded",
+	}, {
 		name: "cancelled-attempt-keeps-its-place", file: "saga/limiter.go",
 		old:    `l.queue.Remove(place)`,
 		new:    `l.queue.MoveToBack(place)`,
