@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +19,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/e2e/drill"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence/postgres"
@@ -137,16 +135,4 @@ func (b bank) awaitTransfers(staff *tellers, more int64) {
 	b.Await("more transfers are answered", func() bool { return staff.transfers.Load() >= want })
 }
 
-// complete waits until the cluster consists of the running processes, and only then starts the missing processes. Otherwise the next
-// kill could cost the cluster its majority.
-func (b bank) complete() {
-	drill.Until(b.T, patience, "the cluster is complete", func() error {
-		running, members := slices.DeleteFunc(b.ByAge(), b.HasEnded), b.front.cl.Members()
-		agrees := len(members) == len(running)+1 && len(b.front.cl.Unreachable()) == 0 &&
-			!slices.ContainsFunc(members, func(m membership.Member) bool { return m.Status != membership.Up })
-		if agrees {
-			b.RestartEnded()
-		}
-		return drill.Unless(agrees && len(running) == len(b.ByAge()), fmt.Sprint(members))
-	})
-}
+func (b bank) complete() { b.CompleteCluster(b.front.cl) }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -95,5 +97,19 @@ func (s *Supervisor) AwaitFor(limit time.Duration, what string, holds func() boo
 		s.RestartEnded()
 		held = holds()
 		return Unless(held, "the condition never held")
+	})
+}
+
+// CompleteCluster waits until a cluster consists of the test's own member and the running processes, and only then starts the missing
+// processes. Otherwise the next kill could cost the cluster its majority.
+func (s *Supervisor) CompleteCluster(own *cluster.Cluster) {
+	Until(s.T, s.Patience, "the cluster is complete", func() error {
+		running, members := slices.DeleteFunc(s.ByAge(), s.HasEnded), own.Members()
+		agrees := len(members) == len(running)+1 && len(own.Unreachable()) == 0 &&
+			!slices.ContainsFunc(members, func(m membership.Member) bool { return m.Status != membership.Up })
+		if agrees {
+			s.RestartEnded()
+		}
+		return Unless(agrees && len(running) == len(s.ByAge()), fmt.Sprint(members))
 	})
 }
