@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills failover mutants stops refs overload scaling matrix connections drill flaws drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills transfers failover mutants stops refs overload scaling matrix connections drill flaws drills kafka bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -67,6 +67,9 @@ campaign: ## 60 kills, 60 pauses and 60 partitions of real processes (20 minutes
 
 kills: ## kill the processes of a bank 60 times under load, and check every account; the same on PostgreSQL (30 minutes; KILLS=60)
 	go test -timeout 2h ./e2e/bank -run '^TestKills' -v -drill.kills $(or $(KILLS),60) -drill.seed $(or $(SEED),0)
+
+transfers: ## kill processes 60 times while accounts transfer money with durable messages, and check every transfer (5 minutes; KILLS=60)
+	go test -count=1 -timeout 1h ./e2e/transfers -v -drill.kills $(or $(KILLS),60) -drill.seed $(or $(SEED),0)
 
 failover: ## measure the gap of 60 kills with proof of death, and check that no other fault counts as proof (5 minutes; KILLS=60)
 	TROUPE_TEST_LIMITS=1 go test -count=1 -timeout 1h ./e2e/bank -run '^TestProofOfDeath$$' -v -failover.kills $(or $(KILLS),60) -drill.seed $(or $(SEED),0)

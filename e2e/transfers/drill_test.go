@@ -1,0 +1,198 @@
+// The drill moves money with durable messages alone, while it kills the processes that keep the accounts and run the couriers. Then
+// it checks that each transfer was credited or refunded exactly once, and in order. Read account_test.go first.
+package transfers_test
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence/postgres"
+	"github.com/troupe-go/troupe/testkit"
+	"github.com/troupe-go/troupe/testkit/multinode"
+)
+
+var kills = flag.Int("drill.kills", 2, "how many processes are killed")
+
+const (
+	betweenKills = 300 // transfers
+	patience     = 3 * time.Minute
+)
+
+func TestMain(m *testing.M) {
+	multinode.Main(pgtest.Tests{M: m}, func() { log.Fatal(keep(os.Args[1], os.Args[2])) })
+}
+
+// open starts a node. Proof of death keeps the drill short.
+func open(c cluster.Config, backend troupe.Backend, log *slog.Logger) (*troupe.Node, accounts, error) {
+	sys, err := actor.NewSystem("bank", actor.Config{Logger: log})
+	if err != nil {
+		return nil, nil, err
+	}
+	seeds := c.Seeds
+	c.Listen, c.Seeds, c.JoinLater, c.ProofOfDeath = "127.0.0.1:0", nil, true, true
+	cl, err := cluster.Open(sys, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	all := accounts{}
+	n, err := troupe.Attach(cl, backend, troupe.Settings{}, all.setup)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(seeds) == 0 {
+		seeds = []string{cl.Self().Addr}
+	}
+	return n, all, cl.JoinSeeds(seeds...)
+}
+
+// keep hosts accounts until this node is out of the cluster.
+func keep(seed, database string) error {
+	store, err := postgres.Open(context.Background(), database, postgres.Config{})
+	if err != nil {
+		return err
+	}
+	n, _, err := open(cluster.Config{Seeds: []string{seed}, Roles: []string{roleAccounts}}, troupe.Backend{Store: store}, slog.Default())
+	if err != nil {
+		return err
+	}
+	<-n.Cluster().Done()
+	return errors.Join(n.Cluster().Err(), n.Stop(context.Background()))
+}
+
+// bank is the test's own node, which has no accounts, and the processes that keep the accounts.
+type bank struct {
+	*drill.Supervisor
+	accounts
+	payers, payees []address
+	answered       atomic.Int64 // transfers
+}
+
+func TestTransfersKeepTheSumOfMoney(t *testing.T) {
+	database := pgtest.Database(t)
+	front, all, err := open(cluster.Config{}, troupe.Backend{}, testkit.Slog(t))
+	require.NoError(t, err)
+	b := &bank{accounts: all, Supervisor: &drill.Supervisor{
+		T: t, Kit: multinode.New(t, multinode.Config{}), Patience: patience, Poll: 10 * time.Millisecond,
+		Program: func(string) multinode.Program { return multinode.Self(front.Cluster().Self().Addr, database) },
+	}}
+	for i := range 20 {
+		b.payers = append(b.payers, address{accountTypes[i%2], fmt.Sprint(i)})
+	}
+	b.payees = append(slices.Clone(b.payers), stuck)
+	for _, keeper := range []string{"a", "b", "c"} {
+		b.Start(keeper)
+	}
+	defer func() { require.NoError(t, front.Stop(context.Background())) }() // while the keepers run
+	complete := func() { b.CompleteCluster(front.Cluster()) }
+	complete()
+
+	b.underLoad(func() {
+		kill := drill.Fault{Name: "kill", Times: *kills, Inject: func(e *drill.Episode) func() {
+			b.Kit.Kill(e.Victim)
+			return complete
+		}}
+		drill.Schedule{Nodes: b.ByAge(), Faults: []drill.Fault{kill}, Before: b.awaitTransfers}.Run(t)
+		b.awaitTransfers()
+	})
+	b.settle("the transfers between healthy accounts are settled", b.payers)
+	drill.Until(t, patience, "the stuck account is repaired", func() error {
+		_, err := actor.Ask(t.Context(), b.ref(stuck), repair{})
+		return err
+	})
+	b.audit(b.settle("all transfers are settled", b.payees))
+	b.requireRetention(database)
+}
+
+// underLoad makes transfers while faults runs. A transfer without an answer may or may not have happened.
+func (b *bank) underLoad(faults func()) {
+	working, stop := context.WithCancel(b.T.Context())
+	var tellers sync.WaitGroup
+	defer tellers.Wait()
+	defer stop()
+	for range 4 {
+		tellers.Go(func() {
+			pace := time.NewTicker(10 * time.Millisecond)
+			defer pace.Stop()
+			for ; working.Err() == nil; <-pace.C {
+				t := transfer{To: b.payees[rand.IntN(len(b.payees))], Cents: 1 + rand.IntN(100)}
+				if _, err := actor.Ask(b.T.Context(), b.ref(b.payers[rand.IntN(len(b.payers))]), t); err == nil {
+					b.answered.Add(1)
+				}
+			}
+		})
+	}
+	faults()
+}
+
+func (b *bank) awaitTransfers() {
+	want := b.answered.Load() + betweenKills
+	b.Await("more transfers are answered", func() bool { return b.answered.Load() >= want })
+}
+
+// settle waits until each transfer to some accounts has one outcome, and returns all accounts.
+func (b *bank) settle(what string, payees []address) map[address]account {
+	read := map[address]account{}
+	drill.Until(b.T, patience, what, func() (err error) {
+		for _, a := range b.payees {
+			if read[a], err = actor.Ask(b.T.Context(), b.ref(a), inspect{}); err != nil {
+				return err
+			}
+		}
+		for _, from := range b.payers {
+			for _, to := range payees {
+				out, in := read[from].Partners[to.String()], read[to].Partners[from.String()]
+				if out.Sent != out.Refunded+in.Credited {
+					return fmt.Errorf("%v has sent %d transfers to %v; %d are refunded, and %d credited", from, out.Sent, to, out.Refunded, in.Credited)
+				}
+			}
+		}
+		return nil
+	})
+	return read
+}
+
+func (b *bank) audit(all map[address]account) {
+	var sum, sent, refunded, delayed int
+	for a, state := range all {
+		require.Zero(b.T, state.Disorder, "credits to %v out of order", a)
+		sum, delayed = sum+state.Cents, delayed+state.Partners[stuck.String()].Sent
+		for _, d := range state.Partners {
+			sent, refunded = sent+d.Sent, refunded+d.Refunded
+		}
+	}
+	require.Zero(b.T, sum)
+	require.GreaterOrEqual(b.T, int64(sent), b.answered.Load())
+	require.Positive(b.T, refunded)
+	require.Positive(b.T, delayed)
+	b.T.Logf("%d transfers, of which %d were refunded and %d went to the stuck account: each has one outcome", sent, refunded, delayed)
+}
+
+// requireRetention checks that the messages haven't held the deletion of events for good.
+func (b *bank) requireRetention(database string) {
+	store, err := postgres.Open(b.T.Context(), database, postgres.Config{})
+	require.NoError(b.T, err)
+	defer func() { require.NoError(b.T, store.Close()) }()
+	drill.Until(b.T, patience, "the first event of an account is deleted", func() error {
+		_, _ = actor.Ask(b.T.Context(), b.ref(b.payers[0]), repair{}) // the next snapshot repeats a deletion that a kill has ended
+		at, err := store.OffsetOf(b.T.Context(), b.payers[0].String(), 1)
+		return errors.Join(err, drill.Unless(at.IsZero(), "it is stored"))
+	})
+}
