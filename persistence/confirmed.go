@@ -208,9 +208,13 @@ func (f *feedPositions) save(ctx *actor.Context, then func()) {
 // collect calls then with the positions of the second persistence id, those in memory, and current. Messages wait meanwhile.
 func (f *feedPositions) collect(ctx *actor.Context, current positions, then func(positions, error)) {
 	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
-		// The known deliveries precede an earlier deletion, so they come first, where trimming begins.
-		oldest := slices.DeleteFunc(slices.Clone(f.known), func(p logPosition) bool { return !p.isDelivery() })
-		all := oldest.latest(last.positions).latest(f.unsaved).latest(f.known).merge(current)
-		then(f.store.cfg.trimDeliveries(all), err)
+		then(f.store.cfg.trimDeliveries(f.surviving(last.positions, current)), err)
 	})
+}
+
+// surviving returns the positions that a deletion keeps. current is newer than all others, and may be the pair of a durable message.
+func (f *feedPositions) surviving(stored, current positions) positions {
+	// The known deliveries precede an earlier deletion, so they come first, where trimming begins.
+	oldest := slices.DeleteFunc(slices.Clone(f.known), func(p logPosition) bool { return !p.isDelivery() })
+	return oldest.latest(stored).latest(f.unsaved).latest(f.known).merge(current)
 }

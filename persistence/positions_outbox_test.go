@@ -25,3 +25,11 @@ func TestFeedsDoNotEvictThePositionsOfDurableMessages(t *testing.T) {
 	require.False(t, p.includesOffset("log", outbox.Offset{Commit: at.Commit, Index: 8}))
 	require.False(t, p.includesOffset("other", outbox.Offset{Commit: 1}))
 }
+
+func TestADeletionKeepsTheWholeOffsetOfItsDurableMessage(t *testing.T) {
+	f := feedPositions{known: offsetPositions("log", outbox.Offset{Commit: 5, Index: 9})}
+	kept := f.surviving(nil, offsetPositions("log", outbox.Offset{Commit: 6, Index: 0}))
+
+	require.True(t, kept.includesOffset("log", outbox.Offset{Commit: 6, Index: 0}))
+	require.False(t, kept.includesOffset("log", outbox.Offset{Commit: 6, Index: 1}))
+}

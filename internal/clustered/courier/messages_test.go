@@ -385,7 +385,6 @@ func TestARepeatedMessageDoesNotRestoreADeletedReceiver(t *testing.T) {
 	converse(t, func(c *conversation, from, to string) {
 		c.command(from, projection.Pause{})
 		c.send(from, to, "receiver", false, "a", "b", "c")
-		// The deletion has a later commit than "c", but a lower index within its append.
 		require.NoError(c.t, c.try(from, "other", say{Then: []forwarding{{to, "receiver", say{Deletes: true}, false}, {to, "receiver", say{Word: "d"}, false}}}))
 		c.command(from, projection.Resume{})
 		c.pass(5 * time.Second)

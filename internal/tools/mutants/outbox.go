@@ -33,6 +33,7 @@ var outbox = area{
 		old:    ".latest(f.known).merge(current)",
 		new:    ".latest(f.known).latest(current)",
 		breaks: "a deleted receiver skips messages",
+		checks: []check{persistenceTests},
 	}, {
 		name: "undeclared-node-deletes-messages", file: "persistence/recover.go",
 		old:    "if r.positions.hasSent() {",
