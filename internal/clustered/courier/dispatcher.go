@@ -58,6 +58,7 @@ type storeFailed struct{ err error }
 
 func (d *dispatcher) PreStart(ctx *actor.Context) error {
 	d.random = ctx.System().Rand("courier " + d.store.cfg.Senders)
+	d.show(ctx)
 	return nil
 }
 

@@ -22,6 +22,9 @@ type Status struct {
 	// messages of stuck receivers.
 	Moving int
 	Lag    time.Duration
+	// LagMax is that of the [Config]. Paused says that an operator has paused the reading.
+	LagMax time.Duration
+	Paused bool
 	// StuckReceivers counts the receivers that fail, are slow or have parked messages. StuckMessages counts their messages, and
 	// StuckFor is the age of the oldest.
 	StuckReceivers int

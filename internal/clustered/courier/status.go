@@ -22,6 +22,7 @@ const (
 type report struct {
 	core.Report    // with at most ListMax lanes
 	senders        string
+	lagMax         time.Duration
 	stuckLanes     int
 	stuckMessages  uint64
 	deadLetters    uint64
@@ -55,7 +56,11 @@ func (d *dispatcher) hide(ctx *actor.Context) {
 }
 
 func (d *dispatcher) report() *report {
-	r := &report{Report: d.core.Report(), senders: d.store.cfg.Senders, deadLetters: d.deadLetters}
+	r := &report{senders: d.store.cfg.Senders, lagMax: d.store.cfg.LagMax, deadLetters: d.deadLetters}
+	if d.core == nil { // the projection reports why the ledger can't be read
+		return r
+	}
+	r.Report = d.core.Report()
 	all := r.Stuck
 	r.Stuck = nil
 	for _, l := range all {
@@ -79,7 +84,7 @@ func (r *report) status(sys *actor.System) Status {
 	now := sys.Clock().Now()
 	s := Status{
 		Senders: r.senders, Moving: r.Moving, Lag: age(now, r.MovingSince), StuckReceivers: r.stuckLanes, StuckMessages: r.stuckMessages,
-		Decided: r.Decided - r.deadLetters, Retries: r.Retries, DeadLetters: r.deadLetters,
+		Decided: r.Decided - r.deadLetters, Retries: r.Retries, DeadLetters: r.deadLetters, LagMax: r.lagMax,
 	}
 	for _, l := range r.Stuck {
 		one := Receiver{Address: l.To, Messages: l.Waiting + l.Parked, Parked: l.Parked, Age: age(now, l.Since), Failures: l.Failures}
@@ -91,7 +96,7 @@ func (r *report) status(sys *actor.System) Status {
 	}
 	for _, reader := range projection.Running(sys) {
 		if reader.Name == Name(r.senders) {
-			s.Lag, s.Trouble = max(s.Lag, reader.Status.Behind), reader.Status.Trouble
+			s.Lag, s.Trouble, s.Paused = max(s.Lag, reader.Status.Behind), reader.Status.Trouble, reader.Status.Paused
 		}
 	}
 	switch {
