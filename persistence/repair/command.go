@@ -9,6 +9,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -146,6 +147,11 @@ func show(ctx context.Context, t *Tool, s Store, args []string, _ bool) error {
 
 // text returns an event as JSON, or its size if it can't be decoded.
 func (t *Tool) text(e persistence.Event) string {
+	if message, ok := outbox.Describe(t.Types.Scope, e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
+		if text, err := json.Marshal(message); err == nil {
+			return string(text)
+		}
+	}
 	if t.Types.Scope.Registry != nil {
 		if events, err := t.Types.Adapters.Decode(t.Types.Scope, e); err == nil {
 			if text, err := json.Marshal(events); err == nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -21,9 +22,16 @@ type Copied struct {
 // the other store, or is damaged in this one. If from is in use meanwhile, a second call copies what
 // is new. The feed positions of each copied id are copied too.
 //
+// The ids of the couriers of durable messages aren't copied, so the copy has no dead letters. Copy fails with
+// persistence.ErrConflict, also in a dry run, while a copied type has undelivered messages, or if the type's courier
+// has already started on the other store and would deliver copied messages again.
+//
 // A damaged event of an id without the prefix ends the order: the remaining events are copied id by id.
 func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copied, error) {
 	c := &copier{from: from, to: to, prefix: prefix, apply: apply, ranges: map[string]*copyRange{}}
+	if err := c.checkMessages(ctx); err != nil {
+		return c.all, err
+	}
 	if err := c.eachID(ctx, c.prepare); err != nil {
 		return c.all, err
 	}
@@ -49,8 +57,16 @@ type copier struct {
 	unordered bool
 }
 
+// selects reports whether an id is copied.
+func (c *copier) selects(id string) bool {
+	return strings.HasPrefix(id, c.prefix) && !outbox.IsOwnID(id)
+}
+
 func (c *copier) eachID(ctx context.Context, f func(ctx context.Context, id string) error) error {
 	for id, err := range ids(ctx, c.from, c.prefix) {
+		if err == nil && !c.selects(id) {
+			continue
+		}
 		if err == nil {
 			err = f(ctx, id)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"strings"
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
@@ -43,7 +42,7 @@ func (c *copier) copyInOrder(ctx context.Context) error {
 			return err
 		}
 		c.after = e.Offset
-		if !strings.HasPrefix(e.PersistenceID, c.prefix) {
+		if !c.selects(e.PersistenceID) {
 			continue
 		}
 		if len(c.ranges) >= rangesMax {

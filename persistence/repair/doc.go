@@ -10,6 +10,7 @@
 //   - Each change is one transaction. After a crash, call the function again.
 //   - [Rebuild] loses nothing that a recovery could use. [Truncate] reports how much it would
 //     delete.
+//   - [Copy] refuses if the copy would lose a durable message, or deliver one again.
 //
 // # Duties
 //
@@ -26,4 +27,4 @@
 // without them whether events can be decoded.
 package repair
 
-// Read verify.go, change.go, copy.go, copy_events.go, command.go.
+// Read verify.go, change.go, copy.go, copy_events.go, copy_messages.go, command.go.

@@ -15,4 +15,4 @@
 // A reader ignores bytes after the fields that it knows.
 package outbox
 
-// Reading order: message.go, progress.go, declaration.go.
+// Reading order: message.go, progress.go, declaration.go, inspect.go.

@@ -72,6 +72,7 @@ var layers = map[string]int{
 	"kafka":                       11,
 	"testkit/troupetest":          11,
 	"internal/testing/drivertest": 11,
+	"internal/testing/outboxtest": 11,
 
 	"cmd":        12,
 	"benchmarks": 12, // they also measure in the simulator
