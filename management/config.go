@@ -43,7 +43,7 @@ type Config struct {
 	// Values lets clients with the token read the values of distributed data, which may include
 	// user data. Default false: only keys with types and sizes are shown. It needs Token.
 	Values bool
-	// Writes enables the API routes that make changes. They cover membership, log levels, projections, feeds, sagas and
+	// Writes enables the API routes that make changes. They cover membership, log levels, projections, feeds, outboxes, sagas and
 	// shard placement, and can stop actors and send messages to actors. Default false.
 	Writes bool
 	// Hosts are the names by which clients reach the node, besides its addresses and

@@ -21,6 +21,7 @@ var archiveFiles = []struct {
 	{"log.json", peerRequest{"/api/v1/log", "limit=1000"}},
 	{"projections.json", peerRequest{"/api/v1/projections", "node=self"}}, // with any node, the answer is about one
 	{"sagas.json", peerRequest{sagasPath, "node=self"}},
+	{"outboxes.json", peerRequest{outboxesPath, "node=self"}},
 	{"members.json", peerRequest{"/cluster/members", ""}},
 	{"events.json", peerRequest{"/api/v1/events", "limit=1000"}},
 	{"figures.json", peerRequest{"/api/v1/figures", ""}},

@@ -47,7 +47,7 @@ func TestDiagnosticsOfAllMembers(t *testing.T) {
 				require.Contains(t, files[folder+"metrics.txt"], "troupe_cluster_ready 1\n")
 			}
 			require.Contains(t, files["c_1/error.txt"], "c:1 has no management with a Token")
-			require.Len(t, files, 2*20+1)
+			require.Len(t, files, 2*21+1)
 			for name, text := range files {
 				require.NotContains(t, text, secret, name)
 				require.NotContains(t, text, token, name)

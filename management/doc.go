@@ -52,8 +52,9 @@ package management
 // Read config.go, server.go, handler.go and routes.go for the path of a request; http.go, form.go,
 // router.go, guard.go, socket.go, stream.go, names.go, ring.go and walker.go for what handlers share; peers.go,
 // askmembers.go and responder.go for forwarding. Then the resources: health.go, liveness.go, findings.go,
-// metric.go, metrics.go, metrics_admission.go, metrics_http.go, exposition.go, members.go, events.go, history.go, nodes.go, shards.go,
+// metric.go, metrics.go, metrics_admission.go, metrics_http.go, metrics_outboxes.go, exposition.go, members.go, events.go, history.go, nodes.go, shards.go,
 // entitypaths.go, entities.go, busiest.go, remembered.go, singletons.go, ddata.go, projections.go, feeds.go,
+// outboxes.go, outboxes_change.go,
 // sagas.go, registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go,
 // actors.go, askcycles.go, deadletters.go, associations.go, settings.go, slowturns.go, runtime.go,
 // profiles.go, diagnostics.go, reports.go, openapi.go, dashboard.go. The dashboard itself begins in

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
@@ -162,6 +163,9 @@ func (h journalHandler) storedEventOf(e persistence.Event) adminapi.StoredEvent 
 	sys := h.sys
 	asStored := (*persistence.Adapters)(nil)
 	events, err := asStored.Decode(sys.Scope(), e)
+	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
+		events = []any{message}
+	}
 	if err == nil && len(events) > 0 { // none for a remembered command
 		b.Event, err = encodeState(events[0])
 	}

@@ -46,6 +46,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofProjections(cl.System())
 	all.ofSagas(cl.System())
 	all.ofFeeds(cl.System())
+	all.ofOutboxes(cl.System())
 	all.ofStreams(cl.System())
 	all.ofHTTP(cl.System())
 	all.ofData(cl.System())

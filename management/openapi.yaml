@@ -374,6 +374,36 @@ paths:
       responses:
         "200": {description: The feed on the partition's node, content: {application/json: {schema: {$ref: "#/components/schemas/Feed"}}}}
         default: {$ref: "#/components/responses/problem"}
+  /api/v1/outboxes:
+    get:
+      summary: The backlog of durable messages by the type of their senders, with the stuck receivers
+      parameters: [{name: node, in: query, description: Limits the request to the couriers on this member, schema: {type: string}}]
+      responses:
+        "200": {description: The outboxes, content: {application/json: {schema: {$ref: "#/components/schemas/Outboxes"}}}}
+        default: {$ref: "#/components/responses/problem"}
+  /api/v1/outboxes/refused:
+    get:
+      summary: The latest dead letters, in the outbox of the type that has refused them
+      parameters: [{$ref: "#/components/parameters/node"}]
+      responses:
+        "200": {description: The dead letters, content: {application/json: {schema: {$ref: "#/components/schemas/MessageQueues"}}}}
+        default: {$ref: "#/components/responses/problem"}
+  /api/v1/outboxes/receivers/{receiver}:
+    parameters:
+      - {name: receiver, in: path, required: true, description: The type and the id, schema: {type: string}, example: account/42}
+      - {name: senders, in: query, description: The type of the senders. A change needs it if the receiver is stuck in several outboxes, schema: {type: string}}
+      - {name: node, in: query, description: Limits the request to the couriers on this member, schema: {type: string}}
+    get:
+      summary: The first durable messages that wait for a receiver, without their content
+      responses:
+        "200": {description: The messages, content: {application/json: {schema: {$ref: "#/components/schemas/MessageQueues"}}}}
+        default: {$ref: "#/components/responses/problem"}
+    put:
+      summary: Retries or rejects the durable messages that wait for a receiver, on whichever node runs their courier
+      requestBody: {$ref: "#/components/requestBodies/outbox"}
+      responses:
+        "200": {description: What has happened, content: {application/json: {schema: {$ref: "#/components/schemas/Message"}}}}
+        default: {$ref: "#/components/responses/problem"}
   /api/v1/sagas:
     get:
       summary: The types of sagas, with the figures of all nodes or of one
@@ -618,6 +648,16 @@ components:
               partition: {type: string, description: The topic and the number of the partition}
               offset: {type: integer, description: "For Skip: the offset of the record"}
           example: {operation: Resume, partition: payments/0}
+    outbox:
+      content:
+        application/x-www-form-urlencoded:
+          schema:
+            type: object
+            required: [operation]
+            properties:
+              operation: {type: string, enum: [Retry, Reject]}
+              through: {type: string, description: "For Reject: first, all, or the offset of the last message. Only a request with an offset is safe to repeat"}
+          example: {operation: Reject, through: first}
     project:
       content:
         application/x-www-form-urlencoded:
@@ -984,6 +1024,64 @@ components:
       required: [feeds, unasked]
       properties:
         feeds: {type: array, items: {$ref: "#/components/schemas/Feed"}}
+        unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
+    Outbox:
+      type: object
+      required: [senders, paused, moving, lagSeconds, stuckReceivers, stuckMessages, stuckSeconds, stuck, decided, retries, deadLetters]
+      properties:
+        senders: {type: string, description: The type of the senders}
+        node: {type: string, description: Where the courier runs; absent if the courier wasn't found}
+        trouble: {type: string, description: Why the courier doesn't work or doesn't answer}
+        paused: {type: boolean}
+        moving: {type: integer, description: Messages that are read and on their way}
+        lagSeconds: {type: number, description: The age of the oldest undecided message whose receiver isn't stuck}
+        stuckReceivers: {type: integer}
+        stuckMessages: {type: integer}
+        stuckSeconds: {type: number, description: The age of the oldest stuck message}
+        stuck: {type: array, description: The 100 receivers with the oldest messages, items: {$ref: "#/components/schemas/StuckReceiver"}}
+        decided: {type: integer, description: Since the courier started on its node}
+        retries: {type: integer}
+        deadLetters: {type: integer, description: Messages without IfRefused that entities of this type have refused}
+    Outboxes:
+      type: object
+      required: [outboxes, unasked]
+      properties:
+        outboxes: {type: array, items: {$ref: "#/components/schemas/Outbox"}}
+        unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
+    StuckReceiver:
+      type: object
+      required: [receiver, messages, parked, ageSeconds, failures]
+      properties:
+        receiver: {type: string, description: The type and the id}
+        messages: {type: integer}
+        parked: {type: integer, description: The messages that have left the courier's memory}
+        ageSeconds: {type: number}
+        failures: {type: integer, description: Consecutive failed attempts}
+        cause: {type: string, description: The error of the last attempt; absent if the receiver is only slow}
+    DurableMessage:
+      type: object
+      required: [from, to, command, time, offset]
+      properties:
+        from: {type: string}
+        to: {type: string}
+        command: {type: string, description: The registered name}
+        time: {type: string, description: "When the message was stored, or refused if it is a dead letter"}
+        offset: {type: string}
+        reason: {type: string, description: The text of the refusal that a dead letter or a returned message reports}
+    MessageQueue:
+      type: object
+      required: [senders, messages]
+      properties:
+        senders: {type: string, description: The type of the senders}
+        node: {type: string, description: Where the courier runs; absent if the courier wasn't found}
+        trouble: {type: string, description: Why the courier doesn't work or doesn't answer}
+        stuck: {$ref: "#/components/schemas/StuckReceiver"}
+        messages: {type: array, description: "At most 100, oldest first", items: {$ref: "#/components/schemas/DurableMessage"}}
+    MessageQueues:
+      type: object
+      required: [queues, unasked]
+      properties:
+        queues: {type: array, items: {$ref: "#/components/schemas/MessageQueue"}}
         unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
     SagaTypes:
       type: object

@@ -26,8 +26,10 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/feed/feedtest"
+	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -204,9 +206,12 @@ func typeOf(v any) string {
 func inShop(t *testing.T, f func(nodes []*node, d *description)) {
 	journal := persistence.NewMemory()
 	inClusterWith(t, management.Config{Token: token, Writes: true, Values: true, Journal: journal}, func(t *testing.T, nodes []*node) {
+		bank, err := outboxtest.Open(nodes[0].cl)
+		require.NoError(t, err)
+		require.NoError(t, receptionist.Start(nodes[1].cl))
 		remembered := persistence.NewMemory()
 		for _, n := range nodes {
-			n.offer()
+			n.offerTill()
 			n.lamps(remembered)
 			n.sys.Publish(actor.CallCycle{Way: "/user/a → /user/b → /user/a"})
 			own, err := lease.New(n.sys, lease.NewMemory(), lease.Settings{Name: "till", Owner: n.cl.Self().String()})
@@ -227,11 +232,12 @@ func inShop(t *testing.T, f func(nodes []*node, d *description)) {
 			_, err = pens.Update(t.Context(), ddata.Local, ddata.Flag.On)
 			require.NoError(t, err)
 		}
-		_, err := actor.Ask(t.Context(), nodes[0].carts.Ref("ada"), add{})
+		_, err = actor.Ask(t.Context(), nodes[0].carts.Ref("ada"), add{})
 		require.NoError(t, err)
 		store(t, nodes[0], journal, "cart/ada", 1, sold{Pens: 3})
 		nodes[1].project(persistence.NewMemory(), "sales", func() error { return nil })
 		startCheckouts(t, nodes...).park(t, "17")
+		require.NoError(t, bank.Pay(t.Context(), "order", "42", -1, outboxtest.Unlucky))
 		payments := feedtest.NewTopic("payments", 1)
 		payments.Append(0, []byte("ada"), nil)
 		_, err = feed.Start(nodes[1].cl, nodes[1].carts, feed.Config[add]{Name: "payments", Source: payments.Source("shop"),
@@ -271,7 +277,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 			maps.Copy(seen, d.seen)
 		})
 	}
-	require.Len(t, changes, 14)
+	require.Len(t, changes, 15)
 	inShop(t, func(_ []*node, d *description) {
 		for name := range d.all["components"].(object)["schemas"].(object) {
 			require.True(t, name == "Unreachable" || name == "Load" || seen["#/components/schemas/"+name], "no answer has a %s", name)

@@ -70,6 +70,7 @@ func (d *dependencies) applicationRoutes() routeTable {
 	remembered, registrations := rememberedHandler{d.cl}, registrationsHandler{d.cl}
 	data, journal, projections := dataHandler{d.sys, d.cfg.Values}, journalHandler{d.sys, d.cfg.Journal}, projectionsHandler{d.cl, d.peers}
 	sagas, feeds := sagasHandler{d.cl, d.peers, d.cfg.Journal != nil}, feedsHandler{d.cl, d.peers}
+	outboxes := outboxesHandler{d.cl, d.peers}
 	return routeTable{
 		{path: "/api/v1/actors", handlers: handlers{get: actors.list}, perNode: true, duration: walkDuration},
 		nodeRoute("/api/v1/actors/", handlers{get: actors.inspect, put: actors.stop}),
@@ -86,6 +87,9 @@ func (d *dependencies) applicationRoutes() routeTable {
 		nodeRoute("/api/v1/projections/", handlers{put: projections.change}),
 		nodeRoute(feedsPath, handlers{get: feeds.list}),
 		nodeRoute(feedsPath+"/", handlers{put: feeds.change}),
+		nodeRoute(outboxesPath, handlers{get: outboxes.list}),
+		nodeRoute(refusedPath, handlers{get: outboxes.refused}),
+		{path: receiversPath, handlers: handlers{get: outboxes.messages, put: outboxes.change}, perNode: true, duration: attemptDuration},
 		nodeRoute(sagasPath, handlers{get: sagas.types}),
 		{path: sagasPath + "/", handlers: handlers{get: sagas.get, put: sagas.change}, perNode: true, duration: sagaDuration},
 		nodeRoute("/api/v1/services", handlers{get: registrations.services}),

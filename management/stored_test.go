@@ -30,6 +30,12 @@ const (
 func (n *node) offer() {
 	n.t.Helper()
 	require.NoError(n.t, clustered.Start(n.cl))
+	n.offerTill()
+}
+
+// offerTill is offer for a node that has the cluster's receptionist.
+func (n *node) offerTill() {
+	n.t.Helper()
 	till := n.spawn("till", parent{})
 	require.NoError(n.t, tills.Register(n.sys, till))
 	require.NoError(n.t, prices.Subscribe(n.sys, actor.Narrow[add](till)))

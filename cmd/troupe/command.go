@@ -68,6 +68,11 @@ func clusterCommands() []command {
 		{"feed list", "", "partitions of all nodes' feeds, with their lag and their trouble", "", feedList},
 		{"feed resume", "NAME PARTITION", "try a stopped partition, such as payments/3, again", "", feedResume},
 		{"feed skip", "NAME PARTITION OFFSET", "give up the record at which a partition has stopped or stalled", "yes", feedSkip},
+		{"outbox list", "", "durable messages that wait, by the type of their senders, and the receivers that are stuck", "", outboxList},
+		{"outbox show", "RECEIVER [ID]", "the first messages that wait for a receiver, such as account/42 or account 42", "senders", outboxShow},
+		{"outbox refused", "", "the latest durable messages without IfRefused that their receivers have refused", "", outboxRefused},
+		{"outbox retry", "RECEIVER [ID]", "send a stuck receiver its next message now, and show the outcome", "senders", outboxRetry},
+		{"outbox reject", "RECEIVER [ID]", "make a stuck receiver refuse its first waiting message, or several, without handling it", "senders through all yes", outboxReject},
 		{"saga types", "", "types of sagas, and how many sagas are parked", "", sagaTypes},
 		{"saga list", "TYPE [STATUS]", "sagas of all nodes; STATUS is running, waiting, compensating, parked, completed or compensated", "after limit", sagaList},
 		{"saga show", "TYPE ID", "one saga, with its state and its latest events", "", sagaShow},
@@ -122,7 +127,8 @@ type options struct {
 	output                              string
 	asAkka                              bool // print what akka-cluster prints
 
-	yes, follow               bool
+	yes, follow, all          bool
+	senders, through          string
 	sort, under, after, level string
 	serviceFlags              string
 	depth, limit, offset      int
@@ -162,6 +168,12 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 			fs.StringVar(&o.level, name, o.level, "lowest `level`: trace, debug, info, warn or error; info by default")
 		case "yes":
 			fs.Var((*setting.BoolFlag)(&o.yes), name, "confirm it")
+		case "all":
+			fs.Var((*setting.BoolFlag)(&o.all), name, "all messages that wait")
+		case "through":
+			fs.StringVar(&o.through, name, o.through, "`offset` of the last message, as troupe outbox show prints it")
+		case "senders":
+			fs.StringVar(&o.senders, name, o.senders, "`type` of the senders, if the messages of several types wait")
 		case "sort":
 			fs.StringVar(&o.sort, name, o.sort, "`figure` to sort by, highest first: waiting, oldest, processed or restarts")
 		case "under":

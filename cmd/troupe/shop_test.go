@@ -74,8 +74,8 @@ func inShop(t *testing.T, f func(t *testing.T, s *shop)) {
 	})
 }
 
-// open starts a node.
-func (s *shop) open(host string, uid uint64) *sharding.Sharding[add] {
+// join starts a node that runs only its management.
+func (s *shop) join(host string, uid uint64, role string) *cluster.Cluster {
 	s.t.Helper()
 	log, reg := testkit.Logger(s.t), codec.NewRegistry()
 	secret, err := remote.NewSecret([]byte("the secret of the shop"))
@@ -85,13 +85,20 @@ func (s *shop) open(host string, uid uint64) *sharding.Sharding[add] {
 	sys, err := runtime.NewSystem("shop", runtime.Config{Logger: &log, Registry: reg, UID: uid, Seed: uid, MessageAges: true})
 	require.NoError(s.t, err)
 	cl, err := cluster.Open(sys, cluster.Config{
-		Listen: host + ":2551", Seeds: []string{"10.0.0.1:2551"}, Roles: []string{"web"}, Downing: downing.Off{}, AppVersion: s.version,
+		Listen: host + ":2551", Seeds: []string{"10.0.0.1:2551"}, Roles: []string{role}, Downing: downing.Off{}, AppVersion: s.version,
 		Remote: remote.Config{Transport: s.net.Node(host + ":2551"), Secrets: []remote.Secret{secret}, Plaintext: true},
 	})
 	require.NoError(s.t, err)
 	s.nodes = append(s.nodes, cl)
 	s.managements[host+":8558"], err = management.Handler(cl, management.Config{Token: token, Writes: true, Values: true, Journal: s.journal})
 	require.NoError(s.t, err)
+	return cl
+}
+
+// open starts a node of the shop.
+func (s *shop) open(host string, uid uint64) *sharding.Sharding[add] {
+	s.t.Helper()
+	cl := s.join(host, uid, "web")
 	carts, err := sharding.Start(cl, sharding.Config[add]{
 		Name: "cart", Shards: 12, RebalanceEvery: time.Hour, PassivateAfter: -1,
 		New: func(*sharding.Entity) runtime.Receiver[add] { return &cart{} },

@@ -118,3 +118,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "steps of the sagas {{ $labels.saga }} on {{ $labels.instance }} ignore their timeout"}
+      - alert: TroupeOutboxStuck
+        expr: troupe_outbox_stuck_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "a receiver of durable messages from {{ $labels.senders }} has been stuck for {{ $value | humanizeDuration }}"}
+      - alert: TroupeOutboxBehind
+        expr: troupe_outbox_lag_seconds > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "durable messages from {{ $labels.senders }} are {{ $value | humanizeDuration }} late"}

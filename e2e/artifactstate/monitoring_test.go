@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/e2e/drill"
 	"github.com/troupe-go/troupe/examples/artifactstate/loadgen"
+	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/management"
@@ -40,7 +41,7 @@ import (
 // projectionName has characters that the format of the metrics has to escape.
 const projectionName = "reads \"1\"\t"
 
-// reader is a node with what the service doesn't use: distributed data, sagas and a projection. It has a
+// reader is a node with what the service doesn't use: distributed data, sagas, outboxes and a projection. It has a
 // cluster of its own, and reads the events of the service.
 type reader struct {
 	metrics string           // where it serves them
@@ -91,6 +92,8 @@ func startReader(t *testing.T, p places) *reader {
 		Name: "refund", Journal: persistence.NewMemory(), Reminders: &reminder.Memory{},
 		Steps: []saga.Step[int]{{Name: "pay", Do: fail, Compensate: fail, Retry: saga.Retry{Attempts: 1}}},
 	})
+	require.NoError(t, err)
+	_, err = outboxtest.Open(cl)
 	require.NoError(t, err)
 	return r
 }
@@ -197,7 +200,7 @@ func (m monitor) awaitAlerts(t *testing.T, what string, wanted func(raised []str
 // sourceOf returns the job that must have data for an expression: the service, unless the
 // expression is about what only the reader has.
 func sourceOf(expr string) string {
-	if strings.Contains(expr, "troupe_projection_") || strings.Contains(expr, "troupe_ddata_") || strings.Contains(expr, "troupe_saga") {
+	if regexp.MustCompile(`troupe_(projection_|ddata_|saga|outbox_)`).MatchString(expr) {
 		return "reader"
 	}
 	return "troupe"

@@ -13,6 +13,7 @@ import * as journal from "./pages/journal.js";
 import * as letters from "./pages/deadletters.js";
 import * as log from "./pages/log.js";
 import * as network from "./pages/network.js";
+import * as outboxes from "./pages/outboxes.js";
 import * as overview from "./pages/overview.js";
 import * as projections from "./pages/projections.js";
 import * as runtime from "./pages/runtime.js";
@@ -22,7 +23,7 @@ import * as shards from "./pages/shards.js";
 import * as signin from "./pages/signin.js";
 import * as timeline from "./pages/timeline.js";
 
-const pages = { overview, busiest, shards, actors, timeline, network, log, letters, services, data, journal, projections, sagas, runtime };
+const pages = { overview, busiest, shards, actors, timeline, network, log, letters, services, data, journal, projections, outboxes, sagas, runtime };
 const bar = document.getElementById("bar");
 const main = document.getElementById("main");
 

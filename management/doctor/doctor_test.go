@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -146,6 +147,9 @@ var violations = map[string]func(f *facts){
 	"projection-stuck":   withProjection(projection.Status{Trouble: "unknown currency"}),
 	"projection-stopped": withProjection(projection.Status{Trouble: "stopped after 3 tries", Stopped: true}),
 	"projection-behind":  withProjection(projection.Status{Behind: time.Hour}),
+	"outbox-failing":     withOutbox(courier.Status{Trouble: "the progress can't be saved", Lag: time.Hour}),
+	"outbox-stuck":       withOutbox(courier.Status{Stuck: []courier.Receiver{{Messages: 1, Age: time.Minute}}}),
+	"outbox-behind":      withOutbox(courier.Status{Lag: 6 * time.Second, LagMax: 5 * time.Second}),
 	"sagas-parked":       func(f *facts) { f.work.parkedSagas = map[string]int{"checkout": 2, "refund": 0} },
 	"sagas-failing":      func(f *facts) { f.work.failingSagas = []string{"checkout (3, last at step charge: refused)"} },
 	"saga-steps-overdue": func(f *facts) { f.work.overdueSteps = map[string]int{"checkout": 1} },
@@ -169,6 +173,10 @@ var violations = map[string]func(f *facts){
 
 func withLifeline(state lifeline.State) func(*facts) {
 	return func(f *facts) { f.lifelines = []lifeline.Report{{Peer: lifeline.Peer{Addr: three[1]}, State: state}} }
+}
+
+func withOutbox(s courier.Status) func(*facts) {
+	return func(f *facts) { f.work.outboxes = []courier.Status{s} }
 }
 
 func withProjection(s projection.Status) func(*facts) {

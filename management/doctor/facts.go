@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/dbusage"
@@ -69,20 +70,21 @@ type process struct {
 
 // work is what the node does. Counts are those of a current or recent episode, see [episode].
 type work struct {
-	unreplicated   string            // a topic or service that is used without the cluster's receptionist
-	waiting, stuck map[string]int    // messages that wait for entities, and shards that can't be stopped, by type
-	mailboxDrops   uint64            // messages lost because mailboxes were full
-	undecodable    uint64            // messages from other nodes
-	duplicates     uint64            // singletons and shards that were found to run twice
-	roles          map[string]string // that singletons need, by their names; a type of entities has one, too
-	unbounded      bool              // nothing limits what waits in all mailboxes
-	remembered     []string          // types of entities that must always run
-	blocked        []string          // actors that haven't returned from a message for long
-	overloaded     []string          // actors whose messages wait for long, with their figures
-	crashing       []string          // actors that fail again and again, with their errors
-	journalErr     string            // why event-sourced actors can't use their store
-	leaseWarning   string            // what maintenance a store of leases needs
-	projections    []projection.Instance
+	unreplicated   string                // a topic or service that is used without the cluster's receptionist
+	waiting, stuck map[string]int        // messages that wait for entities, and shards that can't be stopped, by type
+	mailboxDrops   uint64                // messages lost because mailboxes were full
+	undecodable    uint64                // messages from other nodes
+	duplicates     uint64                // singletons and shards that were found to run twice
+	roles          map[string]string     // that singletons need, by their names; a type of entities has one, too
+	unbounded      bool                  // nothing limits what waits in all mailboxes
+	remembered     []string              // types of entities that must always run
+	blocked        []string              // actors that haven't returned from a message for long
+	overloaded     []string              // actors whose messages wait for long, with their figures
+	crashing       []string              // actors that fail again and again, with their errors
+	journalErr     string                // why event-sourced actors can't use their store
+	leaseWarning   string                // what maintenance a store of leases needs
+	projections    []projection.Instance // without those of couriers
+	outboxes       []courier.Status
 
 	crashesByStore   bool // a store's failure explains all of crashing
 	leasesInDatabase bool // the lease stores that fail are stores of package persistence
@@ -108,8 +110,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
 		self:         cl.Self(), status: view.SelfMember().Status, members: view.Members(), unreachable: view.Unreachable(),
 		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: dbusage.Latest(sys),
-		work: work{roles: map[string]string{}, projections: projection.Running(sys)},
+		work: work{roles: map[string]string{}, outboxes: courier.Running(sys)},
 	}
+	f.work.projections = withoutCouriers(projection.Running(sys), f.work.outboxes)
 	if f.config.ProofOfDeath {
 		f.lifelines = lifelinesOf(sys)
 	}

@@ -69,11 +69,11 @@ type rule struct {
 
 // isSetting reports whether the rule is about the configuration or the deployment.
 func (r rule) isSetting() bool {
-	return !slices.ContainsFunc(slices.Concat(nodeRules, workRules), func(o rule) bool { return o.name == r.name })
+	return !slices.ContainsFunc(slices.Concat(nodeRules, workRules, outboxRules), func(o rule) bool { return o.name == r.name })
 }
 
 func all() []rule {
-	return slices.Concat(nodeRules, workRules, downingRules, memberRules, networkRules, processRules)
+	return slices.Concat(nodeRules, workRules, outboxRules, downingRules, memberRules, networkRules, processRules)
 }
 
 func examine(f *facts) []Finding {

@@ -196,8 +196,8 @@ func (s *shop) work(sys *actor.System, carts *sharding.Sharding[add]) {
 	})
 }
 
-// open starts a node.
-func (s *shop) open(host string) *sharding.Sharding[add] {
+// join starts a node that runs only its management.
+func (s *shop) join(host, role string) *cluster.Cluster {
 	s.t.Helper()
 	log, reg := testkit.Logger(s.t), codec.NewRegistry()
 	secret, err := remote.NewSecret([]byte("the secret of the shop"))
@@ -207,16 +207,22 @@ func (s *shop) open(host string) *sharding.Sharding[add] {
 	require.NoError(s.t, sharding.Register(reg))
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: &log, Registry: reg, MessageAges: true})
 	require.NoError(s.t, err)
-	role := map[bool]string{true: "checkout", false: "carts"}[host == "10.0.0.1"]
 	cl, err := cluster.Open(sys, cluster.Config{
 		Listen: host + ":2551", Seeds: []string{"10.0.0.1:2551"}, Roles: []string{role}, AppVersion: "1.4.2", Downing: downing.Off{},
 		Remote: remote.Config{Transport: s.net.Node(host + ":2551"), Secrets: []remote.Secret{secret}, Plaintext: true},
 	})
 	require.NoError(s.t, err)
 	s.nodes[host] = cl
-	s.share(cl)
 	_, err = management.Handler(cl, management.Config{Token: token, Writes: host != "10.0.0.4"})
 	require.NoError(s.t, err)
+	return cl
+}
+
+// open starts a node of the shop.
+func (s *shop) open(host string) *sharding.Sharding[add] {
+	s.t.Helper()
+	cl := s.join(host, map[bool]string{true: "checkout", false: "carts"}[host == "10.0.0.1"])
+	s.share(cl)
 	carts, err := sharding.Start(cl, sharding.Config[add]{
 		Name: "cart", Shards: 64, RebalanceEvery: time.Second, PassivateAfter: -1,
 		New: func(*sharding.Entity) actor.Receiver[add] { return &cart{} },

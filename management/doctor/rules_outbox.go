@@ -1,0 +1,74 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+// messageWaitMax is how long a durable message may wait without a finding. A failover and the next attempt take less time.
+const messageWaitMax = 30 * time.Second
+
+// outboxRules judge the couriers that run on the node.
+var outboxRules = []rule{
+	{"outbox-failing", true, "remove the cause; the courier loses no message, and retries by itself. troupe outbox list shows the backlog",
+		outboxes("couriers of durable messages can't work", func(s courier.Status) []string {
+			if s.Trouble == "" {
+				return nil
+			}
+			return []string{s.Senders + " (" + excerpt(s.Trouble) + ")"}
+		})},
+	{"outbox-stuck", false, "fix the receiver, and its messages arrive by themselves; troupe outbox show TYPE/ID lists them, " +
+		"and troupe outbox reject gives up a message that can never succeed",
+		outboxes("receivers of durable messages are stuck", stuckReceivers)},
+	{"outbox-behind", false, "if the courier is paused, run troupe projection resume outbox-TYPE; otherwise make the receivers or " +
+		"their store faster, or slow the senders down", outboxes("durable messages are late", lagOfOutbox)},
+}
+
+// outboxes makes a check that lists what describe returns for each courier.
+func outboxes(what string, describe func(courier.Status) []string) func(*facts) string {
+	return func(f *facts) string {
+		var all []string
+		for _, s := range f.work.outboxes {
+			all = append(all, describe(s)...)
+		}
+		return listed(what, all)
+	}
+}
+
+func stuckReceivers(s courier.Status) (all []string) {
+	for _, r := range s.Stuck {
+		if r.Age > messageWaitMax {
+			cause := cmp.Or(excerpt(r.Cause), "the receiver is slow, or is catching up")
+			all = append(all, fmt.Sprintf("%v (%d from %s, for %v: %s)", r.Address, r.Messages, s.Senders, r.Age.Round(time.Second), cause))
+		}
+	}
+	return all
+}
+
+func lagOfOutbox(s courier.Status) []string {
+	refuses := s.LagMax > 0 && s.Lag > s.LagMax
+	if s.Trouble != "" || s.Lag <= messageWaitMax && !refuses {
+		return nil
+	}
+	text := s.Lag.Round(time.Second).String()
+	if s.Paused {
+		text = "paused, " + text
+	}
+	if refuses {
+		text += fmt.Sprintf("; above the LagMax of %v, so commands that send are refused", s.LagMax)
+	}
+	return []string{s.Senders + " (" + text + ")"}
+}
+
+// withoutCouriers removes the projections that read for couriers. The advice for other projections, such as to skip an event, would
+// lose messages.
+func withoutCouriers(all []projection.Instance, couriers []courier.Status) []projection.Instance {
+	return slices.DeleteFunc(all, func(p projection.Instance) bool {
+		return slices.ContainsFunc(couriers, func(s courier.Status) bool { return courier.Name(s.Senders) == p.Name })
+	})
+}

@@ -1,0 +1,181 @@
+package management
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
+)
+
+const (
+	outboxesPath  = "/api/v1/outboxes"
+	refusedPath   = outboxesPath + "/refused"
+	receiversPath = outboxesPath + "/receivers/"
+
+	courierAbsent = "the courier runs on no node that has answered; see troupe singleton list"
+)
+
+// outboxesHandler shows the backlog of durable messages. Each node answers for the couriers that it runs, so the node that gets a
+// request needs no outbox itself.
+type outboxesHandler struct {
+	cl    *cluster.Cluster
+	peers *peers
+}
+
+// list answers with the outboxes of all nodes, or with those of this node if the request names a node.
+func (h outboxesHandler) list(w http.ResponseWriter, r *http.Request) {
+	body := adminapi.Outboxes{Outboxes: []adminapi.Outbox{}, Unasked: []adminapi.NodeError{}}
+	if r.FormValue("node") != "" {
+		ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+		defer cancel()
+		for _, o := range courier.Outboxes(h.cl.System()) {
+			body.Outboxes = append(body.Outboxes, h.describe(ctx, o))
+		}
+		writeJSON(w, http.StatusOK, body)
+		return
+	}
+	answers, unasked := askMembers[adminapi.Outboxes](r.Context(), h.peers, outboxesPath)
+	for _, answer := range answers {
+		body.Outboxes = append(body.Outboxes, answer.Outboxes...)
+	}
+	body.Outboxes, body.Unasked = bySenders(body.Outboxes, func(o adminapi.Outbox) adminapi.Courier { return o.Courier }), unasked
+	writeJSON(w, http.StatusOK, body)
+}
+
+// bySenders sorts the answers of several nodes. It keeps one answer without a courier for each type whose courier no node runs.
+func bySenders[T any](all []T, courierOf func(T) adminapi.Courier) []T {
+	slices.SortStableFunc(all, func(a, b T) int {
+		return cmp.Or(cmp.Compare(courierOf(a).Senders, courierOf(b).Senders), cmp.Compare(courierOf(b).Node, courierOf(a).Node))
+	})
+	kept := all[:0]
+	for _, one := range all {
+		if c := courierOf(one); c.Node != "" || len(kept) == 0 || courierOf(kept[len(kept)-1]).Senders != c.Senders {
+			kept = append(kept, one)
+		}
+	}
+	return kept
+}
+
+// describe returns the status of an outbox whose courier runs on this node, or else a status without a node.
+func (h outboxesHandler) describe(ctx context.Context, o *courier.Outbox) adminapi.Outbox {
+	body := adminapi.Outbox{Courier: adminapi.Courier{Senders: o.Senders(), Trouble: courierAbsent}, Stuck: []adminapi.StuckReceiver{}}
+	running := courier.Running(h.cl.System())
+	at := slices.IndexFunc(running, func(s courier.Status) bool { return s.Senders == o.Senders() })
+	if at < 0 {
+		return body
+	}
+	s, err := o.Status(ctx)
+	if err != nil { // what was last known is better than nothing
+		s = running[at]
+		s.Trouble = cmp.Or(s.Trouble, err.Error())
+	}
+	body.Node, body.Trouble, body.Paused = h.cl.Self().Addr, s.Trouble, s.Paused
+	body.Moving, body.LagSeconds = s.Moving, s.Lag.Seconds()
+	body.StuckReceivers, body.StuckMessages, body.StuckSeconds = s.StuckReceivers, s.StuckMessages, s.StuckFor.Seconds()
+	body.Decided, body.Retries, body.DeadLetters = s.Decided, s.Retries, s.DeadLetters
+	for _, one := range s.Stuck {
+		body.Stuck = append(body.Stuck, adminapi.StuckReceiver{
+			Receiver: one.String(), Messages: one.Messages, Parked: one.Parked, AgeSeconds: one.Age.Seconds(), Failures: one.Failures, Cause: one.Cause,
+		})
+	}
+	return body
+}
+
+// refused answers with the latest dead letters of each outbox.
+func (h outboxesHandler) refused(w http.ResponseWriter, r *http.Request) {
+	writeJSON(w, http.StatusOK, h.queues(r, nil))
+}
+
+// messages answers with the first messages that wait for a receiver.
+func (h outboxesHandler) messages(w http.ResponseWriter, r *http.Request) {
+	if _, all, ok := h.queuesOfReceiver(w, r); ok {
+		writeJSON(w, http.StatusOK, all)
+	}
+}
+
+// queuesOfReceiver returns the queues for the receiver and the senders that a request names, or refuses the request.
+func (h outboxesHandler) queuesOfReceiver(w http.ResponseWriter, r *http.Request) (to outbox.Address, all adminapi.MessageQueues, ok bool) {
+	to, err := parseReceiver(pathRest(r))
+	if err != nil {
+		writeError(w, r, http.StatusBadRequest, err.Error())
+		return to, all, false
+	}
+	all = h.queues(r, &to)
+	senders := r.FormValue("senders")
+	if senders == "" {
+		return to, all, true
+	}
+	all.Queues = slices.DeleteFunc(all.Queues, func(q adminapi.MessageQueue) bool { return q.Senders != senders })
+	if len(all.Queues) == 0 && len(all.Unasked) == 0 {
+		writeError(w, r, http.StatusNotFound, "no outbox has senders of the type ["+senders+"]; troupe outbox list shows the types")
+		return to, all, false
+	}
+	return to, all, true
+}
+
+// parseReceiver reads a type and an id with a slash or a space between them. The id may contain both.
+func parseReceiver(text string) (outbox.Address, error) {
+	at := strings.IndexAny(text, "/ ")
+	if at < 1 || at == len(text)-1 {
+		return outbox.Address{}, fmt.Errorf("the receiver is %.200q: name its type and its id, such as account/42", text)
+	}
+	return outbox.Address{Type: text[:at], ID: text[at+1:]}, nil
+}
+
+func pathOfReceiver(to outbox.Address) string { return receiversPath + url.PathEscape(to.String()) }
+
+// queues returns the messages for a receiver, or the dead letters if to is nil: of all nodes, or of this node if the request names a node.
+func (h outboxesHandler) queues(r *http.Request, to *outbox.Address) adminapi.MessageQueues {
+	body := adminapi.MessageQueues{Queues: []adminapi.MessageQueue{}, Unasked: []adminapi.NodeError{}}
+	if r.FormValue("node") != "" {
+		ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+		defer cancel()
+		for _, o := range courier.Outboxes(h.cl.System()) {
+			body.Queues = append(body.Queues, h.queue(ctx, o, to))
+		}
+		return body
+	}
+	path := refusedPath
+	if to != nil {
+		path = pathOfReceiver(*to)
+	}
+	answers, unasked := askMembers[adminapi.MessageQueues](r.Context(), h.peers, path)
+	for _, answer := range answers {
+		body.Queues = append(body.Queues, answer.Queues...)
+	}
+	body.Queues, body.Unasked = bySenders(body.Queues, func(q adminapi.MessageQueue) adminapi.Courier { return q.Courier }), unasked
+	return body
+}
+
+func (h outboxesHandler) queue(ctx context.Context, o *courier.Outbox, to *outbox.Address) adminapi.MessageQueue {
+	status := h.describe(ctx, o)
+	q := adminapi.MessageQueue{Courier: status.Courier, Messages: []adminapi.DurableMessage{}}
+	if q.Node == "" {
+		return q
+	}
+	read := o.DeadLetters
+	if to != nil {
+		read = func(ctx context.Context) ([]courier.Summary, error) { return o.Messages(ctx, *to) }
+		if at := slices.IndexFunc(status.Stuck, func(s adminapi.StuckReceiver) bool { return s.Receiver == to.String() }); at >= 0 {
+			q.Stuck = &status.Stuck[at]
+		}
+	}
+	messages, err := read(ctx)
+	if err != nil {
+		q.Trouble = "the messages can't be read: " + err.Error()
+	}
+	for _, m := range messages {
+		q.Messages = append(q.Messages, adminapi.DurableMessage{
+			From: m.From.String(), To: m.To.String(), Command: m.Command, Time: m.Time.UTC(), Offset: m.Offset.String(), Reason: m.Reason,
+		})
+	}
+	return q
+}
