@@ -287,7 +287,8 @@ func (c Config[M]) incarnate(epoch actor.Epoch) incarnation {
 		a.passes = func(msg any) bool {
 			_, own := msg.(M)
 			_, event := msg.(cluster.Change) // the next instance subscribes anew
-			return own && !event
+			_, private := msg.(interface{ EndsWithInstance() })
+			return own && !event && !private
 		}
 	}
 	return a

@@ -116,6 +116,13 @@ func (pollJournal) isCommand()  {}
 func (tooLong) isCommand()      {}
 func (taskEnded) isCommand()    {}
 
+// EndsWithInstance keeps a singleton from passing the internal messages on to its next instance.
+func (locateAgain) EndsWithInstance()  {}
+func (checkJournal) EndsWithInstance() {}
+func (pollJournal) EndsWithInstance()  {}
+func (tooLong) EndsWithInstance()      {}
+func (taskEnded) EndsWithInstance()    {}
+
 // Skipped is published in the actor's system (actor.Subscribe) when a projection skips an
 // event; see [Config.SkipAfter], [Skip] and [AtMostOnce].
 type Skipped struct {
