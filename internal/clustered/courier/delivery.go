@@ -58,15 +58,16 @@ func (a attempt) offer(messages []*outbox.Posted, done func(core.Sent)) {
 		done(core.Sent{To: a.To, Err: err})
 		return
 	}
-	items := make([]relay.Item, len(messages))
+	// The wait for the answer keeps no command in memory, because the batches to silent receivers have no limit.
+	to, items, through := a.To, make([]relay.Item, len(messages)), make([]outbox.Offset, len(messages)+1)
 	for i, m := range messages {
-		items[i] = relay.DurableItem(sys.Scope(), m, !m.Offset.After(a.reject))
+		items[i], through[i+1] = relay.DurableItem(sys.Scope(), m, !m.Offset.After(a.reject)), through[i].Max(m.Offset)
 	}
 	relay.Send(sys, entity, relay.DurableBatch{Log: a.log, Items: items}, answerWithin, func(r relay.Result) {
 		if errors.Is(r.Err, relay.ErrMoved) { // the next batch finds the new host
 			r.Err = nil
 		}
-		done(core.Sent{To: a.To, Decided: r.Confirmed, Through: latest(messages[:r.Confirmed]), Err: r.Err})
+		done(core.Sent{To: to, Decided: r.Confirmed, Through: through[r.Confirmed], Err: r.Err})
 	})
 }
 
@@ -81,14 +82,15 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 		return core.Sent{}, fmt.Errorf("read parked messages: %w", err)
 	}
 	if len(page.messages) == 0 {
-		return core.Sent{Parked: &page.extent}, nil
+		return core.Sent{Parked: new(page.extent)}, nil
 	}
+	read := page.outline()
 	sent, err := a.deliver(ctx, page.messages)
-	sent.Parked = &page.extent
+	sent.Parked = &read.extent
 	if err != nil || sent.Decided == 0 {
 		return sent, err
 	}
-	rest := page.after(sent.Decided)
+	rest := read.after(sent.Decided)
 	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return queue.deleteTo(c, rest.Done) }); err != nil {
 		return sent, fmt.Errorf("delete parked messages: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/local/outbox"
@@ -95,11 +96,25 @@ type page struct {
 	messages []*outbox.Posted
 }
 
+// outline is a page without the content of its messages.
+type outline struct {
+	extent core.Extent
+	times  []time.Time
+}
+
+func (p page) outline() outline {
+	o := outline{extent: p.extent}
+	for _, m := range p.messages {
+		o.times = append(o.times, m.Time)
+	}
+	return o
+}
+
 // after returns the extent without the first count messages, of which there is at least one.
-func (p page) after(count int) core.Extent {
-	e := p.extent
+func (o outline) after(count int) core.Extent {
+	e := o.extent
 	e.Done += uint64(count)
-	e.Oldest = p.messages[min(count, len(p.messages)-1)].Time
+	e.Oldest = o.times[min(count, len(o.times)-1)]
 	return e
 }
 

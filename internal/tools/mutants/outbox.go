@@ -66,9 +66,14 @@ var outbox = area{
 		breaks: "a message leaves the window before a successor could find it",
 	}, {
 		name: "memory-overtakes-parked-messages", file: courierCoreDir + "core.go",
-		old:    "if l.hasParked() || len(l.entries) == 0 { //",
-		new:    "if len(l.entries) == 0 { //",
+		old:    "case !l.hasParked():",
+		new:    "case len(l.entries) > 0:",
 		breaks: "a receiver skips its parked messages",
+	}, {
+		name: "all-lanes-share-a-queue", file: courierCoreDir + "lane.go",
+		old:    "case l.failures > 0 && !l.hurried:",
+		new:    "case false:",
+		breaks: "silent receivers starve a healthy receiver with parked messages",
 	}, {
 		name: "never-parks-a-large-lane", file: courierCoreDir + "parking.go",
 		old:    "if c.fills(len(l.entries), l.bytes, 4) {",

@@ -13,11 +13,14 @@ type Limits struct {
 	Window, WindowBytes int
 	// Batch and BatchBytes limit one batch, and Write and WriteBytes one [Park].
 	Batch, BatchBytes, Write, WriteBytes int
-	// Batches, ParkedBatches and Writes limit the batches from memory, the batches from the journal, and the Parks that run at a time.
-	Batches, ParkedBatches, Writes int
+	// Batches limits the batches from memory that are in flight to one type of receivers. ParkedBatches is the same for the batches
+	// from the journal, and again for those of failing lanes. Overdue batches don't count.
+	Batches, ParkedBatches int
+	// Writes limits the Parks that run at a time.
+	Writes int
 	// Listed limits the receivers with parked messages.
 	Listed int
-	// SlowAfter is the time after which a batch without an answer makes its lane slow.
+	// SlowAfter is the time after which a batch without an answer is overdue, and its lane slow.
 	SlowAfter time.Duration
 	// ParkAfter is how long the messages of a lane that fails or is slow stay in memory.
 	ParkAfter time.Duration
@@ -42,7 +45,8 @@ type Core struct {
 	listed  int // lanes that aren't unlisted
 	saver   saver
 
-	batches, parkedBatches, writes queue
+	batches batches
+	writes  queue
 
 	attempts, decided, retries uint64
 	effects                    []Effect
@@ -80,6 +84,7 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	case Retry:
 		c.retry(in.To)
 	case Tick:
+		c.batches.expire(now.Add(-c.limits.SlowAfter))
 		c.parkTroubled(now)
 	}
 	c.startParks()
@@ -99,7 +104,9 @@ func (c *Core) fills(count, bytes, parts int) bool {
 }
 
 // NeedsTick reports whether the passing of time can cause an effect.
-func (c *Core) NeedsTick() bool { return c.window.entries.Len() > 0 || c.wantsSave() }
+func (c *Core) NeedsTick() bool {
+	return c.window.entries.Len() > 0 || c.batches.inFlight.Len() > 0 || c.wantsSave()
+}
 
 // Reached returns the last [Read] without its messages.
 func (c *Core) Reached() Read { return Read{Reached: c.reached, Paused: c.paused} }
@@ -130,14 +137,9 @@ func (c *Core) read(now time.Time, r Read) {
 
 // proceed queues a lane without a batch in flight for its next batch, or lets the lane rest.
 func (c *Core) proceed(l *lane) {
-	l.delivery = ready
-	switch {
-	case l.hasParked():
-		c.parkedBatches.add(l)
-	case len(l.entries) > 0:
-		c.batches.add(l)
-	default:
-		l.delivery = idle
+	l.delivery = idle
+	if l.hasParked() || len(l.entries) > 0 {
+		c.batches.add(l, l.class())
 	}
 	c.tidy(l)
 }
@@ -159,22 +161,21 @@ func (c *Core) tidy(l *lane) {
 }
 
 func (c *Core) startBatches(now time.Time) {
-	for l := c.batches.next(c.limits.Batches); l != nil; l = c.batches.next(c.limits.Batches) {
-		if l.hasParked() || len(l.entries) == 0 { // its messages were parked meanwhile
+	for l := c.batches.next(&c.limits); l != nil; l = c.batches.next(&c.limits) {
+		send := Send{To: l.to, Most: c.batchSize(l)}
+		switch {
+		case l.queue.class != l.class() || !l.hasParked() && len(l.entries) == 0: // its messages were parked meanwhile
 			c.proceed(l)
 			continue
+		case !l.hasParked():
+			l.delivery, send.Messages = sending, l.first(send.Most, c.limits.BatchBytes)
+		case l.unknown:
+			l.delivery = sendingParked
+		default:
+			l.delivery, send.Parked = sendingParked, new(l.parked)
 		}
-		l.delivery, l.sentAt = sending, now
-		c.batches.running++
-		c.effects = append(c.effects, Send{To: l.to, Messages: l.first(c.batchSize(l), c.limits.BatchBytes)})
-	}
-	for l := c.parkedBatches.next(c.limits.ParkedBatches); l != nil; l = c.parkedBatches.next(c.limits.ParkedBatches) {
-		send := Send{To: l.to, Most: c.batchSize(l)}
-		if !l.unknown {
-			send.Parked = new(l.parked)
-		}
-		l.delivery = sendingParked
-		c.parkedBatches.running++
+		l.hurried = false
+		c.batches.begin(now, l)
 		c.effects = append(c.effects, send)
 	}
 }
@@ -188,12 +189,7 @@ func (c *Core) batchSize(l *lane) int {
 }
 
 func (c *Core) sent(l *lane, s Sent) {
-	switch l.delivery {
-	case sending:
-		c.batches.running--
-	case sendingParked:
-		c.parkedBatches.running--
-	}
+	c.batches.end(l)
 	if s.Parked != nil {
 		l.learn(*s.Parked)
 		l.unknown = false
@@ -203,13 +199,11 @@ func (c *Core) sent(l *lane, s Sent) {
 	if s.Decided > 0 || s.Err == nil {
 		l.failures, l.cause = 0, nil
 	}
-	hurried := l.hurried
-	l.hurried = false
 	if s.Err != nil {
 		l.failures, l.cause = l.failures+1, s.Err
 		c.retries++
 	}
-	if s.Err == nil || hurried {
+	if s.Err == nil || l.hurried {
 		c.proceed(l)
 		return
 	}
@@ -232,12 +226,13 @@ func (c *Core) release(l *lane, through outbox.Offset) {
 }
 
 func (c *Core) retry(to outbox.Address) {
-	switch l := c.lanes[to]; {
-	case l == nil:
+	l := c.lanes[to]
+	if l == nil {
 		c.effects = append(c.effects, Ended{to})
-	case l.delivery == pausing:
+		return
+	}
+	l.hurried = true
+	if l.delivery == pausing || l.delivery == ready {
 		c.proceed(l)
-	case l.delivery != ready && l.delivery != idle:
-		l.hurried = true
 	}
 }

@@ -330,3 +330,37 @@ func TestAnIdleCourierDoesNotChaseItsOwnSaves(t *testing.T) {
 	}
 	require.Equal(t, 1, saves)
 }
+
+func TestSilentReceiversDoNotStarveALaneWithParkedMessages(t *testing.T) {
+	w := newWorld(t, 1)
+	w.limits.Listed = 100
+	w.restart()
+	for i := range 60 {
+		w.silent[fmt.Sprint(i)] = true
+		w.post(fmt.Sprint(i))
+	}
+	w.run(2 * time.Minute)
+	for range 100 {
+		w.post("healthy")
+	}
+	w.run(4 * time.Second)
+	require.NotEmpty(t, w.queue("healthy").messages)
+	require.Equal(t, len(w.journal), w.decided["healthy"])
+
+	w.silent["7"] = false
+	w.step(core.Retry{To: address("7")})
+	w.run(16 * time.Second) // a batch in flight has to end first
+	require.Equal(t, 8, w.decided["7"])
+}
+
+func TestSilentReceiversDelayNoReceiverOfAnotherType(t *testing.T) {
+	w := newWorld(t, 1)
+	for i := range 15 {
+		w.silent[fmt.Sprint(i)] = true
+		w.post(fmt.Sprint(i))
+	}
+	w.post("healthy")
+	w.journal[15].To.Type = "other"
+	w.run(500 * time.Millisecond)
+	require.Equal(t, 16, w.decided["healthy"])
+}

@@ -10,8 +10,9 @@
 //   - A saved offset passes a message only after the message is decided or parked. A receiver is listed before its messages are parked.
 //   - A lane that fails or is slow leaves the window after [Limits].ParkAfter, or sooner if the window is filling up. So a stuck receiver
 //     holds neither other lanes nor the progress, as long as fewer than Limits.Listed receivers are stuck.
+//   - A lane whose last batch has succeeded waits for no failing lane, and for no lane with another type of receiver.
 //   - Memory is bounded by the window, plus a constant for each listed receiver.
 //   - Equal inputs give equal effects.
 package core
 
-// Reading order: message.go, window.go, lane.go, core.go, parking.go, saving.go, report.go.
+// Reading order: message.go, window.go, lane.go, queue.go, core.go, parking.go, saving.go, report.go.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"container/list"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/local/outbox"
@@ -13,7 +14,6 @@ const (
 	idle          delivery = iota
 	ready                  // the lane waits for its turn
 	sending                // a batch from memory is in flight
-	overdue                // as sending, but the batch no longer counts towards Limits.Batches
 	sendingParked          // a batch from the journal is in flight
 	pausing                // after a failure
 )
@@ -45,9 +45,11 @@ type lane struct {
 	unknown bool // parked may lack messages
 
 	delivery delivery
+	queue    *batchQueue   // in which the lane waits, or its batch has a place
+	inFlight *list.Element // nil unless the batch has that place
 	sentAt   time.Time
 	attempt  uint64 // identifies the current pause
-	hurried  bool   // no pause follows the batch in flight
+	hurried  bool   // an operator waits for the next batch
 	failures int    // consecutive
 	cause    error  // of the last failure
 
@@ -68,8 +70,21 @@ func laneAddress(m *outbox.Posted) outbox.Address {
 
 func (l *lane) hasParked() bool { return l.unknown || l.parked.Last > l.parked.Done }
 
+func (l *lane) isOverdue() bool { return l.delivery == sending && l.inFlight == nil }
+
+// class returns the class of the lane's next batch. An operator's retry doesn't wait behind the lanes that fail.
+func (l *lane) class() class {
+	switch {
+	case l.failures > 0 && !l.hurried:
+		return failing
+	case l.hasParked():
+		return fromJournal
+	}
+	return fromMemory
+}
+
 // isTroubled reports whether the lane's messages in memory won't be decided soon.
-func (l *lane) isTroubled() bool { return l.failures > 0 || l.delivery == overdue || l.hasParked() }
+func (l *lane) isTroubled() bool { return l.failures > 0 || l.isOverdue() || l.hasParked() }
 
 // learn merges an extent. A read and a write run at the same time, so either may report an outdated end.
 func (l *lane) learn(e Extent) {
@@ -89,22 +104,4 @@ func (l *lane) first(count, bytes int) []*outbox.Posted {
 		messages, bytes = append(messages, e.message), bytes-e.message.Size()
 	}
 	return messages
-}
-
-// queue has the lanes that wait for one kind of work, of which a limited amount runs at a time.
-type queue struct {
-	waiting []*lane
-	running int
-}
-
-func (q *queue) add(l *lane) { q.waiting = append(q.waiting, l) }
-
-// next removes and returns the first lane, or returns nil if there is none, or limit are running.
-func (q *queue) next(limit int) *lane {
-	if len(q.waiting) == 0 || q.running >= limit {
-		return nil
-	}
-	l := q.waiting[0]
-	q.waiting[0], q.waiting = nil, q.waiting[1:]
-	return l
 }

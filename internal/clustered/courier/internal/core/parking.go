@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/outbox"
 )
 
-// parkTroubled finds the slow lanes, and parks the lanes that have held the window for too long.
+// parkTroubled parks the lanes that have held the window for too long.
 func (c *Core) parkTroubled(now time.Time) {
 	patience := c.limits.ParkAfter
 	if c.fills(c.window.entries.Len(), c.window.bytes, 2) {
@@ -18,10 +18,6 @@ func (c *Core) parkTroubled(now time.Time) {
 			break
 		}
 		l := c.lanes[laneAddress(e.message)]
-		if l.delivery == sending && now.Sub(l.sentAt) >= c.limits.SlowAfter {
-			l.delivery = overdue
-			c.batches.running--
-		}
 		if waited >= patience && l.isTroubled() {
 			c.park(now, l)
 		}
