@@ -50,6 +50,7 @@ type dispatcher struct {
 
 	requests    requests
 	deadLetters uint64
+	shown       *report
 	shownAt     time.Time
 }
 
@@ -94,6 +95,8 @@ func (d *dispatcher) Receive(ctx *actor.Context) {
 		d.step(ctx, m)
 	case storeFailed:
 		d.stopIfReplaced(ctx, m.err)
+	case getLag:
+		ctx.Reply(lag{d.shown.status(ctx.System()).Lag})
 	case show:
 		d.show(ctx)
 	default:

@@ -43,7 +43,7 @@ func (i *instance) PostStop(ctx *actor.Context) {
 
 func (i *instance) Receive(ctx *actor.Context, msg any) {
 	switch msg.(type) {
-	case getStatus, listMessages, retry, awaitSender:
+	case getStatus, getLag, listMessages, retry, awaitSender:
 		ctx.Forward(i.dispatcher)
 	default:
 		i.reader.Receive(ctx)

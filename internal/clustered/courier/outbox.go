@@ -92,7 +92,7 @@ func (o *Outbox) Admit() error {
 	}
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
-	lag, isCurrent := o.lag, now.Sub(o.lagAt) < lagLasts
+	known, isCurrent := o.lag, now.Sub(o.lagAt) < lagLasts
 	asks := !o.asking && now.Sub(o.askedAt) >= lagEvery
 	if asks {
 		o.asking, o.askedAt = true, now
@@ -101,11 +101,11 @@ func (o *Outbox) Admit() error {
 	if asks {
 		o.askForLag()
 	}
-	if !isCurrent || lag <= o.cfg.LagMax {
+	if !isCurrent || known <= o.cfg.LagMax {
 		return nil
 	}
 	return fmt.Errorf("%w: the durable messages of %q lag by %v, and LagMax is %v: see troupe doctor",
-		actor.ErrOverloaded, o.cfg.Senders, lag.Round(time.Second), o.cfg.LagMax)
+		actor.ErrOverloaded, o.cfg.Senders, known.Round(time.Second), o.cfg.LagMax)
 }
 
 func (o *Outbox) askForLag() {
@@ -113,11 +113,11 @@ func (o *Outbox) askForLag() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.asking = false
-		if status, ok := answer.(projection.Status); ok {
-			o.lag, o.lagAt = status.Behind, o.sys.Clock().Now()
+		if l, ok := answer.(lag); ok {
+			o.lag, o.lagAt = l.Lag, o.sys.Clock().Now()
 		}
 	})
-	if err := o.courier.PID().Offer(projection.GetStatus{}, promise.PID()); err != nil {
+	if err := o.courier.PID().Offer(getLag{}, promise.PID()); err != nil {
 		promise.Fail(err)
 	}
 }

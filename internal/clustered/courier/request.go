@@ -73,6 +73,10 @@ func summaryOf(m *outbox.Posted) Summary {
 type (
 	getStatus struct{ actor.Returns[Status] }
 
+	// getLag is cheaper than getStatus, because its answer may be a second old.
+	getLag struct{ actor.Returns[lag] }
+	lag    struct{ Lag time.Duration }
+
 	// listMessages asks for the first messages of a receiver, or for the latest dead letters.
 	listMessages struct {
 		actor.Returns[summaries]
@@ -103,6 +107,8 @@ func register(reg *codec.Registry) error {
 		projection.Register(reg),
 		codec.Register[getStatus](reg, "troupe.outbox.GetStatus.v1", codec.PermissionMember),
 		codec.Register[Status](reg, "troupe.outbox.Status.v1", codec.PermissionMember),
+		codec.Register[getLag](reg, "troupe.outbox.GetLag.v1", codec.PermissionMember),
+		codec.Register[lag](reg, "troupe.outbox.Lag.v1", codec.PermissionMember),
 		codec.Register[listMessages](reg, "troupe.outbox.List.v1", codec.PermissionMember),
 		codec.Register[summaries](reg, "troupe.outbox.Summaries.v1", codec.PermissionMember),
 		codec.Register[retry](reg, "troupe.outbox.Retry.v1", codec.PermissionMember),

@@ -47,8 +47,8 @@ func (d *dispatcher) showSoon(ctx *actor.Context) {
 }
 
 func (d *dispatcher) show(ctx *actor.Context) {
-	d.shownAt = ctx.Now()
-	_ = started.Put(ctx.System(), d.store.cfg.Senders, d.report()) // it fails only if the system has ended
+	d.shown, d.shownAt = d.report(), ctx.Now()
+	_ = started.Put(ctx.System(), d.store.cfg.Senders, d.shown) // it fails only if the system has ended
 }
 
 func (d *dispatcher) hide(ctx *actor.Context) {
