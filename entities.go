@@ -46,11 +46,12 @@ type EntityConfig[S, C any] struct {
 
 // entityType is what the components of a node know about one type of entities.
 type entityType struct {
-	started    bool
-	persistent bool
-	adapters   *persistence.Adapters
-	journal    persistence.Journal // nil: the node's store
-	reminders  *entityReminders    // nil: none
+	started      bool
+	persistent   bool
+	ignoresState bool // a durable state with SkipRecovery
+	adapters     *persistence.Adapters
+	journal      persistence.Journal // nil: the node's store
+	reminders    *entityReminders    // nil: none
 
 	// These are set once the type has started.
 	role     string
@@ -289,6 +290,7 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 	}
 	t := n.entityType(s.name)
 	t.persistent, t.adapters, t.journal = true, s.config.Adapters, own
+	t.ignoresState = !s.eventSourced && s.config.SkipRecovery
 	if s.eventSourced && !s.config.SkipRecovery {
 		s.reminders = t.reminders
 	}

@@ -34,8 +34,8 @@ type OutboxConfig struct {
 //	drivers, err := troupe.Outbox[DriverCommand](n, "trip", "driver")
 //
 // Each of the two types gets a courier, which delivers its messages and refusals. A courier is a projection named "outbox-" and
-// the type's name, so every node with the type's role must call Outbox, and needs the type's journal. Events of both types are
-// deleted only after the courier has read them.
+// the type's name, so every node with the type's role must call Outbox, and needs the type's journal. Events are deleted
+// only after the messages among them are delivered or parked.
 func Outbox[C any](n *Node, from, to string, cfg ...OutboxConfig) (persistence.Outbox[C], error) {
 	return persistence.Outbox[C]{Type: to}, n.declareOutbox(declaredOutbox{from: from, to: to, commands: reflect.TypeFor[C]()}, cfg)
 }
@@ -88,6 +88,8 @@ func (n *Node) checkOutbox(o declaredOutbox) error {
 			return fmt.Errorf("setup has started no entities named %q: correct the name, or start them on this node too", name)
 		case !t.persistent:
 			return fmt.Errorf("the entities %q can't store durable messages or decisions: start them with EventSourced or DurableState", name)
+		case t.ignoresState:
+			return fmt.Errorf("the durable state %q must be stored again with each message, but SkipRecovery hides it: leave that setting out", name)
 		}
 	}
 	if taken := n.types[o.to].commands; !o.commands.AssignableTo(taken) {

@@ -26,6 +26,15 @@ func TestTheStartChecksAnOutbox(t *testing.T) {
 			_, started := troupe.Sharded(n, "plain", func(*troupe.Entity) actor.Receiver[any] { return nil })
 			return errors.Join(declared, started)
 		},
+		`SkipRecovery hides it`: func(n *troupe.Node) error {
+			var cfg troupe.EntityConfig[Account, Command]
+			cfg.Persistence.SkipRecovery = true
+			_, started := troupe.DurableState(n, "blind", struct {
+				persistence.StateBehaviour[Account, Command]
+			}{}, cfg)
+			_, declared := troupe.Outbox[Command](n, "account", "blind")
+			return errors.Join(declared, started)
+		},
 		`isn't a persistence.ReadJournal`: func(n *troupe.Node) error {
 			var cfg troupe.EntityConfig[Account, Command]
 			cfg.Persistence.Journal = struct{ persistence.Journal }{n.Backend().Store}

@@ -80,7 +80,7 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 		to, err := a.oldEnough(l, kept[0])
 		if err == nil && to > 0 {
 			cfg := a.cfg
-			err = cfg.whenRead(l, to, false, func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
+			err = cfg.whenRead(l, a.deletion(to, false), func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
 		}
 		if err != nil {
 			return kept, err

@@ -103,7 +103,8 @@ func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 // a durable state is stored again, because a recovery reads only the last events.
 func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	events := w.plan.events
-	if len(events) == 0 && e.states.exists {
+	if len(events) == 0 && e.states.last.exists {
+		w.plan.tags = union(e.states.last.repeatedTags(), w.plan.tags)
 		events = []any{reflect.ValueOf(e.state).Elem().Interface()}
 	}
 	last := max(len(events)-1, 0)

@@ -101,7 +101,7 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	e.state, e.erased, e.commands = r.state, r.erase, r.window
 	e.feeds = feedPositions{store: store, known: r.positions}
 	e.reminders = reminderSet{store: store, current: r.reminders}
-	e.states = wholeStates{store: store, original: r.original, exists: r.hasEvent && store.durableState}
+	e.states = wholeStates{store: store, original: r.original, last: r.whole}
 	e.snapshots = newSnapshotter(store, r.snapshot, r.omissions)
 
 	e.snapshots.warnOfIgnored(ctx)

@@ -18,7 +18,7 @@ func (s *storage) erasure(to uint64) func(context.Context) (any, error) {
 // eraseTo deletes the events and snapshots up to an event.
 func (s *storage) eraseTo(l *idleTimeout, to uint64) error {
 	cfg := s.cfg
-	return cfg.whenRead(l, to, true, func(l *idleTimeout) error {
+	return cfg.whenRead(l, s.deletion(to, true), func(l *idleTimeout) error {
 		if err := cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to); err != nil || cfg.Snapshots == nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (r *recovery) reset(deletion uint64) {
 		r.erase = deletion - 1
 	}
 	r.state, r.window = r.store.behaviour.initialState(), newDedupWindow(r.store.cfg.RememberCommands)
-	r.snapshot, r.deletion, r.reminders, r.hasEvent = 0, deletion, nil, false
+	r.snapshot, r.deletion, r.reminders, r.whole = 0, deletion, nil, storedState{}
 	r.omissions, r.lost, r.original = omissions{}, nil, nil
 }
 

@@ -165,7 +165,7 @@ func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
 		return &r.recovered, err
 	}
 	if r.positions.hasSent() {
-		s.senders() // before the first deletion
+		s.becomeSender() // before the first deletion
 	}
 	return &r.recovered, r.completeErasure()
 }

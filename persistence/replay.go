@@ -21,7 +21,7 @@ type recovered struct {
 	replayed uint64 // events read after the snapshot
 	erase    uint64 // what is stored up to this event should have been deleted
 	deletion uint64 // the number of the last deletion that was replayed
-	hasEvent bool   // an event of the behaviour was replayed after that deletion
+	whole    storedState
 
 	window    *dedupWindow
 	reminders tokens
@@ -243,7 +243,9 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 	}
 	events, err := r.store.readEvents(events, stored)
 	if err == nil {
-		r.hasEvent = true
+		if r.store.durableState {
+			r.whole = storedState{true, stored.Tags}
+		}
 		r.inspect(stored)
 	}
 	return events, err

@@ -16,9 +16,10 @@ type senders struct {
 	held    sync.Once   // deletions wait for the type's messages
 }
 
-// senders returns the record of the entity's type. From then on, deletions of the type wait for its messages, also on a node that
+// becomeSender returns the record of the entity's type. From then on, the entity's deletions wait for its messages, also on a node that
 // hasn't declared the outbox, as during a rolling update or after a rollback.
-func (s *storage) senders() *senders {
+func (s *storage) becomeSender() *senders {
+	s.hasSent.Store(true)
 	kind := KindOf(s.cfg.ID)
 	known, ok := s.counts.senders.Load(kind)
 	if !ok {
@@ -41,7 +42,9 @@ type undeclaredOutbox struct {
 }
 
 func (u undeclaredOutbox) reader() retention.Reader {
-	return retention.Reader{Name: "the outbox of " + u.kind, Reads: func(id string) bool { return KindOf(id) == u.kind }, Await: u.check}
+	return retention.Reader{
+		Name: "the outbox of " + u.kind, OnlyMessages: true, Reads: func(id string) bool { return KindOf(id) == u.kind }, Await: u.check,
+	}
 }
 
 var errUndelivered = errors.New("a durable message isn't known to be delivered, and this node has no outbox for it: call troupe.Outbox in setup")

@@ -22,7 +22,7 @@ func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 		return
 	}
 	c.postable, c.marksSender = true, !e.feeds.known.hasSent()
-	senders := e.store.senders()
+	senders := e.store.becomeSender()
 	if senders.started.Load() {
 		e.carryOut(ctx, &c)
 		return

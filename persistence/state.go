@@ -3,6 +3,8 @@ package persistence
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/rs/zerolog"
 
@@ -72,13 +74,24 @@ func (stateful[S, C]) Evolve(_, next S) S { return next }
 // deletion.
 const staleMax = 16
 
+// storedState is what it takes to store a durable state again. The zero value says that there is no state, or that it is deleted.
+type storedState struct {
+	exists bool
+	tags   []string
+}
+
+// repeatedTags returns the tags without the trace, which belongs to the command.
+func (s storedState) repeatedTags() []string {
+	return slices.DeleteFunc(slices.Clone(s.tags), func(tag string) bool { return strings.HasPrefix(tag, traceTag) })
+}
+
 // wholeStates is the part of an [entity] that looks after a durable state. It does nothing for other entities.
 type wholeStates struct {
 	store    *storage
 	original *Event // the stored state, if it has fields that this release lacks
 	dropped  uint64 // the states up to this event are deleted
-	exists   bool   // a state is stored, and no deletion follows it
-	dropping bool   // earlier states are being deleted
+	last     storedState
+	dropping bool // earlier states are being deleted
 }
 
 // keepUnknown returns the payload of the next durable state, with the unknown fields of the stored state. A state
@@ -109,7 +122,7 @@ func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 		return
 	}
 	last := &stored[len(stored)-1]
-	w.exists = last.Name != HandledName
+	w.last = storedState{last.Name != HandledName, last.Tags}
 	if w.original != nil {
 		w.original = w.store.ifUnknownFields(last)
 	}
@@ -119,14 +132,16 @@ func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 }
 
 // applyDeletion forgets the states up to an event.
-func (w *wholeStates) applyDeletion(to uint64) { w.original, w.exists, w.dropped = nil, false, to }
+func (w *wholeStates) applyDeletion(to uint64) {
+	w.original, w.last, w.dropped = nil, storedState{}, to
+}
 
 // drop deletes the events up to a number in the background.
 func (w *wholeStates) drop(ctx *actor.Context, to uint64) {
 	w.dropping = true
-	cfg := w.store.cfg
+	cfg, deletion := w.store.cfg, w.store.deletion(to, false)
 	work := timed(w.store, func(l *idleTimeout) (any, error) {
-		return nil, cfg.whenRead(l, to, false, func(l *idleTimeout) error {
+		return nil, cfg.whenRead(l, deletion, func(l *idleTimeout) error {
 			return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
 		})
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -14,7 +15,8 @@ import (
 // storage is the part of an [entity] that never changes after its start: where and how the entity is stored. Work
 // outside the actor's turns may be abandoned and outlive the actor, so it gets only the storage and its own copies.
 type storage struct {
-	durableState bool // each event is a whole state, see [NewState]
+	durableState bool        // each event is a whole state, see [NewState]
+	hasSent      atomic.Bool // the one exception: set before the first durable message is stored, and before a recovery deletes
 	cfg          settings
 	behaviour    typedBehaviour
 	hooks        any // the user's behaviour, for the optional interfaces that it may implement

@@ -96,13 +96,15 @@ func (s *speakers) Decide(state words, command wordCommand) persistence.Effect[w
 			return s.Stash()
 		case "temporary":
 			return s.Refuse(fmt.Errorf("later: %w", feed.ErrTemporary))
+		case "slow":
+			time.Sleep(400 * time.Millisecond)
 		case "panic":
 			panic("a bug")
 		}
 	}
 	effect := s.None()
 	if c.Word != "" {
-		effect = s.Persist(with(c.Word))
+		effect = s.Persist(with(c.Word)).Tag("has " + c.Word)
 	}
 	if c.Deletes {
 		effect = s.Delete()
@@ -471,5 +473,46 @@ func TestALaggingCourierRefusesOnlyCommandsFromOutsideThatSend(t *testing.T) {
 		c.pass(10 * time.Second)
 		require.Equal(c.t, want, c.wordsOf(to, "receiver"))
 		require.NoError(c.t, c.try(from, "sender", sending))
+	})
+}
+
+func TestAStateThatIsStoredAgainKeepsItsTags(t *testing.T) {
+	converse(t, func(c *conversation, from, _ string) {
+		require.NoError(c.t, c.try("state", "receiver", say{Word: "own"}))
+		for range 2 {
+			c.send(from, "state", "receiver", false, slices.Repeat([]string{""}, 20)...)
+			c.pass(5 * time.Second)
+			c.Restart()
+		}
+		tagged := 0
+		for _, err := range c.Backend().Store.Events(c.t.Context(), persistence.Filter{Tag: "has own"}, persistence.Offset{}) {
+			require.NoError(c.t, err)
+			tagged++
+		}
+		require.Positive(c.t, tagged)
+		require.Less(c.t, c.stored("state/receiver"), 40, "the first state is deleted")
+	})
+}
+
+func TestAnEntityThatHasNeverSentDeletesWithoutItsCourier(t *testing.T) {
+	converse(t, func(c *conversation, from, _ string) {
+		c.command(from, projection.Pause{})
+		require.NoError(c.t, c.try(from, "quiet", say{Word: "own"}))
+		require.NoError(c.t, c.try(from, "quiet", say{Deletes: true}))
+		first, err := c.Backend().Store.OffsetOf(c.t.Context(), from+"/quiet", 1)
+		require.NoError(c.t, err)
+		require.Zero(c.t, first)
+	})
+}
+
+func TestReceiversThatAreSlowerThanTheirSendersCountAsLag(t *testing.T) {
+	converse(t, func(c *conversation, from, to string) {
+		c.treatment.Store("slow")
+		c.send(from, to, "slow", false, slices.Repeat([]string{"?"}, 200)...)
+		c.pass(70 * time.Second)
+		c.send(from, to, "other", false, "the node learns of the lag")
+		c.pass(time.Second)
+		require.ErrorIs(c.t, c.try(from, "sender", say{Then: []forwarding{{to, "other", say{}, false}}}), actor.ErrOverloaded)
+		c.pass(time.Minute)
 	})
 }

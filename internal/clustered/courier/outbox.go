@@ -58,7 +58,8 @@ func Start(sys *actor.System, cfg Config, singleton func(func(actor.Epoch) actor
 		return nil, err
 	}
 	gate.Add(retention.Reader{
-		Name: "the outbox of " + cfg.Senders, Reads: func(id string) bool { return persistence.KindOf(id) == cfg.Senders }, Await: o.await,
+		Name: "the outbox of " + cfg.Senders, OnlyMessages: true,
+		Reads: func(id string) bool { return persistence.KindOf(id) == cfg.Senders }, Await: o.await,
 	})
 	return o, started.Put(sys, cfg.Senders, o)
 }

@@ -26,6 +26,8 @@ const (
 type Reader struct {
 	Name  string
 	Reads func(id string) bool
+	// OnlyMessages says that the reader needs nothing but durable messages.
+	OnlyMessages bool
 	// Await returns nil when the reader has handled the events of id up to seq.
 	Await func(ctx context.Context, id string, seq uint64) error
 }
@@ -36,6 +38,8 @@ type Deletion struct {
 	To uint64
 	// Erases tells the erasure of an entity from the retention of its recent events.
 	Erases bool
+	// HasSent says that the id may have durable messages among the events.
+	HasSent bool
 	// Run carries out a postponed deletion. It is repeated until it returns nil.
 	Run func() error
 }
@@ -95,13 +99,13 @@ func (g *Gate) HasReaders() bool {
 	return len(g.queues) > 0
 }
 
-// queuesOf returns the queues of the readers of a persistence id.
-func (g *Gate) queuesOf(id string) (found []*queue) {
+// queuesOf returns the queues of the readers that a deletion waits for.
+func (g *Gate) queuesOf(d *Deletion) (found []*queue) {
 	g.mu.Lock()
 	all := g.queues
 	g.mu.Unlock()
 	for _, q := range all {
-		if q.Reads(id) {
+		if q.Reads(d.ID) && (d.HasSent || !q.OnlyMessages) {
 			found = append(found, q)
 		}
 	}
@@ -133,7 +137,7 @@ func (g *Gate) Owed(id string) uint64 {
 // Admit reports whether the caller may delete now, after waiting for the readers for at most limit. Otherwise the gate runs
 // the deletion later. Admit returns an error for an erasure that it can neither admit nor postpone.
 func (g *Gate) Admit(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
-	behind, cause := g.awaitUnlessStuck(g.queuesOf(d.ID), d, min(limit, patience))
+	behind, cause := g.awaitUnlessStuck(g.queuesOf(&d), d, min(limit, patience))
 	if behind == nil {
 		return true, nil
 	}
@@ -224,7 +228,7 @@ func (g *Gate) work(q *queue) {
 		g.mu.Unlock()
 		behind, err := g.await([]*queue{q}, *d, patience)
 		if err == nil {
-			others := slices.DeleteFunc(g.queuesOf(d.ID), func(other *queue) bool { return other == q })
+			others := slices.DeleteFunc(g.queuesOf(d), func(other *queue) bool { return other == q })
 			behind, err = g.awaitUnlessStuck(others, *d, patience)
 		}
 		if err == nil {

@@ -25,7 +25,7 @@ var outbox = area{
 		breaks: "the sender never learns of a refusal",
 	}, {
 		name: "a-message-hides-the-state", file: "persistence/build.go",
-		old:    "if len(events) == 0 && e.states.exists {",
+		old:    "if len(events) == 0 && e.states.last.exists {",
 		new:    "if false {",
 		breaks: "a durable state is lost behind the records of messages",
 	}, {
