@@ -74,6 +74,8 @@ func startReader(t *testing.T, p places) *reader {
 	require.NoError(t, err)
 	r.metrics = server.Addr()
 
+	_, err = outboxtest.Open(cl)
+	require.NoError(t, err)
 	data, err := ddata.Start(cl, ddata.Config{})
 	require.NoError(t, err)
 	open, err := ddata.Use[ddata.Flag](data, "open")
@@ -92,8 +94,6 @@ func startReader(t *testing.T, p places) *reader {
 		Name: "refund", Journal: persistence.NewMemory(), Reminders: &reminder.Memory{},
 		Steps: []saga.Step[int]{{Name: "pay", Do: fail, Compensate: fail, Retry: saga.Retry{Attempts: 1}}},
 	})
-	require.NoError(t, err)
-	_, err = outboxtest.Open(cl)
 	require.NoError(t, err)
 	return r
 }
