@@ -185,7 +185,7 @@ func (c *Core) receiveInvite(m Invite) {
 	case m.To != c.me.Node || m.Cluster != c.cfg.Cluster:
 	case c.joined():
 		c.contact(m.From, m.Created)
-		if m.Created != c.state.Created && !c.state.has(m.From) {
+		if m.Created != c.state.Created && !c.state.has(m.From) { // a node admitted both here and there doesn't speak for the other cluster
 			c.judge(m)
 		}
 	case c.seeding.phase == joinAsking:

@@ -88,9 +88,9 @@ func (c *Core) contact(other Node, created int64) {
 		return
 	}
 	news := c.learnOtherCluster(other, created)
-	if !c.state.has(other) { // a node admitted both here and there doesn't speak for the other cluster
-		c.invite(other) // the other cluster answers with an invitation, which has the facts for a verdict
-	}
+	// The other cluster answers with an invitation, which has the facts for a verdict. A node that was admitted here is
+	// invited too: it may have missed its welcome, and be the only member of the other cluster.
+	c.invite(other)
 	if news {
 		c.spreadOtherCluster(other, created)
 	}

@@ -203,6 +203,25 @@ func TestAnEstablishedClusterGivesWayToALastingOlderOne(t *testing.T) {
 	}
 }
 
+// A first seed whose welcome is lost forms a cluster of its own, while it is a joining member of the older one.
+func TestAnAdmittedNodeThatFormedItsOwnClusterGivesWay(t *testing.T) {
+	seeds(t, 4, func(w *world) {
+		old := []string{"b", "c", "d"}
+		w.form(old...)
+		w.run(3 * ageTolerance)
+		w.cut(true, []string{"a"}, old)
+		a, b := w.start("a", "a"), w.nodes[addrOf("b")]
+		w.until("its own cluster", 10*time.Second, w.allUp("a"))
+		w.step(b, Received{Join{From: a.node, Cluster: "test"}})
+		require.True(w.t, b.core.View().has(a.node))
+		w.cut(false, []string{"a"}, old)
+		w.until("it gives way", time.Minute, w.ended(a))
+		require.Equal(w.t, Superseded, a.ended.Reason)
+		w.start("a", "a", "b")
+		w.until("one cluster", time.Minute, w.allUp("a", "b", "c", "d"))
+	})
+}
+
 func TestBriefContactsWithAnOlderClusterEndNothing(t *testing.T) {
 	w := newWorld(t, 1)
 	w.form("a", "b")
