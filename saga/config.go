@@ -35,7 +35,8 @@ type Config[S any] struct {
 	// MaxConcurrentSteps is how many actions and compensations of this type run at once on a node. Further ones wait in the order
 	// of their arrival; the wait counts towards the Deadline, but not towards their Timeout or attempts. Default 0: no limit.
 	// A lower value protects the services that the steps call, and delays sagas. A step that waits for another saga of its type
-	// keeps its permit meanwhile.
+	// keeps its permit meanwhile; if such steps have all permits, no saga continues before their Timeout. A last step without a
+	// compensation, if an earlier attempt may have succeeded, keeps its place after the Deadline, and is repeated.
 	MaxConcurrentSteps int
 	// Deadline is how long a saga may take. After that time it is compensated with [ErrDeadline], which
 	// itself has no time limit. Default 0: no limit. A change applies to new sagas.

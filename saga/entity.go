@@ -159,7 +159,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
 		e.progress, e.passivation.used, e.repeatAt = p, now, time.Time{}
-		e.overtime = e.overtime && events[0].Kind == eventResumed
+		e.overtime = e.overtime && (events[0].Kind == eventResumed || events[0].Kind == pathSignalled)
 		if before.path != nil && p.at != before.at {
 			e.local.setCompletion(e.id, completion{})
 		}

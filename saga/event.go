@@ -113,9 +113,9 @@ type planned struct {
 	OnTimeout   string   `msgpack:"on_timeout,omitempty"`
 }
 
-func (s planned) jumps() bool { return s.Chooses || s.Next != "" || s.OnTimeout != "" }
-
-func (s planned) branches() bool { return s.Conditional || s.jumps() }
+func (s planned) branches() bool {
+	return s.Conditional || s.Chooses || s.Next != "" || s.OnTimeout != ""
+}
 
 func indexOf(steps []planned, name string) int {
 	return slices.IndexFunc(steps, func(s planned) bool { return s.Name == name })

@@ -30,7 +30,8 @@ type Info struct {
 	ID string
 	// Status is its status.
 	Status Status
-	// Step is the name of the current step; empty after the end, and for a saga that is parked between two steps.
+	// Step is the name of the current step; empty after the end, and for a saga that is parked between two steps. If the
+	// saga is parked at a later visit than the first, the name is followed by the number, as in "review:2".
 	Step string
 	// Failures is how many attempts of the current action or compensation have failed.
 	Failures int
@@ -106,6 +107,8 @@ func (p progress) info(id string) Info {
 	}
 	if p.parking == "" {
 		i.Wake = p.until
+	} else {
+		i.Step = p.label()
 	}
 	return i
 }

@@ -30,6 +30,7 @@ func (t *Type) Retry(ctx context.Context, id string) error { return t.unpark(ctx
 func (t *Type) Skip(ctx context.Context, id string) error { return t.unpark(ctx, id, opSkip, "") }
 
 // SkipStep is [Type.Skip] for a saga that is parked at the named step. At another step the error is [ErrStatus].
+// In a loop the name includes the visit, as in [Info].Step, so that a second call can't skip another visit of the step.
 func (t *Type) SkipStep(ctx context.Context, id, step string) error {
 	if step == "" {
 		return t.wrap(string(opSkip), id, fmt.Errorf("%w: the name of the step is empty", persistence.ErrInvalid))
@@ -46,8 +47,8 @@ func (t *Type) unpark(ctx context.Context, id string, op operation, step string)
 	if err == nil && op == opSkip && p.undecided() { // before the name is compared, for the better error
 		err = errBetweenSteps
 	}
-	if err == nil && step != "" && step != p.step().Name {
-		err = fmt.Errorf("%w: the saga is parked at the step %q, not at %.80q", ErrStatus, p.step().Name, step)
+	if err == nil && step != "" && step != p.label() {
+		err = fmt.Errorf("%w: the saga is parked at the step %q, not at %.80q", ErrStatus, p.label(), step)
 	}
 	if err == nil {
 		_, err = t.ask(ctx, id, request{Op: op, Parked: p.parkedVersion})

@@ -82,13 +82,36 @@ func (q *path) mustEndAfter(s planned) bool {
 	return !s.Chooses && (s.Next == End || s.Next == "" && indexOf(q.Steps, s.Name) == len(q.Steps)-1)
 }
 
-// mayReach reports whether the saga may still visit the step with an index.
+// mayReach reports whether the saga is at the step with an index, or may still visit that step.
 func (q *path) mayReach(index int) bool {
-	if q.last == nil {
+	if q.last == nil || q.current != nil && q.current.Name == q.Steps[index].Name {
 		return true
 	}
-	at := indexOf(q.Steps, q.last.Name)
-	return index >= at || slices.ContainsFunc(q.Steps[at:], planned.jumps)
+	reached := make([]bool, len(q.Steps))
+	for open := q.successors(q.last.planned); len(open) > 0; open = open[1:] {
+		i := open[0]
+		if i < 0 || i >= len(q.Steps) || reached[i] {
+			continue
+		}
+		reached[i] = true
+		if i == index || q.Steps[i].Chooses {
+			return true
+		}
+		open = append(open, q.successors(q.Steps[i])...)
+		if q.Steps[i].Conditional {
+			open = append(open, i+1)
+		}
+	}
+	return q.last.Chooses
+}
+
+// successors returns the indexes of the steps that can follow a visit, apart from the results of Choose. The end is out of range.
+func (q *path) successors(s planned) []int {
+	next := indexOf(q.Steps, s.Name) + 1
+	if s.Next != "" {
+		next = indexOf(q.Steps, s.Next)
+	}
+	return []int{next, indexOf(q.Steps, s.OnTimeout)}
 }
 
 // follow is [progress.apply] for a branching saga.

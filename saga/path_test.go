@@ -124,6 +124,24 @@ func TestWhichStepsMayBeTheLast(t *testing.T) {
 	require.Equal(t, []string{"bcef", "cf"}, []string{may, must})
 }
 
+func TestWhichStepsMayStillBeVisited(t *testing.T) {
+	q := path{route: route{Steps: []planned{
+		{Name: "a", Next: "c"}, {Name: "b", Chooses: true}, {Name: "c", Next: End, OnTimeout: "e"}, {Name: "d", Next: "b"},
+		{Name: "e", Conditional: true, Next: "c"}, {Name: "f"}, {Name: "g"},
+	}}}
+	for at, want := range []string{"acefg", "abcdefg", "cefg", "abcdefg", "cefg", "fg", "g"} {
+		q.last = &visit{planned: q.Steps[at]}
+		q.current = q.last
+		got := ""
+		for i, s := range q.Steps {
+			if q.mayReach(i) {
+				got += s.Name
+			}
+		}
+		require.Equal(t, want, got, "from %s", q.last.Name)
+	}
+}
+
 func TestEachVisitTakesOneSignal(t *testing.T) {
 	w := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal}, {Name: "again", Next: "wait"}}}, "")
 	send := func(value, token string) (stored bool) {

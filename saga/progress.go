@@ -162,6 +162,14 @@ func (p progress) step() planned {
 	return p.plan[p.at]
 }
 
+// label returns the name of the current step, which in a loop includes the visit; see [visit.label].
+func (p progress) label() string {
+	if p.path != nil && p.path.current != nil {
+		return p.path.current.label()
+	}
+	return p.step().Name
+}
+
 // status returns the status, or "" if the saga hasn't begun.
 func (p progress) status() Status {
 	switch {

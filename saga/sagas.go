@@ -97,10 +97,12 @@ func (t *Type) get(ctx context.Context, id string, into any) (Status, error) {
 // even after the end, and its value is ignored.
 //
 // In a loop, each visit of the wait takes one signal, in the order of their arrival; up to 16 can wait for their visits. There a
-// signal is a repetition if it has the value of the previous one, unless the saga is waiting for the signal again. If callers
-// repeat Send, put into the value what the signal refers to, such as the number of a revision, and check that in the saga.
+// signal is a repetition if it has the value of the previous one, unless the saga is waiting for the signal again. So an equal
+// value is lost if it comes before its visit, and a repeated Send counts twice if it comes during the next visit. To rule out
+// both, put into the value what the signal refers to, such as [Call].Visit of the step that asks, and check that in the saga.
 //
-// The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for the signal.
+// The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for the signal. A step with
+// [Step].Choose may lead to any wait, so a saga that is at such a step, or may reach one, accepts the signal.
 func Send[S, T any](ctx context.Context, to *Sagas[S], id string, signal Signal[T], value T) error {
 	return to.sendSignal(ctx, id, string(signal), &value)
 }

@@ -88,6 +88,11 @@ var saga = area{
 		old:    `l.queue.Remove(place)`,
 		new:    `l.queue.MoveToBack(place)`,
 		breaks: "a permit goes to an attempt that has stopped waiting, and is lost",
+	}, {
+		name: "skip-ignores-the-visit", file: "saga/progress.go",
+		old:    `return p.path.current.label()`,
+		new:    `return p.path.current.Name`,
+		breaks: "a repeated skip leaves out the compensation of another visit",
 	}},
 }
 
