@@ -58,6 +58,9 @@ func Rebuild(ctx context.Context, s Store, id string, apply bool) (steps []strin
 // It returns the number of events that it deletes, or would delete if apply is false. It fails if
 // the rest can't be recovered, because earlier events were deleted and no snapshot contains them.
 // The entity no longer skips the records of a feed that came after the remaining events.
+//
+// An append that sends or decides a durable message is deleted as a whole, so fewer events may remain. Pending messages among the deleted
+// events are lost, and decided messages don't come again.
 func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool) (events uint64, err error) {
 	head, err := s.ReadHead(ctx, id)
 	if err != nil {
@@ -68,6 +71,9 @@ func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool)
 	}
 	if after > 0 && after >= head.Highest {
 		return 0, nil
+	}
+	if after, err = boundary(ctx, s, id, head, after); err != nil {
+		return 0, err
 	}
 	short := persistence.Head{}
 	if after > 0 {

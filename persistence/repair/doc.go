@@ -27,4 +27,4 @@
 // without them whether events can be decoded.
 package repair
 
-// Read verify.go, change.go, copy.go, copy_events.go, copy_messages.go, command.go.
+// Read verify.go, change.go, boundary.go, copy.go, copy_events.go, copy_messages.go, command.go.

@@ -162,7 +162,11 @@ func (v *verification) events(ctx context.Context, id string, head persistence.H
 			if last, err = v.soundUpTo(ctx, id, last, head.Highest, err); err != nil && !errors.Is(err, persistence.ErrCorrupt) {
 				return err
 			}
-			v.report(Problem{id, Damaged, last + 1, err, fmt.Sprintf("restore a backup, or truncate after %d, which loses %d events", last, head.Highest-last)})
+			kept, unread := boundary(ctx, v.Store, id, head, last)
+			if unread != nil {
+				return unread
+			}
+			v.report(Problem{id, Damaged, last + 1, err, fmt.Sprintf("restore a backup, or truncate after %d, which loses %d events", last, head.Highest-kept)})
 			return nil
 		}
 		if err != nil {
