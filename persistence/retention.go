@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/retention"
 )
 
-// deletion describes the removal of the entity's events up to a number.
+// deletion describes the removal of the entity's events up to a number. An entity that skips its recovery can't know what it has sent.
 func (s *storage) deletion(to uint64, erases bool) retention.Deletion {
-	return retention.Deletion{ID: s.cfg.ID, To: to, Erases: erases, HasSent: s.hasSent.Load()}
+	return retention.Deletion{ID: s.cfg.ID, To: to, Erases: erases, HasSent: s.hasSent.Load() || s.cfg.SkipRecovery}
 }
 
 // whenRead calls remove, which carries out a deletion, once the readers that must see them have done so; see

@@ -17,9 +17,14 @@ import (
 // prepareMessages makes sure that the courier will find the command's messages, and then passes the command on.
 func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	kind := KindOf(e.store.cfg.ID)
-	if err := admitSending(outbox.Of(e.store.sys, kind), &c); err != nil {
+	declared := outbox.Of(e.store.sys, kind)
+	if err := admitSending(declared, &c); err != nil {
 		e.refuse(ctx, &c, err)
 		return
+	}
+	if declared == nil && c.refuses {
+		ctx.Log().Warn().Str("id", e.store.cfg.ID).Msg("a durable message is refused on a node that has no outbox for this type; " +
+			"the refusal waits for a release that calls troupe.Outbox with the type")
 	}
 	c.postable, c.marksSender = true, !e.feeds.known.hasSent()
 	senders := e.store.becomeSender()

@@ -88,6 +88,7 @@ func (r *recovery) lastEvents(count uint64) (tail []Event, err error) {
 		tail = append(tail, e)
 	}
 	if errors.Is(err, ErrCorrupt) && count > 1 { // after the loop, which may hold a connection
+		r.store.hasSent.Store(true) // the damaged event may be the checkpoint that says so
 		return r.lastEvents(count - 1)
 	}
 	return tail, err

@@ -42,12 +42,26 @@ func (i *instance) PostStop(ctx *actor.Context) {
 }
 
 func (i *instance) Receive(ctx *actor.Context, msg any) {
+	if rewind, ok := msg.(projection.Rewind); ok && i.hasRead(ctx).Before(rewind.After) {
+		ctx.Reply(actor.Failure{Err: fmt.Errorf("%w: a courier can't be moved forward, because it would lose messages; use troupe outbox reject", persistence.ErrInvalid)})
+		return
+	}
 	switch msg.(type) {
 	case getStatus, getLag, listMessages, retry, awaitSender:
 		ctx.Forward(i.dispatcher)
 	default:
 		i.reader.Receive(ctx)
 	}
+}
+
+// hasRead returns the offset of the projection.
+func (i *instance) hasRead(ctx *actor.Context) persistence.Offset {
+	for _, running := range projection.Running(ctx.System()) {
+		if running.Ref.PID() == ctx.Self() {
+			return running.Status.Offset
+		}
+	}
+	return persistence.Offset{}
 }
 
 // target passes the projection's messages and progress to the dispatcher. So the projection reads ahead of the saved progress.

@@ -2,6 +2,7 @@ package courier_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
 )
 
 func TestAReplacedCourierSendsNothingThatItReadsAfterwards(t *testing.T) {
@@ -51,5 +53,22 @@ func TestParkedMessagesOutlastTheCompactionOfTheProgress(t *testing.T) {
 		c.treatment.Store("accept")
 		c.pass(5 * time.Second)
 		require.Equal(c.t, []string{"?a"}, c.wordsOf(to, "stuck"))
+	})
+}
+
+func TestACourierCannotBeMovedPastUnreadMessages(t *testing.T) {
+	converse(t, func(c *conversation, from, to string) {
+		c.command(from, projection.Pause{})
+		c.send(from, to, "receiver", false, "a")
+		reader := projection.Running(c.System())[slices.Index(wordTypes, from)]
+		unread, err := c.Backend().Store.OffsetOf(c.t.Context(), from+"/sender", 1)
+		require.NoError(c.t, err)
+		_, err = actor.Ask(c.t.Context(), reader.Ref, projection.Rewind{After: unread})
+		require.ErrorContains(c.t, err, "would lose messages")
+
+		c.command(from, projection.Rewind{After: reader.Status.Offset})
+		c.command(from, projection.Resume{})
+		c.pass(time.Second)
+		require.Equal(c.t, []string{"a"}, c.wordsOf(to, "receiver"))
 	})
 }
