@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
@@ -22,10 +23,11 @@ type write struct {
 	next     statePointer // the state after events
 	outcome  outcome      // without a key unless the command is remembered
 
-	outcomeAt int        // the place in batch that is reserved for outcome
-	few       [2]any     // spares most commands an allocation for events
-	single    [1]Event   // and another for batch
-	call      submission // and another for the append
+	outcomeAt   int        // the place in batch that is reserved for outcome
+	positionsAt int        // the place of the positions
+	few         [2]any     // spares most commands an allocation for events
+	single      [1]Event   // and another for batch
+	call        submission // and another for the append
 }
 
 // batch is the events of one append. It numbers each event once, when the event is added.
@@ -81,17 +83,36 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	if err != nil {
 		return err
 	}
+	if w.postable || w.durable {
+		w.noteExtent()
+	}
 	if err := w.id.check(len(w.batch.events)); err != nil {
 		return err
 	}
 	return CheckAppend(e.store.cfg.ID, w.batch.events)
 }
 
+// noteExtent stores where the append ends; see outbox.AppendExtent.
+func (w *write) noteExtent() {
+	at := w.positionsAt
+	if w.postable {
+		at = 0
+	}
+	record := &w.batch.events[at]
+	record.Payload = outbox.AppendExtent(record.Payload, len(w.batch.events)-at-1)
+}
+
+// addPositions adds a record with positions.
+func (w *write) addPositions(record outcome) {
+	w.positionsAt = len(w.batch.events)
+	w.batch.addRecord(record)
+}
+
 // layOutEvents puts the records first, so that the command's last event is the last of the append.
 func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 	w.reserveOutcome()
 	if p := w.positions(); p != nil {
-		w.batch.addRecord(p.record())
+		w.addPositions(p.record())
 	}
 	if len(w.tokens) > 0 {
 		w.batch.addRecord(w.tokens.record())
@@ -114,7 +135,7 @@ func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	e.addCommands(w)
 	all, erasing := e.feeds.with(w.positions()), e.erasingTo()
 	if len(all) > 0 || erasing > 0 {
-		w.batch.addRecord(checkpoint(all, erasing))
+		w.addPositions(checkpoint(all, erasing))
 	}
 	return e.encode(ctx, w, events[last:])
 }
@@ -127,7 +148,7 @@ func (e *entity) layOutDeletion(w *write) {
 	w.deletion = w.batch.add(Event{Name: DeletedName, Tags: w.plan.tags}).Seq
 	e.addCommands(w)
 	if len(w.surviving) > 0 {
-		w.batch.addRecord(w.surviving.record())
+		w.addPositions(w.surviving.record())
 	}
 }
 

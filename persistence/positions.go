@@ -59,7 +59,7 @@ func (p positions) merge(newer positions) positions {
 // The logs of durable messages are never evicted. An entity has two for each type that sends to it, because an offset is too large
 // for one position, and release 0.5 keeps only ordinary positions in its snapshots.
 const (
-	outboxPrefix = outbox.LogPrefix
+	outboxPrefix = "\x00outbox."
 	commitPrefix = outboxPrefix + "c"
 	indexPrefix  = outboxPrefix + "i"
 	// senderLog has no position. It says that the entity has stored a durable message, so that its deletions have to wait.

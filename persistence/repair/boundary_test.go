@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,29 +33,34 @@ func TestATruncationNeverSplitsAnAppendWithADurableMessage(t *testing.T) {
 	// Each letter is an event of the behaviour, a message, the position of a message, or another record.
 	kinds := map[rune]persistence.Event{
 		'e': {Name: "event"},
-		'm': {Name: persistence.HandledName, Tags: []string{outbox.Tag}},
-		'p': {Name: persistence.HandledName, Payload: []byte("…" + outbox.LogPrefix + "…")},
+		'm': {Name: persistence.HandledName, Tags: []string{outbox.Tag}, Payload: new(outbox.Message).Append(nil)},
+		'p': {Name: persistence.HandledName, Payload: []byte("\x01k\x00\x01\x01l\x02\x00\x00")},
 		'r': {Name: persistence.HandledName},
 	}
 	for name, c := range map[string]struct {
 		appends              []string
 		after, damaged, kept uint64
 	}{
-		"a message and its damaged event":     {[]string{"e", "mre"}, 3, 4, 1},
-		"a decision and its damaged state":    {[]string{"e", "rpe", "e"}, 3, 4, 1},
-		"a message and some of its events":    {[]string{"e", "meee"}, 3, 4, 1},
-		"an intact append":                    {[]string{"e", "mee"}, 3, 0, 1},
-		"a whole append before a damaged one": {[]string{"e", "me", "e"}, 3, 4, 3},
-		"a whole append without events":       {[]string{"e", "mp", "e"}, 3, 0, 3},
-		"an append without messages":          {[]string{"me", "re"}, 3, 4, 3},
-		"the first append":                    {[]string{"me"}, 1, 2, 0},
+		"a message and its damaged event":      {[]string{"e", "mre"}, 3, 4, 1},
+		"a decision and its damaged state":     {[]string{"e", "rpe", "e"}, 3, 4, 1},
+		"a message and some of its events":     {[]string{"e", "meee"}, 3, 4, 1},
+		"an intact append":                     {[]string{"e", "mee"}, 3, 0, 1},
+		"a whole append before a damaged one":  {[]string{"e", "me", "e"}, 3, 4, 3},
+		"a whole append without events":        {[]string{"e", "mp", "e"}, 3, 0, 3},
+		"an append without messages":           {[]string{"me", "re"}, 3, 4, 3},
+		"a message and the last of two events": {[]string{"e", "mee", "e"}, 3, 4, 1},
+		"only records before a damaged append": {[]string{"e", "mp", "e"}, 3, 4, 3},
+		"the first append":                     {[]string{"me"}, 1, 2, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, ctx, seq := withDamage{persistence.NewMemory(), c.damaged}, t.Context(), uint64(0)
 			for i, letters := range c.appends {
 				var events []persistence.Event
-				for _, letter := range letters {
+				for at, letter := range letters {
 					e := kinds[letter]
+					if at == strings.IndexAny(letters, "mp") {
+						e.Payload = outbox.AppendExtent(slices.Clone(e.Payload), len(letters)-at-1)
+					}
 					seq++
 					e.Seq, e.Time, e.Tags = seq, time.Unix(int64(i), 0), slices.Clone(e.Tags)
 					events = append(events, e)

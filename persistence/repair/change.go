@@ -72,7 +72,7 @@ func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool)
 	if after > 0 && after >= head.Highest {
 		return 0, nil
 	}
-	if after, err = boundary(ctx, s, id, head, after); err != nil {
+	if after, err = boundary(ctx, s, id, after); err != nil {
 		return 0, err
 	}
 	short := persistence.Head{}

@@ -162,7 +162,7 @@ func (v *verification) events(ctx context.Context, id string, head persistence.H
 			if last, err = v.soundUpTo(ctx, id, last, head.Highest, err); err != nil && !errors.Is(err, persistence.ErrCorrupt) {
 				return err
 			}
-			kept, unread := boundary(ctx, v.Store, id, head, last)
+			kept, unread := boundary(ctx, v.Store, id, last)
 			if unread != nil {
 				return unread
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
+	"github.com/troupe-go/troupe/persistence/repair"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
@@ -514,5 +515,26 @@ func TestReceiversThatAreSlowerThanTheirSendersCountAsLag(t *testing.T) {
 		c.pass(time.Second)
 		require.ErrorIs(c.t, c.try(from, "sender", say{Then: []forwarding{{to, "other", say{}, false}}}), actor.ErrOverloaded)
 		c.pass(time.Minute)
+	})
+}
+
+func TestATruncationKeepsOrRemovesAMessageTogetherWithItsEvents(t *testing.T) {
+	converse(t, func(c *conversation, _, _ string) {
+		const from, to = "state", "state" // the other type deletes its first events
+		store := c.Backend().Store.(repair.Store)
+		for _, word := range []string{"first", "second"} {
+			require.NoError(c.t, c.try(from, "sender", say{Word: word, Then: []forwarding{{to, "receiver", say{Word: word}, false}}}))
+			c.pass(time.Second)
+		}
+		for _, id := range []string{from + "/sender", to + "/receiver"} {
+			highest, err := store.HighestSeq(c.t.Context(), id)
+			require.NoError(c.t, err)
+			lost, err := repair.Truncate(c.t.Context(), store, id, highest-1, false)
+			require.NoError(c.t, err)
+			require.EqualValues(c.t, map[bool]int{true: 3, false: 2}[strings.HasSuffix(id, "sender")], lost)
+			lost, err = repair.Truncate(c.t.Context(), store, id, highest-lost, false)
+			require.NoError(c.t, err)
+			require.Less(c.t, lost, highest, "the first append stays")
+		}
 	})
 }

@@ -6,7 +6,7 @@
 // All records are events with the name persistence.HandledName, which recoveries and projections of every release skip.
 //
 //	persistence id                    events
-//	the sender's                      a [Message] with the [Tag], in the append of the command that has sent it
+//	the sender's                      a [Message] with the [Tag], in the append of the command that has sent it; see also [AppendExtent]
 //	troupe.outbox/TYPE/start          one empty event, which precedes the first message of the type
 //	troupe.outbox/TYPE/progress       the courier's [Listing]s; each append ends with a [Progress]
 //	troupe.outbox/TYPE/parked/DIGEST  the parked messages of one receiver, each a [Posted]
@@ -15,4 +15,4 @@
 // A reader ignores bytes after the fields that it knows.
 package outbox
 
-// Reading order: message.go, progress.go, declaration.go, inspect.go.
+// Reading order: message.go, extent.go, progress.go, declaration.go, inspect.go.

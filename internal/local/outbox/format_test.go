@@ -36,6 +36,7 @@ func TestTheStoredFormsNeverChange(t *testing.T) {
 	read, err := outbox.DecodePosted([]byte(storedPosted + "a later field"))
 	require.NoError(t, err)
 	require.Equal(t, posted, read)
+	require.Equal(t, storedMessage+"\x09following\x02", string(outbox.AppendExtent([]byte(storedMessage), 2)))
 	for stored, record := range records {
 		require.Equal(t, stored, string(record.Append(nil)))
 		read, err := outbox.DecodeRecord([]byte(stored + "a later field"))
@@ -52,6 +53,7 @@ func FuzzRecords(f *testing.F) {
 		f.Add([]byte(stored))
 	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
+		outbox.Following([]string{outbox.Tag}, payload) // must not panic
 		if p, err := outbox.DecodePosted(payload); err == nil {
 			again, err := outbox.DecodePosted(p.Append(nil))
 			require.NoError(t, err)

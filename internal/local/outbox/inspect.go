@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -21,14 +20,6 @@ func SendersOfStart(id string) (senders string, ok bool) {
 func ParkedIDs(senders string) string {
 	id := ParkedID(senders, Address{})
 	return id[:strings.LastIndex(id, "/")+1]
-}
-
-// LogPrefix begins the names of the logs under which entities store the positions of messages.
-const LogPrefix = "\x00outbox."
-
-// IsRecord reports whether an event persistence.HandledName is a message, or has the position of a message.
-func IsRecord(tags []string, payload []byte) bool {
-	return slices.Contains(tags, Tag) || bytes.Contains(payload, []byte(LogPrefix))
 }
 
 // Description is the record of a message as operators see it in the history of an entity.

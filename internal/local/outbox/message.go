@@ -103,12 +103,17 @@ func DecodeMessage(payload []byte) (Message, error) {
 		return Message{}, fmt.Errorf("a record with the tag %s is no durable message", Tag)
 	}
 	r := wire.NewReader(fields)
+	m := readMessage(r)
+	return m, r.Err()
+}
+
+func readMessage(r *wire.Reader) Message {
 	m := Message{Purpose: Purpose(r.Byte()), To: readAddress(r), Command: readEncoded(r), IfRefused: readEncoded(r), Reason: r.String()}
 	m.Carried = wire.Carried{Trace: r.String(), Metadata: wire.Metadata(r.String())}
 	if m.Purpose > Dead {
 		r.Fail("a durable message has the purpose %d, which only a newer release knows", m.Purpose)
 	}
-	return m, r.Err()
+	return m
 }
 
 // Posted is a message together with its place in the journal.
