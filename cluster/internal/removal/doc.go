@@ -12,7 +12,8 @@
 //     margin of a partition at its last reported contact is over. The removal comes earlier if the running margin covers
 //     that time. This also holds under a leader that has joined meanwhile.
 //   - A member without a broken link is expected to learn of the decision, and isn't retained.
-//   - A member that has crashed or was cut off cleanly is removed after one round trip, also if an operator downs it early.
+//   - A member that has crashed or was cut off cleanly is removed after one round trip, also if an operator downs it early, unless
+//     one of its links had broken before, such as the link to a member that crashed earlier.
 //   - A member that doesn't answer the leader, such as a node of release 0.5, delays the removal by at most
 //     [Settings].AnswerWithin. The member's contacts then remain unknown.
 //   - Equal inputs give equal effects.
