@@ -720,8 +720,8 @@ management:
   # data. Default false: only keys with types and sizes are shown. It needs token.
   values: false
   # writes enables the API routes that make changes. They cover membership, log levels, projections,
-  # feeds, sagas and shard placement, and can stop actors and send messages to actors. Default
-  # false.
+  # feeds, outboxes, sagas and shard placement, and can stop actors and send messages to actors.
+  # Default false.
   writes: false
   # hosts are the names by which clients reach the node, besides its addresses and "localhost".
   # Requests for other hosts are refused, because another site may have tricked a browser into
