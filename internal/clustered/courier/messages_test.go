@@ -491,7 +491,9 @@ func TestAStateThatIsStoredAgainKeepsItsTags(t *testing.T) {
 			tagged++
 		}
 		require.Positive(c.t, tagged)
-		require.Less(c.t, c.stored("state/receiver"), 40, "the first state is deleted")
+		first, err := c.Backend().Store.OffsetOf(c.t.Context(), "state/receiver", 1)
+		require.NoError(c.t, err)
+		require.Zero(c.t, first, "the first state is deleted")
 	})
 }
 
