@@ -21,7 +21,7 @@ import (
 // OutboxConfig configures an [Outbox]. The zero value is fit for production.
 type OutboxConfig struct {
 	// LagMax is how far the delivery of the senders' messages may lag before commands that would send are refused with
-	// actor.ErrOverloaded. Durable messages are never refused for that reason, and the messages of stuck receivers don't count
+	// actor.ErrOverloaded, once that has lasted for 3 s. Durable messages are never refused for that reason, and the messages of stuck receivers don't count
 	// as lag. Default 1 minute; negative means no limit. A higher value lets the backlog grow further. If a type has several
 	// outboxes, the lowest limit applies.
 	LagMax time.Duration

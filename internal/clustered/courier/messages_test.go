@@ -450,19 +450,26 @@ func TestAMessageThatCannotBeDeliveredRefusesItsCommand(t *testing.T) {
 	})
 }
 
+// learnOfLag sends until the node has known of a lag for three seconds. No command may be refused sooner.
+func (c *conversation) learnOfLag(from, to string) {
+	for range 4 {
+		c.send(from, to, "other", false, "")
+		c.pass(time.Second)
+	}
+}
+
 func TestALaggingCourierRefusesOnlyCommandsFromOutsideThatSend(t *testing.T) {
 	converse(t, func(c *conversation, from, to string) {
 		sending := say{Then: []forwarding{{to, "receiver", say{Word: "a"}, false}}}
 		c.command(from, projection.Pause{})
 		require.NoError(c.t, c.try(from, "sender", sending))
 		c.pass(2 * time.Minute)
-		require.NoError(c.t, c.try(from, "sender", sending), "the node learns of the lag")
-		c.pass(time.Second)
+		c.learnOfLag(from, to)
 		err := c.try(from, "sender", sending)
 		require.ErrorIs(c.t, err, actor.ErrOverloaded)
 		require.True(c.t, troupe.NotDone(err))
 		require.NoError(c.t, c.try(from, "sender", say{Word: "own"}))
-		want := []string{"a", "a"}
+		want := []string{"a"}
 		if from != to {
 			require.NoError(c.t, c.try(to, "other", say{Then: []forwarding{{from, "sender", sending, false}}}))
 			c.pass(time.Second)
@@ -513,8 +520,7 @@ func TestReceiversThatAreSlowerThanTheirSendersCountAsLag(t *testing.T) {
 		c.treatment.Store("slow")
 		c.send(from, to, "slow", false, slices.Repeat([]string{"?"}, 200)...)
 		c.pass(70 * time.Second)
-		c.send(from, to, "other", false, "the node learns of the lag")
-		c.pass(time.Second)
+		c.learnOfLag(from, to)
 		require.ErrorIs(c.t, c.try(from, "sender", say{Then: []forwarding{{to, "other", say{}, false}}}), actor.ErrOverloaded)
 		c.pass(time.Minute)
 	})

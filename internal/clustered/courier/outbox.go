@@ -44,6 +44,7 @@ type Outbox struct {
 	asking  bool
 	lag     time.Duration
 	lagAt   time.Time
+	overAt  time.Time // the first of the consecutive answers above the limit; zero: the last answer was within the limit
 }
 
 // Start makes the deletions of a type wait for its courier. singleton starts the singleton with the factory of its instances.
@@ -83,8 +84,9 @@ func (o *Outbox) await(ctx context.Context, id string, seq uint64) error {
 	return err
 }
 
-// The lag is requested at most every lagEvery while commands send, and an answer counts for lagLasts.
-const lagEvery, lagLasts = time.Second, 5 * time.Second
+// The lag is requested at most every lagEvery while commands send, and an answer counts for lagLasts. The lag must stay above the limit
+// for lagPersists, because a few messages from before a restart are old, but take no time.
+const lagEvery, lagLasts, lagPersists = time.Second, 5 * time.Second, 3 * time.Second
 
 // Admit returns an error while the courier is known to lag by more than [Config].LagMax. It doesn't block.
 func (o *Outbox) Admit() error {
@@ -93,7 +95,7 @@ func (o *Outbox) Admit() error {
 	}
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
-	known, isCurrent := o.lag, now.Sub(o.lagAt) < lagLasts
+	known, refuses := o.lag, now.Sub(o.lagAt) < lagLasts && !o.overAt.IsZero() && o.lagAt.Sub(o.overAt) >= lagPersists
 	asks := !o.asking && now.Sub(o.askedAt) >= lagEvery
 	if asks {
 		o.asking, o.askedAt = true, now
@@ -102,7 +104,7 @@ func (o *Outbox) Admit() error {
 	if asks {
 		o.askForLag()
 	}
-	if !isCurrent || known <= o.cfg.LagMax {
+	if !refuses {
 		return nil
 	}
 	return fmt.Errorf("%w: the durable messages of %q lag by %v, and LagMax is %v: see troupe doctor",
@@ -115,12 +117,24 @@ func (o *Outbox) askForLag() {
 		defer o.mu.Unlock()
 		o.asking = false
 		if l, ok := answer.(lag); ok {
-			o.lag, o.lagAt = l.Lag, o.sys.Clock().Now()
+			o.noteLag(l.Lag)
 		}
 	})
 	if err := o.courier.PID().Offer(getLag{}, promise.PID()); err != nil {
 		promise.Fail(err)
 	}
+}
+
+// noteLag records an answer. The caller holds the lock.
+func (o *Outbox) noteLag(lag time.Duration) {
+	now := o.sys.Clock().Now()
+	switch {
+	case lag <= o.cfg.LagMax:
+		o.overAt = time.Time{}
+	case o.overAt.IsZero() || now.Sub(o.lagAt) >= lagLasts:
+		o.overAt = now
+	}
+	o.lag, o.lagAt = lag, now
 }
 
 // Status asks the courier, wherever it runs.
