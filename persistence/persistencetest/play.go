@@ -42,6 +42,10 @@ type Played[S, E any] struct {
 //
 // It fails the test if Decide or Evolve turns out not to be pure: deciding again must store
 // the same events and messages, and applying all events from the beginning must lead to the same state.
+//
+// If C is an interface, pass a slice, because Go doesn't infer an interface from arguments of concrete types:
+//
+//	Play(t, Carts{}, []Command{Add{}, Remove{}}...)
 func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands ...C) Played[S, E] {
 	t.Helper()
 	p := Played[S, E]{State: initial.State[S](b)}
