@@ -66,20 +66,11 @@ func (e Effect[S, E]) Messages() []Message { return e.plan.messages() }
 
 // setRefusal fills in the [Refusal] that the command in a variable embeds, if there is one.
 func setRefusal(variable reflect.Value, reason string) {
-	command := variable
-	if command.Kind() == reflect.Interface {
-		command = command.Elem()
-	}
-	changed := reflect.New(command.Type())
-	changed.Elem().Set(command)
-	target := changed
-	if command.Kind() == reflect.Pointer {
-		target = command
-	}
-	if embedder, ok := target.Interface().(interface{ refusal() *Refusal }); ok && embedder.refusal() != nil {
-		embedder.refusal().Reason = reason
-		variable.Set(changed.Elem())
-	}
+	editCommand(variable, func(command any) {
+		if embedder, ok := command.(interface{ refusal() *Refusal }); ok && embedder.refusal() != nil {
+			embedder.refusal().Reason = reason
+		}
+	})
 }
 
 func (r *Refusal) refusal() *Refusal { return r }

@@ -162,6 +162,7 @@ func (e *entity) admitReminder(ctx *actor.Context, c *command, message any) bool
 
 // decide gets the effect of the command, and passes it on.
 func (e *entity) decide(ctx *actor.Context, c *command) {
+	e.stampCommand(ctx)
 	c.plan = e.store.behaviour.decide(e.state)
 	if c.once {
 		c.plan.endReminder(c.reminder)

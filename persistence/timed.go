@@ -1,0 +1,60 @@
+package persistence
+
+import (
+	"reflect"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Timed gives Decide the time. Embed it in a command:
+//
+//	type Finish struct {
+//		actor.MessageOf[TripCommand]
+//		persistence.Timed
+//	}
+//
+// The actor sets Now just before each call of Decide, so Decide stays a pure function. A test that calls Decide, or
+// persistencetest.Play, sets Now itself. Timed adds nothing to the encoded command.
+type Timed struct {
+	// Now is the time by the clock of the actor's system, in UTC. The clocks of an entity's successive hosts may differ.
+	Now time.Time `msgpack:"-" json:"-"`
+}
+
+func (Timed) isTimed() {}
+
+func (t *Timed) timed() *Timed { return t }
+
+// stampCommand sets the time in the current command, if the command embeds [Timed]. The sender's value doesn't change.
+func (e *entity) stampCommand(ctx *actor.Context) {
+	if _, ok := ctx.Message().(interface{ isTimed() }); ok {
+		setTime(e.currentCommand(), ctx.Now().UTC())
+	}
+}
+
+func setTime(variable reflect.Value, now time.Time) {
+	editCommand(variable, func(command any) {
+		if embedder, ok := command.(interface{ timed() *Timed }); ok && embedder.timed() != nil {
+			embedder.timed().Now = now
+		}
+	})
+}
+
+// editCommand replaces the command in a variable by a shallow copy, after it has passed a pointer to the copy to edit.
+func editCommand(variable reflect.Value, edit func(pointer any)) {
+	command := variable
+	if command.Kind() == reflect.Interface {
+		command = command.Elem()
+	}
+	value := reflect.Indirect(command)
+	if !value.IsValid() {
+		return
+	}
+	copied := reflect.New(value.Type())
+	copied.Elem().Set(value)
+	edit(copied.Interface())
+	if command.Kind() != reflect.Pointer {
+		copied = copied.Elem()
+	}
+	variable.Set(copied)
+}
