@@ -80,13 +80,14 @@ package persistence
 
 // Reading order:
 //
-//   - what programs use: behaviour.go, effect.go, reminders.go, outbox.go, config.go, errors.go;
+//   - what programs use: behaviour.go, effect.go, reminders.go, outbox.go, timed.go, config.go, errors.go;
 //   - from the program's types to code that is compiled once: eventsourced.go, plan.go;
 //   - the actor: pipeline.go, which has the stages and their invariants, build.go, append.go, entity.go, storage.go;
 //   - its parts: outcome.go, deduplication.go, positions.go, confirmed.go, reminder_set.go, snapshotting.go, archive.go, state.go;
 //   - durable messages: sending.go, receiving.go, senders.go;
 //   - recovery and deletion: recover.go, replay.go, tail.go, erase.go, retention.go, unknown.go, adapter.go, timeout.go, deadline.go,
 //     permits.go;
+//   - reading without a claim: cursor.go, history.go, changes.go;
 //   - stores: event.go, head.go, journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go,
 //     driver.go;
 //   - diagnostics: stats.go, mistakes.go, trace.go.

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
@@ -105,6 +106,11 @@ func (a *eventSourced[S, C, E]) Durability() lifecycle.Durability { return a.ent
 
 // Behaviour returns the user's behaviour, for tools that name the actor after it.
 func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }
+
+// NewCursor implements [states.Persistent].
+func (a *eventSourced[S, C, E]) NewCursor(sys *actor.System) states.Cursor {
+	return a.entity.store.newCursor(sys)
+}
 
 func (a *eventSourced[S, C, E]) commandVariable() any { return &a.command }
 

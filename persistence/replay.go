@@ -41,6 +41,8 @@ type recovery struct {
 	highest  uint64 // the last event to read
 	evolving string // the name of the stored event that Evolve is applied to
 
+	lastChange string // the name of the last replayed event that isn't a record
+
 	// These serve beginBefore.
 	passed      uint64 // the newest snapshot that is usable, but lacks the effect of known fields
 	startMin    uint64 // the last event that an earlier pass couldn't replay
@@ -237,12 +239,14 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 	switch stored.Name {
 	case DeletedName:
 		r.reset(stored.Seq)
+		r.lastChange = DeletedName
 		return events, nil
 	case HandledName:
 		return events, r.readRecord(stored)
 	}
 	events, err := r.store.readEvents(events, stored)
 	if err == nil {
+		r.lastChange = stored.Name
 		if r.store.durableState {
 			r.whole = storedState{true, stored.Tags}
 		}

@@ -87,14 +87,13 @@ var errErased = errors.New("the actor has deleted its data meanwhile")
 // save encodes the state after the event seq at once, so that commands can change the state while the snapshot is
 // stored. It calls ended on a turn of the actor.
 func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, parts snapshotParts, ended func(error)) {
-	store, cfg := s.store, &s.store.cfg
-	name, payload, err := cfg.Adapters.Encode(store.sys.Scope(), reflect.ValueOf(state).Elem().Interface())
+	store := s.store
+	snap, err := store.encodeSnapshot(state, seq)
 	if err != nil {
-		ended(fmt.Errorf("encode snapshot: %w", err))
+		ended(err)
 		return
 	}
-	payload = store.counts.layouts.Mark(store.sys.Registry(), name, payload, SnapshotMax)
-	snap := Snapshot{PersistenceID: cfg.ID, Seq: seq, Epoch: cfg.Epoch, Name: name, Payload: payload, Time: ctx.Now()}
+	snap.Time = ctx.Now()
 	s.saving = true
 	if !s.unchecked {
 		s.storeInBackground(ctx, parts.around(snap, s.omissions), ended)
@@ -115,6 +114,16 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 		s.warnOfIgnored(ctx)
 		s.storeInBackground(ctx, parts.around(snap, s.omissions), ended)
 	})
+}
+
+// encodeSnapshot returns the snapshot of the state after the event seq, without its time.
+func (s *storage) encodeSnapshot(state statePointer, seq uint64) (Snapshot, error) {
+	name, payload, err := s.cfg.Adapters.Encode(s.sys.Scope(), reflect.ValueOf(state).Elem().Interface())
+	if err != nil {
+		return Snapshot{}, fmt.Errorf("encode snapshot: %w", err)
+	}
+	payload = s.counts.layouts.Mark(s.sys.Registry(), name, payload, SnapshotMax)
+	return Snapshot{PersistenceID: s.cfg.ID, Seq: seq, Epoch: s.cfg.Epoch, Name: name, Payload: payload}, nil
 }
 
 // storeInBackground completes save. If the data was deleted meanwhile, it deletes the snapshot too.

@@ -81,6 +81,15 @@ func (e *engine) configInForce() Config[any] { return e.config }
 
 func (e *engine) ref(id string) actor.PID { return e.host.Ref(id) }
 
+// describe is a [states.Describer].
+func (e *engine) describe(id string) (any, error) {
+	shard, err := e.host.ShardOf(id)
+	if err != nil {
+		return nil, err
+	}
+	return (*Entity)(host.Detached(id, shard)), nil
+}
+
 func (e *engine) shardOf(id string) int {
 	shard, err := e.host.ShardOf(id)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -91,7 +92,8 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 	if err != nil {
 		return fail(err)
 	}
-	_ = started.Put(e.sys, e.name, e.host.AskStats()) // after an error, only the metrics lack these figures
+	_ = started.Put(e.sys, e.name, e.host.AskStats())  // after an error, only the metrics lack these figures
+	_ = states.SetDescriber(e.sys, e.name, e.describe) // it fails only if the system has ended
 	return e, nil
 }
 

@@ -25,6 +25,11 @@ type Entity struct {
 	lastUsed    uint32 // the era of its last message; guarded by the route's lock
 }
 
+// Detached returns an entity that doesn't run. It has no epoch.
+func Detached(id string, shard uint32) *Entity {
+	return &Entity{id: id, home: &home{number: shard, reads: &reads{}}}
+}
+
 // ID returns the entity's id.
 func (e *Entity) ID() string { return e.id }
 

@@ -1,0 +1,112 @@
+package persistence
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
+)
+
+const (
+	// changesWait is how long AwaitChanges waits for a change.
+	changesWait = time.Second
+	// heldMax is how long an open transaction may hold back later events before readers look at their ids directly.
+	heldMax = time.Second
+)
+
+// AwaitChanges implements [states.Cursor]. Its reads are bounded: beyond eventsMax new events, it moves to the end of the journal and
+// reports that all ids may have changed. So a few followers don't read all events of a busy kind.
+func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error) {
+	s, deadline := c.store, c.store.sys.Clock().Now().Add(changesWait)
+	journal, readable := behindBreakers(s.cfg.Journal).(ReadJournal)
+	if !readable {
+		return states.Changes{All: true}, await.Sleep(ctx, s.sys, PollEvery)
+	}
+	for {
+		changes, err := s.pollChanges(ctx, journal, after, eventsMax)
+		if err != nil || changes.All || len(changes.IDs) > 0 || !s.sys.Clock().Now().Before(deadline) {
+			return changes, err
+		}
+		after = changes.Next
+	}
+}
+
+// pollChanges reads the changes. Unless the journal has listed some, it then waits for a commit or for the time of the next poll.
+func (s *storage) pollChanges(ctx context.Context, journal ReadJournal, after states.Position, eventsMax int) (states.Changes, error) {
+	var committed actor.Latch
+	if n, ok := journal.(Notifier); ok {
+		defer n.Notify(func() { committed.Open() })() // before reading, so that no commit goes unnoticed
+	}
+	found, err := readAside(ctx, s, func(l *idleTimeout) (scanned, error) { return s.scanChanges(l, journal, after, eventsMax) })
+	switch {
+	case err != nil:
+		return states.Changes{}, err
+	case found.blind:
+		return states.Changes{All: true, Next: found.Next}, await.Sleep(ctx, s.sys, PollEvery)
+	case found.All || len(found.IDs) > 0:
+		return found.Changes, nil
+	}
+	if err := await.Wake(ctx, s.sys, &committed, PollEvery); err != nil {
+		return states.Changes{}, err
+	}
+	return found.Changes, await.Sleep(ctx, s.sys, commitPause)
+}
+
+// commitPause limits the rate of reads while other kinds commit all the time.
+const commitPause = 2 * time.Millisecond
+
+// scanned is the result of scanChanges.
+type scanned struct {
+	states.Changes
+	blind bool // the journal can't list its changes at present
+}
+
+func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.Position, eventsMax int) (found scanned, err error) {
+	request := scan.Request{After: scan.Offset{Commit: after.Commit, Index: after.Index}, Bytes: followBytes, Skip: !after.Known}
+	for {
+		request.Events = max(1, min(followEvents, eventsMax-len(found.IDs)))
+		page := &scan.Scan{Request: request}
+		ids, last, err := s.idsOf(l, journal, page)
+		switch {
+		case errors.Is(err, ErrOffsetAhead):
+			return scanned{blind: true}, nil
+		case errors.Is(err, ErrCorrupt) && !request.Skip: // only the followers of the damaged id get that error
+			request.Skip = true
+			continue
+		case err != nil:
+			return scanned{}, err
+		case !page.Complete || page.Distorted(len(ids), last):
+			return scanned{blind: true}, nil
+		}
+		found.Next = states.Position{Known: true, Commit: page.Reached.Commit, Index: page.Reached.Index}
+		found.blind = !page.Held.IsZero() && s.sys.Clock().Now().Sub(page.Held) > heldMax
+		if request.Skip {
+			found.IDs, found.All = nil, true
+			return found, nil
+		}
+		found.IDs = append(found.IDs, ids...)
+		if !page.More {
+			return found, nil
+		}
+		request.After, request.Window, request.Skip = page.Reached, page.NextWindow, len(found.IDs) >= eventsMax
+		l.progress()
+	}
+}
+
+// idsOf returns the id of each event of a page, and the offset of the last event. It stops if the journal ignores the scan.
+func (s *storage) idsOf(ctx context.Context, journal ReadJournal, page *scan.Scan) (ids []string, last scan.Offset, err error) {
+	for e, err := range journal.Events(scan.With(ctx, page), Filter{Kind: KindOf(s.cfg.ID)}, Offset(page.After)) {
+		if err != nil {
+			return nil, last, err
+		}
+		ids, last = append(ids, e.PersistenceID), scan.Offset(e.Offset)
+		if len(ids) != page.Yielded {
+			break
+		}
+	}
+	return ids, last, nil
+}
