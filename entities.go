@@ -1,6 +1,7 @@
 package troupe
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/internal/clustered/reading"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -58,6 +60,8 @@ type entityType struct {
 	commands reflect.Type
 	entity   func(id string) actor.PID
 	entities interface{ ShardOf(id string) int }
+	stored   *storedType   // nil unless the entities are persistent
+	reading  *reading.Type // likewise
 }
 
 // entityReminders is a [reminder.Service] without its type parameter, so that a program without reminders doesn't compile one.
@@ -200,7 +204,7 @@ func EventSourcedFunc[S, C, E any, B persistence.Behaviour[S, C, E]](n *Node, na
 	if newBehaviour == nil {
 		return nil, entitiesError(name, errNoFactory)
 	}
-	return startPersistent(n, name, cfg, true, func(e *Entity, c persistence.Config[S]) actor.Receiver[C] {
+	return startPersistent(n, name, cfg, reflect.TypeFor[E](), func(e *Entity, c persistence.Config[S]) actor.Receiver[C] {
 		return persistence.New[S, C, E](newBehaviour(e), c)
 	})
 }
@@ -219,7 +223,7 @@ func DurableStateFunc[S, C any, B persistence.StateBehaviour[S, C]](n *Node, nam
 	if newBehaviour == nil {
 		return nil, entitiesError(name, errNoFactory)
 	}
-	return startPersistent(n, name, cfg, false, func(e *Entity, c persistence.Config[S]) actor.Receiver[C] {
+	return startPersistent(n, name, cfg, nil, func(e *Entity, c persistence.Config[S]) actor.Receiver[C] {
 		return persistence.NewState[S, C](newBehaviour(e), c)
 	})
 }
@@ -229,7 +233,8 @@ var (
 	errNoFactory   = errors.New("the factory is nil")
 )
 
-func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, C], eventSourced bool,
+// startPersistent starts entities with a type of events, or with nil durable states.
+func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, C], event reflect.Type,
 	newEntity func(*Entity, persistence.Config[S]) actor.Receiver[C]) (*Entities[C], error) {
 	var cfg EntityConfig[S, C]
 	if len(optional) > 0 {
@@ -240,7 +245,7 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	}
 	cfg.Sharding = config.Entities(cfg.Sharding, n.settings.Config)
 	// No field depends on S, so the conversion lets all types share the code that completes the config.
-	stored := &storedType{name: name, eventSourced: eventSourced, config: persistence.Config[any](cfg.Persistence)}
+	stored := newStoredType(name, reflect.TypeFor[S](), event, persistence.Config[any](cfg.Persistence))
 	if err := stored.complete(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly); err != nil {
 		return nil, err
 	}
@@ -257,7 +262,12 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 		}
 		return newEntity(e, persistence.Config[S](c))
 	}
-	return startEntities(n, &cfg.Sharding, stored.config.Journal, stored.config.Snapshots)
+	entities, err := startEntities(n, &cfg.Sharding, stored.config.Journal, stored.config.Snapshots)
+	if err != nil {
+		return nil, err
+	}
+	newActor := func(e *Entity, c persistence.Config[any]) any { return newEntity(e, persistence.Config[S](c)) }
+	return entities, stored.startReading(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly, newActor)
 }
 
 // admitType checks a call that starts persistent entities, and puts their name into their config.
@@ -276,8 +286,14 @@ func (n *Node) admitType(name string, configs int, nameInConfig *string, hasFact
 type storedType struct {
 	name         string
 	eventSourced bool
+	state, event reflect.Type
 	config       persistence.Config[any]
 	reminders    *entityReminders // nil: effects set none
+}
+
+//go:noinline
+func newStoredType(name string, state, event reflect.Type, cfg persistence.Config[any]) *storedType {
+	return &storedType{name: name, eventSourced: event != nil, state: state, event: cmp.Or(event, state), config: cfg}
 }
 
 // complete records the type in the node, and fills in the config if the node hosts the entities.

@@ -26,6 +26,9 @@ type ProjectionConfig struct {
 	// HoldDeletions keeps the events that the entities delete until the projection has handled them; see
 	// [projection.HoldDeletions]. Default false: a projection that is behind misses such events.
 	HoldDeletions bool
+	// StateBytes limits the states that a [StateProjection] or a [SQLStateProjection] keeps in memory. Default 64 MiB, which holds
+	// about 30,000 small states. With a lower value, more events need a read of their entity's state.
+	StateBytes int
 }
 
 // Projection passes the events of a type of entities to handle, in order and at least once; see
@@ -34,28 +37,32 @@ type ProjectionConfig struct {
 // that have been ready. Its progress is stored under its name, which must never change.
 func Projection(n *Node, name string, of sharding.Region, handle func(ctx context.Context, events []projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
-	return startProjection(n, name, of, cfg, func() (projection.Target, error) {
-		switch {
-		case handle == nil:
-			return nil, errNoHandler
-		case n.backend.Offsets == nil:
-			return nil, errNoStore
-		}
-		return projection.AtLeastOnce(n.backend.Offsets, handle), nil
-	})
+	return startProjection(n, name, of, cfg, func() (projection.Target, error) { return n.atLeastOnce(handle) })
+}
+
+func (n *Node) atLeastOnce(handle func(ctx context.Context, events []projection.Event) error) (projection.Target, error) {
+	switch {
+	case handle == nil:
+		return nil, errNoHandler
+	case n.backend.Offsets == nil:
+		return nil, errNoStore
+	}
+	return projection.AtLeastOnce(n.backend.Offsets, handle), nil
 }
 
 // SQLProjection is a [Projection] into the tables of [Node.DB]. The transaction also stores the
 // progress, so each event takes effect exactly once. handle must neither commit nor roll back.
 func SQLProjection(n *Node, name string, of sharding.Region, handle func(ctx context.Context, tx *sql.Tx, events []projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
-	return startProjection(n, name, of, cfg, func() (projection.Target, error) {
-		if handle == nil {
-			return nil, errNoHandler
-		}
-		db, err := n.DB()
-		return projection.InTransaction(db, handle), err
-	})
+	return startProjection(n, name, of, cfg, func() (projection.Target, error) { return n.inTransaction(handle) })
+}
+
+func (n *Node) inTransaction(handle func(ctx context.Context, tx *sql.Tx, events []projection.Event) error) (projection.Target, error) {
+	if handle == nil {
+		return nil, errNoHandler
+	}
+	db, err := n.DB()
+	return projection.InTransaction(db, handle), err
 }
 
 var errNoHandler = errors.New("the handler is nil")
@@ -78,6 +85,7 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 		NewWithEpoch: func(epoch actor.Epoch) actor.Receiver[projection.Command] {
 			c := cfg.Projection
 			c.Epoch = epoch
+			c.Target, _ = target() // complete has checked the target. Each instance has its own, which may keep states in memory
 			return projection.New(c)
 		},
 	})

@@ -7,7 +7,7 @@ func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence", "internal/local", "internal/wire",
-		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/roster",
+		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/clustered/reading", "internal/roster",
 		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/opaque", "internal/base/overload", "internal/base/phi",
 		"internal/base/logging", "internal/base/sendable", "internal/base/shutdown",
 		"internal/base/budget", "internal/base/pace", "internal/base/secret", "internal/warm",

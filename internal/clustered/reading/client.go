@@ -1,0 +1,102 @@
+package reading
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	// queryTimeout is how long one host has for a query.
+	queryTimeout = 5 * time.Second
+	// hostsTimeout is how long a client goes on asking hosts, or waits for the first host.
+	hostsTimeout = 15 * time.Second
+)
+
+// client is the journal and the snapshot store of a type on a node that doesn't host the type. It only reads, and stays with one
+// host until that host fails.
+type client struct {
+	// The methods that write are nil. A cursor never calls them.
+	persistence.EventWriter
+	persistence.SnapshotStore
+
+	sys       *actor.System
+	typeName  string
+	hosts     func() []string
+	failovers atomic.Uint32
+}
+
+func (c *client) ask(ctx context.Context, q query) (result, error) {
+	q.Type = c.typeName
+	cause := errors.New("no node with their role is up")
+	for began := c.sys.Clock().Now(); c.sys.Clock().Now().Sub(began) < hostsTimeout; {
+		hosts := c.hosts()
+		for range hosts {
+			failovers := c.failovers.Load()
+			host := hosts[(c.sys.UID()+uint64(failovers))%uint64(len(hosts))] // the UID spreads the clients
+			r, err := c.askHost(ctx, host, q)
+			if err == nil || ctx.Err() != nil || errors.Is(err, persistence.ErrCorrupt) || errors.Is(err, persistence.ErrInvalid) {
+				return r, err
+			}
+			cause = fmt.Errorf("%s: %w", host, err)
+			c.failovers.CompareAndSwap(failovers, failovers+1)
+		}
+		if err := await.Sleep(ctx, c.sys, retryPause); err != nil {
+			return result{}, errors.Join(err, cause)
+		}
+	}
+	return result{}, fmt.Errorf("%w: no host of the entities %q has read for this node, which takes release 0.6 or later: %v",
+		persistence.ErrUnavailable, c.typeName, cause)
+}
+
+func (c *client) askHost(ctx context.Context, host string, q query) (result, error) {
+	ctx, cancel := await.Limit(ctx, c.sys, queryTimeout)
+	defer cancel()
+	return actor.AskAs[result](ctx, c.sys.RefAt(host, serverPath), q)
+}
+
+// HighestSeq implements [persistence.EventReader].
+func (c *client) HighestSeq(ctx context.Context, id string) (uint64, error) {
+	r, err := c.ask(ctx, query{Subject: highestSeq, ID: id})
+	return r.Highest, err
+}
+
+// Replay implements [persistence.EventReader]. Unlike a store, it also yields the events up to toSeq that are stored meanwhile.
+func (c *client) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
+	return func(yield func(persistence.Event, error) bool) {
+		for q, more := (query{Subject: events, ID: id, From: fromSeq, To: toSeq}), true; more; {
+			r, err := c.ask(ctx, q)
+			if err != nil {
+				yield(persistence.Event{}, err)
+				return
+			}
+			for _, e := range r.Events {
+				if !yield(e, nil) {
+					return
+				}
+				q.From = e.Seq + 1
+			}
+			more = r.More
+		}
+	}
+}
+
+// LoadSnapshot implements [persistence.SnapshotStore].
+func (c *client) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (persistence.Snapshot, error) {
+	r, err := c.ask(ctx, query{Subject: snapshot, ID: id, To: toSeq})
+	return r.Snapshot, err
+}
+
+// AwaitChanges implements [changeSource].
+func (c *client) AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error) {
+	r, err := c.ask(ctx, query{Subject: changes, After: after, EventsMax: eventsMax})
+	return r.Changes, err
+}

@@ -1,0 +1,104 @@
+package reading
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// queriesMax is how many queries a node answers at the same time.
+const queriesMax = 512
+
+// server answers the queries of nodes that don't host a type. It is a virtual ref, so an unused server costs nothing.
+type server struct {
+	sys  *actor.System
+	busy atomic.Int32
+}
+
+// serve starts the server of a system, unless it runs already.
+func serve(sys *actor.System) error {
+	_, err := actor.Extension(sys, func(sys *actor.System) (*server, error) {
+		s := &server{sys: sys}
+		if err := register(sys.Registry()); err != nil {
+			return nil, err
+		}
+		ref := sys.NewRef(serverPath, s)
+		return s, sys.Resolve(serverPath, func(string) (actor.PID, bool) { return ref, true })
+	})
+	return err
+}
+
+// Deliver implements [actor.Handler].
+func (s *server) Deliver(msg any, from actor.PID) error {
+	q, ok := msg.(query)
+	if !ok {
+		s.sys.Drop(actor.PID{}, msg, from, actor.DropRefused)
+		return fmt.Errorf("only a query can be sent to %s", serverPath)
+	}
+	if s.busy.Add(1) > queriesMax {
+		s.busy.Add(-1)
+		return from.TellFrom(actor.Failure{Err: fmt.Errorf("%w: %d reads for other nodes are in progress", actor.ErrOverloaded, queriesMax)}, actor.PID{})
+	}
+	s.sys.Executor().Go(func() {
+		defer s.busy.Add(-1)
+		var reply any
+		reply, err := s.answer(q)
+		if err != nil {
+			reply = actor.Failure{Err: err}
+		}
+		_ = from.TellFrom(reply, actor.PID{}) // a drop is counted, and the client asks another host
+	})
+	return nil
+}
+
+func (s *server) answer(q query) (r result, err error) {
+	defer contain.PanicAs(&err)
+	types, err := started.On[*Type](s.sys)
+	if err != nil {
+		return r, err
+	}
+	t, ok := types.Get(q.Type)
+	if !ok || t.cfg.Hosts != nil {
+		return r, fmt.Errorf("%w: the node doesn't host the entities %q", persistence.ErrUnavailable, q.Type)
+	}
+	ctx, cancel := await.Limit(t.cfg.Life, s.sys, queryTimeout)
+	defer cancel()
+	stores := &t.cfg.Persistence
+	switch q.Subject {
+	case highestSeq:
+		r.Highest, err = stores.Journal.HighestSeq(ctx, q.ID)
+	case events:
+		return readPage(ctx, stores.Journal, q)
+	case snapshot:
+		if stores.Snapshots != nil {
+			r.Snapshot, err = stores.Snapshots.LoadSnapshot(ctx, q.ID, q.To)
+		}
+	case changes:
+		r.Changes, err = t.changes.AwaitChanges(ctx, q.After, min(q.EventsMax, searchEventsMax))
+	default:
+		err = fmt.Errorf("%w: this release doesn't know the query %d", persistence.ErrUnavailable, q.Subject)
+	}
+	return r, err
+}
+
+// readPage returns the events before an error first, so that the next query begins with the error.
+func readPage(ctx context.Context, journal persistence.EventReader, q query) (r result, err error) {
+	bytes := 0
+	for e, err := range journal.Replay(ctx, q.ID, q.From, q.To) {
+		if err != nil && len(r.Events) == 0 {
+			return r, err
+		}
+		if err != nil || len(r.Events) == pageEvents || bytes >= pageBytes {
+			r.More = true
+			break
+		}
+		r.Events, bytes = append(r.Events, e), bytes+len(e.Payload)
+	}
+	return r, nil
+}

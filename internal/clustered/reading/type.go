@@ -1,0 +1,121 @@
+package reading
+
+import (
+	"context"
+	"fmt"
+	"iter"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/clone"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Config describes a type of persistent entities whose sharding has started.
+type Config struct {
+	// Name is the name of the type.
+	Name string
+	// Life ends when the node begins to stop.
+	Life context.Context
+	// Persistence is the entities' config, without an ID.
+	Persistence persistence.Config[any]
+	// Durable says that the entities are durable states.
+	Durable bool
+	// NewActor calls the program's factory with a *sharding.Entity.
+	NewActor func(entity any, cfg persistence.Config[any]) states.Persistent
+	// Hosts returns the addresses of the other nodes that may host the type. It is nil if this node hosts the type.
+	Hosts func() []string
+}
+
+// Type reads the entities of one type. It is safe for concurrent use.
+type Type struct {
+	cfg       Config
+	sys       *actor.System
+	cloner    clone.Cloner
+	changes   changeSource
+	followers followers
+}
+
+// changeSource is [states.Cursor.AwaitChanges], on this node or on a host.
+type changeSource interface {
+	AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error)
+}
+
+// Start makes a type readable, for this node and for others. It spawns nothing.
+func Start(sys *actor.System, cfg Config) (*Type, error) {
+	if err := serve(sys); err != nil {
+		return nil, err
+	}
+	t := &Type{cfg: cfg, sys: sys}
+	t.followers = followers{of: t, views: map[string]*view{}}
+	if cfg.Hosts != nil {
+		c := &client{sys: sys, typeName: cfg.Name, hosts: cfg.Hosts}
+		t.cfg.Persistence.Journal, t.cfg.Persistence.Snapshots, t.changes = c, c, c
+	} else {
+		kind := persistence.Config[any]{ID: cfg.Name + "/", Journal: cfg.Persistence.Journal, RecoveryTimeout: cfg.Persistence.RecoveryTimeout}
+		t.changes = persistence.New[any, any, any](nil, kind).(states.Persistent).NewCursor(sys)
+	}
+	ending.AfterFunc(cfg.Life, func() { t.followers.close(context.Cause(cfg.Life)) })
+	if err := started.Put(sys, cfg.Name, t); err != nil {
+		return nil, err
+	}
+	return t, states.Set(sys, cfg.Name, t)
+}
+
+func (t *Type) persistenceID(entityID string) string { return t.cfg.Name + "/" + entityID }
+
+// newCursor returns a cursor that may begin at the snapshots in a store.
+func (t *Type) newCursor(entityID string, snapshots persistence.SnapshotStore) (_ states.Cursor, err error) {
+	defer func() { err = errclass.Mark(err, errclass.ErrPermanent) }()
+	defer contain.PanicAs(&err)
+	describe, ok := states.DescriberOf(t.sys, t.cfg.Name)
+	if !ok {
+		return nil, fmt.Errorf("the entities %q have %w", t.cfg.Name, actor.ErrStopped)
+	}
+	entity, err := describe(entityID)
+	if err != nil {
+		return nil, err
+	}
+	cfg := t.cfg.Persistence
+	cfg.ID, cfg.Snapshots = t.persistenceID(entityID), snapshots
+	if err := persistence.CheckID(cfg.ID); err != nil {
+		return nil, err
+	}
+	return t.cfg.NewActor(entity, cfg).NewCursor(t.sys), nil
+}
+
+// detach returns a state that shares no memory with s, and its size.
+func (t *Type) detach(s states.State) (_ states.State, bytes int) {
+	s.Value, bytes = t.cloner.Clone(s.Value)
+	return s, bytes
+}
+
+// StateAt implements [states.Reader].
+func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (states.State, error) {
+	cursor, err := t.newCursor(entityID, t.cfg.Persistence.Snapshots)
+	if err != nil {
+		return states.State{}, err
+	}
+	state, err := cursor.Read(ctx, seq)
+	state, _ = t.detach(state) // InitialState may return memory of the behaviour
+	return state, err
+}
+
+// History yields the events of an entity since its last deletion. An error is the last pair.
+func (t *Type) History(ctx context.Context, entityID string) iter.Seq2[states.Event, error] {
+	return func(yield func(states.Event, error) bool) {
+		cursor, err := t.newCursor(entityID, nil)
+		if err == nil && t.cfg.Durable {
+			err = fmt.Errorf("%w: the entities %q are durable states, which keep no history: start them with EventSourced", persistence.ErrInvalid, t.cfg.Name)
+		}
+		if err != nil {
+			yield(states.Event{}, err)
+			return
+		}
+		cursor.History(ctx)(yield)
+	}
+}

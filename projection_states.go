@@ -1,0 +1,101 @@
+package troupe
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/reading"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence/projection"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// StateProjection is a [Projection] whose handler gets each event together with the state of its entity after that event, so that
+// the handler needs no second Evolve. After a [persistence.Effects.Delete], the state is Deleted, and events of that entity that
+// the projection hadn't handled yet may be left out. The events that an adapter makes of one stored event all come with the state
+// after the last of them.
+//
+// The projection rebuilds states from events, so it refuses entities with DeleteEvents. It keeps recent states in memory, up to
+// [ProjectionConfig].StateBytes.
+func StateProjection[S any](n *Node, name string, of sharding.Region, handle func(ctx context.Context, state State[S], event projection.Event) error,
+	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
+	p := stateProjection{name: name, of: of, state: reflect.TypeFor[S]()}
+	if handle != nil {
+		p.handle = func(ctx context.Context, _ *sql.Tx, id string, s states.State, event projection.Event) error {
+			return handle(ctx, stateOf[S](id, s), event)
+		}
+	}
+	return p.start(n, cfg)
+}
+
+// SQLStateProjection is a [StateProjection] into the tables of [Node.DB], where each event takes effect exactly once; see [SQLProjection].
+func SQLStateProjection[S any](n *Node, name string, of sharding.Region, handle func(ctx context.Context, tx *sql.Tx, state State[S], event projection.Event) error,
+	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
+	p := stateProjection{name: name, of: of, state: reflect.TypeFor[S](), inTransaction: true}
+	if handle != nil {
+		p.handle = func(ctx context.Context, tx *sql.Tx, id string, s states.State, event projection.Event) error {
+			return handle(ctx, tx, stateOf[S](id, s), event)
+		}
+	}
+	return p.start(n, cfg)
+}
+
+// stateProjection is a projection of states without their type.
+type stateProjection struct {
+	name          string
+	of            sharding.Region
+	state         reflect.Type
+	inTransaction bool
+	handle        func(ctx context.Context, tx *sql.Tx, id string, s states.State, event projection.Event) error
+}
+
+const stateBytesDefault = 64 << 20
+
+func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[projection.Command], error) {
+	cfg, err := admit(n, optional)
+	var t *entityType
+	if err == nil {
+		t, err = p.check(n, cfg)
+	}
+	if err != nil {
+		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", p.name, err)
+	}
+	return startProjection(n, p.name, p.of, optional, func() (projection.Target, error) {
+		return p.target(n, t.reading.NewProjector(reading.ProjectorConfig{
+			Name: p.name, BytesMax: cmp.Or(cfg.StateBytes, stateBytesDefault), Checkpoints: n.backend.Store, Tagged: cfg.Projection.Filter.Tag != "",
+		}))
+	})
+}
+
+func (p stateProjection) check(n *Node, cfg ProjectionConfig) (*entityType, error) {
+	t, err := n.readableType(p.of, p.state, nil)
+	switch {
+	case err != nil:
+		return nil, err
+	case p.handle == nil:
+		return nil, errNoHandler
+	case cfg.StateBytes < 0:
+		return nil, fmt.Errorf("StateBytes is %d; it can't be negative", cfg.StateBytes)
+	case t.stored.config.DeleteEvents:
+		return nil, errors.New("the entities have Persistence.DeleteEvents, so the states after their earlier events can't be rebuilt: " +
+			"leave that setting out, or project the events with Projection or SQLProjection")
+	}
+	return t, nil
+}
+
+func (p stateProjection) target(n *Node, projector *reading.Projector) (projection.Target, error) {
+	handle := func(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
+		return projector.Project(ctx, events, func(id string, s states.State, event projection.Event) error {
+			return p.handle(ctx, tx, id, s, event)
+		})
+	}
+	if p.inTransaction {
+		return n.inTransaction(handle)
+	}
+	return n.atLeastOnce(func(ctx context.Context, events []projection.Event) error { return handle(ctx, nil, events) })
+}

@@ -1,0 +1,137 @@
+package troupe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/reading"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// State is a stored state of an entity.
+type State[S any] struct {
+	// ID is the id of the entity.
+	ID string
+	// Seq is the number of the last event in the state, as in [persistence.Position]; 0 if nothing was ever stored.
+	Seq uint64
+	// Value is a deep copy, including unexported fields, which the caller may keep and change. It shares only what is
+	// immutable or isn't data: errors, functions, channels, refs, and structs with a lock that a pointer leads to.
+	Value S
+	// Deleted says that the entity has just deleted its data. Value is then the initial state.
+	Deleted bool
+}
+
+func stateOf[S any](id string, s states.State) State[S] {
+	value, _ := s.Value.(S) // a nil interface stays nil
+	return State[S]{ID: id, Seq: s.Seq, Value: value, Deleted: s.Deleted}
+}
+
+// Event is a stored event of an entity, decoded.
+type Event[E any] struct {
+	// Seq is the number of the event. The numbers of Troupe's own records are left out. If an adapter makes several events of
+	// a stored event, they have the same number.
+	Seq uint64
+	// Time is when the event was stored, by the clock of the entity's host.
+	Time time.Time
+	// Value is the event, as Evolve gets it.
+	Value E
+}
+
+// Reader reads persistent entities with states S and events E from their journal. It neither starts nor delays an entity, and
+// is safe for concurrent use. Its iterators block, so use them outside of an actor's turn. Make one with [NewReader].
+type Reader[S, E any] struct{ of *reading.Type }
+
+// NewReader returns a reader of entities that [EventSourced] or [DurableState] has started; the events of a durable state are its states.
+// Call NewReader in setup, on any node. A node that doesn't host the entities reads through a host, and needs no store.
+//
+//	reader, err := troupe.NewReader[Trip, TripEvent](n, trips)
+//
+// The reader calls InitialState and Evolve on this node. The factory of [EventSourcedFunc] is called for each entity that is read,
+// with a zero epoch.
+func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
+	t, err := n.readableType(of, reflect.TypeFor[S](), reflect.TypeFor[E]())
+	if err != nil {
+		return Reader[S, E]{}, fmt.Errorf("reader: %w", err)
+	}
+	return Reader[S, E]{t.reading}, nil
+}
+
+// Follow yields the current state of an entity, and then later states, wherever the entity runs. The first state has all that was
+// stored before; if nothing was, it is the initial state. Seq grows with each state. A slow caller gets the latest state, and skips
+// those in between.
+//
+// The iteration ends only with an error, which is the last pair: when ctx ends, when the node begins to stop, when the store has
+// failed for a minute, or when an event can't be read or applied.
+func (r Reader[S, E]) Follow(ctx context.Context, id string) iter.Seq2[State[S], error] {
+	return func(yield func(State[S], error) bool) {
+		r.of.Follow(ctx, id)(func(s states.State, err error) bool { return yield(stateOf[S](id, s), err) })
+	}
+}
+
+// History yields the stored events of an event-sourced entity, oldest first, and ends. It leaves out Troupe's own records, the
+// events before a [persistence.Effects.Delete], and the events that DeleteEvents has removed. An error is the last pair.
+func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E], error] {
+	return func(yield func(Event[E], error) bool) {
+		r.of.History(ctx, id)(func(e states.Event, err error) bool {
+			value, _ := e.Value.(E) // nil with an error
+			return yield(Event[E]{Seq: e.Seq, Time: e.Time, Value: value}, err)
+		})
+	}
+}
+
+// readableType returns a type of persistent entities, if it has the given states and events. With nil, any events fit.
+func (n *Node) readableType(of sharding.Region, state, event reflect.Type) (*entityType, error) {
+	if v := reflect.ValueOf(of); of == nil || v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil, errors.New("the entities are nil: pass the result of EventSourced or DurableState")
+	}
+	t := n.types[of.Name()]
+	switch {
+	case t == nil || t.reading == nil:
+		return nil, fmt.Errorf("the entities %q have no stored states: start them with EventSourced or DurableState", of.Name())
+	case t.stored.state != state:
+		return nil, fmt.Errorf("the state of the entities %q is a %v, not a %v: correct the type", of.Name(), t.stored.state, state)
+	case event != nil && !t.stored.event.AssignableTo(event):
+		return nil, fmt.Errorf("an event of the entities %q is a %v, not a %v: correct the type", of.Name(), t.stored.event, event)
+	}
+	return t, nil
+}
+
+// startReading lets readers, projections of states and management read a type whose sharding has started.
+func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor func(*Entity, persistence.Config[any]) any) (err error) {
+	cfg := reading.Config{
+		Name: s.name, Life: n.life, Persistence: s.config, Durable: !s.eventSourced,
+		NewActor: func(entity any, c persistence.Config[any]) states.Persistent {
+			return newActor(entity.(*Entity), c).(states.Persistent)
+		},
+	}
+	if !n.hosts(role, proxyOnly) {
+		cfg.Hosts = func() []string { return n.reachablePeers(role) }
+	}
+	t := n.entityType(s.name)
+	t.stored = s
+	if t.reading, err = reading.Start(n.System(), cfg); err != nil {
+		return entitiesError(s.name, err)
+	}
+	return nil
+}
+
+// reachablePeers returns the addresses of the other members with a role that are up and reachable.
+func (n *Node) reachablePeers(role string) (addresses []string) {
+	view := n.cluster.State()
+	unreachable := view.Unreachable()
+	for _, m := range view.Members() {
+		isReachable := !slices.ContainsFunc(unreachable, func(u membership.Member) bool { return u.Node == m.Node })
+		if m.Node != n.cluster.Self() && m.Status.IsUp() && isReachable && (role == "" || m.HasRole(role)) {
+			addresses = append(addresses, m.Addr)
+		}
+	}
+	return addresses
+}
