@@ -124,6 +124,7 @@ func (p page) follow(t *testing.T, enter shell) {
 }
 
 // outputPattern matches the output that a page shows. An ellipsis stands for the rest of a line, or alone for any lines.
+// An indented line matches with any indentation.
 func outputPattern(want string) *regexp.Regexp {
 	if want == "" {
 		return regexp.MustCompile("")
@@ -133,6 +134,9 @@ func outputPattern(want string) *regexp.Regexp {
 		if line == "…" {
 			pattern += `(.*\n)*`
 			continue
+		}
+		if strings.HasPrefix(line, " ") {
+			pattern += `[ \t]*`
 		}
 		words := regexp.QuoteMeta(strings.Join(strings.Fields(line), " "))
 		pattern += strings.NewReplacer(" … ", ".*", " …", ".*", "… ", ".*", " ", `[ \t]+`).Replace(words) + `\n`
@@ -152,6 +156,8 @@ func TestOutputMustBeWhatThePageShows(t *testing.T) {
 		{"a\n…\nd", "a\nb\nc\nd\n", true},
 		{"ok  shop …", "ok \tshop\t0.1s\n", true},
 		{"ok …", "ok\nFAIL\n", false},
+		{"  a", "\t a\n", true},
+		{"a", "  a\n", false},
 		{"a.c", "abc\n", false},
 	} {
 		require.Equal(t, c.matches, outputPattern(c.shown).MatchString(c.printed), "%q and %q", c.shown, c.printed)
