@@ -44,7 +44,35 @@
 // reminders, until the ask times out. An entity therefore shouldn't have thousands of reminders.
 //
 // Repetitions have a fixed interval or follow a cron expression; see [Reminder]. For other
-// schedules, set the next reminder when a delivery arrives.
+// schedules, set the next reminder when a delivery arrives. If [Delivery].Missed would exceed 999,998,
+// or 20,000 with Cron, another delivery reports the remainder. Times after the year 2261 are refused.
+//
+// Entities with a durable state or SkipRecovery can't set reminders in effects. If only the journal is restored
+// from a backup, the reminders that effects have set since the backup are dropped, and reminders that were
+// delivered or cancelled don't come back.
+//
+// # Calendars
+//
+// [Reminder].Cron has these forms:
+//
+//	0 9 * * MON-FRI               minute, hour, day of the month, month, day of the week; Sunday is 0 or 7
+//	@hourly, @daily, @weekly,
+//	@monthly, @yearly             at the start of each period
+//	0 9 L * *                     on the last day of each month
+//	0 9 L-2 * *                   two days before the last day
+//	0 9 LW * *                    on the last weekday
+//	0 9 15W * *                   on the weekday nearest to the 15th
+//	0 9 * * TUE#2                 on the second Tuesday
+//	0 9 * * FRI#L                 on the last Friday
+//	0 9 13 * FRI                  on each 13th and on each Friday
+//	CRON_TZ=Asia/Tokyo 0 9 * * *  the same as setting Zone
+//
+// Zone defaults to UTC; import time/tzdata if your image lacks the zone rules. Setting the same calendar
+// reminder without At is idempotent, so an entity may do so at every start.
+//
+// When daylight saving skips an hour, a fixed time in that hour ("30 2 * * *") is due at the end of the gap. When
+// an hour repeats, a fixed time is due only in the first pass. An hourly expression runs in every hour that exists.
+// The next occurrence is stored in advance, so it keeps its UTC time if the zone's rules change.
 //
 // # Tour
 //

@@ -20,7 +20,8 @@ import (
 // must not be copied.
 //
 // Set Journal. Without it and without Schema, only a journal in the schema "troupe" is found, and a
-// [Service] refuses a database in which the user may write to several journals.
+// [Service] refuses a database in which the user may write to several journals. A Service also returns an error if its
+// reminders belong to another journal, or are split between the two tables; docs/operate/databases.md shows how to move them.
 //
 // With SQLite, use the pool of sqlite.Driver.OpenRuntimeDB. A pool of your own needs another file than that of the
 // journal, and connections that wait for locks (the parameter _pragma=busy_timeout(5000) of the driver modernc.org/sqlite).
