@@ -13,14 +13,15 @@
 //     keep all other guarantees, but are spread over the nodes of their role.
 //   - When its node leaves, the instance handles its mailbox, its stash and the results of
 //     [actor.Go], and stops before the next instance starts. The instance can pass on its state;
-//     see package handoff.
+//     see package handoff. The hand-over first waits for the last messages of all senders. It loses messages
+//     only if a sender stays silent for too long, or the time for the node's shutdown is used up.
 //   - When its node crashes, the next instance starts once the node has been declared dead and the
 //     removal margin has passed. An instance that stops by itself is restarted with backoff, and
 //     the next instance gets its unhandled messages.
 //   - Messages from one sender are delivered in order and at most once. While the location of the
 //     instance is unknown, messages are buffered, up to [Config].BufferMax, and Tell waits for
 //     room, as it does for a full connection. After 3 s without progress or a hand-over, the oldest messages become
-//     dead letters. A hand-over loses no message; a crash loses the messages in flight to
+//     dead letters. A crash loses the messages in flight to
 //     the node. If an instance has failed, and the next host leaves while it takes over, later messages may overtake the unhandled messages.
 //   - Messages for a host whose connection has broken, or that has been silent for about a second, wait on the sender's node, and
 //     reach that host or its successor in order. They have at least the room of the connection's buffer, outside [Config].BufferMax.
@@ -29,6 +30,7 @@
 //     An ask that times out while it waits on its own node is never sent, and is "not done".
 //   - A read-only ask (see actor.RequestTraits) whose host fails is sent again, ahead of the waiting messages, and so may be
 //     handled twice.
+//   - While no node has the role, messages wait and asks time out.
 //   - A node that is declared dead stops its instance immediately.
 //
 // # Duties
