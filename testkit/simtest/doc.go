@@ -35,7 +35,37 @@
 // proxies. A [Checker] looks for broken invariants after every event.
 //
 // [World.Load] starts clients, which reach the nodes with [Call]. A [Service] stands for something
-// outside of the cluster. A [History] checks that the answers to clients are linearizable.
+// outside of the cluster. A [History] checks that the answers to clients are linearizable; its search for
+// a valid order takes up to 300,000 steps for each key. If it can't decide, spread the requests over more keys, or lower Load.Clients.
+//
+// # Programs
+//
+// For a setup function of package troupe, use troupetest.Simulate, which connects the stores. For components on
+// a cluster.Cluster, pass [Clustered] to [World.Fleet]. Any other program is a [Boot] function, which passes
+// [Node.Transport] to its gateways and clients.
+//
+// [Node.Store] is a journal in the world's database, and the journal's methods provide the stores for reminders,
+// projections and your own tables. The database never loses data, but can be slow or unavailable, and can leave writes in doubt.
+//
+// # Checkers
+//
+// [World.Watch] adds a [Checker], whose first error fails the seed. These checks are built in:
+//
+//   - membership: [World.Members]
+//   - the number of instances of an entity or singleton: [NewInstances]
+//   - database writes and reads: [NewWrites], [World.OnAppend]
+//   - leaked asks, memory, timers and connections: automatic, unless the script calls [World.StaysBusy]
+//   - availability: [World.Availability], [World.RequireMajority]
+//   - that some seed reaches a rare case: [World.Sometimes]
+//
+// # Reports
+//
+// A report normally has at most 42 lines, but grows to show up to 200 writes and moves. Its diagram shows up to 400 steps.
+// Changing the code alters what a seed does, so a seed that [Run] reads from testdata doesn't prove that its bug stays fixed.
+//
+// A deadlock is reported after about 4 s, with the blocked source line. On Unix, an endless loop is reported after 6 s of
+// processor time in one event, or 30 s in the script. Any other hang is reported after -sim.hang (2 minutes of real
+// time). The other seeds continue until three have hung.
 package simtest
 
 // Reading order: world, queue, strand, outside, process, contexts, wall, node, cluster, net, conn,
