@@ -1,6 +1,18 @@
 // Package actor implements the actor model within one process: typed refs, mailboxes, supervision,
-// timers and request-response. A program creates a [System], spawns actors, and sends them
-// messages. Remoting and clustering build on this package.
+// timers and request-response. Remoting and clustering build on this package.
+//
+// Most programs need ten names:
+//
+//   - [NewSystem] creates the system in which actors run.
+//   - [Receiver] is an actor: a value with a Receive method.
+//   - [SpawnTyped] starts an actor.
+//   - [Ref] is the address of an actor, and its Tell sends a message.
+//   - [Context] is what a handler uses to spawn children, watch actors, set timers and stash messages.
+//   - [MessageOf], embedded in a message, names the message's protocol.
+//   - [Returns], embedded in a request, names the type of the reply.
+//   - [Call] sends a request and waits for the reply. That is an ask.
+//   - [CallThen] asks from an actor, without blocking the actor.
+//   - [Reply] answers a request.
 //
 // # Guarantees
 //
@@ -12,7 +24,7 @@
 //   - With [ShedAsks], an ask that hasn't expired is refused only under a lasting overload, and only
 //     before its handler has had the request.
 //   - A panic, an error given to [Context.Fail] and even runtime.Goexit in a handler go to
-//     the actor's supervisor, and may fail the handler's ask, as described below. The process keeps running.
+//     the actor's supervisor. The process keeps running.
 //   - PreStart runs before the first message. PostStop runs after the last message and after the
 //     children have stopped. A restart keeps the ref, the mailbox and the watches, except the
 //     watches on the children, which the restart stops.
@@ -21,11 +33,8 @@
 //   - No limit of a mailbox or of the system drops the runtime's own messages, such as timers, results of
 //     [Go] and the messages of Troupe's protocols. Under a memory limit or Config.MailboxBytes, a flood of one actor
 //     leaves room for the others. By default, no message is refused for its size while a third of the memory is free.
-//   - An ask fails within half a second if its handler fails without having answered, passed on the request, taken a [Responder]
-//     or read [Context.Sender]. If another handler on that node has forwarded the request and still runs, the ask fails when that
-//     handler has ended. If a handler on another node has forwarded the request, the ask stays open.
-//   - An ask also fails when the node that has the request is gone. An ask stays open while an actor has the
-//     request to which it was forwarded, or sent with the asker as its sender.
+//   - An ask fails before its deadline if its handler fails and no other actor may answer, or if the node
+//     that has the request is gone; see [Ask] and [Context.Forward].
 //   - A [Responder] answers only the sender of its request.
 //   - Receive may block. Blocking delays only the actor itself.
 //   - The package gets goroutines, time and random numbers only from the [Executor], the
@@ -40,11 +49,9 @@
 //
 // # Tour
 //
-// [NewSystem] creates a system, [System.Spawn] and [SpawnTyped] start actors in it, and [Ref.Tell]
-// and [Ask] send them messages; [Call] is an ask that the compiler checks. In a handler, [Context]
-// does everything that an actor can do: spawn and supervise children, watch other actors, set
-// timers, stash messages, change its behaviour. [Subscribe] subscribes to events such as
-// [DeadLetter]. [System.OnStop] adds a task to the shutdown.
+// [System.Spawn] starts an actor that takes any message, and [Ask] takes a request without [MessageOf].
+// [Context.Become] changes an actor's behaviour, and [Supervise] decides about its failures. [Subscribe]
+// subscribes to events such as [DeadLetter]. [System.OnStop] adds a task to the shutdown.
 //
 // Beyond that, [Context.Schedule] sets timers, [System.Select] finds actors by path, [Adapt]
 // converts messages of other protocols, and [Intercept] sees messages before their actor
