@@ -1,6 +1,8 @@
 package lint
 
 import (
+	"go/scanner"
+	"go/token"
 	"io/fs"
 	"os"
 	"path"
@@ -94,6 +96,24 @@ func runs(lines []string) [][]string {
 	return slices.DeleteFunc(out, func(r []string) bool { return len(r) == 0 })
 }
 
+// cutOff reports whether the brackets of a block don't pair up.
+func cutOff(block []string) bool {
+	text := []byte(strings.Join(block, "\n"))
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile("", -1, len(text)), text, nil, 0)
+	for open := 0; open >= 0; {
+		switch _, t, _ := s.Scan(); t {
+		case token.LBRACE, token.LPAREN:
+			open++
+		case token.RBRACE, token.RPAREN:
+			open--
+		case token.EOF:
+			return open > 0
+		}
+	}
+	return true
+}
+
 // checkPage checks one page. read returns a file of the repository, and exists reports whether
 // a file or folder exists.
 func checkPage(name, text string, read func(string) (string, error), exists func(string) bool) []finding {
@@ -112,6 +132,8 @@ func checkPage(name, text string, read func(string) (string, error), exists func
 			out = append(out, finding{name, s.line, err.Error()})
 		} else if !shown(s.lines, source) {
 			out = append(out, finding{name, s.line, "this code is not in " + s.from + " (any more): copy it from there"})
+		} else if cutOff(s.lines) {
+			out = append(out, finding{name, s.line, "this code is cut off: close its brackets, with " + elision + " for omitted lines"})
 		}
 	}
 	return append(out, checkLinks(name, text, read, exists)...)

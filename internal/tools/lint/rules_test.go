@@ -295,7 +295,9 @@ func TestPages(t *testing.T) {
 		title, text string
 		want        []string
 	}{
-		{"as it is", block(mark, "func f() {", "\tone()", "\ttwo()"), nil},
+		{"as it is", block(mark, "func f() {", "\tone()", "\ttwo()", "// …", "}"), nil},
+		{"without its end", block(mark, "func f() {", "\tone()"), []string{"docs/a.md:2: this code is cut off"}},
+		{"without its beginning", block(mark, "three() // why", "}"), []string{"this code is cut off"}},
 		{"blank line after the mark", block(mark+"\n", "one()", "two()"), nil},
 		{"other indentation", block(mark, "one()", "two()", "", "  three()    // why"), nil},
 		{"lines left out", block(mark, "one()", "// …", "three() // why"), nil},
