@@ -23,6 +23,34 @@
 // A topic retains no messages: a subscriber misses what is published before it subscribes, or while
 // its node is cut off. If no message may be lost, use package delivery.
 //
+// # Limits
+//
+//   - On a node that has just started and knows no remote subscriber, up to 10,000 messages wait up to
+//     10 s for the cluster's subscriptions.
+//   - A topic costs one small entry per node with subscribers, so a cluster can have many thousands of topics.
+//   - A topic whose name, including the group, exceeds 4,096 bytes works only locally.
+//   - A group prefers its subscribers in the publisher's zone.
+//   - A [Stream] doesn't detect messages that are lost in a crash or a brief disconnection.
+//   - In the simulator, end a stream with [Stream.Close], because cancelling a standard context starts a
+//     goroutine outside the simulation.
+//
+// # Entities and singletons as subscribers
+//
+// The subscription of an entity's ref, a singleton's ref or the ref of a daemon's worker survives passivation,
+// moves and crashes. If an entity subscribes ctx.Self() instead, the subscription ends when that instance stops.
+//
+//   - The subscription is only in memory, and is lost once all nodes that know of it have stopped.
+//     Subscribing is idempotent, so subscribe at every start.
+//   - [Topic.Unsubscribe] has no effect if it races with Subscribe, or if the calling node hasn't learned
+//     of the subscription.
+//   - A crash can lose publications. Publications become dead letters if a buffer is full, if no reachable
+//     node has started the entity type, or if the subscribed worker no longer exists because its daemon was rescaled.
+//   - A node that hasn't started the entity type publishes through a relay node, and messages may be
+//     reordered when the relay changes.
+//   - The subscription refers to the entity or singleton in the subscribing node's zone, unless
+//     Sharding.RefIn or singleton.Proxy names another zone.
+//   - Other virtual refs, such as the result of Sharding.ByID, stay subscribed only until their node stops.
+//
 // # Duties
 //
 //   - Call receptionist.Start on every node of a cluster that uses topics, before the first use.
