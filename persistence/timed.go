@@ -15,7 +15,7 @@ import (
 //	}
 //
 // The actor sets Now just before each call of Decide, so Decide stays a pure function. A test that calls Decide, or
-// persistencetest.Play, sets Now itself. Timed adds nothing to the encoded command.
+// persistencetest.Play, sets Now itself. Now is never encoded, so a command may gain Timed in a rolling update.
 type Timed struct {
 	// Now is the time by the clock of the actor's system, in UTC. The clocks of an entity's successive hosts may differ.
 	Now time.Time `msgpack:"-" json:"-"`
