@@ -1,0 +1,84 @@
+package clone_test
+
+import (
+	"io"
+	"math/big"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/base/clone"
+)
+
+type (
+	node struct {
+		next  *node
+		names []string
+	}
+	handle  *int
+	service struct{ mu sync.Mutex }
+	state   struct {
+		byKey   map[[2]string][]int
+		any     any
+		array   [2]*int
+		handle  handle
+		amount  big.Int
+		empty   []int
+		nothing map[int]int
+	}
+)
+
+func sample() state {
+	return state{
+		byKey: map[[2]string][]int{{"a", "b"}: {1}}, any: map[string]any{"list": []any{&node{names: []string{"x"}}}},
+		array: [2]*int{new(1)}, handle: new(2), amount: *big.NewInt(3), empty: []int{},
+	}
+}
+
+func TestChangingACopyLeavesTheOriginal(t *testing.T) {
+	original := sample()
+	value, _ := new(clone.Cloner).Clone(original)
+	copied := value.(state)
+	require.Equal(t, original, copied)
+
+	copied.byKey[[2]string{"a", "b"}][0]++
+	copied.any.(map[string]any)["list"].([]any)[0].(*node).names[0] = "y"
+	*copied.array[0]++
+	*copied.handle++
+	copied.amount.Bits()[0]++
+	require.Equal(t, sample(), original)
+}
+
+func TestACopyHasTheSameCycles(t *testing.T) {
+	ring, list := &node{}, []any{nil}
+	ring.next, list[0] = &node{next: ring}, list
+	value, _ := new(clone.Cloner).Clone([]any{ring, list})
+	copiedRing, copiedList := value.([]any)[0].(*node), value.([]any)[1].([]any)
+	require.NotSame(t, ring, copiedRing)
+	require.Same(t, copiedRing, copiedRing.next.next)
+	require.NotSame(t, &list[0], &copiedList[0])
+	require.Same(t, &copiedList[0], &copiedList[0].([]any)[0])
+}
+
+func TestIdentitiesAreKept(t *testing.T) {
+	type identities struct {
+		err     error
+		at      time.Time
+		address netip.Addr
+		service *service
+	}
+	original := identities{io.EOF, time.Unix(1, 0), netip.MustParseAddr("10.0.0.1"), &service{}}
+	original.service.mu.Lock()
+	defer original.service.mu.Unlock()
+	copied, _ := new(clone.Cloner).Clone(original)
+	require.True(t, copied == any(original))
+}
+
+func TestTheSizeIncludesStrings(t *testing.T) {
+	_, bytes := new(clone.Cloner).Clone(&node{names: []string{strings.Repeat("x", 1<<20)}})
+	require.InDelta(t, 1<<20, bytes, 200)
+}

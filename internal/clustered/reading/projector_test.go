@@ -1,0 +1,173 @@
+package reading_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+type projectionEvent = projection.Event
+
+// table is a projection that keeps each state by the id and the number of its event.
+type table struct {
+	ref actor.Ref[projection.Command]
+
+	mu     sync.Mutex
+	rows   map[string]troupe.State[tally]
+	failAt int // the handler fails once at a state with this total
+}
+
+func (s *service) project(cfg troupe.ProjectionConfig) *table {
+	p := &table{rows: map[string]troupe.State[tally]{}}
+	s.more = func(n *troupe.Node) (err error) {
+		p.ref, err = troupe.StateProjection(n, "table", s.entities, p.handle, cfg)
+		return err
+	}
+	return p
+}
+
+func (p *table) handle(_ context.Context, state troupe.State[tally], event projection.Event) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failAt > 0 && state.Value.Total == p.failAt {
+		p.failAt = 0
+		return errDown
+	}
+	p.rows[fmt.Sprint(state.ID, "@", event.Seq)] = state
+	return nil
+}
+
+func (p *table) do(t *testing.T, commands ...projection.Command) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for _, command := range commands {
+		_, err := actor.AskAs[any](ctx, p.ref, command)
+		require.NoError(t, err)
+	}
+}
+
+func (p *table) row(id string, seq uint64) (troupe.State[tally], bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	state, ok := p.rows[fmt.Sprint(id, "@", seq)]
+	return state, ok
+}
+
+func TestAProjectionGetsTheStateAfterEachEvent(t *testing.T) {
+	for _, durable := range []bool{false, true} {
+		for _, stateBytes := range []int{0, 1} {
+			s := &service{durable: durable}
+			p := s.project(troupe.ProjectionConfig{StateBytes: stateBytes})
+			p.failAt = 5
+			s.run(t, func(t *testing.T) {
+				seqs := map[string][]uint64{}
+				for i := range 6 {
+					for _, id := range []string{"a", "b"} {
+						key := strings.Repeat(fmt.Sprint(i), i%2) // remembered commands add records
+						seqs[id] = append(seqs[id], s.send(t, id, count{Words: []string{id}, Key: key}))
+					}
+					if i == 1 {
+						p.do(t, projection.CatchUp{})
+						s.node.Restart()
+					}
+				}
+				p.do(t, projection.CatchUp{})
+				for id, all := range seqs {
+					for i, seq := range all {
+						state, _ := p.row(id, seq)
+						require.Equal(t, troupe.State[tally]{ID: id, Seq: seq, Value: tally{map[string]int{id: i + 1}, i + 1}}, state)
+					}
+				}
+				deletion := s.send(t, "a", count{Delete: true})
+				p.do(t, projection.CatchUp{})
+				require.True(t, slices.ContainsFunc([]uint64{deletion, deletion - 1}, func(seq uint64) bool { // a record may follow
+					state, _ := p.row("a", seq)
+					return state.Deleted && state.Value.Total == 0
+				}))
+			})
+		}
+	}
+}
+
+func TestTheWorkForAnEventDoesNotGrowWithTheHistory(t *testing.T) {
+	const rounds, perCommand = 100, 20
+	s := &service{}
+	p := s.project(troupe.ProjectionConfig{StateBytes: 1}) // each switch between the entities evicts a state
+	s.run(t, func(t *testing.T) {
+		p.do(t, projection.Pause{})
+		for range rounds {
+			s.count(t, "a", slices.Repeat([]string{"x"}, perCommand)...)
+			s.count(t, "b", slices.Repeat([]string{"y"}, perCommand)...)
+		}
+		for _, start := range [][]projection.Command{{projection.Resume{}}, {projection.Rewind{}}} {
+			s.evolved.Store(0)
+			p.do(t, append(start, projection.CatchUp{})...)
+			state, _ := p.row("b", rounds*perCommand)
+			require.Equal(t, tally{map[string]int{"y": rounds * perCommand}, rounds * perCommand}, state.Value)
+			require.GreaterOrEqual(t, s.evolved.Load(), int64(2*rounds*perCommand))
+			require.Less(t, s.evolved.Load(), int64(2*rounds*(perCommand+100)), "a read begins at the checkpoint")
+		}
+
+		// The id is part of the stored format.
+		const checkpointOfA = "troupe.checkpoints/c77ecf065fc40daebe52991270626716"
+		snap, err := s.node.Backend().Store.LoadSnapshot(t.Context(), checkpointOfA, persistence.SeqMax)
+		require.NoError(t, err)
+		require.NotZero(t, snap.Seq)
+		s.send(t, "a", count{Delete: true})
+		p.do(t, projection.CatchUp{})
+		snap, err = s.node.Backend().Store.LoadSnapshot(t.Context(), checkpointOfA, persistence.SeqMax)
+		require.NoError(t, err)
+		require.Zero(t, snap.Seq, "a deletion erases the checkpoint")
+	})
+}
+
+func TestAProjectionLeavesOutTheEventsThatAreErasedDuringItsBatch(t *testing.T) {
+	s := &service{}
+	var seen []string
+	s.more = func(n *troupe.Node) (err error) {
+		_, err = troupe.StateProjection(n, "table", s.entities, func(ctx context.Context, state troupe.State[tally], _ projection.Event) (err error) {
+			seen = append(seen, fmt.Sprint(state.ID, state.Value.Total, state.Deleted))
+			if state.ID == "a" {
+				_, err = actor.Call(ctx, s.entities.Ref("b"), count{Delete: true})
+			}
+			return err
+		}, troupe.ProjectionConfig{Projection: projection.Config{StartAt: time.Now().Add(time.Minute)}})
+		return err
+	}
+	s.run(t, func(t *testing.T) {
+		s.count(t, "b", "x")
+		time.Sleep(2 * time.Minute)
+		synctest.Wait()
+		running := projection.Running(s.node.System())[0].Ref
+		p := &table{ref: running}
+		p.do(t, projection.Pause{})
+		s.count(t, "a", "x")
+		s.count(t, "b", "x")
+		p.do(t, projection.Resume{}, projection.CatchUp{}, projection.CatchUp{})
+		require.Equal(t, []string{"a1 false", "b0 true"}, seen)
+	})
+}
+
+func TestAProjectionOfStatesRefusesEntitiesThatDeleteEvents(t *testing.T) {
+	s := &service{}
+	s.cfg.Persistence = persistence.Config[tally]{SnapshotEvery: 10, DeleteEvents: true}
+	var refusal error
+	s.more = func(n *troupe.Node) error {
+		_, refusal = troupe.StateProjection(n, "table", s.entities, new(table).handle)
+		return nil
+	}
+	s.run(t, func(t *testing.T) { require.ErrorContains(t, refusal, "DeleteEvents") })
+}
