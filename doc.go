@@ -45,8 +45,8 @@
 //
 // [Main] and [Run] read the [Settings], open the store and call setup with a [Node]. setup registers its
 // messages with [Node.Register], and starts each component with one call: [Sharded], [EventSourced] and
-// [DurableState] entities, their [Reminders], an [Outbox], a [Singleton], [Workers], a [Projection] or a
-// [SQLProjection], a [Feed], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API,
+// [DurableState] entities, their [Reminders], an [Outbox], a [Reader], a [Singleton], [Workers], a [Projection], a
+// [SQLProjection] or a [StateProjection], a [Feed], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API,
 // whose handlers ask with [actor.Call] and answer with [Statuses]. Package testkit/troupetest runs the same setup in unit tests and in
 // the simulator. [Check] tells whether a node would accept its settings.
 //
@@ -54,4 +54,5 @@
 package troupe
 
 // Reading order: run.go, start.go, discovery.go, settings.go, sources.go, flags.go, storage.go, stamp.go, backup.go, node.go, messages.go; the components in
-// leases.go, entities.go, journal.go, outbox.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, adopt.go, status.go.
+// leases.go, entities.go, journal.go, outbox.go, reader.go, singleton.go, workers.go, projection.go, projection_states.go, feed.go, saga.go, topic.go;
+// http.go, adopt.go, status.go.
