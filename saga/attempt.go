@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 )
@@ -50,7 +52,7 @@ func (e *entity) call() Call {
 
 // begin runs a task outside of the entity's turns.
 func (e *entity) begin(ctx *actor.Context, t task) {
-	a, step := &attempt{retry: t.retry}, e.step().Name
+	a, step, number := &attempt{retry: t.retry}, e.step().Name, e.failures+1
 	e.attempt, e.repeatAt = a, time.Time{}
 	if e.overtime {
 		a.cause = ErrDeadline
@@ -72,7 +74,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 		if c.Err() != nil {
 			return result{err: context.Cause(c), harmless: true}, nil
 		}
-		defer e.limit(step, t.timeout, cancel)()
+		defer e.limit(step, number, t.timeout, cancel)()
 		r := t.run(c, e.sys.Clock().Now())
 		if cause := context.Cause(c); r.err != nil && errors.Is(cause, ErrTimeout) {
 			if !errors.Is(r.err, cause) {
@@ -84,7 +86,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 		return r, nil
 	}, func(r result, err error) {
 		if err != nil {
-			ctx.Log().Error().Str("saga", e.name).Str("id", e.id).Str("step", step).Err(err).Msg("step has panicked")
+			e.logPanic(ctx, step, number, err)
 			r = result{err: err}
 		}
 		ctx.Tell(ctx.Self(), attemptEnded{r}) // a write may be under way, which messages wait for
@@ -93,15 +95,16 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 
 // limit cancels an attempt after its timeout, and reports it if it still doesn't return. The caller must
 // call end.
-func (e *entity) limit(step string, timeout time.Duration, cancel context.CancelCauseFunc) (end func()) {
+func (e *entity) limit(step string, attempt int, timeout time.Duration, cancel context.CancelCauseFunc) (end func()) {
 	clock, returned := e.sys.Clock(), new(actor.Latch)
 	timer := clock.AfterFunc(timeout, func() {
-		cancel(fmt.Errorf("%w after %v", ErrTimeout, timeout))
+		cause := fmt.Errorf("%w after %v", ErrTimeout, timeout)
+		cancel(cause)
 		report := clock.AfterFunc(overdueAfter, func() {
 			e.counts.overdue.Add(1)
 			returned.Notify(func() { e.counts.overdue.Add(-1) })
-			e.sys.Log().Error().Str("saga", e.name).Str("id", e.id).Str("step", step).
-				Msg("step ignores the end of its context; the saga can't continue before the step returns")
+			e.log(e.sys.Log(), failureLine{level: zerolog.ErrorLevel, step: step, attempt: attempt, cause: cause.Error(),
+				message: "step ignores the end of its context; the saga can't continue before the step returns"})
 		})
 		returned.Notify(func() { report.Stop() })
 	})
@@ -147,7 +150,8 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 	}
 	if done && r.succeeded && e.atLastIrreversible() {
 		if r.err != nil {
-			ctx.Log().Error().Str("saga", e.name).Str("id", e.id).Err(r.err).Msg("saga completes without the last step's changes to its state")
+			e.log(ctx.Log(), failureLine{level: zerolog.ErrorLevel, step: e.step().Name, attempt: e.failures + 1, cause: fmt.Sprint(r.err),
+				message: "saga completes without the last step's changes to its state"})
 		}
 		e.local.setCompletion(e.id, completion{e.at, events})
 	}
@@ -202,6 +206,7 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 		return []event{{Kind: eventWaiting, Step: step, Until: optional(r.until)}}
 	}
 	e.counts.failures.Add(1)
+	e.ending = endingOf(r)
 	switch {
 	case !r.final && e.failures+1 < retry.attempts(): // retry the saga's step after a backoff delay
 		seed := fnv.New64a()

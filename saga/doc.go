@@ -20,6 +20,7 @@
 //   - A saga keeps the list of steps with which it began. If a release lacks a step that a saga
 //     needs, or can't read its state, the saga is parked until a release that can continue it runs.
 //   - A step that panics has failed one attempt. Other sagas aren't affected.
+//   - Failures are logged with their cause. Sagas that fail at one step for one cause share a line each minute.
 //   - With [Config].MaxConcurrentSteps, an attempt holds its permit until its function has returned, and no longer.
 //
 // A saga is branching if a step has a condition or names a successor, or if it has a final action. Other sagas are linear.
@@ -56,4 +57,4 @@ package saga
 // Read step.go, config.go, errors.go, sagas.go, operate.go, info.go, list.go; then event.go and
 // progress.go, which are the stored format and its meaning; path.go, inbox.go, choose.go and mirror.go, which
 // add branching sagas to them; state.go, prepare.go, limiter.go, attempt.go, entity.go,
-// request.go, rest.go, index.go, local.go, failing.go, monitor.go, type.go.
+// request.go, rest.go, index.go, local.go, failing.go, log.go, monitor.go, type.go.

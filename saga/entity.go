@@ -23,6 +23,7 @@ type entity struct {
 
 	deleted     bool
 	attempt     *attempt  // nil: none is running
+	ending      ending    // of the attempt whose result is being stored
 	doubt       bool      // the action of the current step may have had an effect
 	repeatAt    time.Time // when an interrupted attempt is repeated; zero: none was interrupted
 	overtime    bool      // the deadline has passed, but the last step is repeated to learn its result
@@ -164,9 +165,10 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 			e.local.setCompletion(e.id, completion{})
 		}
 		e.failing.observe(e, events)
+		e.logFailures(ctx, before, events)
 		e.doubt = e.doubt && p.at == before.at
 		if p.status() != before.status() {
-			e.statusChanged(ctx, before.status())
+			e.statusChanged(before.status())
 		}
 		if then != nil {
 			then()
@@ -178,7 +180,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 // decision returns the events that end the undecided phase of a branching saga, or that park the saga.
 func (e *entity) decision(p progress) []event { return e.release.rules.decide(p, e.failureOf) }
 
-func (e *entity) statusChanged(ctx *actor.Context, before Status) {
+func (e *entity) statusChanged(before Status) {
 	e.local.set(e, e.status())
 	e.passivation.unasked = e.status().finished() && len(e.waiters) == 0
 	if before == "" {
@@ -190,8 +192,6 @@ func (e *entity) statusChanged(ctx *actor.Context, before Status) {
 		e.local.setCompletion(e.id, completion{})
 	case Compensated:
 		e.counts.compensated.Add(1)
-	case Parked:
-		ctx.Log().Warn().Str("saga", e.name).Str("id", e.id).Str("step", e.step().Name).Str("reason", e.failure.text()).Msg("saga parked")
 	}
 }
 

@@ -202,6 +202,7 @@ func (e *entity) restStored(ctx *actor.Context, m restStored) {
 	r.busy = false
 	if m.err != nil {
 		e.local.writeFailed(ctx.Now(), m.err)
+		e.logStoreFailure(ctx, m.err)
 		r.retry = ctx.Now().Add(actor.Backoff{Min: 500 * time.Millisecond, Max: writeRetryMax}.Delay(r.failures, nil))
 		r.failures++
 		return

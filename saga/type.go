@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/errclass"
@@ -45,6 +46,7 @@ type Type struct {
 	limiter  limiter
 	sends    atomic.Uint64 // the calls of Send
 	failing  failing
+	logged   logging.Causes
 	indexErr atomic.Pointer[error]
 	counts   struct {
 		started, completed, compensated, failures atomic.Uint64

@@ -8,4 +8,4 @@
 //   - The levels are read without a lock.
 package logging
 
-// Reading order: log.go, writer.go, slog.go, follow.go, counts.go, limit.go, stacks.go.
+// Reading order: log.go, writer.go, slog.go, follow.go, counts.go, limit.go, causes.go, stacks.go.

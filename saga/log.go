@@ -1,0 +1,131 @@
+package saga
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/logging"
+	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// failureLine is a line of the log about a failure of one saga.
+type failureLine struct {
+	level   zerolog.Level
+	message string
+	step    string
+	attempt int // 0: the failure isn't that of an attempt
+	cause   string
+	stack   []byte
+}
+
+const parkedMessage = "saga parked"
+
+// log writes a line, unless sagas of this type have recently logged its cause at that step. It is safe on every goroutine.
+func (e *entity) log(to *zerolog.Logger, l failureLine) {
+	due, unlogged := e.logged.Take(e.sys.Clock().Now(), l.message+"/"+l.step, e.id, l.cause)
+	if !due {
+		return
+	}
+	line := to.WithLevel(l.level).Str("saga", e.name).Str("id", e.id).Str("step", l.step)
+	if l.attempt > 0 {
+		line.Int("attempt", l.attempt)
+	}
+	if l.message == parkedMessage {
+		line.Str("reason", l.cause)
+	} else {
+		line.Str(zerolog.ErrorFieldName, l.cause)
+	}
+	if l.stack != nil {
+		line.Str(logging.StackField, string(l.stack))
+	}
+	if unlogged > 0 {
+		line.Int("unlogged", unlogged)
+	}
+	line.Msg(l.message)
+}
+
+// logPanic logs the panic of the running attempt.
+func (e *entity) logPanic(ctx *actor.Context, step string, attempt int, err error) {
+	l := failureLine{level: zerolog.ErrorLevel, message: "step has panicked", step: step, attempt: attempt, cause: fmt.Sprint(err)}
+	if panicked, ok := errors.AsType[*actor.PanicError](err); ok {
+		l.stack = panicked.Stack
+	}
+	e.log(ctx.Log(), l)
+}
+
+// logStoreFailure logs a failed call of the store of reminders.
+func (e *entity) logStoreFailure(ctx *actor.Context, err error) {
+	e.log(ctx.Log(), failureLine{level: zerolog.WarnLevel, step: e.step().Name, cause: fmt.Sprint(err),
+		message: "the store of reminders fails; the saga stays in memory, and tries again"})
+}
+
+// logFailures logs the failures among the events that the saga has just stored. before is the progress without these events.
+func (e *entity) logFailures(ctx *actor.Context, before progress, events []event) {
+	ending := e.ending
+	e.ending = notFailed
+	for _, ev := range events {
+		if ev.Failure == nil {
+			continue
+		}
+		l := failureLine{level: zerolog.WarnLevel, step: cmp.Or(ev.Step, before.step().Name), cause: ev.Failure.Text}
+		if ending != notFailed || e.attempt != nil {
+			l.attempt = before.failures + 1
+		}
+		switch {
+		case ev.Kind == eventParked || ev.Kind == eventIncompatible:
+			l.message = parkedMessage
+		case ev.Kind == eventFailed:
+			l.message = before.activity() + " has failed; trying again later"
+		case ev.Kind != eventAborted: // the success of the last step, which ended has logged
+			continue
+		case ending == refused:
+			l.level, l.message = zerolog.InfoLevel, "step was refused; compensating the saga"
+		case ending == notFailed && ev.Failure.isCancellation(e.sys.Registry()):
+			l.level, l.message = zerolog.InfoLevel, "saga was cancelled; compensating the saga"
+		default:
+			l.message = "saga gives up; compensating the saga"
+		}
+		e.log(ctx.Log(), l)
+	}
+}
+
+// activity names what the saga attempts at its current step.
+func (p progress) activity() string {
+	switch {
+	case p.closing():
+		return "final action"
+	case p.reversed:
+		return "compensation"
+	}
+	return "step"
+}
+
+func (f *failure) isCancellation(reg *codec.Registry) bool {
+	return errors.Is(f.restore(reg), ErrCancelled)
+}
+
+// ending says how an attempt has failed.
+type ending uint8
+
+const (
+	notFailed ending = iota
+	failed
+	refused // by the business, which is an ordinary way for a saga to end
+)
+
+// endingOf classifies a failed attempt. A step may mark every error as permanent, also an outage or a fault of the program.
+func endingOf(r result) ending {
+	faults := []error{persistence.ErrInvalid, codec.ErrUnregistered}
+	isFault := func(fault error) bool { return errors.Is(r.err, fault) }
+	if !r.final || !r.harmless || clusterclass.Of(r.err).Blameless() || slices.ContainsFunc(faults, isFault) {
+		return failed
+	}
+	return refused
+}
