@@ -23,7 +23,7 @@ var causes = []cause{
 		"singleton-missing":   func(f *facts) bool { return f.work.leasesInDatabase },
 		"reminder-store-down": nil, "data-store-down": nil, "projection-behind": nil, "sagas-failing": nil, "entities-wait": nil,
 		"mailboxes-growing": nil, "delivery-stalled": nil, "feed-behind": nil, "deletions-waiting": nil,
-		"outbox-failing": nil, "outbox-stuck": nil, "outbox-behind": nil,
+		"outbox-failing": nil, "outbox-stuck": nil, "outbox-behind": nil, "reminders-failing": nil,
 	}},
 	{"lease-store-down", map[string]func(*facts) bool{"singleton-missing": nil, "entities-wait": nil}},
 	{"feed-broker-down", map[string]func(*facts) bool{"feed-behind": nil}},

@@ -152,6 +152,7 @@ var violations = map[string]func(f *facts){
 	"outbox-behind":      withOutbox(courier.Status{Lag: 6 * time.Second, LagMax: 5 * time.Second}),
 	"sagas-parked":       func(f *facts) { f.work.parkedSagas = map[string]int{"checkout": 2, "refund": 0} },
 	"sagas-failing":      func(f *facts) { f.work.failingSagas = []string{"checkout (3, last at step charge: refused)"} },
+	"reminders-failing":  func(f *facts) { f.work.failingReminders = []string{"trip (50, such as offer: refused)"} },
 	"saga-steps-overdue": func(f *facts) { f.work.overdueSteps = map[string]int{"checkout": 1} },
 
 	"runs-twice":     func(f *facts) { f.work.duplicates = 1 },

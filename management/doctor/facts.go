@@ -98,7 +98,7 @@ type work struct {
 	absent                                              []string // components that don't run where they should
 	deletions                                           error    // why deletions of events wait
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
-	failingSagas, restlessEntities                      []string // likewise
+	failingSagas, failingReminders, restlessEntities    []string // likewise
 	routers, workers, producers                         []string // likewise
 }
 
@@ -140,6 +140,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	})
 	f.work.absent = faultsOf(board, condition.ComponentAbsent)
 	f.work.reminderStores = faultsOf(board, condition.ReminderStoreDown)
+	f.work.failingReminders = faultsOf(board, condition.RemindersFailing)
 	f.work.singletons = faultsOf(board, condition.SingletonMissing)
 	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, condition.FeedSourceDown), faultsOf(board, condition.FeedStopped)

@@ -62,6 +62,10 @@ var workRules = []rule{
 	{"saga-steps-overdue", false, "the log names the sagas; make their steps return when the context ends", func(f *facts) string {
 		return nonZero("steps of sagas ignore their timeout", f.work.overdueSteps)
 	}},
+	{"reminders-failing", false, "make the entities answer each delivery with reminder.Done, or cancel the reminders; " +
+		"they are retried by themselves", func(f *facts) string {
+		return listed("reminders fail again and again", f.work.failingReminders)
+	}},
 	{"mailboxes-growing", false, "make the handler faster, spread the work over more actors, or slow the senders down; " +
 		"troupe actor list shows all mailboxes", func(f *facts) string {
 		return listed("actors are overloaded, and their messages wait", f.work.overloaded)

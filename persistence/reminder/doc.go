@@ -17,7 +17,8 @@
 //     repeating reminder, this delivery stands for all missed occurrences, and the next occurrence
 //     comes at its regular time.
 //   - A reminder that an entity can't handle is retried with backoff, without delaying other
-//     reminders. [Failed] is published for each failure.
+//     reminders. [Failed] is published for each failure. After three failures in a row, the doctor
+//     reports the reminder until it is confirmed or cancelled.
 //   - Deliveries of one reminder are sequential, even if the reminder is set again. Two deliveries
 //     can overlap only while the work moves to another node.
 //   - A row that another transaction has locked delays no other reminder.
@@ -93,5 +94,5 @@
 // Package remindertest checks a [Store] of your own.
 package reminder
 
-// Read reminder.go, config.go, service.go, effect.go, worker.go, health.go, table.go, envelope.go, calendar.go, store.go,
+// Read reminder.go, config.go, service.go, effect.go, worker.go, failing.go, health.go, table.go, envelope.go, calendar.go, store.go,
 // memory.go, sql.go, sql_table.go, sql_update.go; then internal/core, which decides what is delivered when.

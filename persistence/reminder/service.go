@@ -61,6 +61,7 @@ func (s *service) init(sys *actor.System, cfg settings) error {
 	}
 	s.cfg, s.sys, s.table = cfg, sys, &table{kind: cfg.Name, store: cfg.Store}
 	s.health.report = func(err error) { condition.Of(sys).Set(condition.ReminderStoreDown, cfg.Name, err) }
+	s.health.reportFailing = func(err error) { condition.Of(sys).Set(condition.RemindersFailing, cfg.Name, err) }
 	s.count, err = actor.Extension(sys, func(*actor.System) (*counter, error) { return &counter{}, nil })
 	return err
 }

@@ -32,6 +32,8 @@ type worker struct {
 	written   func()    // handles the end of a write, once the read that overlaps it has ended
 	storeDown bool
 	writeDown bool // a write has failed since the store went down
+	requested int  // how many reminders the latest read has asked for
+	failing   failing
 
 	logged   time.Time // when failed deliveries were logged last
 	unlogged int       // failed deliveries since then
@@ -72,8 +74,11 @@ func (w *worker) readInterval() time.Duration {
 	return readEvery - time.Duration(crc32.ChecksumIEEE(fmt.Append(nil, w.kind, w.slices))%1000)*time.Millisecond
 }
 
-// PostStop withdraws the worker's error.
-func (w *worker) PostStop(*actor.Context) { w.health.set(w.slices, nil) }
+// PostStop withdraws what the worker has reported.
+func (w *worker) PostStop(*actor.Context) {
+	w.health.set(w.slices, nil)
+	w.health.setFailing(w.slices, failingSummary{})
+}
 
 func (w *worker) Receive(ctx *actor.Context, msg signal) {
 	switch m := msg.(type) {
@@ -90,14 +95,19 @@ func (w *worker) Receive(ctx *actor.Context, msg signal) {
 // step gives the scheduler an event and carries out what it decides.
 func (w *worker) step(ctx *actor.Context, event any) {
 	now := ctx.Now()
+	if read, ok := event.(core.Read); ok {
+		w.health.setFailing(w.slices, w.failing.read(read.Items, w.requested))
+	}
 	todo := w.scheduler.Step(now, event)
 	if todo.Read > 0 {
+		w.requested = todo.Read
 		w.reading = w.ask(ctx, func(c context.Context) (any, error) {
 			items, err := w.next(c, w.slices, todo.Read, now.Add(2*lead))
 			return core.Read{Items: items}, err
 		})
 	}
 	if len(todo.Write) > 0 {
+		w.failing.writing(todo.Write)
 		w.writing = w.ask(ctx, func(c context.Context) (any, error) {
 			err := w.store.Update(c, w.kind, todo.Write)
 			if locked, ok := errors.AsType[lockedError](err); ok {
@@ -210,6 +220,7 @@ func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) 
 	then := func(err error) {
 		if err != nil {
 			w.failed(ctx, Failed{Kind: w.kind, Entity: due.Entity, Delivery: d, Err: err})
+			w.failing.failed(due.Record, err)
 			w.step(ctx, core.Failed{Delivery: due})
 			return
 		}

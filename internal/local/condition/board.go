@@ -28,6 +28,7 @@ const (
 	ComponentAbsent               // by the kind and name of the component
 	WorkersFailing                // by the name of the workers
 	EntitiesRestless              // by the type of the entities
+	RemindersFailing              // by the name of the reminders
 	kinds
 )
 
