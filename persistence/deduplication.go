@@ -18,6 +18,8 @@ import (
 // [Config].RememberCommands is set. If the command has a method Confirm(), as those of package
 // delivery do, a repetition is confirmed instead of answered. If such a command leads to no events,
 // Decide gets its repetitions, but only until the actor deletes its data.
+//
+// A method CommandID that can have no effect is logged once for each type, as the mistake "command-id".
 type Identified interface {
 	// CommandID returns the same value each time the command is sent, and another one for any
 	// other command.
@@ -156,12 +158,17 @@ func (w *dedupWindow) all() []outcome {
 	return w.commands.Values()
 }
 
-// identify returns the id of a command, if w remembers commands.
-func (w *dedupWindow) identify(command any) CommandID {
-	if c, ok := command.(Identified); ok && w != nil {
-		return c.CommandID()
+// identify returns the id of a command, if the entity remembers commands.
+func (e *entity) identify(command any) CommandID {
+	c, ok := command.(Identified)
+	if !ok || e.commands == nil {
+		return CommandID{}
 	}
-	return CommandID{}
+	id := c.CommandID()
+	if id.Key == "" && id.Number != 0 {
+		e.store.reportKeyless(command)
+	}
+	return id
 }
 
 // confirmer is a command that its sender repeats until it is confirmed, such as a delivery.Delivery.

@@ -1,6 +1,8 @@
 package persistence
 
 import (
+	"errors"
+	"fmt"
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
@@ -8,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {
@@ -20,9 +23,98 @@ func findSignal(t reflect.Type) (reflect.Method, bool)        { return t.MethodB
 func findTags(t reflect.Type) (reflect.Method, bool)          { return t.MethodByName("Tags") }
 func findSnapshotAfter(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("SnapshotAfter") }
 
-// checkHooks warns of a behaviour's optional methods that are never called.
+// checkHooks warns of the optional methods of a behaviour, and of a concrete type of commands, that are never called.
 func (s *storage) checkHooks() {
 	s.counts.mistakes.CheckHooks(reflect.TypeOf(s.hooks), s.behaviour.optionalMethods)
+	if s.readOnly() { // a duplicate has no effect either
+		return
+	}
+	variable := s.behaviour.commandVariable()
+	commands := reflect.TypeOf(variable).Elem()
+	s.mixedCommands = commands.Kind() == reflect.Interface
+	if !s.mixedCommands && s.counts.commandTypes.AddStatic(variable, s.cfg.RememberCommands > 0) {
+		s.checkIdentified(commands)
+	}
+}
+
+// checkCommand examines the type of the current command, if the type is new. It needs mixedCommands.
+func (s *storage) checkCommand() {
+	variable := s.behaviour.commandVariable()
+	if s.counts.commandTypes.AddDynamic(variable, s.cfg.RememberCommands > 0) {
+		s.checkIdentified(reflect.ValueOf(variable).Elem().Elem().Type())
+	}
+}
+
+// checkIdentified warns if the CommandID of a type of commands can have no effect. It never calls the method.
+func (s *storage) checkIdentified(command reflect.Type) {
+	if fix := s.identifiedFix(command); fix != "" {
+		s.counts.mistakes.Report(mistake.CommandID, command, "CommandID of %v has no effect, so a repeated command is applied again: %s", command, fix)
+	}
+}
+
+// identifiedFix describes what is wrong with the CommandID of a type of commands; "" if nothing is.
+func (s *storage) identifiedFix(command reflect.Type) string {
+	identified, pointer := reflect.TypeFor[Identified](), reflect.PointerTo(command)
+	remembers := s.cfg.RememberCommands > 0
+	switch {
+	case !command.Implements(identified) && pointer.Implements(identified):
+		return "the method has a pointer receiver, but the command is a value; give the method a value receiver"
+	case !command.Implements(identified):
+		// Without RememberCommands, the name may belong to the program's own deduplication.
+		if remembers && (hasIDMethod(command) || hasIDMethod(pointer) || hasIDField(command)) {
+			return "the command doesn't implement persistence.Identified; give it the method CommandID() persistence.CommandID"
+		}
+		return ""
+	case remembers || command.Implements(reflect.TypeFor[confirmer]()): // a delivery has the method, whether or not the program needs it
+		return ""
+	case s.isReplica():
+		return "replicas can't recognise repeated commands; remove the method, or recognise the command in Decide"
+	case s.cfg.SkipRecovery:
+		return fmt.Sprintf("%T has SkipRecovery, which rules out RememberCommands; set only RememberCommands, or remove the method", s.hooks)
+	}
+	return fmt.Sprintf("%T remembers no commands; set RememberCommands in EntityConfig.Persistence, or in the Config of persistence.New", s.hooks)
+}
+
+func hasIDMethod(t reflect.Type) bool {
+	_, found := t.MethodByName("CommandID")
+	_, misspelt := t.MethodByName("CommandId")
+	return found || misspelt
+}
+
+// hasIDField reports whether a command has a CommandID in a field with the name of the method, as when the CommandID is embedded.
+func hasIDField(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	field, found := t.FieldByName("CommandID")
+	return found && field.Type == reflect.TypeFor[CommandID]()
+}
+
+// reportKeyless warns of a command whose CommandID has only a Number.
+func (s *storage) reportKeyless(command any) {
+	typ := reflect.TypeOf(command)
+	s.counts.mistakes.Report(mistake.CommandID, typ, "CommandID of %v has no effect, so a repeated command is applied again: "+
+		"the id has a Number but no Key; put the name of the sender into Key", typ)
+}
+
+// logFault logs the refusal of a command whose sender gets the error, if the program is at fault. The sender may be a
+// step of a saga or another actor, which can take the error for an ordinary refusal.
+func (s *storage) logFault(ctx *actor.Context, err *Error) {
+	if errclass.Of(err).Temporary() || errors.Is(err, ErrUnavailable) || errors.Is(err, errclass.ErrCommandKey) {
+		return
+	}
+	due, unlogged := s.counts.faults.Take(ctx.Now(), reflect.TypeOf(s.hooks).String(), err.ID, fmt.Sprint(err.Err))
+	if !due {
+		return
+	}
+	line := ctx.Log().Warn().Str("id", err.ID).Err(err)
+	if unlogged > 0 {
+		line.Int("unlogged", unlogged)
+	}
+	line.Msg("command refused, because its effect can't be stored")
 }
 
 // checkReplies warns if the effect of the current command answers another request, or leaves an ask without an answer.

@@ -75,6 +75,9 @@ func (e *entity) currentCommand() reflect.Value {
 
 // receive runs the pipeline for the current command.
 func (e *entity) receive(ctx *actor.Context) {
+	if e.store.mixedCommands {
+		e.store.checkCommand()
+	}
 	c := command{record: relay.OwnStep(ctx)}
 	switch {
 	case c.record != nil && c.record.Durable() != nil:
@@ -110,7 +113,7 @@ func (e *entity) admit(ctx *actor.Context, c *command) bool {
 	if e.commands != nil || e.store.reminderStore() != nil {
 		message = e.currentCommand().Interface()
 	}
-	c.id = e.commands.identify(message)
+	c.id = e.identify(message)
 	original, repeated := e.commands.find(c.id)
 	if c.record != nil && !e.admitRecord(ctx, c, repeated) {
 		return false
@@ -413,6 +416,7 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
 		c.record.Fail(err) // the program is at fault, not the record
 	default:
+		e.store.logFault(ctx, err)
 		access.Turn(ctx).Release()
 		c.plan, c.delivery = refusal(err), false
 		e.replyWithoutEvents(ctx, c)

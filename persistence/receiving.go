@@ -31,7 +31,7 @@ func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) 
 	if m.Purpose == outbox.Returned {
 		setRefusal(variable, m.Reason)
 	}
-	id := e.commands.identify(variable.Interface())
+	id := e.identify(variable.Interface())
 	if _, repeated := e.commands.find(id); repeated {
 		e.carryOut(ctx, c)
 		return false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/base/mistake"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
@@ -48,6 +49,9 @@ type counts struct {
 	layouts  fields.Index
 	logged   sync.Map // of loggedField, and of the reflect.Type of a struct without a key
 	senders  sync.Map // of *senders, by the type of the entities
+
+	commandTypes mistake.TypeSet // whose CommandID was examined, with and without RememberCommands
+	faults       logging.Causes  // of refused commands, by the type of the behaviour
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64

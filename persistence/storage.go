@@ -15,13 +15,14 @@ import (
 // storage is the part of an [entity] that never changes after its start: where and how the entity is stored. Work
 // outside the actor's turns may be abandoned and outlive the actor, so it gets only the storage and its own copies.
 type storage struct {
-	durableState bool        // each event is a whole state, see [NewState]
-	hasSent      atomic.Bool // the one exception: set before the first durable message is stored, and before a recovery deletes
-	cfg          settings
-	behaviour    typedBehaviour
-	hooks        any // the user's behaviour, for the optional interfaces that it may implement
-	sys          *actor.System
-	counts       *counts
+	durableState  bool        // each event is a whole state, see [NewState]
+	mixedCommands bool        // the type of the commands is an interface, so each command may be of a new type
+	hasSent       atomic.Bool // the one exception: set before the first durable message is stored, and before a recovery deletes
+	cfg           settings
+	behaviour     typedBehaviour
+	hooks         any // the user's behaviour, for the optional interfaces that it may implement
+	sys           *actor.System
+	counts        *counts
 }
 
 // check returns an error for a mistake that would make every start fail.

@@ -17,6 +17,7 @@ const (
 	KeptRequest  Kind = "kept-request"
 	KeptContext  Kind = "kept-context"
 	NoAnswer     Kind = "no-answer"
+	CommandID    Kind = "command-id"
 )
 
 // Reporter reports each kind of mistake once per type, so its memory is bounded by the program's types. It is
