@@ -100,7 +100,7 @@ func (n *Node) journalToProject(name string, own persistence.Journal) persistenc
 		return nil
 	case !ok: // it may wrap the node's store
 		n.Log().Warn("the projection reads the node's store, because the journal of its entities isn't a persistence.ReadJournal; "+
-			"if their events are elsewhere, set Journal in the projection's config", "projection", name, "journal", fmt.Sprintf("%T", own))
+			"if their events are elsewhere, set Journal in the projection's config, which is ProjectionConfig.Projection", "projection", name, "journal", fmt.Sprintf("%T", own))
 		return nil
 	case n.backend.Store == nil:
 		return readable

@@ -50,13 +50,17 @@ type UnregisteredError struct {
 // Error names the type or name and how to register it.
 func (e *UnregisteredError) Error() string {
 	if e.Type == nil {
-		return fmt.Sprintf("no type is registered under the name %q: call codec.Register[YourType](reg, %q) on the registry of this system", e.Name, e.Name)
+		return fmt.Sprintf("no type is registered under the name %q: %s", e.Name, registrationAdvice("YourType", e.Name))
 	}
 	hint := ""
 	if e.Type.Kind() == reflect.Pointer {
 		hint = fmt.Sprintf(" (or send a %v instead of a pointer to it)", e.Type.Elem())
 	}
-	return fmt.Sprintf("type %v is not registered: call codec.Register[%v](reg, \"a.stable.name.v1\") on the registry of this system%s", e.Type, e.Type, hint)
+	return fmt.Sprintf("type %v is not registered: %s%s", e.Type, registrationAdvice(e.Type.String(), "a.stable.name.v1"), hint)
+}
+
+func registrationAdvice(typ, name string) string {
+	return fmt.Sprintf("pass troupe.Named[%s](%q) to Node.Register, or call codec.Register[%[1]s](reg, %[2]q) on the registry of this system", typ, name)
 }
 
 // Unwrap returns [ErrUnregistered].

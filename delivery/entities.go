@@ -21,7 +21,7 @@ type EntityProducer[M any] struct{ c *controller }
 func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding.Sharding[E], cfg EntityConfig) (*EntityProducer[M], error) {
 	err := cfg.Validate()
 	if to == nil {
-		err = errors.New("there are no entities: give it what sharding.Start has returned")
+		err = errors.New("there are no entities: give it what sharding.Start has returned, or troupe.EventSourced, DurableState or Sharded")
 	}
 	var c *controller
 	if err == nil {

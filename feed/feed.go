@@ -41,7 +41,8 @@ func Start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Confi
 
 func start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Config[M]) (*Feed, error) {
 	if cl == nil || entities == nil {
-		return nil, errors.New("the cluster or the entities are nil: pass what cluster.Start and sharding.Start have returned")
+		return nil, errors.New("the cluster or the entities are nil: pass what cluster.Start and sharding.Start have returned, " +
+			"or give troupe.Feed the result of troupe.EventSourced, DurableState or Sharded")
 	}
 	if err := cfg.Validate(); err != nil {
 		return nil, err

@@ -111,6 +111,9 @@ func orElse(d, standard time.Duration) time.Duration {
 // snapshot: the next recovery would lack them as well.
 func (c *settings) partial() bool { return c.SkipRecovery || c.RecoverTo > 0 }
 
+// inEntityConfig follows advice on a field of [Config].
+const inEntityConfig = " (in package troupe, that Config is EntityConfig.Persistence)"
+
 //go:noinline
 func (c *settings) validate() error {
 	if err := CheckID(c.ID); err != nil {
@@ -122,7 +125,7 @@ func (c *settings) validate() error {
 	case c.SnapshotEvery < 0:
 		return fmt.Errorf("%w: SnapshotEvery is %d; it can't be negative", ErrInvalid, c.SnapshotEvery)
 	case c.SnapshotEvery > 0 && c.Snapshots == nil:
-		return fmt.Errorf("%w: SnapshotEvery is set without Snapshots; set Config.Snapshots", ErrInvalid)
+		return fmt.Errorf("%w: SnapshotEvery is set without Snapshots; set Config.Snapshots%s", ErrInvalid, inEntityConfig)
 	case c.RememberCommands < 0 || c.RememberCommands > rememberMax:
 		return fmt.Errorf("%w: RememberCommands is %d; choose 1 to %d, or 0 for none", ErrInvalid, c.RememberCommands, rememberMax)
 	case c.SkipRecovery && (c.RecoverTo > 0 || c.RememberCommands > 0):

@@ -18,10 +18,10 @@ type OwnerError struct {
 // Error also says what to do.
 func (e *OwnerError) Error() string {
 	if e.Caller == "" {
-		return fmt.Sprintf("the journal belongs to %q, and nobody else may write to it; set Config.Owner", e.Owner)
+		return fmt.Sprintf("the journal belongs to %q, and nobody else may write to it; set Config.Owner, or in package troupe Settings.Store.Owner", e.Owner)
 	}
 	return fmt.Sprintf("the journal belongs to %q, and %q may not write to it; use a journal of your own, or, "+
-		"when nothing of %q runs any more, take it over with Config.TakeOverFrom", e.Owner, e.Caller, e.Owner)
+		"when nothing of %q runs any more, take it over with Config.TakeOverFrom, or in package troupe with -take-over-from", e.Owner, e.Caller, e.Owner)
 }
 
 // Unwrap returns ErrFenced.

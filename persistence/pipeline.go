@@ -214,7 +214,7 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 	switch {
 	case c.stores() && e.store.readOnly():
 		e.refuse(ctx, c, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; "+
-			"send the command to one without Config.RecoverTo", ErrInvalid, e.seq))
+			"send the command to one without Config.RecoverTo%s", ErrInvalid, e.seq, inEntityConfig))
 	case (c.plan.sends || c.refuses) && !c.postable:
 		e.prepareMessages(ctx, *c)
 	case c.plan.deletes:

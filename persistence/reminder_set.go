@@ -127,13 +127,26 @@ func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func
 func (r *reminderSet) check(p *plan, sets int) error {
 	switch {
 	case r.store.reminderStore() == nil:
-		return fmt.Errorf("%w: the effect changes a reminder; set Config.Reminders to the result of the method Of of a reminder.Service", ErrInvalid)
+		return fmt.Errorf("%w: the effect changes a reminder; %s", ErrInvalid, r.adviceWithoutStore())
 	case len(p.reminders) > reminderChangesMax+1: // one may be the reminder that is being delivered
 		return fmt.Errorf("%w: the effect changes %d reminders, at most %d are allowed", ErrInvalid, len(p.reminders), reminderChangesMax)
 	case sets > 0 && (p.deletes || r.store.readOnly()):
 		return fmt.Errorf("%w: neither a deletion nor an actor with Config.RecoverTo can set a reminder", ErrInvalid)
 	}
 	return nil
+}
+
+// adviceWithoutStore says how an entity without a store of reminders can get reminders.
+func (r *reminderSet) adviceWithoutStore() string {
+	switch {
+	case r.store.durableState:
+		return "the effects of a durable state can't: call Set or Cancel of the reminder.Service that troupe.Reminders or reminder.New returns, " +
+			"or make the entity event-sourced"
+	case r.store.cfg.SkipRecovery:
+		return "an entity with SkipRecovery can't know its reminders: leave SkipRecovery out"
+	}
+	return "call troupe.Reminders with the entities' name before troupe.EventSourced; " +
+		"if the program calls persistence.New itself, pass the result of reminder.Service.Of as Reminders"
 }
 
 // addRows stores reminders, and returns the change of tokens. The change also cancels those of known that have

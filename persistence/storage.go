@@ -35,7 +35,7 @@ func (s *storage) check() error {
 	}
 	types := s.behaviour.signature()
 	if types.snapshotter && s.cfg.Snapshots == nil {
-		return fmt.Errorf("%w: %T asks for snapshots; set Config.Snapshots for %q", ErrInvalid, s.hooks, s.cfg.ID)
+		return fmt.Errorf("%w: %T asks for snapshots; set Config.Snapshots for %q%s", ErrInvalid, s.hooks, s.cfg.ID, inEntityConfig)
 	}
 	if s.durableState {
 		if err := s.cfg.checkWhole(); err != nil {

@@ -121,7 +121,7 @@ func (c *settings) check() error {
 	case c.Reminders == nil:
 		return errors.New("the store of Reminders is missing; use a reminder.SQL, or a reminder.Memory in tests")
 	case c.Sharding.Name != "" || c.Sharding.New != nil:
-		return errors.New("leave Sharding.Name and Sharding.New out; Start sets them")
+		return errors.New("leave Sharding.Name and Sharding.New out; Start and troupe.Saga set them")
 	}
 	if err := checkJSON(c.state); err != nil {
 		return fmt.Errorf("the state: %w", err)

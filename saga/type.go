@@ -91,7 +91,7 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 		return t, t.start(cfg.Sharding)
 	})
 	if err == nil && found != t {
-		err = errors.New("this node has started them already; pass the result of the first Start around")
+		err = errors.New("this node has started them already; pass the result of the first Start or troupe.Saga around")
 	}
 	return t, err
 }

@@ -215,7 +215,8 @@ func (c settings) passivate() time.Duration {
 func (c settings) handOff(phase time.Duration) (time.Duration, error) {
 	timeout, over := owner.StopTimeout(c.HandOffTimeout, phase)
 	if over != nil {
-		return 0, fmt.Errorf("HandOffTimeout %v: when the node leaves, its shutdown waits %v for all hand-offs: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v",
+		return 0, fmt.Errorf("HandOffTimeout %v: when the node leaves, its shutdown waits %v for all hand-offs: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v "+
+			"(in package troupe, that Config is Settings.System)",
 			c.HandOffTimeout, phase, over.Max, actor.PhaseClusterShardingRegion, over.Phase)
 	}
 	return timeout, nil

@@ -96,7 +96,8 @@ func TestOneNodeFindsTheMissingRegistrationsOfEveryComponent(t *testing.T) {
 
 func missing(typ, where string) string {
 	return fmt.Sprintf(`sharding_test.%[1]s, in %[2]s, can't be sent to another node: type not registered: `+
-		`add codec.Named[sharding_test.%[1]s]("sharding_test.%[1]s.v1") to the registrations of its protocol`, typ, where)
+		`add codec.Named[sharding_test.%[1]s]("sharding_test.%[1]s.v1") to the registrations of its protocol; `+
+		`in a service, pass troupe.Named to Node.Register`, typ, where)
 }
 
 // withUnsendable runs a test on one node. found returns the errors of the node's check.

@@ -161,7 +161,8 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
 	stopTimeout, over := owner.StopTimeout(c.StopTimeout, phase)
 	if over != nil {
-		return fail(fmt.Errorf("StopTimeout %v: when the node leaves, its shutdown waits %v for the hand-over: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v",
+		return fail(fmt.Errorf("StopTimeout %v: when the node leaves, its shutdown waits %v for the hand-over: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v "+
+			"(in package troupe, that Config is Settings.System)",
 			c.StopTimeout, phase, over.Max, actor.PhaseClusterExiting, over.Phase))
 	}
 	c.StopTimeout = stopTimeout

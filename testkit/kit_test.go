@@ -248,7 +248,8 @@ func TestCheckRegistrationsFailsOnlyForWhatMayLeaveTheNode(t *testing.T) {
 		require.NoError(t, pubsub.Topic[any]("events").Publish(sys, event))
 	}
 	require.Equal(t, `testkit_test.unknown, in a message to topic "events", can't be sent to another node: type not registered: `+
-		`add codec.Named[testkit_test.unknown]("testkit_test.unknown.v1") to the registrations of its protocol`, w.end())
+		`add codec.Named[testkit_test.unknown]("testkit_test.unknown.v1") to the registrations of its protocol; `+
+		`in a service, pass troupe.Named to Node.Register`, w.end())
 }
 
 func TestTheSlogOfLogsIsCollected(t *testing.T) {

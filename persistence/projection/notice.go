@@ -84,6 +84,7 @@ func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
 	if len(deleted) > 0 && due(&p.notices.missedLogged, ctx.Now()) {
 		e := deleted[0]
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Str("id", e.ID).Uint64("event", e.Seq).Uint64("missed", p.status.Missed).
-			Msg(fmt.Sprintf("events of %q up to %d were deleted before the projection had read them; if its target needs them, use HoldDeletions", e.ID, e.Seq))
+			Msg(fmt.Sprintf("events of %q up to %d were deleted before the projection had read them; if its target needs them, use HoldDeletions "+
+				"of troupe.ProjectionConfig, or of package projection", e.ID, e.Seq))
 	}
 }

@@ -57,7 +57,8 @@ func (c *call) claimBeside(ctx context.Context, cfg Config, node persistence.Rea
 		}
 	}
 	return Progress{}, found.refuse(haltSource, "its progress belongs to the node's store, which has events of its entities, such as %q, but the entities have "+
-		"a journal of their own. Empty the target and rewind the projection; or, to go on reading the node's store, set Journal in the projection's config", id)
+		"a journal of their own. Empty the target and rewind the projection; or, to go on reading the node's store, set Journal in the projection's config, "+
+		"which is ProjectionConfig.Projection", id)
 }
 
 // startOver replaces progress with that of a new projection. It fails if another instance has changed the progress.

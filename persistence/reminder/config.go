@@ -76,7 +76,8 @@ func (c settings) validate() error {
 	case c.Store == nil:
 		what = "Store is missing"
 	case c.Message == nil:
-		what = "Message is missing: entities of this type don't take a Delivery, so say which message contains it"
+		what = "Message is missing: entities of this type don't take a Delivery, so say which message contains it: " +
+			"pass that function to troupe.Reminders, or to reminder.New as Config.Message"
 	case c.Workers < 0 || c.Workers > persistence.SliceCount:
 		what = fmt.Sprintf("Workers is %d; want 1 to %d, or 0 for the default", c.Workers, persistence.SliceCount)
 	case c.InFlightMax < 0 || c.InFlightMax > 10_000:

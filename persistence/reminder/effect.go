@@ -72,7 +72,8 @@ func (e effectRows) record(r remind.Reminder) (Record, error) {
 	s := e.service
 	probe := Delivery{ID: "probe", Name: r.Name, Value: r.Value}
 	if msg, ok := s.cfg.Message(probe).(carrier); !ok || msg.delivery().ID != probe.ID {
-		return Record{}, fmt.Errorf("%w: the result of Config.Message must embed its Delivery, so that the entity can recognize it", persistence.ErrInvalid)
+		return Record{}, fmt.Errorf("%w: the result of Config.Message must embed its Delivery, so that the entity can recognize it; "+
+			"in package troupe, Message is the function that troupe.Reminders takes", persistence.ErrInvalid)
 	}
 	if r.After != 0 && !r.At.IsZero() {
 		return Record{}, fmt.Errorf("%w: both At and After are set; want only one", persistence.ErrInvalid)

@@ -151,7 +151,7 @@ func (c *Checker) encode(what string, msg any) (travels bool) {
 func (c *Checker) report(what string, typ reflect.Type, err error) {
 	if missing, ok := errors.AsType[*codec.UnregisteredError](err); ok && missing.Type != nil {
 		typ = missing.Type
-		err = fmt.Errorf("%w: add codec.Named[%v](%q) to the registrations of its protocol",
+		err = fmt.Errorf("%w: add codec.Named[%v](%q) to the registrations of its protocol; in a service, pass troupe.Named to Node.Register",
 			codec.ErrUnregistered, typ, strings.TrimLeft(typ.String(), "*")+".v1")
 	}
 	c.mu.Lock()
