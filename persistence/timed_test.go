@@ -5,16 +5,19 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/testing/logbuffer"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit"
 )
 
 type (
 	punch struct {
+		actor.Returns[time.Time]
 		persistence.Timed
 		Card string
 	}
@@ -29,14 +32,15 @@ func (b timeClock) Decide(_ time.Time, command any) persistence.Effect[time.Time
 	if !ok {
 		c = *command.(*punch)
 	}
-	return b.Persist(punched{c.Now}).Then(func(ctx *actor.Context, at time.Time) { ctx.Reply(at) })
+	return persistence.ReplyWith(b.Persist(punched{c.Now}), c, func(at time.Time) time.Time { return at })
 }
 
 func (timeClock) Evolve(_ time.Time, e punched) time.Time { return e.At }
 
 func TestACommandThatEmbedsTimedGetsTheTimeOfItsDecision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := testkit.New(t, actor.Config{})
+		var log logbuffer.Buffer
+		sys := testkit.New(t, actor.Config{Logger: zerolog.New(&log)})
 		require.NoError(t, codec.Register[punched](sys.Registry(), "test.Punched.v1"))
 		cfg := persistence.Config[time.Time]{ID: "clock/1", Journal: persistence.NewMemory()}
 		ref, err := actor.SpawnTyped(sys, "clock", func() actor.Receiver[any] { return persistence.New(timeClock{}, cfg) })
@@ -50,6 +54,7 @@ func TestACommandThatEmbedsTimedGetsTheTimeOfItsDecision(t *testing.T) {
 			require.Equal(t, time.Now().UTC(), at)
 		}
 		require.Zero(t, shared.Now, "the sender's value is unchanged")
+		require.NotContains(t, log.String(), "mistake", "the command with its time is still the current request")
 	})
 }
 

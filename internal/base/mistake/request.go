@@ -59,10 +59,15 @@ func contains(v, want reflect.Value, depth int) bool {
 	return false
 }
 
+// isFilledIn reports whether a persistent actor fills in the fields of this type after it has received a command.
+func isFilledIn(t reflect.Type) bool {
+	return t.PkgPath() == "github.com/troupe-go/troupe/persistence" && (t.Name() == "Timed" || t.Name() == "Refusal")
+}
+
 // equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of maps.
 func equal(a, b reflect.Value, depth int) bool {
 	switch kind := a.Kind(); {
-	case depth == 0, a.Type().Size() == 0:
+	case depth == 0, a.Type().Size() == 0, kind == reflect.Struct && isFilledIn(a.Type()):
 	case kind == reflect.Struct:
 		for i := range a.NumField() {
 			if !equal(a.Field(i), b.Field(i), depth-1) {
