@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
-	"github.com/troupe-go/troupe/internal/clustered/reading"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -60,8 +59,7 @@ type entityType struct {
 	commands reflect.Type
 	entity   func(id string) actor.PID
 	entities interface{ ShardOf(id string) int }
-	stored   *storedType   // nil unless the entities are persistent
-	reading  *reading.Type // likewise
+	readable any // a *readableType if the entities are persistent; as a precise type, it would add generic code to all users of Node
 }
 
 // entityReminders is a [reminder.Service] without its type parameter, so that a program without reminders doesn't compile one.

@@ -58,7 +58,7 @@ const stateBytesDefault = 64 << 20
 
 func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[projection.Command], error) {
 	cfg, err := admit(n, optional)
-	var t *entityType
+	var t *readableType
 	if err == nil {
 		t, err = p.check(n, cfg)
 	}
@@ -72,8 +72,8 @@ func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[
 	})
 }
 
-func (p stateProjection) check(n *Node, cfg ProjectionConfig) (*entityType, error) {
-	t, err := n.readableType(p.of, p.state, nil)
+func (p stateProjection) check(n *Node, cfg ProjectionConfig) (*readableType, error) {
+	t, err := findReadable(n, p.of, p.state, nil)
 	switch {
 	case err != nil:
 		return nil, err

@@ -57,7 +57,7 @@ type Reader[S, E any] struct{ of *reading.Type }
 // The reader calls InitialState and Evolve on this node. The factory of [EventSourcedFunc] is called for each entity that is read,
 // with a zero epoch.
 func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
-	t, err := n.readableType(of, reflect.TypeFor[S](), reflect.TypeFor[E]())
+	t, err := findReadable(n, of, reflect.TypeFor[S](), reflect.TypeFor[E]())
 	if err != nil {
 		return Reader[S, E]{}, fmt.Errorf("reader: %w", err)
 	}
@@ -87,14 +87,23 @@ func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E]
 	}
 }
 
-// readableType returns a type of persistent entities, if it has the given states and events. With nil, any events fit.
-func (n *Node) readableType(of sharding.Region, state, event reflect.Type) (*entityType, error) {
+// readableType is a type of persistent entities that has started.
+type readableType struct {
+	stored  *storedType
+	reading *reading.Type
+}
+
+// findReadable returns a type of persistent entities, if it has the given states and events. With nil, any events fit.
+func findReadable(n *Node, of sharding.Region, state, event reflect.Type) (*readableType, error) {
 	if v := reflect.ValueOf(of); of == nil || v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil, errors.New("the entities are nil: pass the result of EventSourced or DurableState")
 	}
-	t := n.types[of.Name()]
+	var t *readableType
+	if started := n.types[of.Name()]; started != nil {
+		t, _ = started.readable.(*readableType)
+	}
 	switch {
-	case t == nil || t.reading == nil:
+	case t == nil:
 		return nil, fmt.Errorf("the entities %q have no stored states: start them with EventSourced or DurableState", of.Name())
 	case t.stored.state != state:
 		return nil, fmt.Errorf("the state of the entities %q is a %v, not a %v: correct the type", of.Name(), t.stored.state, state)
@@ -105,7 +114,7 @@ func (n *Node) readableType(of sharding.Region, state, event reflect.Type) (*ent
 }
 
 // startReading lets readers, projections of states and management read a type whose sharding has started.
-func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor func(*Entity, persistence.Config[any]) any) (err error) {
+func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor func(*Entity, persistence.Config[any]) any) error {
 	cfg := reading.Config{
 		Name: s.name, Life: n.life, Persistence: s.config, Durable: !s.eventSourced,
 		NewActor: func(entity any, c persistence.Config[any]) states.Persistent {
@@ -115,11 +124,11 @@ func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor
 	if !n.hosts(role, proxyOnly) {
 		cfg.Hosts = func() []string { return n.reachablePeers(role) }
 	}
-	t := n.entityType(s.name)
-	t.stored = s
-	if t.reading, err = reading.Start(n.System(), cfg); err != nil {
+	t, err := reading.Start(n.System(), cfg)
+	if err != nil {
 		return entitiesError(s.name, err)
 	}
+	n.entityType(s.name).readable = &readableType{s, t}
 	return nil
 }
 
