@@ -69,7 +69,7 @@ func (e *entry) result(value any, err error) {
 	switch {
 	case e == nil:
 	case err != nil:
-		e.outcome = "error: " + err.Error()
+		e.outcome = "error: " + errorText(err)
 	default:
 		e.outcome = describe(value)
 	}

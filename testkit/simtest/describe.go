@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // Limits for the description of a value.
@@ -18,14 +19,40 @@ const (
 
 // describe formats a value for a report. Unlike the verb %+v it prints no memory addresses, so
 // the text is the same in every run, and it doesn't print refs, which would give an ask a name.
-func describe(value any) string {
+func describe(value any) (text string) {
+	defer func() {
+		if recover() != nil { // package fmt contains a panic of a method, unless printing that panic fails too
+			text = fmt.Sprintf("(a %T that panics when it is printed)", value)
+		}
+	}()
 	var d description
 	d.value(reflect.ValueOf(value), 0, true)
 	return clip(d.String(), describeBytes)
 }
 
-// clip shortens a text to at most n characters.
+// errorText returns the text of an error, even if its method panics.
+func errorText(err error) (text string) {
+	defer func() {
+		if recover() != nil {
+			text = describe(err)
+		}
+	}()
+	return err.Error()
+}
+
+// printable returns a text as one line of UTF-8 without control characters.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, text)
+}
+
+// clip shortens a text to at most n characters, or to the ellipsis alone.
 func clip(text string, n int) string {
+	n = max(n, 1)
 	if len(text) <= n {
 		return text
 	}

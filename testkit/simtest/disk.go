@@ -247,7 +247,7 @@ func (m *write) apply(d *disk) {
 		m.done = true
 		m.err = m.action()
 		if m.err != nil && m.entry != nil {
-			m.entry.lose("NOT stored: " + m.err.Error())
+			m.entry.lose("NOT stored: " + errorText(m.err))
 		}
 		switch {
 		case errors.Is(m.err, persistence.ErrFenced):

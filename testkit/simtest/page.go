@@ -109,7 +109,7 @@ func (p *page) write(dir, pattern string) (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	_, err = html.WriteTo(f)
+	_, err = f.Write(bytes.ToValidUTF8(html.Bytes(), []byte("\uFFFD")))
 	return f.Name(), errors.Join(err, f.Close())
 }
 

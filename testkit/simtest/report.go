@@ -3,6 +3,7 @@ package simtest
 import (
 	"fmt"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ const (
 	storyLines   = 34
 	failureLines = 10
 	lineWidth    = 170
+	textMin      = 40 // characters that remain of a step, whatever else its line has
 )
 
 type report struct {
@@ -27,8 +29,13 @@ type report struct {
 
 // explain shrinks a failure, runs the result again for the details, and returns the text of the report. others are
 // seeds that failed at the same time.
-func (s *scenario) explain(failed *outcome, others []*outcome) string {
+func (s *scenario) explain(failed *outcome, others []*outcome) (text string) {
 	best := failed
+	defer func() {
+		if p := recover(); p != nil {
+			text = s.bareReport(best, p)
+		}
+	}()
 	if !failed.v.outer {
 		best = s.shrink(failed)
 	}
@@ -60,6 +67,13 @@ func (s *scenario) explain(failed *outcome, others []*outcome) string {
 	return r.text(s.writePage(r))
 }
 
+// bareReport has what a user needs most, for a failure whose report has ended in the panic p.
+func (s *scenario) bareReport(failed *outcome, p any) string {
+	r := &report{run: failed}
+	return fmt.Sprintf("seed %d fails\nreplay: %s\n\nbroken:\n%s\n\nThe story is missing because of a bug in the simulator; please report it:\npanic: %v\n%s",
+		failed.seed, s.replay(failed.take), r.failure(), p, debug.Stack())
+}
+
 func (u *usage) summary() string {
 	text := fmt.Sprintf("%d (operations: %d, faults: %d, lost or late calls: %d", u.events(), len(u.operations), len(u.faults), len(u.mishaps))
 	for _, name := range slices.Sorted(maps.Keys(u.sizes)) {
@@ -78,7 +92,7 @@ func (r *report) failure() string {
 	if more {
 		first += "\n" + rest
 	}
-	return first
+	return strings.ToValidUTF8(first, "\uFFFD")
 }
 
 func (s *story) title() string {
@@ -112,7 +126,7 @@ func (r *report) text(page string) string {
 	if omitted > 0 {
 		title += fmt.Sprintf(", without %d earlier steps", omitted)
 	}
-	lines = append(lines, "", title+":")
+	lines = append(lines, "", printable(title)+":")
 	width := 0
 	for _, e := range told {
 		width = max(width, utf8.RuneCountInString(e.place()))
@@ -147,7 +161,7 @@ func (e *entry) line(placeWidth int) string {
 	}
 	room := max(lineWidth-utf8.RuneCountInString(head+alarm), lineWidth/2)
 	if e.outcome != "" {
-		outcome = clip(" = "+e.outcome, max(room/2, room-len(e.text)))
+		outcome = clip(" = "+e.outcome, max(room/2, room-utf8.RuneCountInString(e.text)))
 	}
 	if e.outcome == "" && e.alarm == "" && (e.topic == topicRequest || e.topic == topicCall) {
 		outcome = " (no answer yet)"
@@ -156,7 +170,7 @@ func (e *entry) line(placeWidth int) string {
 		outcome += " (at " + seconds(e.until) + ")"
 	}
 	outcome += e.repetitions()
-	return strings.ReplaceAll(head+clip(e.text, room-utf8.RuneCountInString(outcome))+outcome+alarm, "\n", " ")
+	return printable(head + clip(e.text, max(room-utf8.RuneCountInString(outcome), textMin)) + outcome + alarm)
 }
 
 // repetitions describes the requests that were folded into the entry.
