@@ -135,25 +135,16 @@ func (w *World) after(d time.Duration, k kind, label string, arg uint64, f func(
 	w.push(event{kind: k, label: label, arg: arg, call: f}, d)
 }
 
-// step runs the next event, and reports false if there is none.
-func (w *World) step() bool {
-	for {
-		e := w.queue.pop()
-		if e == nil {
-			return false
-		}
-		if e.proc != nil {
-			if e.proc.dead {
-				continue
-			}
-			if e.proc.paused {
-				e.proc.held = append(e.proc.held, e)
-				continue
-			}
-		}
+// step runs the event that nextAt has announced, unless its process is dead or paused. It never goes on to the following
+// event, which may lie beyond the caller's limit.
+func (w *World) step() {
+	switch e := w.queue.pop(); {
+	case e.proc != nil && e.proc.dead:
+	case e.proc != nil && e.proc.paused:
+		e.proc.held = append(e.proc.held, e)
+	default:
 		w.enter(e)
 		w.queue.recycle(e)
-		return true
 	}
 }
 
@@ -240,17 +231,18 @@ func (w *World) Until(why string, bound time.Duration, cond Cond) {
 	w.t.Helper()
 	w.onlyScript("Until")
 	limit := w.now + int64(bound)
-	// A condition may inspect whole nodes, so it is checked only once a millisecond.
-	const pace = int64(time.Millisecond)
+	// A condition may inspect whole nodes, so it is checked only once a millisecond, and before a long time without events.
+	const pace, lull = int64(time.Millisecond), int64(100 * time.Millisecond)
 	next := w.now
 	for {
-		if w.now >= next {
+		at, ok := w.nextAt()
+		if w.now >= next || !ok || at > limit || at-w.now > lull {
 			if cond() == "" {
 				return
 			}
 			next = w.now + pace
+			at, ok = w.nextAt() // the condition may have scheduled events
 		}
-		at, ok := w.nextAt()
 		if !ok || at > limit {
 			break
 		}
