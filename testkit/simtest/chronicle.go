@@ -1,8 +1,13 @@
 package simtest
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
 )
 
 // topic is the kind of an entry of the chronicle.
@@ -39,6 +44,7 @@ type entry struct {
 	text       string
 	outcome    string
 	alarm      string        // what went wrong
+	remark     string        // what is worth knowing, but also happens in a healthy run
 	lost       bool          // the request or the write had no effect
 	repeats    int           // identical requests that a story has folded into this one
 	repeated   time.Duration // when the last of them was sent
@@ -57,11 +63,40 @@ func (e *entry) warn(text string) {
 	}
 }
 
+// note adds a remark.
+func (e *entry) note(text string) {
+	if e != nil {
+		e.remark += " (" + text + ")"
+	}
+}
+
+// abandon records that the caller no longer waits, because ctx has ended. Only a timeout is a failure: passivations, moves
+// and orderly stops cancel calls too.
+func (e *entry) abandon(ctx context.Context, text string) {
+	if cause := context.Cause(ctx); errors.Is(cause, context.Canceled) || errors.Is(cause, actor.ErrStopped) {
+		e.note(text)
+		return
+	}
+	e.warn(text)
+}
+
 // lose records that a request or a write had no effect.
 func (e *entry) lose(why string) {
 	if e != nil {
 		e.lost = true
 		e.warn(why)
+	}
+}
+
+// applied records what the database has made of a write.
+func (e *entry) applied(err error) {
+	switch {
+	case e == nil || err == nil:
+	case errors.Is(err, lease.ErrChanged): // nodes compete for leases
+		e.lost = true
+		e.note("another node came first")
+	default:
+		e.lose("NOT stored: " + errorText(err))
 	}
 }
 

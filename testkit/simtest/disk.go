@@ -150,7 +150,10 @@ func (d *disk) latency() time.Duration {
 // do sends a mutation to the database and returns its outcome. e is its entry in the chronicle, or nil.
 func (s *Store) do(ctx context.Context, label, id string, e *entry, action func() error) error {
 	if err := ctx.Err(); err != nil {
-		e.lose("NOT stored: the caller had given up")
+		if e != nil {
+			e.lost = true
+			e.abandon(ctx, "NOT stored: the caller had given up")
+		}
 		return fmt.Errorf("%s: %w", label, err)
 	}
 	g := &actor.Latch{}
@@ -246,9 +249,7 @@ func (m *write) apply(d *disk) {
 	if !m.done {
 		m.done = true
 		m.err = m.action()
-		if m.err != nil && m.entry != nil {
-			m.entry.lose("NOT stored: " + errorText(m.err))
-		}
+		m.entry.applied(m.err)
 		switch {
 		case errors.Is(m.err, persistence.ErrFenced):
 			d.stats.Fenced++
@@ -386,7 +387,7 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 			yield(persistence.Envelope{}, err)
 			return
 		}
-		s.d.scribe.reading(s.p, f, func(yield func(persistence.Envelope, error) bool) {
+		s.d.scribe.reading(s.p, func(yield func(persistence.Envelope, error) bool) {
 			breakOff(s.d, "events", s.d.store.Events(context.WithoutCancel(ctx), f, after), yield)
 		})(yield)
 	}

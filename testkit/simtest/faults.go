@@ -146,7 +146,7 @@ func (w *World) crash(n *Node, told bool) {
 		w.fail("a node is crashed by the script or an event, not by what runs on it: use Node.Exit")
 	}
 	w.fault(n.name, "%s %s", n.name, map[bool]string{true: "killed; its machine tells the peers", false: "powered off; nobody is told"}[told])
-	n.crashed = max(w.Elapsed(), 1)
+	n.crashed, n.proc.crashed = max(w.Elapsed(), 1), true
 	n.end(told)
 }
 

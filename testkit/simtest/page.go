@@ -158,8 +158,8 @@ var topicClasses = [...]string{topicFault: "fault", topicRepair: "repair", topic
 	topicStored: "stored", topicMove: "move", topicRead: "detail", topicLog: "log", topicMessage: "detail", topicProtocol: "detail"}
 
 func (p *page) row(e, state *entry) pageRow {
-	r := pageRow{Class: topicClasses[e.topic], Time: seconds(e.at), Place: e.place(), Text: e.text + e.repetitions(), Outcome: e.outcome,
-		Alarm: e.alarm, Cut: state.cut, X: p.x(e.lane)}
+	r := pageRow{Class: topicClasses[e.topic], Time: seconds(e.at), Place: e.place(), Text: e.text + e.repetitions() + e.remark,
+		Outcome: e.outcome, Alarm: e.alarm, Cut: state.cut, X: p.x(e.lane)}
 	for _, l := range p.Lanes {
 		l.Down = slices.Contains(state.down, l.Name)
 		r.Lanes = append(r.Lanes, l)

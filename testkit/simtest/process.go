@@ -34,6 +34,7 @@ type process struct {
 
 	booted  bool // the node's program has returned
 	stopped bool // the script has asked it to stop
+	crashed bool // a fault has ended it
 	dead    bool
 	paused  bool
 	woke    time.Duration // when the last pause ended; 0: there was none

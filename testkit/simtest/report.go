@@ -157,19 +157,19 @@ func (e *entry) line(placeWidth int) string {
 	head := fmt.Sprintf("%9s  %-*s  ", seconds(e.at), placeWidth, e.place())
 	var outcome, alarm string
 	if e.alarm != "" {
-		alarm = "  !! " + clip(e.alarm, lineWidth/2)
+		alarm = "  !! " + clip(e.alarm, lineWidth*2/3)
 	}
 	room := max(lineWidth-utf8.RuneCountInString(head+alarm), lineWidth/2)
 	if e.outcome != "" {
 		outcome = clip(" = "+e.outcome, max(room/2, room-utf8.RuneCountInString(e.text)))
 	}
-	if e.outcome == "" && e.alarm == "" && (e.topic == topicRequest || e.topic == topicCall) {
+	if e.outcome == "" && e.alarm == "" && e.remark == "" && (e.topic == topicRequest || e.topic == topicCall) {
 		outcome = " (no answer yet)"
 	}
 	if e.until-e.at > slowAnswer {
 		outcome += " (at " + seconds(e.until) + ")"
 	}
-	outcome += e.repetitions()
+	outcome += e.repetitions() + e.remark
 	return printable(head + clip(e.text, max(room-utf8.RuneCountInString(outcome), textMin)) + outcome + alarm)
 }
 

@@ -17,7 +17,7 @@ type scribe struct {
 	w        *World
 	owners   map[string]*process                 // of entities and projections
 	reads    map[*process][]persistence.Envelope // the latest of each process
-	times    map[readKey]*entry                  // the first read of each event
+	formers  map[string]*process                 // the owners before those
 	handled  map[string]bool                     // by projection and event
 	starting map[instanceKey]*entry              // entities that haven't claimed their events yet
 }
@@ -27,13 +27,6 @@ type instanceKey struct {
 	id string
 }
 
-// readKey identifies an event as it is read with one filter.
-type readKey struct {
-	filter persistence.Filter
-	id     string
-	seq    uint64
-}
-
 // rememberedPrefix begins the persistence ids of the lists of remembered entities, which no story needs.
 const rememberedPrefix = "troupe-entities/"
 
@@ -41,7 +34,7 @@ const rememberedPrefix = "troupe-entities/"
 const readsMax = 2000
 
 func newScribe(w *World) *scribe {
-	return &scribe{w: w, owners: map[string]*process{}, reads: map[*process][]persistence.Envelope{}, times: map[readKey]*entry{},
+	return &scribe{w: w, owners: map[string]*process{}, reads: map[*process][]persistence.Envelope{}, formers: map[string]*process{},
 		starting: map[instanceKey]*entry{}, handled: map[string]bool{}}
 }
 
@@ -127,7 +120,7 @@ func (s *scribe) projects(p *process, name string) {
 // arrives describes the start of something in p, given where it ran before.
 func (s *scribe) arrives(p *process, what string) string {
 	before := s.owners[what]
-	s.owners[what] = p
+	s.owners[what], s.formers[what] = p, before
 	switch {
 	case before == nil:
 		return what + " starts"
@@ -137,15 +130,15 @@ func (s *scribe) arrives(p *process, what string) string {
 	return fmt.Sprintf("%s moves here from %s", what, before.node.name)
 }
 
-// reading records the events that p reads for a projection.
-func (s *scribe) reading(p *process, f persistence.Filter, all iter.Seq2[persistence.Envelope, error]) iter.Seq2[persistence.Envelope, error] {
+// reading records the events that p reads for a projection. A read is never an alarm: any number of readers may want the event.
+func (s *scribe) reading(p *process, all iter.Seq2[persistence.Envelope, error]) iter.Seq2[persistence.Envelope, error] {
 	if !s.w.chronicle.detailed {
 		return all
 	}
 	return func(yield func(persistence.Envelope, error) bool) {
 		for e, err := range all {
 			if err == nil {
-				s.read(p, f, e)
+				s.read(p, e)
 			}
 			if !yield(e, err) {
 				return
@@ -154,42 +147,48 @@ func (s *scribe) reading(p *process, f persistence.Filter, all iter.Seq2[persist
 	}
 }
 
-func (s *scribe) read(p *process, f persistence.Filter, e persistence.Envelope) {
+func (s *scribe) read(p *process, e persistence.Envelope) {
 	s.reads[p] = append(s.reads[p][max(0, len(s.reads[p])-readsMax):], e)
-	now := s.w.record(entry{topic: topicRead, lane: p.node.name, peer: laneDatabase, id: e.PersistenceID,
+	s.w.record(entry{topic: topicRead, lane: p.node.name, peer: laneDatabase, id: e.PersistenceID,
 		text: fmt.Sprintf("a projection reads %s #%d", e.PersistenceID, e.Seq)})
-	key := readKey{f, e.PersistenceID, e.Seq}
-	if first := s.times[key]; first != nil {
-		now.warn(fmt.Sprintf("read again; first by %s at %s", first.lane, seconds(first.at)))
-		return
-	}
-	s.times[key] = now
 }
 
 // saving records that a projection stores its progress, with the events that the progress covers. handled
 // says that the events have had their effect already, whatever becomes of this write.
 func (s *scribe) saving(p *process, name string, from, to projection.Progress, handled bool) *entry {
-	var covered []string
-	listed := map[string]bool{}
-	for _, e := range s.reads[p] {
-		text := fmt.Sprintf("%s #%d", e.PersistenceID, e.Seq)
-		if e.Offset.Compare(from.Offset) > 0 && e.Offset.Compare(to.Offset) <= 0 && !listed[text] {
-			covered, listed[text] = append(covered, text), true
-		}
-	}
+	covered := s.readBetween(p, from, to)
 	if len(covered) == 0 {
 		return nil
 	}
 	e := s.writing(p, "", func() string {
 		return fmt.Sprintf("projection %s saves its offset after handling %s", name, strings.Join(covered, ", "))
 	})
-	if handled {
-		if i := slices.IndexFunc(covered, func(text string) bool { return s.handled[name+" "+text] }); i >= 0 {
-			e.warn(covered[i] + " was handled again")
-		}
-		for _, text := range covered {
-			s.handled[name+" "+text] = true
+	if !handled {
+		return e
+	}
+	repeated := slices.IndexFunc(covered, func(text string) bool { return s.handled[name+" "+text] })
+	switch former := s.formers["projection "+name]; {
+	case repeated >= 0:
+		e.warn(covered[repeated] + " was handled again")
+	case former != nil && former.crashed:
+		if unsaved := s.readBetween(former, from, to); len(unsaved) > 0 {
+			e.warn(fmt.Sprintf("%s was read again; %s had read it, and may have handled it, before its crash", unsaved[0], former.node.name))
 		}
 	}
+	for _, text := range covered {
+		s.handled[name+" "+text] = true
+	}
 	return e
+}
+
+// readBetween names the events that p has read after one progress, and up to another.
+func (s *scribe) readBetween(p *process, from, to projection.Progress) (events []string) {
+	listed := map[string]bool{}
+	for _, e := range s.reads[p] {
+		text := fmt.Sprintf("%s #%d", e.PersistenceID, e.Seq)
+		if e.Offset.Compare(from.Offset) > 0 && e.Offset.Compare(to.Offset) <= 0 && !listed[text] {
+			events, listed[text] = append(events, text), true
+		}
+	}
+	return events
 }

@@ -73,7 +73,7 @@ func (s *Service[Req, Resp]) Call(ctx context.Context, request Req) (Resp, error
 		if t.entry != nil {
 			s.handled[text]++
 			if s.handled[text] > 1 {
-				t.entry.warn(fmt.Sprintf("handled %d times", s.handled[text]))
+				t.entry.note(fmt.Sprintf("handled %d times", s.handled[text]))
 			}
 		}
 		w.serving = name

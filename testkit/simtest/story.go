@@ -98,7 +98,8 @@ func (s *story) foldRequests() {
 }
 
 // markEarlyAnswers points out the writes of an entity that a request has caused, as far as one can tell, and hasn't
-// waited for: the request names the entity and has just succeeded without a write, and no other request waits.
+// waited for: the request names the entity and has just succeeded without a write, and no other request waits. That is no alarm,
+// because sagas, reminders and durable messages rightly write after the answer.
 func (s *story) markEarlyAnswers() {
 	steps := slices.DeleteFunc(slices.Clone(s.entries), func(e *entry) bool { return e.topic != topicRequest && e.topic != topicStored })
 	for _, write := range steps {
@@ -119,7 +120,7 @@ func (s *story) markEarlyAnswers() {
 			}
 		}
 		if early != nil && !awaited {
-			write.warn("a request was answered before this write")
+			write.note("a request was answered before this write")
 		}
 	}
 }
@@ -199,6 +200,7 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	add(alarmsMax, func(e *entry) bool {
 		return s.about[e] && (e.alarm != "" || e.topic == topicLog && len(s.subjects) > 0)
 	})
+	add(alarmsMax, func(e *entry) bool { return s.about[e] && e.remark != "" && len(s.subjects) > 0 })
 	add(faultsMax, fault)
 	add(room, func(e *entry) bool { return s.about[e] && e.main() })
 	add(room, fault)

@@ -82,10 +82,12 @@ func (t *trip[R]) run(ctx context.Context, serve func()) (R, error) {
 		w.after(t.leg(), kindNet, t.name, 0, serve)
 	}
 	defer w.push(event{kind: kindTimer, label: t.name, call: func() {
-		t.giveUp(fmt.Sprintf("timeout after %v", t.timeout), context.DeadlineExceeded)
+		if t.giveUp(context.DeadlineExceeded) {
+			t.entry.warn(fmt.Sprintf("timeout after %v", t.timeout))
+		}
 	}}, t.timeout).Stop()
 	if _, own := ctx.(*ending.Context); own {
-		defer ending.AfterFunc(ctx, func() { t.giveUp("the caller gave up", ctx.Err()) })()
+		defer ending.AfterFunc(ctx, func() { t.abandon(ctx) })()
 	} else if ctx.Done() != nil {
 		t.poll(ctx)
 	}
@@ -99,20 +101,28 @@ func (t *trip[R]) poll(ctx context.Context) {
 		switch {
 		case t.over.IsOpen() || caller.dead:
 		case ctx.Err() != nil:
-			t.giveUp("the caller gave up", ctx.Err())
+			t.abandon(ctx)
 		default:
 			t.poll(ctx)
 		}
 	})
 }
 
-// giveUp ends the wait without an answer.
-func (t *trip[R]) giveUp(why string, cause error) {
-	if !t.over.IsOpen() {
-		t.entry.warn(why)
-		t.err = fmt.Errorf("%s: %w: %w", t.name, ErrNoAnswer, cause)
-		t.over.Open()
+// abandon ends the wait, because ctx has ended.
+func (t *trip[R]) abandon(ctx context.Context) {
+	if t.giveUp(ctx.Err()) {
+		t.entry.abandon(ctx, "the caller gave up")
 	}
+}
+
+// giveUp ends the wait without an answer, and reports whether the caller was still waiting.
+func (t *trip[R]) giveUp(cause error) bool {
+	if t.over.IsOpen() {
+		return false
+	}
+	t.err = fmt.Errorf("%s: %w: %w", t.name, ErrNoAnswer, cause)
+	t.over.Open()
+	return true
 }
 
 func (t *trip[R]) reply(caller *process, answer R, err error) {
@@ -126,9 +136,10 @@ func (t *trip[R]) reply(caller *process, answer R, err error) {
 	}
 	t.w.after(t.leg(), kindNet, t.name, 1, func() {
 		switch {
+		case t.over.IsOpen():
 		case caller.dead:
 			t.entry.warn("the caller died before the answer came")
-		case !t.over.IsOpen():
+		default:
 			if t.entry != nil {
 				t.entry.until = t.w.Elapsed()
 			}
