@@ -64,6 +64,10 @@ func unwrap(r Record) (envelope, Record, error) {
 	return e, r, nil
 }
 
+// NameOf returns the name that the program has given the reminder of a record. It differs from r.Name if an
+// effect has set the reminder, or if the reminder was replaced during a delivery.
+func NameOf(r Record) string { return nameOf(r) }
+
 // nameOf returns the name under which the reminder of a record was set.
 func nameOf(r Record) string {
 	e, _, _ := unwrap(r) // valueOf returns the error

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
 // Limits for the description of a value.
@@ -73,7 +75,7 @@ func (d *description) value(v reflect.Value, depth int, named bool) {
 	case depth > describeDepth || d.Len() > describeBytes:
 		d.WriteString("…")
 		return
-	case d.special(v):
+	case d.special(v, depth, named):
 		return
 	}
 	switch v.Kind() {
@@ -99,7 +101,7 @@ func (d *description) value(v reflect.Value, depth int, named bool) {
 }
 
 // special writes the values that have a text of their own, and reports whether v is one.
-func (d *description) special(v reflect.Value) bool {
+func (d *description) special(v reflect.Value, depth int, named bool) bool {
 	name, _, _ := strings.Cut(v.Type().String(), "[")
 	if name == "actor.Ref" || name == "actor.PID" {
 		d.WriteString("ref")
@@ -111,6 +113,9 @@ func (d *description) special(v reflect.Value) bool {
 	switch x := v.Interface().(type) {
 	case time.Time:
 		d.WriteString(x.UTC().Format("15:04:05.000"))
+	case reminder.Delivery:
+		x.ID = "" // it consists of Troupe's own tokens
+		d.fields(reflect.ValueOf(x), depth, named)
 	case error:
 		fmt.Fprint(d, x)
 	case fmt.Stringer:

@@ -14,12 +14,13 @@ import (
 
 // scribe writes the work of the database into a detailed chronicle. Without one it does nothing.
 type scribe struct {
-	w        *World
-	owners   map[string]*process                 // of entities and projections
-	reads    map[*process][]persistence.Envelope // the latest of each process
-	formers  map[string]*process                 // the owners before those
-	handled  map[string]bool                     // by projection and event
-	starting map[instanceKey]*entry              // entities that haven't claimed their events yet
+	w         *World
+	owners    map[string]*process                 // of entities and projections
+	reads     map[*process][]persistence.Envelope // the latest of each process
+	formers   map[string]*process                 // the owners before those
+	handled   map[string]bool                     // by projection and event
+	starting  map[instanceKey]*entry              // entities that haven't claimed their events yet
+	reminders map[reminderKey]string              // the program's names for the records that are stored under other names
 }
 
 type instanceKey struct {
@@ -35,7 +36,7 @@ const readsMax = 2000
 
 func newScribe(w *World) *scribe {
 	return &scribe{w: w, owners: map[string]*process{}, reads: map[*process][]persistence.Envelope{}, formers: map[string]*process{},
-		starting: map[instanceKey]*entry{}, handled: map[string]bool{}}
+		starting: map[instanceKey]*entry{}, handled: map[string]bool{}, reminders: map[reminderKey]string{}}
 }
 
 // writing records a write that p sends to the database.

@@ -89,6 +89,12 @@ func (s *Store) Reminders() reminder.Store { return reminders{s} }
 
 type reminders struct{ s *Store }
 
+// reminderKey identifies a record among those of all kinds.
+type reminderKey struct {
+	kind string
+	key  reminder.Key
+}
+
 // writing records a change of a reminder. The kinds with a dot are the index of sagas, and no reminders.
 func (r reminders) writing(kind, entity string, text func() string) *entry {
 	if strings.Contains(kind, ".") {
@@ -100,14 +106,23 @@ func (r reminders) writing(kind, entity string, text func() string) *entry {
 func (r reminders) Set(ctx context.Context, kind string, record reminder.Record) error {
 	d := r.s.d
 	e := r.writing(kind, record.Entity, func() string {
-		return fmt.Sprintf("sets the reminder %s of %s for %s", record.Name, record.Entity, seconds(record.Due.Round(0).Sub(start)))
+		name := reminder.NameOf(record)
+		if name != record.Name {
+			d.scribe.reminders[reminderKey{kind, reminder.Key{Entity: record.Entity, Name: record.Name}}] = name
+		}
+		return fmt.Sprintf("sets the reminder %s of %s for %s", name, record.Entity, seconds(record.Due.Round(0).Sub(start)))
 	})
 	return r.s.do(ctx, "remind "+record.Entity, "", e, func() error { return d.reminders.Set(context.Background(), kind, record) })
 }
 
 func (r reminders) Cancel(ctx context.Context, kind string, key reminder.Key) (bool, error) {
 	d, found := r.s.d, false
-	e := r.writing(kind, key.Entity, func() string { return fmt.Sprintf("cancels the reminder %s of %s", key.Name, key.Entity) })
+	e := r.writing(kind, key.Entity, func() string {
+		if name, renamed := d.scribe.reminders[reminderKey{kind, key}]; renamed { // a successor may have the same name
+			return fmt.Sprintf("removes the outdated reminder %s of %s", name, key.Entity)
+		}
+		return fmt.Sprintf("cancels the reminder %s of %s", key.Name, key.Entity)
+	})
 	err := r.s.do(ctx, "cancel "+key.Entity, "", e, func() (err error) {
 		found, err = d.reminders.Cancel(context.Background(), kind, key)
 		return err
