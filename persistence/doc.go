@@ -82,7 +82,7 @@ package persistence
 //
 //   - what programs use: behaviour.go, effect.go, reminders.go, outbox.go, timed.go, config.go, errors.go;
 //   - from the program's types to code that is compiled once: eventsourced.go, plan.go;
-//   - the actor: pipeline.go, which has the stages and their invariants, build.go, append.go, entity.go, storage.go;
+//   - the actor: pipeline.go, which has the stages and their invariants, build.go, append.go, entity.go, storage.go, then_witness.go;
 //   - its parts: outcome.go, deduplication.go, positions.go, confirmed.go, reminder_set.go, snapshotting.go, archive.go, state.go;
 //   - durable messages: sending.go, receiving.go, senders.go;
 //   - recovery and deletion: recover.go, replay.go, tail.go, erase.go, retention.go, unknown.go, adapter.go, timeout.go, deadline.go,

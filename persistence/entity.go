@@ -78,6 +78,7 @@ func (e *entity) start(ctx *actor.Context) error {
 
 // stop lets the store forget an id that has no events.
 func (e *entity) stop() {
+	e.announceEnd()
 	if e.seq == 0 {
 		e.claim.Release()
 	}
@@ -147,6 +148,7 @@ func (e *entity) errorAt(step string, cause error) *Error {
 
 // fail ends this incarnation because of an error of the store.
 func (e *entity) fail(ctx *actor.Context, err *Error) {
+	e.announceEnd()
 	e.store.counts.failures.Add(1)
 	ctx.System().Publish(Failed{ID: err.ID, Ref: ctx.Self(), Err: err})
 	switch {

@@ -253,6 +253,7 @@ func (e *entity) commit(ctx *actor.Context, w *write) {
 	if e.seq == 0 {
 		e.claim.Keep()
 	}
+	e.announceThen(&w.plan)
 	e.store.append(ctx, &w.call, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfSilent(err)) })
 }
 
@@ -348,7 +349,7 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 		switch {
 		case s.kind == durableMessage:
 		case s.kind == typedAction:
-			e.store.behaviour.run(ctx, s.value, e.state)
+			e.runThen(ctx, s.value)
 		case s.kind == ownAction:
 			s.value.(func(*actor.Context))(ctx)
 		case asker.Peek(ctx).IsZero():

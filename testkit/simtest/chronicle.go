@@ -50,6 +50,7 @@ type entry struct {
 	repeated   time.Duration // when the last of them was sent
 	down       []string      // the lanes that were dead, paused or unavailable
 	cut        bool          // some link was cut
+	then       *then         // what waits for the write; nil: nothing
 }
 
 // warn adds something that went wrong.
@@ -91,7 +92,12 @@ func (e *entry) lose(why string) {
 // applied records what the database has made of a write.
 func (e *entry) applied(err error) {
 	switch {
-	case e == nil || err == nil:
+	case e == nil:
+	case err == nil:
+		if e.then != nil {
+			e.then.stored = true
+			e.then.tell()
+		}
 	case errors.Is(err, lease.ErrChanged): // nodes compete for leases
 		e.lost = true
 		e.note("another node came first")

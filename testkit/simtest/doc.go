@@ -70,5 +70,5 @@ package simtest
 
 // Reading order: world, queue, strand, outside, process, contexts, wall, node, cluster, net, conn,
 // disk, tables, swarm, faults, overload, middlebox, chaos, stale, trip, service, client, history, search, trace, chronicle,
-// scribe, observe, describe, plan, planflags; run, play, verdict, campaign, progress, watchdog,
+// scribe, then, observe, describe, plan, planflags; run, play, verdict, campaign, progress, watchdog,
 // frames, cpu_unix, cpu_other; shrink, report, story, page; checker, then the oracles in check_*.

@@ -40,6 +40,7 @@ type process struct {
 	woke    time.Duration // when the last pause ended; 0: there was none
 	held    []*event      // events that became due during a pause
 	parked  map[uint64]*strand
+	thens   map[string]*then // by persistence id; only for a detailed chronicle
 }
 
 func newProcess(n *Node) *process {
@@ -111,6 +112,10 @@ func (p *process) kill() {
 	}
 	p.dead = true
 	p.held = nil
+	if !p.w.closed {
+		p.skipThens()
+	}
+	p.thens = nil
 	for _, id := range slices.Sorted(maps.Keys(p.parked)) {
 		p.w.unwind(p.parked[id])
 	}

@@ -52,13 +52,15 @@ func (s *scribe) appending(p *process, id string, events []persistence.Event) *e
 	if strings.HasPrefix(id, rememberedPrefix) || outbox.IsOwnID(id) || len(events) == 0 { // an empty append verifies the owner
 		return nil
 	}
-	return s.writing(p, id, func() string {
+	write := s.writing(p, id, func() string {
 		var all []string
 		for _, e := range events {
 			all = append(all, fmt.Sprintf("#%d %s", e.Seq, decoded(p, e)))
 		}
 		return fmt.Sprintf("%s stores %s", id, strings.Join(all, ", "))
 	})
+	p.attachThen(id, events, write)
+	return write
 }
 
 // decoded describes an event, or returns its name if p can't decode it.
