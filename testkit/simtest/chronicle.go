@@ -46,6 +46,7 @@ type entry struct {
 	alarm      string        // what went wrong
 	remark     string        // what is worth knowing, but also happens in a healthy run
 	lost       bool          // the request or the write had no effect
+	leap       bool          // the wall clocks leap; see World.FastForward
 	repeats    int           // identical requests that a story has folded into this one
 	repeated   time.Duration // when the last of them was sent
 	down       []string      // the lanes that were dead, paused or unavailable

@@ -35,6 +35,9 @@ type disk struct {
 	appends []func(Appended)
 	clashes []func(Appended) // called for appends that are refused for their sequence numbers
 	stats   DiskStats
+
+	appended      int             // how many appends have had events
+	reminderKinds map[string]bool // those that workers deliver
 }
 
 // DiskStats counts the effects of the database's faults on its callers.
@@ -76,13 +79,17 @@ type Appended struct {
 }
 
 func newDisk(w *World) *disk {
-	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), scribe: newScribe(w)}
+	return &disk{w: w, rng: w.Rand("disk"), store: persistence.NewMemory(), leases: lease.NewMemory(), scribe: newScribe(w),
+		reminderKinds: map[string]bool{}}
 }
 
 // OnAppend calls f for every append and claim, at the moment when it takes effect.
 func (w *World) OnAppend(f func(Appended)) { w.disk.appends = append(w.disk.appends, f) }
 
 func (d *disk) tell(a Appended) {
+	if len(a.Events) > 0 {
+		d.appended++
+	}
 	for _, f := range d.appends {
 		f(a)
 	}

@@ -29,7 +29,7 @@
 //
 // [Run] makes a [World] for each seed and calls the script. [World.Node] adds a node,
 // whose program is a [Boot] function; [Node.System] is its actor system. The script lets
-// time pass with [World.Run] and [World.Until]. It injects faults with [World.Partition],
+// time pass with [World.Run], [World.Until] and [World.FastForward]. It injects faults with [World.Partition],
 // [World.Crash], [World.Pause] and others, or leaves that to [World.Chaos], which follows
 // the seed's [Swarm]; [Swarm.WithOverload] adds limits and bursts, and [Swarm.WithFailover] proof of death, firewalls and
 // proxies. A [Checker] looks for broken invariants after every event.
@@ -68,7 +68,7 @@
 // time). The other seeds continue until three have hung.
 package simtest
 
-// Reading order: world, queue, strand, outside, process, contexts, wall, node, cluster, net, conn,
+// Reading order: world, queue, strand, outside, process, contexts, wall, forward, node, cluster, net, conn,
 // disk, tables, swarm, faults, overload, middlebox, chaos, stale, trip, service, client, history, search, trace, chronicle,
 // scribe, then, observe, describe, plan, planflags; run, play, verdict, campaign, progress, watchdog,
 // frames, cpu_unix, cpu_other; shrink, report, story, page; checker, then the oracles in check_*.

@@ -93,7 +93,7 @@ type clock struct{ p *process }
 
 func (c clock) Now() time.Time {
 	ran := time.Duration(c.p.w.now)
-	return instant(start.Add(ran+c.p.skew+c.p.node.wall), ran)
+	return instant(start.Add(ran+c.p.w.leapt+c.p.skew+c.p.node.wall), ran)
 }
 
 func (c clock) AfterFunc(d time.Duration, f func()) actor.Timer {

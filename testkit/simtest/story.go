@@ -204,6 +204,7 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	add(faultsMax, fault)
 	add(room, func(e *entry) bool { return s.about[e] && e.main() })
 	add(room, fault)
+	add(room, func(e *entry) bool { return e.leap && e.at >= s.from && e.at <= s.to })
 	if first := slices.IndexFunc(s.entries, func(e *entry) bool { return chosen[e] && fault(e) }); first >= 0 {
 		add(room, func(e *entry) bool { return e.topic == topicRepair && e.at > s.entries[first].at && e.at <= s.to })
 	}

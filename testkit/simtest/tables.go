@@ -95,9 +95,12 @@ type reminderKey struct {
 	key  reminder.Key
 }
 
-// writing records a change of a reminder. The kinds with a dot are the index of sagas, and no reminders.
+// isIndex reports whether the records of a kind are the index of sagas, and no reminders.
+func isIndex(kind string) bool { return strings.Contains(kind, ".") }
+
+// writing records a change of a reminder.
 func (r reminders) writing(kind, entity string, text func() string) *entry {
-	if strings.Contains(kind, ".") {
+	if isIndex(kind) {
 		return nil
 	}
 	return r.s.d.scribe.writing(r.s.p, kind+"/"+entity, text)
@@ -105,12 +108,15 @@ func (r reminders) writing(kind, entity string, text func() string) *entry {
 
 func (r reminders) Set(ctx context.Context, kind string, record reminder.Record) error {
 	d := r.s.d
+	if !isIndex(kind) {
+		d.reminderKinds[kind] = true
+	}
 	e := r.writing(kind, record.Entity, func() string {
 		name := reminder.NameOf(record)
 		if name != record.Name {
 			d.scribe.reminders[reminderKey{kind, reminder.Key{Entity: record.Entity, Name: record.Name}}] = name
 		}
-		return fmt.Sprintf("sets the reminder %s of %s for %s", name, record.Entity, seconds(record.Due.Round(0).Sub(start)))
+		return fmt.Sprintf("sets the reminder %s of %s for %s", name, record.Entity, seconds(record.Due.Round(0).Sub(start)-d.w.leapt))
 	})
 	return r.s.do(ctx, "remind "+record.Entity, "", e, func() error { return d.reminders.Set(context.Background(), kind, record) })
 }

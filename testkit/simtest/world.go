@@ -27,6 +27,7 @@ type World struct {
 	t     testing.TB
 	seed  uint64
 	now   int64
+	leapt time.Duration // how far FastForward has put the wall clocks ahead of now
 	queue queue
 	seq   uint64
 	ties  *rand.Rand
@@ -96,9 +97,9 @@ func (w *World) T() testing.TB { return w.t }
 func (w *World) Seed() uint64 { return w.seed }
 
 // Now returns the virtual time. The clocks of nodes may be skewed.
-func (w *World) Now() time.Time { return start.Add(time.Duration(w.now)) }
+func (w *World) Now() time.Time { return start.Add(time.Duration(w.now) + w.leapt) }
 
-// Elapsed returns the virtual time since the world began.
+// Elapsed returns the virtual time since the world began, without the leaps of [World.FastForward].
 func (w *World) Elapsed() time.Duration { return time.Duration(w.now) }
 
 // Hash returns a hash of all events so far. It is the same in every run of the same seed
