@@ -54,13 +54,21 @@ func (s *scribe) appending(p *process, id string, events []persistence.Event) *e
 	}
 	write := s.writing(p, id, func() string {
 		var all []string
-		for _, e := range events {
-			all = append(all, fmt.Sprintf("#%d %s", e.Seq, decoded(p, e)))
+		for i, e := range events {
+			if !bookkeeping(e) || len(all) == 0 && i == len(events)-1 {
+				all = append(all, fmt.Sprintf("#%d %s", e.Seq, decoded(p, e)))
+			}
 		}
 		return fmt.Sprintf("%s stores %s", id, strings.Join(all, ", "))
 	})
 	p.attachThen(id, events, write)
 	return write
+}
+
+// bookkeeping reports whether an event is a record of command ids, positions or the tokens of reminders. Such records would push
+// the program's events out of their line.
+func bookkeeping(e persistence.Event) bool {
+	return e.Name == persistence.HandledName && !slices.Contains(e.Tags, outbox.Tag)
 }
 
 // decoded describes an event, or returns its name if p can't decode it.
@@ -189,7 +197,7 @@ func (s *scribe) readBetween(p *process, from, to projection.Progress) (events [
 	listed := map[string]bool{}
 	for _, e := range s.reads[p] {
 		text := fmt.Sprintf("%s #%d", e.PersistenceID, e.Seq)
-		if e.Offset.Compare(from.Offset) > 0 && e.Offset.Compare(to.Offset) <= 0 && !listed[text] {
+		if e.Offset.Compare(from.Offset) > 0 && e.Offset.Compare(to.Offset) <= 0 && !listed[text] && !bookkeeping(e.Event) {
 			events, listed[text] = append(events, text), true
 		}
 	}

@@ -95,6 +95,9 @@ type reminderKey struct {
 	key  reminder.Key
 }
 
+// sagaPrefix begins the kinds of the reminders of sagas, whose names mean nothing to a user.
+const sagaPrefix = "saga-"
+
 // isIndex reports whether the records of a kind are the index of sagas, and no reminders.
 func isIndex(kind string) bool { return strings.Contains(kind, ".") }
 
@@ -112,11 +115,14 @@ func (r reminders) Set(ctx context.Context, kind string, record reminder.Record)
 		d.reminderKinds[kind] = true
 	}
 	e := r.writing(kind, record.Entity, func() string {
-		name := reminder.NameOf(record)
+		due, name := seconds(record.Due.Round(0).Sub(start)-d.w.leapt), reminder.NameOf(record)
+		if strings.HasPrefix(kind, sagaPrefix) {
+			return fmt.Sprintf("sets a reminder that wakes %s/%s at %s", kind, record.Entity, due)
+		}
 		if name != record.Name {
 			d.scribe.reminders[reminderKey{kind, reminder.Key{Entity: record.Entity, Name: record.Name}}] = name
 		}
-		return fmt.Sprintf("sets the reminder %s of %s for %s", name, record.Entity, seconds(record.Due.Round(0).Sub(start)-d.w.leapt))
+		return fmt.Sprintf("sets the reminder %s of %s for %s", name, record.Entity, due)
 	})
 	return r.s.do(ctx, "remind "+record.Entity, "", e, func() error { return d.reminders.Set(context.Background(), kind, record) })
 }
@@ -124,6 +130,9 @@ func (r reminders) Set(ctx context.Context, kind string, record reminder.Record)
 func (r reminders) Cancel(ctx context.Context, kind string, key reminder.Key) (bool, error) {
 	d, found := r.s.d, false
 	e := r.writing(kind, key.Entity, func() string {
+		if strings.HasPrefix(kind, sagaPrefix) {
+			return fmt.Sprintf("cancels a reminder of %s/%s", kind, key.Entity)
+		}
 		if name, renamed := d.scribe.reminders[reminderKey{kind, key}]; renamed { // a successor may have the same name
 			return fmt.Sprintf("removes the outdated reminder %s of %s", name, key.Entity)
 		}
