@@ -33,6 +33,9 @@ type Observer struct {
 	// It is also called when a program recognizes an unregistered error in such a reply.
 	// The check encodes each such message, so it is for tests.
 	Unsendable func(typ reflect.Type, err error)
+	// Tick is called in place of Clock.AfterFunc for each tick of an actor's timer, with the timer's message. If Tick returns nil,
+	// the clock gets the call. Tick must not panic.
+	Tick func(msg any, d time.Duration, f func()) Timer
 
 	// Act is the former name of Activity. If both are set, both are called.
 	//

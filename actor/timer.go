@@ -206,9 +206,15 @@ func (s Schedule) inherit(c wire.Carried) wire.Carried {
 }
 
 func (t *timer) arm(d time.Duration) {
-	t.call = t.cell.sys.clock.AfterFunc(d, func() {
-		t.cell.deliverSelf(envelope{msg: t, from: &t.cell.process})
-	})
+	sys := t.cell.sys
+	deliver := func() { t.cell.deliverSelf(envelope{msg: t, from: &t.cell.process}) }
+	if o := sys.observer; o != nil && o.Tick != nil {
+		t.call = o.Tick(t.msg, d, deliver)
+		if t.call != nil {
+			return
+		}
+	}
+	t.call = sys.clock.AfterFunc(d, deliver)
 }
 
 // tick is called when the timer's message reaches the head of the mailbox. It returns the

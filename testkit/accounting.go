@@ -151,6 +151,7 @@ func CombineObservers(observers ...*actor.Observer) *actor.Observer {
 	}
 	return &actor.Observer{
 		Unsendable:   combineUnsendable(observers),
+		Tick:         combineTick(observers),
 		CheckContext: slices.ContainsFunc(observers, func(o *actor.Observer) bool { return o.CheckContext }),
 		Spawn: func(parent, child actor.PID, s actor.Supervise, factory func() actor.Actor) func() actor.Actor {
 			for _, o := range observers {
@@ -181,6 +182,21 @@ func CombineObservers(observers ...*actor.Observer) *actor.Observer {
 				callAct(o, a)
 			}
 		},
+	}
+}
+
+// combineTick gives each tick to the first observer that takes it.
+func combineTick(observers []*actor.Observer) func(any, time.Duration, func()) actor.Timer {
+	return func(msg any, d time.Duration, f func()) actor.Timer {
+		for _, o := range observers {
+			if o.Tick == nil {
+				continue
+			}
+			if timer := o.Tick(msg, d, f); timer != nil {
+				return timer
+			}
+		}
+		return nil
 	}
 }
 

@@ -113,7 +113,7 @@ type (
 	// changed says that a reminder was set, and when it is due.
 	changed struct{ At time.Time }
 	// tick says that the time for which a worker has slept is over.
-	tick struct{}
+	tick struct{ neededBy time.Time }
 	// expired says that a call of the store has taken too long.
 	expired struct{ call int }
 )
@@ -121,6 +121,9 @@ type (
 func (changed) isSignal() {}
 func (tick) isSignal()    {}
 func (expired) isSignal() {}
+
+// NeededBy lets the idle node of a test postpone a tick that only reads the store again; see core.Scheduler.NeededBy.
+func (t tick) NeededBy() time.Time { return t.neededBy }
 
 // Register registers the messages of this package. [New] calls it. If you call it before
 // the node joins a cluster, the node won't log warnings about unknown messages.

@@ -118,7 +118,7 @@ func (w *worker) step(ctx *actor.Context, event any) {
 	}
 	if !todo.Wake.IsZero() && !todo.Wake.Equal(w.wake) {
 		w.wake = todo.Wake
-		ctx.AfterKey(wakeTimer{}, max(0, todo.Wake.Sub(ctx.Now())), tick{})
+		ctx.AfterKey(wakeTimer{}, max(0, todo.Wake.Sub(ctx.Now())), tick{w.scheduler.NeededBy(todo.Wake)})
 	}
 	var large []core.Delivery
 	for _, d := range todo.Deliver {

@@ -99,6 +99,9 @@ func (n *Node) start() {
 	if s.System.Logger == nil {
 		s.System.Logger = testkit.Logger(t).Level(zerolog.InfoLevel)
 	}
+	if s.System.Clock == nil {
+		s.System.Observer = testkit.CombineObservers(s.System.Observer, newDozer().observer())
+	}
 	sys := testkit.Start(t, testkit.Config{System: s.System, CheckRegistrations: true, Local: n.cfg.Local})
 	c := &s.Cluster
 	c.Listen, c.Advertise, c.Seeds, c.Bootstrap, c.JoinLater = address, address, nil, nil, true

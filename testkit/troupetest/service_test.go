@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
+	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -64,7 +65,7 @@ func (l *library) Decide(_ string, c command) persistence.Effect[string, changed
 func (*library) Evolve(_ string, e changed) string { return e.Status }
 
 // setupOf returns the setup of a library, with the routes POST /books/ID and POST /reviews/ID.
-func setupOf(notify func(what string, at time.Time)) func(*troupe.Node) error {
+func setupOf(notify func(what string, at time.Time), placement sharding.Config[command]) func(*troupe.Node) error {
 	return func(n *troupe.Node) error {
 		err := n.Register(troupe.Named[lend]("test.Lend"), troupe.Named[overdue]("test.Overdue"), troupe.Named[shelve]("test.Shelve"),
 			troupe.Named[changed]("test.Changed"))
@@ -73,7 +74,7 @@ func setupOf(notify func(what string, at time.Time)) func(*troupe.Node) error {
 		}
 		l := &library{notify: notify, outbox: testkit.Must(troupe.Outbox[command](n, "book", "book"))}
 		testkit.Must(troupe.Reminders(n, "book", func(d reminder.Delivery) command { return overdue{Delivery: d} }))
-		var books troupe.EntityConfig[string, command]
+		books := troupe.EntityConfig[string, command]{Sharding: placement}
 		books.Sharding.PassivateAfter = 20 * time.Second
 		l.books = testkit.Must(troupe.EventSourced(n, "book", l, books))
 		for _, name := range []string{"catalogue", "statistics"} {
@@ -87,7 +88,7 @@ func setupOf(notify func(what string, at time.Time)) func(*troupe.Node) error {
 				notify("compensated", n.System().Clock().Now())
 				return nil
 			}},
-			saga.Await[string](saga.Signal[bool]("approval"), reviewTimeout, nil),
+			saga.Await[string](approval, reviewTimeout, nil),
 		}))
 		return n.Serve(l.routes())
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
 // simulate starts a library on two nodes.
 func simulate(w *simtest.World, notify func(string, time.Time)) *troupetest.Simulation {
-	s := troupetest.Simulate(w, setupOf(notify))
+	s := troupetest.Simulate(w, setupOf(notify, sharding.Config[command]{}))
 	w.Until("the nodes are up", time.Minute, w.AllUp(s.Add("a"), s.Add("b")))
 	w.Run(10 * time.Second)
 	return s

@@ -128,6 +128,15 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 	return out
 }
 
+// NeededBy returns when the Tick for the time wake has to come if nobody changes the store without a [Changed]. The zero time
+// means never.
+func (s *Scheduler) NeededBy(wake time.Time) time.Time {
+	if s.busy() || s.look || len(s.held) > 0 || len(s.changes) > 0 {
+		return wake
+	}
+	return s.next
+}
+
 // expect notes that a reminder needs attention at a time.
 func (s *Scheduler) expect(at time.Time) {
 	if s.next.IsZero() || at.Before(s.next) {
