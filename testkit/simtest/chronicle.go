@@ -82,6 +82,15 @@ func (e *entry) abandon(ctx context.Context, text string) {
 	e.warn(text)
 }
 
+// outlive records that the process p has ended before a call of its own. An orderly stop doesn't wait for cancelled calls.
+func (e *entry) outlive(p *process, text string) {
+	if p.stopped && !p.crashed {
+		e.note(text)
+		return
+	}
+	e.warn(text)
+}
+
 // lose records that a request or a write had no effect.
 func (e *entry) lose(why string) {
 	if e != nil {

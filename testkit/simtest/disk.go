@@ -197,7 +197,10 @@ func (s *Store) send(label, id string, e *entry, action func() error, done func(
 		case m.done: // a later claim has overtaken it
 			answer(m.err, back)
 		case s.p.dead && d.rng.IntN(2) == 0:
-			e.lose("NOT stored: the process died")
+			if e != nil {
+				e.lost = true
+				e.outlive(s.p, "NOT stored: the process died")
+			}
 		case d.down:
 			d.stats.Unavailable++
 			e.lose("NOT stored: the database is unavailable")

@@ -138,7 +138,7 @@ func (t *trip[R]) reply(caller *process, answer R, err error) {
 		switch {
 		case t.over.IsOpen():
 		case caller.dead:
-			t.entry.warn("the caller died before the answer came")
+			t.entry.outlive(caller, "the caller died before the answer came")
 		default:
 			if t.entry != nil {
 				t.entry.until = t.w.Elapsed()
