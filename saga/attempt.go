@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
@@ -103,7 +102,7 @@ func (e *entity) limit(step string, attempt int, timeout time.Duration, cancel c
 		report := clock.AfterFunc(overdueAfter, func() {
 			e.counts.overdue.Add(1)
 			returned.Notify(func() { e.counts.overdue.Add(-1) })
-			e.log(e.sys.Log(), failureLine{level: zerolog.ErrorLevel, step: step, attempt: attempt, cause: cause.Error(),
+			e.log(nil, failureLine{level: slog.LevelError, step: step, attempt: attempt, cause: cause.Error(),
 				message: "step ignores the end of its context; the saga can't continue before the step returns"})
 		})
 		returned.Notify(func() { report.Stop() })
@@ -150,7 +149,7 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 	}
 	if done && r.succeeded && e.atLastIrreversible() {
 		if r.err != nil {
-			e.log(ctx.Log(), failureLine{level: zerolog.ErrorLevel, step: e.step().Name, attempt: e.failures + 1, cause: fmt.Sprint(r.err),
+			e.log(ctx, failureLine{level: slog.LevelError, step: e.step().Name, attempt: e.failures + 1, cause: fmt.Sprint(r.err),
 				message: "saga completes without the last step's changes to its state"})
 		}
 		e.local.setCompletion(e.id, completion{e.at, events})

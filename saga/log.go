@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -17,7 +16,7 @@ import (
 
 // failureLine is a line of the log about a failure of one saga.
 type failureLine struct {
-	level   zerolog.Level
+	level   slog.Level
 	message string
 	step    string
 	attempt int // 0: the failure isn't that of an attempt
@@ -27,20 +26,24 @@ type failureLine struct {
 
 const parkedMessage = "saga parked"
 
-// log writes a line, unless sagas of this type have recently logged its cause at that step. It is safe on every goroutine.
-func (e *entity) log(to *zerolog.Logger, l failureLine) {
+// log writes a line, unless sagas of this type have recently logged its cause at that step. Outside a turn, ctx is nil.
+func (e *entity) log(ctx *actor.Context, l failureLine) {
 	due, unlogged := e.logged.Take(e.sys.Clock().Now(), l.message+"/"+l.step, e.id, l.cause)
 	if !due {
 		return
 	}
-	line := to.WithLevel(l.level).Str("saga", e.name).Str("id", e.id).Str("step", l.step)
+	to := e.sys.Log()
+	if ctx != nil {
+		to = ctx.Log()
+	}
+	line := to.WithLevel(actor.LevelFromSlog(l.level)).Str("saga", e.name).Str("id", e.id).Str("step", l.step)
 	if l.attempt > 0 {
 		line.Int("attempt", l.attempt)
 	}
 	if l.message == parkedMessage {
 		line.Str("reason", l.cause)
 	} else {
-		line.Str(zerolog.ErrorFieldName, l.cause)
+		line.Str("error", l.cause)
 	}
 	if l.stack != nil {
 		line.Str(logging.StackField, string(l.stack))
@@ -53,16 +56,16 @@ func (e *entity) log(to *zerolog.Logger, l failureLine) {
 
 // logPanic logs the panic of the running attempt.
 func (e *entity) logPanic(ctx *actor.Context, step string, attempt int, err error) {
-	l := failureLine{level: zerolog.ErrorLevel, message: "step has panicked", step: step, attempt: attempt, cause: fmt.Sprint(err)}
+	l := failureLine{level: slog.LevelError, message: "step has panicked", step: step, attempt: attempt, cause: fmt.Sprint(err)}
 	if panicked, ok := errors.AsType[*actor.PanicError](err); ok {
 		l.stack = panicked.Stack
 	}
-	e.log(ctx.Log(), l)
+	e.log(ctx, l)
 }
 
 // logStoreFailure logs a failed call of the store of reminders.
 func (e *entity) logStoreFailure(ctx *actor.Context, err error) {
-	e.log(ctx.Log(), failureLine{level: zerolog.WarnLevel, step: e.step().Name, cause: fmt.Sprint(err),
+	e.log(ctx, failureLine{level: slog.LevelWarn, step: e.step().Name, cause: fmt.Sprint(err),
 		message: "the store of reminders fails; the saga stays in memory, and tries again"})
 }
 
@@ -74,7 +77,7 @@ func (e *entity) logFailures(ctx *actor.Context, before progress, events []event
 		if ev.Failure == nil {
 			continue
 		}
-		l := failureLine{level: zerolog.WarnLevel, step: cmp.Or(ev.Step, before.step().Name), cause: ev.Failure.Text}
+		l := failureLine{level: slog.LevelWarn, step: cmp.Or(ev.Step, before.step().Name), cause: ev.Failure.Text}
 		if ending != notFailed || e.attempt != nil {
 			l.attempt = before.failures + 1
 		}
@@ -86,13 +89,13 @@ func (e *entity) logFailures(ctx *actor.Context, before progress, events []event
 		case ev.Kind != eventAborted: // the success of the last step, which ended has logged
 			continue
 		case ending == refused:
-			l.level, l.message = zerolog.InfoLevel, "step was refused; compensating the saga"
+			l.level, l.message = slog.LevelInfo, "step was refused; compensating the saga"
 		case ending == notFailed && ev.Failure.isCancellation(e.sys.Registry()):
-			l.level, l.message = zerolog.InfoLevel, "saga was cancelled; compensating the saga"
+			l.level, l.message = slog.LevelInfo, "saga was cancelled; compensating the saga"
 		default:
 			l.message = "saga gives up; compensating the saga"
 		}
-		e.log(ctx.Log(), l)
+		e.log(ctx, l)
 	}
 }
 

@@ -48,7 +48,8 @@ func TestAPassingFailureIsNotReported(t *testing.T) {
 		failures := 0
 		w.change(func() {
 			w.refuse = func(string) error {
-				if failures++; failures > 2 {
+				failures++
+				if failures > 2 {
 					return nil
 				}
 				return errors.New("busy")
