@@ -32,18 +32,21 @@ func (s *storage) checkHooks() {
 	variable := s.behaviour.commandVariable()
 	commands := reflect.TypeOf(variable).Elem()
 	s.mixedCommands = commands.Kind() == reflect.Interface
-	if !s.mixedCommands && s.counts.commandTypes.AddStatic(variable, s.cfg.RememberCommands > 0) {
+	if !s.mixedCommands && s.counts.commandTypes.AddStatic(variable, s.variant()) {
 		s.checkIdentified(commands)
 	}
 }
 
 // checkCommand examines the type of the current command, if the type is new. It needs mixedCommands.
 func (s *storage) checkCommand() {
-	variable := s.behaviour.commandVariable()
-	if s.counts.commandTypes.AddDynamic(variable, s.cfg.RememberCommands > 0) {
+	variable, types := s.behaviour.commandVariable(), &s.counts.commandTypes
+	if !types.HasDynamic(variable, s.variant()) && types.AddDynamic(variable, s.variant()) {
 		s.checkIdentified(reflect.ValueOf(variable).Elem().Elem().Type())
 	}
 }
+
+// variant is 1 if the entity remembers commands. A type of commands may be right for one entity, and wrong for another.
+func (s *storage) variant() mistake.Variant { return mistake.Variant(min(s.cfg.RememberCommands, 1)) }
 
 // checkIdentified warns if the CommandID of a type of commands can have no effect. It never calls the method.
 func (s *storage) checkIdentified(command reflect.Type) {

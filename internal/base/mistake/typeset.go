@@ -20,32 +20,41 @@ type TypeSet struct {
 	overflow opaque.Map
 }
 
-// Variant tells apart up to two circumstances in which a type is examined.
-type Variant bool
+// Variant tells apart two circumstances in which a type is examined. It is 0 or 1.
+type Variant uint8
 
 // AddStatic adds the type of a variable, given as a pointer, and reports whether the type is new.
 func (s *TypeSet) AddStatic(variable any, v Variant) bool {
 	const static = 2
-	return s.add(uintptr(wordsOf(&variable)[0])|static, v)
+	return s.add(uintptr(wordsOf(&variable)[0]) | static | uintptr(v))
 }
 
 // AddDynamic adds the type of the value in a variable of an interface type, given as a pointer, and reports whether the type is new.
 // A type may be new once for each interface type. A nil value is never new.
 func (s *TypeSet) AddDynamic(variable any, v Variant) bool {
-	word := uintptr(*(*unsafe.Pointer)(wordsOf(&variable)[1]))
-	return word != 0 && s.add(word, v)
+	word := dynamicType(variable)
+	return word != 0 && s.add(word|uintptr(v))
+}
+
+// HasDynamic is the fast path of [TypeSet.AddDynamic], which the compiler inlines. False proves nothing.
+func (s *TypeSet) HasDynamic(variable any, v Variant) bool {
+	key := dynamicType(variable) | uintptr(v)
+	return s.slots[firstSlot(key)].Load() == key
+}
+
+func dynamicType(variable any) uintptr { return *(*uintptr)(wordsOf(&variable)[1]) }
+
+func firstSlot(key uintptr) uint64 {
+	const goldenRatio = 0x9e3779b97f4a7c15
+	return uint64(key) * goldenRatio >> (64 - typeSlotBits)
 }
 
 // wordsOf returns the words of an interface value. The first word identifies the dynamic type. It points to aligned data
 // that is never moved or freed, so its lowest two bits are free.
 func wordsOf(v *any) *[2]unsafe.Pointer { return (*[2]unsafe.Pointer)(unsafe.Pointer(v)) }
 
-func (s *TypeSet) add(key uintptr, v Variant) bool {
-	if v {
-		key |= 1
-	}
-	const goldenRatio = 0x9e3779b97f4a7c15
-	first := uint64(key) * goldenRatio >> (64 - typeSlotBits)
+func (s *TypeSet) add(key uintptr) bool {
+	first := firstSlot(key)
 	for i := range uint64(probesMax) {
 		slot := &s.slots[(first+i)%uint64(len(s.slots))]
 		switch found := slot.Load(); {
