@@ -94,5 +94,5 @@
 // Package remindertest checks a [Store] of your own.
 package reminder
 
-// Read reminder.go, config.go, service.go, effect.go, worker.go, failing.go, health.go, table.go, envelope.go, calendar.go, store.go,
+// Read reminder.go, config.go, service.go, effect.go, entries.go, worker.go, failing.go, health.go, table.go, envelope.go, calendar.go, store.go,
 // memory.go, sql.go, sql_table.go, sql_update.go; then internal/core, which decides what is delivered when.

@@ -1,0 +1,24 @@
+package reminder
+
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/internal/local/reminderlist"
+)
+
+// entries lists the reminders of an entity for operators. Unlike [Service.List], it decodes no values, counts failed
+// deliveries, and includes the last occurrence of a replaced reminder.
+func (s *service) entries(ctx context.Context, entity string) ([]reminderlist.Entry, error) {
+	if !storable(entity) {
+		return nil, nil
+	}
+	records, err := s.records(ctx, entity)
+	var all []reminderlist.Entry
+	for _, r := range records {
+		e, inner, _ := unwrap(r) // a damaged reminder is listed too; its deliveries report the damage
+		all = append(all, reminderlist.Entry{
+			Name: nameOf(r), Due: r.Due, Attempt: r.At, Failures: r.Tries, Every: r.Every, Cron: e.cron, Zone: e.zone, ValueType: inner.Type,
+		})
+	}
+	return all, err
+}
