@@ -10,4 +10,4 @@
 //   - A node that doesn't host the type needs no store: it reads through any host.
 package reading
 
-// Read type.go, followers.go, projector.go, checkpoints.go, wire.go, client.go, server.go.
+// Read type.go, through.go, followers.go, projector.go, checkpoints.go, wire.go, client.go, server.go.

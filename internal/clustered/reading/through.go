@@ -1,0 +1,51 @@
+package reading
+
+import (
+	"context"
+	"iter"
+	"reflect"
+
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Through returns a reader whose states contain nothing but the given events, for a client that may read only those. Unless the
+// events are the type's journal, the reader replays them in place of that journal, and uses no snapshots of another store.
+func (t *Type) Through(events persistence.EventReader) states.Reader {
+	cfg := t.cfg
+	stores := &cfg.Persistence
+	if sameStore(stores.Journal, events) {
+		return t
+	}
+	stores.Journal = replaced{stores.Journal, events}
+	if !sameStore(stores.Snapshots, events) {
+		stores.Snapshots = nil
+	}
+	return &Type{cfg: cfg, sys: t.sys}
+}
+
+func sameStore(a, b any) bool {
+	a, b = behindBreaker(a), behindBreaker(b)
+	return a != nil && reflect.ValueOf(a).Comparable() && a == b
+}
+
+func behindBreaker(store any) any {
+	if guarded, ok := store.(interface{ JournalBehindBreaker() persistence.Journal }); ok {
+		return guarded.JournalBehindBreaker()
+	}
+	return store
+}
+
+// replaced is a journal whose events come from another reader. A cursor calls no other methods.
+type replaced struct {
+	persistence.Journal
+	events persistence.EventReader
+}
+
+func (r replaced) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
+	return r.events.Replay(ctx, id, from, to)
+}
+
+func (r replaced) HighestSeq(ctx context.Context, id string) (uint64, error) {
+	return r.events.HighestSeq(ctx, id)
+}
