@@ -107,9 +107,12 @@ func (s *selection) add(a actor.ActorInfo) {
 	}
 }
 
+const actorsPath = "/api/v1/actors/"
+
 type actorsHandler struct {
-	sys  *actor.System
-	tree *walker
+	sys   *actor.System
+	tree  *walker
+	peers *peers
 }
 
 // list answers with a page of the tree, or with those that rank highest.
@@ -142,6 +145,9 @@ const inspectTimeout = 2 * time.Second
 
 // inspect answers with what one actor says about itself.
 func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
+	if h.forwardToHost(w, r) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
 	defer cancel()
 	ref := actorAt(h.sys, "/"+pathRest(r))
@@ -158,13 +164,38 @@ func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 		Actor: actorOf(i.ActorInfo), Type: i.Type, Stashed: i.Stashed, Timers: i.Timers,
 		Watching: i.Watching, Watchers: i.Watchers, Behaviours: i.Behaviours,
 	}
-	if err == nil && i.State != nil {
+	switch {
+	case err != nil || i.State == nil:
+	case r.FormValue("partial") == "true":
+		body.State, body.StateNotes = render(i.State, stateMax)
+	default:
 		body.State, err = encodeState(i.State)
 	}
 	if err != nil {
 		body.StateError = err.Error()
 	}
 	writeJSON(w, http.StatusOK, body)
+}
+
+// forwardToHost passes a request about the ref to an entity on to the entity's host, unless the request names a node. It reports
+// whether it has answered.
+func (h actorsHandler) forwardToHost(w http.ResponseWriter, r *http.Request) bool {
+	path := "/" + pathRest(r)
+	typ, id, ok := adminapi.ParseEntityName(path)
+	region := regionNamed(h.sys, typ)
+	if !ok || region == nil || !strings.HasPrefix(path, entityRefRoot) || r.FormValue("node") != "" {
+		return false
+	}
+	if _, runsHere := entityActor(h.sys, region, id); runsHere {
+		return false
+	}
+	host, err := hostOfEntity(r.Context(), region, id)
+	if err != nil || host == "" || host == h.peers.cl.Self().Addr {
+		return false
+	}
+	r.Form.Set("node", host)
+	h.peers.forward(w, r, host, actorsPath+url.PathEscape(pathRest(r)))
+	return true
 }
 
 // explainBusy adds to an error what keeps an actor from answering.

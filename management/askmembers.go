@@ -34,8 +34,14 @@ func askMembers[T any](ctx context.Context, p *peers, path string) (answers []T,
 	return answers, unasked
 }
 
-func askMember[T any](ctx context.Context, p *peers, addr, path string) (body T, err error) {
-	r, err := p.ask(ctx, addr, peerRequest{path, url.Values{"node": {addr}}.Encode()})
+func askMember[T any](ctx context.Context, p *peers, addr, path string) (T, error) {
+	return askMemberWith[T](ctx, p, addr, path, url.Values{})
+}
+
+// askMemberWith is askMember with a query, to which it adds the node.
+func askMemberWith[T any](ctx context.Context, p *peers, addr, path string, query url.Values) (body T, err error) {
+	query.Set("node", addr)
+	r, err := p.ask(ctx, addr, peerRequest{path, query.Encode()})
 	if err == nil && r.Status != http.StatusOK {
 		err = fmt.Errorf("%s answers %d; does it run an older version?", addr, r.Status)
 	}

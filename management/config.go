@@ -36,8 +36,8 @@ type Config struct {
 	// only health, metrics and an empty dashboard are served, and other nodes get no answers
 	// either.
 	Token string
-	// Journal lets clients with the token read stored events and the states of sagas. Default nil:
-	// neither is shown. It needs Token. If it has a method Err() error, as the stores of this
+	// Journal lets clients with the token read stored events, and the states of entities and sagas. Default nil:
+	// none of these is shown. It needs Token. If it has a method Err() error, as the stores of this
 	// module have, the node isn't ready while that returns an error.
 	Journal persistence.EventReader
 	// Values lets clients with the token read the values of distributed data, which may include

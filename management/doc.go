@@ -22,8 +22,9 @@
 //     isn't this node, are refused, and no other origin can read an answer.
 //   - Secrets and the content of messages are never shown. An actor shows only what its Inspect
 //     method returns, or what it replies to a client that may send it messages. Stored events and
-//     the states of sagas are shown only with [Config.Journal], and distributed data only with
+//     the states of entities and sagas are shown only with [Config.Journal], and distributed data only with
 //     [Config.Values]. The log is shown as the program writes it.
+//   - Reading an entity sends it no message, so it starts no entity, claims no history and changes nothing.
 //   - Log lines below a warning are collected only while a client is reading the log.
 //   - Requests, answers and the number of event listeners are limited, and a client that doesn't
 //     read delays no other client.
@@ -53,7 +54,8 @@ package management
 // router.go, guard.go, socket.go, stream.go, names.go, ring.go and walker.go for what handlers share; peers.go,
 // askmembers.go and responder.go for forwarding. Then the resources: health.go, liveness.go, findings.go,
 // metric.go, metrics.go, metrics_admission.go, metrics_http.go, metrics_outboxes.go, exposition.go, members.go, events.go, history.go, nodes.go, shards.go,
-// entitypaths.go, entities.go, busiest.go, remembered.go, singletons.go, ddata.go, projections.go, feeds.go,
+// entitypaths.go, entities.go, entityquery.go, entitydetails.go, entitystored.go, entityhost.go, rendering.go, layout.go,
+// busiest.go, remembered.go, singletons.go, ddata.go, projections.go, feeds.go,
 // outboxes.go, outboxes_change.go,
 // sagas.go, registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go,
 // actors.go, askcycles.go, deadletters.go, associations.go, settings.go, slowturns.go, runtime.go,

@@ -1,14 +1,11 @@
 package management
 
 import (
-	"context"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/sharding"
 )
 
 const entitiesPath = "/api/v1/entities/"
@@ -51,19 +48,15 @@ func (h entitiesHandler) stop(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusNotFound, name+" doesn't run on "+h.cl.Self().Addr)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), allocationTimeout)
-	defer cancel()
-	state, err := region.State(ctx)
+	node, err := hostOfShard(r.Context(), region, place.Shard)
 	if err != nil {
 		writeError(w, r, http.StatusServiceUnavailable, err.Error())
 		return
 	}
-	at := slices.IndexFunc(state.Regions, func(s sharding.RegionState) bool { return slices.Contains(s.Shards, place.Shard) })
-	if at < 0 {
+	if node == "" {
 		writeError(w, r, http.StatusNotFound, name+" doesn't run: its shard has no host")
 		return
 	}
-	node := state.Regions[at].Node.Addr
 	r.Form.Set("node", node)
 	h.peers.forward(w, r, node, entitiesPath+url.PathEscape(region.Name())+"/"+url.PathEscape(id))
 }

@@ -1,10 +1,13 @@
 package management
 
 import (
+	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/sharding"
@@ -61,14 +64,46 @@ func actorAt(sys *actor.System, path string) actor.PID {
 	if rest, ok := strings.CutPrefix(path, entityRefRoot); ok {
 		name, escaped, _ := strings.Cut(rest, "/")
 		id, _ := url.PathUnescape(escaped) // no entity has an empty id
-		for _, region := range sharding.Regions(sys) {
-			if region.Name() != name {
-				continue
-			}
+		if region := regionNamed(sys, name); region != nil {
 			if ref, ok := entityActor(sys, region, id); ok {
 				return ref
 			}
 		}
 	}
 	return sys.RefAt("", path)
+}
+
+// regionNamed returns a type of entities, or nil if the system hasn't started the type.
+func regionNamed(sys *actor.System, name string) sharding.Region {
+	for _, region := range sharding.Regions(sys) {
+		if region.Name() == name {
+			return region
+		}
+	}
+	return nil
+}
+
+// allocationTimeout is how long the coordinator and all nodes may take to answer together. It is less
+// than forwardTimeout, because the request may come from another node.
+const allocationTimeout = 2 * time.Second
+
+// hostOfShard asks the coordinator for the host of a shard, and returns "" if the shard has none. Unlike a message, the
+// question gives the shard no host.
+func hostOfShard(ctx context.Context, region sharding.Region, shard int) (addr string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, allocationTimeout)
+	defer cancel()
+	state, err := region.State(ctx)
+	if at := slices.IndexFunc(state.Regions, func(s sharding.RegionState) bool { return slices.Contains(s.Shards, shard) }); at >= 0 {
+		addr = state.Regions[at].Node.Addr
+	}
+	return addr, err
+}
+
+// hostOfEntity is hostOfShard for an entity. It asks the coordinator only if this node doesn't know the host.
+func hostOfEntity(ctx context.Context, region sharding.Region, id string) (addr string, _ error) {
+	place := region.Locate(id)
+	if place.Shard < 0 || place.Node.Addr != "" {
+		return place.Node.Addr, nil
+	}
+	return hostOfShard(ctx, region, place.Shard)
 }

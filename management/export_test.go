@@ -17,3 +17,6 @@ func Routes() (all []Request) {
 	}
 	return all
 }
+
+// Render is render.
+func Render(v any, limit int) (text []byte, notes []string) { return render(v, limit) }

@@ -31,6 +31,18 @@ func intParam(q url.Values, name string, otherwise, least, most int) (int, error
 	return n, nil
 }
 
+// eventParam returns the number of an event in a query; 0 if the query lacks the parameter.
+func eventParam(q url.Values, name string) (uint64, error) {
+	if !q.Has(name) {
+		return 0, nil
+	}
+	seq, err := strconv.ParseUint(q.Get(name), 10, 63)
+	if err != nil || seq == 0 {
+		return 0, fmt.Errorf("%s is %.20q: want the number of an event, from 1 on", name, q.Get(name))
+	}
+	return seq, nil
+}
+
 const pathRestKey = "rest"
 
 func pathRest(r *http.Request) string { return r.PathValue(pathRestKey) }

@@ -2,10 +2,7 @@ package management
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/outbox"
@@ -102,7 +99,7 @@ func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	q, id := r.URL.Query(), pathRest(r)
 	limit, errLimit := intParam(q, "limit", pageSize, 1, pageMax)
-	from, errFrom := firstOf(q)
+	from, errFrom := eventParam(q, "from")
 	if err := errors.Join(errLimit, errFrom, persistence.CheckID(id)); err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
@@ -121,18 +118,6 @@ func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 	body := adminapi.StoredEvents{ID: id, Highest: highest, Events: []adminapi.StoredEvent{}}
 	h.readEvents(r, &body, journal, from, limit)
 	writeJSON(w, http.StatusOK, body)
-}
-
-// firstOf returns the number of the first event that a query asks for; 0 if it asks for the latest.
-func firstOf(q url.Values) (uint64, error) {
-	if !q.Has("from") {
-		return 0, nil
-	}
-	from, err := strconv.ParseUint(q.Get("from"), 10, 63)
-	if err != nil || from == 0 {
-		return 0, fmt.Errorf("from is %.20q: want the number of an event, from 1 on", q.Get("from"))
-	}
-	return from, nil
 }
 
 // readEvents fills a page. An error ends it, because what comes before a damaged event may
@@ -154,13 +139,18 @@ func (h journalHandler) readEvents(r *http.Request, body *adminapi.StoredEvents,
 	}
 }
 
-func (h journalHandler) storedEventOf(e persistence.Event) adminapi.StoredEvent {
+// headOf describes an event without its content.
+func headOf(e persistence.Event) adminapi.StoredEvent {
 	b := adminapi.StoredEvent{Seq: e.Seq, Name: e.Name, Tags: e.Tags, Bytes: len(e.Payload)}
 	if !e.Time.IsZero() {
 		at := e.Time.UTC()
 		b.Time = &at
 	}
-	sys := h.sys
+	return b
+}
+
+func (h journalHandler) storedEventOf(e persistence.Event) adminapi.StoredEvent {
+	b, sys := headOf(e), h.sys
 	asStored := (*persistence.Adapters)(nil)
 	events, err := asStored.Decode(sys.Scope(), e)
 	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == persistence.HandledName {

@@ -134,9 +134,10 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/actors/{path}:
     get:
-      summary: One actor, with its own view
+      summary: One actor, with its own view. The path of a ref to an entity, sharding/TYPE/ID, leads to the entity on any node
       parameters:
         - {name: path, in: path, required: true, description: "The actor's path, whose slashes stay as they are", schema: {type: string}, example: user/shop}
+        - {name: partial, in: query, description: "true: a state that JSON can't hold is shown in part, instead of stateError", schema: {type: boolean}}
         - {$ref: "#/components/parameters/node"}
       responses:
         "200": {description: The actor, content: {application/json: {schema: {$ref: "#/components/schemas/Inspection"}}}}
@@ -204,13 +205,26 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/entities/{type}/{id}:
     get:
-      summary: Where an entity is, as far as this node knows
+      summary: Where an entity is, as far as this node knows, and its host, state, reminders, stuck messages and history
+      description: >-
+        Starts, claims and changes nothing. The parts are read at the same time, for 5 s at most, and a part that fails has its own error.
+        Unless the request names a node, a node that can't host the type has the parts read by a member that can.
       parameters:
         - {$ref: "#/components/parameters/type"}
         - {name: id, in: path, required: true, schema: {type: string}, example: ada}
+        - name: include
+          in: query
+          description: >-
+            all, or some of place, source, host, state, reminders, stuck and history, with commas between them. Without it, a node whose management has
+            a journal adds the state to the place, and other nodes answer only with the place
+          schema: {type: string}
+          example: all
+        - {name: at, in: query, description: The number of the event after which the state is wanted; the latest state without it, schema: {type: integer}}
+        - {name: before, in: query, description: "The history ends before this number, such as the value of earlier on the last page; the latest events without it", schema: {type: integer}}
+        - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/node"}
       responses:
-        "200": {description: The place, content: {application/json: {schema: {$ref: "#/components/schemas/Place"}}}}
+        "200": {description: The place and the parts, content: {application/json: {schema: {$ref: "#/components/schemas/Place"}}}}
         default: {$ref: "#/components/responses/problem"}
     put:
       summary: Sends a message to an entity and waits for its answer, or stops the entity
@@ -805,6 +819,7 @@ components:
         behaviours: {type: integer}
         state: {description: What its Inspect method returns}
         stateError: {type: string}
+        stateNotes: {type: array, items: {type: string}, description: What a partial state lacks}
     DeadLetters:
       type: object
       required: [counts, letters, skipped]
@@ -866,7 +881,87 @@ components:
     Place:
       type: object
       required: [type, id, shard, why]
-      properties: {type: {type: string}, id: {type: string}, shard: {type: integer}, node: {type: string}, why: {type: string}}
+      properties:
+        type: {type: string}
+        id: {type: string}
+        shard: {type: integer}
+        node: {type: string}
+        why: {type: string}
+        source:
+          type: object
+          description: The node that has read the parts; missing if there are none, as from release 0.5
+          required: [node, hostsType, showsEvents]
+          properties:
+            node: {type: string}
+            hostsType: {type: boolean, description: Whether it may host entities of the type}
+            showsEvents: {type: boolean, description: Whether its management has a journal}
+        host:
+          type: object
+          required: [runs]
+          properties:
+            node: {type: string, description: The host of the shard; missing if there is none}
+            runs: {type: boolean}
+            actor: {$ref: "#/components/schemas/Inspection"}
+            error: {type: string, description: Why the host or the entity doesn't answer}
+        stored:
+          type: object
+          description: The part state
+          required: [seq]
+          properties:
+            seq: {type: integer, description: "The number of the last event or record in the state; 0 without an error: nothing is stored"}
+            deleted: {type: boolean}
+            state: {description: The state as JSON. A text in parentheses stands for a part that JSON can't hold}
+            notes: {type: array, items: {type: string}, description: What the state lacks}
+            error: {type: string, description: Why there is no state}
+        reminders:
+          type: object
+          required: [reminders, total]
+          properties:
+            reminders:
+              type: array
+              description: The next 100
+              items:
+                type: object
+                required: [name, due, attempt, failures]
+                properties:
+                  name: {type: string}
+                  due: {type: string}
+                  attempt: {type: string, description: When the next delivery is tried}
+                  failures: {type: integer, description: Failed deliveries of this occurrence}
+                  everySeconds: {type: number}
+                  cron: {type: string}
+                  zone: {type: string}
+                  valueType: {type: string, description: The registered name of the value's type}
+            total: {type: integer}
+            error: {type: string}
+        stuck:
+          type: object
+          required: [messages]
+          properties:
+            messages:
+              type: array
+              description: Up to 100 durable messages to or from the entity whose receiver is stuck
+              items:
+                type: object
+                required: [from, to, command, time, offset]
+                properties:
+                  from: {type: string}
+                  to: {type: string}
+                  command: {type: string}
+                  time: {type: string}
+                  offset: {type: string}
+                  reason: {type: string, description: Of the refusal that the message reports}
+                  cause: {type: string, description: The last failure of the receiver}
+            notes: {type: array, items: {type: string}, description: Why messages may be missing}
+        history:
+          type: object
+          required: [events, highest]
+          properties:
+            events: {type: array, items: {$ref: "#/components/schemas/StoredEvent"}, description: "Oldest first, without Troupe's own records"}
+            highest: {type: integer, description: The number of the last event or record that was ever stored}
+            earlier: {type: integer, description: The value of before for the previous page}
+            deleted: {type: integer, description: The events up to this number are deleted; only on the oldest page}
+            error: {type: string, description: Why events are missing}
     Singleton:
       type: object
       required: [name]

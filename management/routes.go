@@ -65,20 +65,20 @@ func (d *dependencies) akkaRoutes() routeTable {
 // applicationRoutes are about what the program runs and stores.
 func (d *dependencies) applicationRoutes() routeTable {
 	tree := &walker{tree: d.sys.Tree}
-	actors, messages, shards := actorsHandler{d.sys, tree}, messagesHandler{d.sys}, shardsHandler{d.cl}
-	entities := entitiesHandler{d.cl, d.peers, messages}
+	actors, messages, shards := actorsHandler{d.sys, tree, d.peers}, messagesHandler{d.sys}, shardsHandler{d.cl}
+	entities, details := entitiesHandler{d.cl, d.peers, messages}, newDetailsHandler(d.cl, d.peers, d.cfg.Journal)
 	remembered, registrations := rememberedHandler{d.cl}, registrationsHandler{d.cl}
 	data, journal, projections := dataHandler{d.sys, d.cfg.Values}, journalHandler{d.sys, d.cfg.Journal}, projectionsHandler{d.cl, d.peers}
 	sagas, feeds := sagasHandler{d.cl, d.peers, d.cfg.Journal != nil}, feedsHandler{d.cl, d.peers}
 	outboxes := outboxesHandler{d.cl, d.peers}
 	return routeTable{
 		{path: "/api/v1/actors", handlers: handlers{get: actors.list}, perNode: true, duration: walkDuration},
-		nodeRoute("/api/v1/actors/", handlers{get: actors.inspect, put: actors.stop}),
+		nodeRoute(actorsPath, handlers{get: actors.inspect, put: actors.stop}),
 		messageRoute("/api/v1/asks/", handlers{put: messages.askActor}),
 		nodeRoute("/api/v1/shards", handlers{get: shards.regions}),
 		nodeRoute("/api/v1/shards/", handlers{get: shards.allocation, put: shards.changeRegion}),
 		{path: rememberedPath, handlers: handlers{get: remembered.verify, put: remembered.rebuild}, perNode: true, duration: verifyDuration},
-		messageRoute(entitiesPath, handlers{get: shards.locate, put: entities.change}),
+		{path: entitiesPath, handlers: handlers{get: details.get, put: entities.change}, perNode: true, takesMessage: true, duration: entityDuration},
 		{path: "/api/v1/busiest", handlers: handlers{get: (&busiestHandler{sys: d.sys, tree: tree}).list}, perNode: true, duration: busiestDuration},
 		nodeRoute("/api/v1/singletons", handlers{get: singletonsHandler{d.sys}.list}),
 		nodeRoute("/api/v1/ddata", handlers{get: data.list}),

@@ -16,14 +16,14 @@ import (
 
 // findRegion finds a type of entities by its name. If there is none, it refuses the request.
 func findRegion(w http.ResponseWriter, r *http.Request, sys *actor.System, name string) sharding.Region {
-	for _, region := range sharding.Regions(sys) {
-		if region.Name() == name {
-			return region
-		}
+	region := regionNamed(sys, name)
+	if region == nil {
+		writeError(w, r, http.StatusNotFound, noRegion(name))
 	}
-	writeError(w, r, http.StatusNotFound, "Shard Region ["+name+"] not found")
-	return nil
+	return region
 }
+
+func noRegion(name string) string { return "Shard Region [" + name + "] not found" }
 
 type shardsHandler struct{ cl *cluster.Cluster }
 
@@ -60,10 +60,6 @@ func (h shardsHandler) regions(w http.ResponseWriter, _ *http.Request) {
 	}
 	writeJSON(w, http.StatusOK, body)
 }
-
-// allocationTimeout is how long the coordinator and all nodes may take to answer together. It is less
-// than forwardTimeout, because the request may come from another node.
-const allocationTimeout = 2 * time.Second
 
 func (h shardsHandler) allocation(w http.ResponseWriter, r *http.Request) {
 	region := findRegion(w, r, h.cl.System(), pathRest(r))
@@ -145,17 +141,4 @@ func (h shardsHandler) moveShard(w http.ResponseWriter, r *http.Request, region 
 func entityOf(w http.ResponseWriter, r *http.Request, sys *actor.System) (region sharding.Region, id string) {
 	name, id, _ := strings.Cut(pathRest(r), "/")
 	return findRegion(w, r, sys, name), id
-}
-
-func (h shardsHandler) locate(w http.ResponseWriter, r *http.Request) {
-	region, id := entityOf(w, r, h.cl.System())
-	if region == nil {
-		return
-	}
-	p := region.Locate(id)
-	if p.Shard < 0 {
-		writeError(w, r, http.StatusBadRequest, p.Why)
-		return
-	}
-	writeJSON(w, http.StatusOK, adminapi.Entity{Type: region.Name(), ID: id, Shard: p.Shard, Node: p.Node.Addr, Why: p.Why})
 }

@@ -35,6 +35,7 @@ type Inspection struct {
 	Behaviours int             `json:"behaviours"`
 	State      json.RawMessage `json:"state,omitempty"`
 	StateError string          `json:"stateError,omitempty"`
+	StateNotes []string        `json:"stateNotes,omitempty"` // what a partial State lacks
 }
 
 // AskCycle is an ask that failed because it would have deadlocked.

@@ -5,4 +5,4 @@
 // management/openapi.yaml describes them for clients, and a test compares it with real responses.
 package adminapi
 
-// Read messages.go, cluster.go, node.go, actors.go, sharding.go, persistence.go, sagas.go, feeds.go, outboxes.go, data.go, log.go.
+// Read messages.go, cluster.go, node.go, actors.go, sharding.go, entities.go, entityname.go, persistence.go, sagas.go, feeds.go, outboxes.go, data.go, log.go.

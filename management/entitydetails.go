@@ -1,0 +1,195 @@
+package management
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// get answers with the place of an entity and the requested parts. If this node can't host the type, it lacks the type's
+// stores, so a member that can host the type reads the parts.
+func (h detailsHandler) get(w http.ResponseWriter, r *http.Request) {
+	q, err := h.queryOf(r)
+	if err != nil {
+		writeError(w, r, http.StatusBadRequest, err.Error())
+		return
+	}
+	region, mayForward := regionNamed(h.cl.System(), q.typ), q.parts != nil && r.FormValue("node") == ""
+	switch {
+	case region == nil && mayForward:
+		h.forward(w, r, q)
+		return
+	case region == nil:
+		writeError(w, r, http.StatusNotFound, noRegion(q.typ))
+		return
+	}
+	p := region.Locate(q.id)
+	if p.Shard < 0 {
+		writeError(w, r, http.StatusBadRequest, p.Why)
+		return
+	}
+	body := adminapi.EntityDetails{}
+	if mayForward && !h.hosts(region) {
+		body = h.askHostOfType(r, q)
+	}
+	if body.Source == nil && q.parts != nil {
+		body = h.read(r.Context(), region, q)
+	}
+	body.Entity = adminapi.Entity{Type: q.typ, ID: q.id, Shard: p.Shard, Node: p.Node.Addr, Why: p.Why}
+	writeJSON(w, http.StatusOK, body)
+}
+
+// forward passes a request about a type that this node doesn't know to a member.
+func (h detailsHandler) forward(w http.ResponseWriter, r *http.Request, q entityQuery) {
+	best, unasked := h.findMember(r.Context(), q)
+	if best.Node == "" {
+		text := noRegion(q.typ) + " on any member; troupe shard list shows the types of a member"
+		if unasked != nil {
+			text += "; but not all nodes have answered: " + unasked.Error()
+		}
+		writeError(w, r, http.StatusNotFound, text)
+		return
+	}
+	r.Form.Set("node", best.Node)
+	h.peers.forward(w, r, best.Node, q.path())
+}
+
+// askHostOfType returns the parts as a member that can host the type reads them, or nothing if no such member answers.
+func (h detailsHandler) askHostOfType(r *http.Request, q entityQuery) adminapi.EntityDetails {
+	best, _ := h.findMember(r.Context(), q)
+	if !best.HostsType {
+		return adminapi.EntityDetails{}
+	}
+	query := maps.Clone(r.Form)
+	query.Set("include", strings.Join(q.parts, ","))
+	body, err := askMemberWith[adminapi.EntityDetails](r.Context(), h.peers, best.Node, q.path(), query)
+	if err != nil {
+		return adminapi.EntityDetails{}
+	}
+	return body
+}
+
+// findMember returns the member that can tell most about an entity; its Node is empty if no member that has answered knows the type.
+// unasked is why one of the other members hasn't answered.
+func (h detailsHandler) findMember(ctx context.Context, q entityQuery) (best adminapi.EntitySource, unasked error) {
+	bestRank := 0
+	for page := range slices.Chunk(knownNodes(h.cl), pageSize) {
+		answers, errs := make([]peerResponse, len(page)), make([]error, len(page))
+		var asked sync.WaitGroup
+		for i, addr := range page {
+			query := url.Values{"node": {addr}, "include": {partSource}}
+			asked.Go(func() { answers[i], errs[i] = h.peers.ask(ctx, addr, peerRequest{q.path(), query.Encode()}) })
+		}
+		asked.Wait()
+		for i, addr := range page {
+			if errs[i] != nil {
+				unasked = errs[i]
+			} else if source, rank := rankSource(addr, answers[i]); rank > bestRank {
+				best, bestRank = source, rank
+			}
+		}
+	}
+	return best, unasked
+}
+
+// rankSource says how much a member can tell, by its answer to include=source: 0 is nothing.
+func rankSource(addr string, answer peerResponse) (source adminapi.EntitySource, rank int) {
+	var body adminapi.EntityDetails
+	_ = json.Unmarshal(answer.Body, &body) // a refusal has no source
+	source.Node = addr
+	switch {
+	case answer.Status != http.StatusOK && answer.Status != http.StatusBadRequest:
+		return source, 0
+	case body.Source == nil: // the member runs release 0.5, or refuses the id
+		return source, 1
+	}
+	source.HostsType, rank = body.Source.HostsType, 2
+	if body.Source.ShowsEvents {
+		rank++
+	}
+	if source.HostsType {
+		rank += 2
+	}
+	return source, rank
+}
+
+// read reads the parts at the same time. A part that fails says so, and leaves the others alone.
+func (h detailsHandler) read(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityDetails) {
+	body.Source = &adminapi.EntitySource{Node: h.cl.Self().Addr, HostsType: h.hosts(region), ShowsEvents: h.journal != nil}
+	ctx, cancel := context.WithTimeout(ctx, entityTimeout)
+	defer cancel()
+	p := partReader{ctx: ctx, query: q, reads: h.reads}
+	host := func(ctx context.Context, q entityQuery) (adminapi.EntityHost, error) { return h.host(ctx, region, q) }
+	readPart(&p, partHost, &body.Host, host, func(b *adminapi.EntityHost, why string) { b.Error = why })
+	readPart(&p, partState, &body.Stored, h.state, func(b *adminapi.EntityState, why string) { b.Error = why })
+	readPart(&p, partReminders, &body.Reminders, h.reminders, func(b *adminapi.EntityReminders, why string) {
+		b.Reminders, b.Error = []adminapi.EntityReminder{}, why
+	})
+	readPart(&p, partStuck, &body.Stuck, h.stuck, func(b *adminapi.EntityMessages, why string) {
+		b.Messages, b.Notes = []adminapi.StuckMessage{}, []string{why}
+	})
+	readPart(&p, partHistory, &body.History, h.history, func(b *adminapi.EntityHistory, why string) {
+		b.Events, b.Error = append([]adminapi.StoredEvent{}, b.Events...), why
+	})
+	p.running.Wait()
+	return body
+}
+
+// partReader runs the reads of one request.
+type partReader struct {
+	ctx     context.Context
+	query   entityQuery
+	reads   map[string]chan struct{}
+	running sync.WaitGroup
+}
+
+// readPart starts to fill a part, if the request includes the part. fail records an error in the part.
+func readPart[T any](p *partReader, name string, part **T, read func(context.Context, entityQuery) (T, error), fail func(*T, string)) {
+	if !slices.Contains(p.query.parts, name) {
+		return
+	}
+	p.running.Go(func() {
+		body, err := isolated(p.ctx, p.reads[name], func() (T, error) { return read(p.ctx, p.query) })
+		if err != nil {
+			fail(&body, clip(err.Error(), 4*noteMax))
+		}
+		*part = &body
+	})
+}
+
+// isolated returns the result of work, or an error once ctx has ended. The program's code in work may panic, end its goroutine or never
+// return; work keeps its slot until it has ended.
+func isolated[T any](ctx context.Context, slots chan struct{}, work func() (T, error)) (none T, _ error) {
+	select {
+	case slots <- struct{}{}:
+	case <-ctx.Done():
+		return none, fmt.Errorf("%d earlier reads of this part haven't ended; try again later", cap(slots))
+	}
+	var result T
+	err, done := errors.New("the program's code has called runtime.Goexit"), make(chan struct{})
+	go func() {
+		defer close(done)
+		defer func() { <-slots }()
+		defer contain.PanicAs(&err)
+		result, err = work()
+	}()
+	select {
+	case <-done:
+		if err == nil || ctx.Err() == nil {
+			return result, err
+		}
+	case <-ctx.Done():
+	}
+	return none, fmt.Errorf("no result within %v: a store or a node is slow, or the history is long and needs snapshots", entityTimeout)
+}

@@ -1,0 +1,173 @@
+package management
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/clustered/reading"
+	"github.com/troupe-go/troupe/internal/local/reminderlist"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Limits of a page of history. With two states, an answer stays below what nodes pass on.
+const (
+	historyEventMax = 256 << 10 // bytes of JSON
+	historyBytesMax = 512 << 10
+	historyWindow   = 64     // records that are read at once
+	historyScanMax  = 10_000 // records that are read for one page
+)
+
+// highest returns the number of the last record of an entity in the journal that clients may read.
+func (h detailsHandler) highest(ctx context.Context, q entityQuery) (uint64, error) {
+	if h.journal == nil {
+		return 0, fmt.Errorf("%s shows neither states nor events: its management.Config has no Journal", h.cl.Self().Addr)
+	}
+	if persistence.CheckID(q.name()) != nil { // only an entity in memory can have such an id
+		return 0, nil
+	}
+	return h.journal.HighestSeq(ctx, q.name())
+}
+
+// state replays the events of an entity.
+func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi.EntityState, _ error) {
+	highest, err := h.highest(ctx, q)
+	if err != nil {
+		return body, err
+	}
+	reader, ok := states.Of(h.cl.System(), q.typ)
+	switch {
+	case !ok && highest > 0:
+		return body, errors.New("only the program can compute this state, because neither troupe.EventSourced nor troupe.DurableState has " +
+			"started the type on this node; use one of them, or give the actor an Inspect method")
+	case !ok || persistence.CheckID(q.name()) != nil:
+		return body, nil
+	}
+	if stored, ok := reader.(*reading.Type); ok {
+		reader = stored.Through(h.journal) // a state must not reveal events that the client can't read
+		if highest == 0 && reader != states.Reader(stored) {
+			return body, errors.New("management.Config.Journal has no events of the entity, and isn't the journal of its type; " +
+				"set it to that journal to see the states of the type")
+		}
+	}
+	s, err := reader.StateAt(ctx, q.id, q.at)
+	if err != nil {
+		return body, err
+	}
+	body.Seq, body.Deleted = s.Seq, s.Deleted
+	if s.Seq > 0 && !s.Deleted {
+		body.State, body.Notes = render(inspected(s.Value), stateMax)
+	}
+	return body, nil
+}
+
+// history reads a page of events, from the newest backwards.
+func (h detailsHandler) history(ctx context.Context, q entityQuery) (body adminapi.EntityHistory, err error) {
+	body.Events = []adminapi.StoredEvent{}
+	body.Highest, err = h.highest(ctx, q)
+	next, size := body.Highest, 0 // the newest record that the page hasn't passed
+	if q.before > 0 {
+		next = min(next, q.before-1)
+	}
+	full := func() bool { return len(body.Events) == q.limit || size >= historyBytesMax }
+	for scanned := 0; next > 0 && err == nil && !full() && scanned < historyScanMax; scanned += historyWindow {
+		from := next - min(next, historyWindow) + 1
+		var window []persistence.Event
+		window, err = h.window(ctx, q, from, next)
+		for ; len(window) > 0; window = window[:len(window)-1] {
+			e := window[len(window)-1]
+			if e.Name != persistence.HandledName && !systemevent.Is(e.Name, e.Tags) {
+				if full() {
+					break
+				}
+				shown := h.event(e)
+				size += len(shown.Event) + len(shown.EventError) + tagBytes(e)
+				body.Events = append(body.Events, shown)
+			}
+			next = e.Seq - 1
+		}
+		switch {
+		case len(window) > 0:
+		case err != nil:
+			next = from - 1
+		case next >= from:
+			body.Deleted, next = next, 0
+		}
+	}
+	if next > 0 {
+		body.Earlier = next + 1
+	}
+	slices.Reverse(body.Events)
+	return body, err
+}
+
+func tagBytes(e persistence.Event) (size int) {
+	for _, tag := range e.Tags {
+		size += len(tag)
+	}
+	return size
+}
+
+// window returns a range of records, up to the first that can't be read.
+func (h detailsHandler) window(ctx context.Context, q entityQuery, from, to uint64) (all []persistence.Event, _ error) {
+	for e, err := range h.journal.Replay(ctx, q.name(), from, to) {
+		if err != nil {
+			return all, fmt.Errorf("not all events from %d to %d can be read: %w", from, to, err)
+		}
+		all = append(all, e)
+	}
+	return all, nil
+}
+
+// event decodes an event as it is stored, without adapters, like the route for the journal.
+func (h detailsHandler) event(e persistence.Event) adminapi.StoredEvent {
+	shown := headOf(e)
+	events, err := (*persistence.Adapters)(nil).Decode(h.cl.System().Scope(), e)
+	if err != nil {
+		shown.EventError = clip(err.Error(), noteMax)
+	}
+	if len(events) > 0 {
+		shown.Event, _ = render(events[0], historyEventMax)
+	}
+	return shown
+}
+
+// inspected returns what a state shows of itself: the result of its method Inspect, or else all of the state.
+func inspected(state any) any {
+	if i, ok := state.(actor.Inspector); ok {
+		return i.Inspect()
+	}
+	if v := reflect.ValueOf(state); v.IsValid() {
+		if i, ok := reflect.TypeAssert[actor.Inspector](addressable(v).Addr()); ok {
+			return i.Inspect()
+		}
+	}
+	return state
+}
+
+func (h detailsHandler) reminders(ctx context.Context, q entityQuery) (adminapi.EntityReminders, error) {
+	body := adminapi.EntityReminders{Reminders: []adminapi.EntityReminder{}}
+	list := reminderlist.Of(h.cl.System(), q.typ)
+	if list == nil {
+		if region := regionNamed(h.cl.System(), q.typ); region != nil && !h.hosts(region) {
+			return body, fmt.Errorf("%s can't host the type, so it doesn't know the reminders; ask an updated member that can", h.cl.Self().Addr)
+		}
+		return body, nil
+	}
+	all, err := list(ctx, q.id)
+	slices.SortStableFunc(all, func(a, b reminderlist.Entry) int { return a.Attempt.Compare(b.Attempt) })
+	body.Total = len(all)
+	for _, e := range all[:min(len(all), pageSize)] {
+		body.Reminders = append(body.Reminders, adminapi.EntityReminder{
+			Name: e.Name, Due: e.Due.UTC(), Attempt: e.Attempt.UTC(), Failures: e.Failures, EverySeconds: e.Every.Seconds(),
+			Cron: e.Cron, Zone: e.Zone, ValueType: e.ValueType,
+		})
+	}
+	return body, err
+}

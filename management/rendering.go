@@ -1,0 +1,267 @@
+package management
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/contain"
+)
+
+const (
+	renderDepthMax = 64
+	notesMax       = 10
+	noteMax        = 500 // bytes
+)
+
+// render returns a value of the program as encoding/json does, in about limit bytes at most. Unlike encoding/json, it
+// never fails: a part that JSON can't hold becomes a text in parentheses, and the notes say what is missing. It shows
+// nothing that encoding/json hides, and also calls the marshalers of pointers where encoding/json would skip them.
+func render(v any, limit int) (text json.RawMessage, notes []string) {
+	r := renderer{limit: limit, open: map[reference]bool{}, layouts: map[reflect.Type]layout{}}
+	r.value(reflect.ValueOf(v), 0)
+	return r.out, r.notes
+}
+
+type renderer struct {
+	out     []byte
+	limit   int
+	notes   []string
+	open    map[reference]bool // what encloses the current value
+	layouts map[reflect.Type]layout
+}
+
+// reference identifies a pointer, a map or a slice.
+type reference struct {
+	typ    reflect.Type
+	at     uintptr
+	length int
+}
+
+func (r *renderer) note(format string, args ...any) {
+	text := clip(fmt.Sprintf(format, args...), noteMax)
+	if len(r.notes) < notesMax && !slices.Contains(r.notes, text) {
+		r.notes = append(r.notes, text)
+	}
+}
+
+// clip shortens a text to most bytes and an ellipsis.
+func clip(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "…"
+}
+
+func (r *renderer) text(s string) {
+	quoted, _ := json.Marshal(s) // every string can be encoded
+	r.out = append(r.out, quoted...)
+}
+
+// substitute writes a text in place of a value.
+func (r *renderer) substitute(format string, args ...any) {
+	text := "(" + clip(fmt.Sprintf(format, args...), noteMax) + ")"
+	r.text(text)
+	r.note("%s stands for a part that can't be shown", text)
+}
+
+func (r *renderer) room() int { return r.limit - len(r.out) }
+
+func (r *renderer) value(v reflect.Value, depth int) {
+	switch {
+	case !v.IsValid() || isNil(v) && (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface):
+		r.out = append(r.out, "null"...)
+	case depth > renderDepthMax:
+		r.substitute("more than %d levels", renderDepthMax)
+	case v.Kind() == reflect.Interface:
+		r.value(v.Elem(), depth)
+	case encodesItself(v.Type()):
+		r.leaf(addressable(v))
+	case isNil(v):
+		r.out = append(r.out, "null"...)
+	case v.Kind() == reflect.Struct:
+		r.object(addressable(v), depth)
+	case v.Kind() == reflect.Array:
+		r.list(v, depth)
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && !encodesItself(v.Type().Elem()):
+		r.leaf(v)
+	case v.Kind() == reflect.Pointer || v.Kind() == reflect.Map || v.Kind() == reflect.Slice:
+		r.referenced(v, depth)
+	default:
+		r.leaf(v)
+	}
+}
+
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() || !v.CanInterface() {
+		return v
+	}
+	copied := reflect.New(v.Type()).Elem()
+	copied.Set(v)
+	return copied
+}
+
+// leaf writes a value that isn't taken apart.
+func (r *renderer) leaf(v reflect.Value) {
+	plain := !encodesItself(v.Type())
+	if plain && v.Kind() == reflect.String && v.Len() > r.room() {
+		r.text(clip(v.String(), max(0, r.room())/6)) // an escape takes up to six bytes
+		r.noteCut()
+		return
+	}
+	if plain && v.Kind() == reflect.Slice && v.Len() > max(r.room(), noteMax) {
+		r.substitute("%d bytes", v.Len())
+		return
+	}
+	text, err := marshal(v)
+	switch {
+	case err != nil && plain && v.CanFloat():
+		r.text(fmt.Sprint(v.Float())) // NaN or an infinity
+	case err != nil && plain:
+		r.substitute("%v", v.Type())
+	case err != nil:
+		r.substitute("%v: %v", v.Type(), err)
+	case len(text) > max(r.room(), noteMax):
+		r.substitute("%v of %d bytes", v.Type(), len(text))
+	default:
+		r.out = append(r.out, text...)
+	}
+}
+
+func marshal(v reflect.Value) (text []byte, err error) {
+	defer contain.Panic(func(p *actor.PanicError) { err = p })
+	if v.CanAddr() {
+		v = v.Addr()
+	}
+	return json.Marshal(v.Interface())
+}
+
+func (r *renderer) noteCut() { r.note("the value is cut off after about %d bytes", r.limit) }
+
+// referenced writes what a pointer, a map or a slice refers to, unless that is being written already.
+func (r *renderer) referenced(v reflect.Value, depth int) {
+	ref := reference{typ: v.Type(), at: v.Pointer()}
+	if v.Kind() == reflect.Slice {
+		ref.length = v.Len()
+	}
+	if r.open[ref] {
+		r.substitute("cycle")
+		return
+	}
+	r.open[ref] = true
+	defer delete(r.open, ref)
+	switch v.Kind() {
+	case reflect.Map:
+		r.entries(v, depth)
+	case reflect.Slice:
+		r.list(v, depth)
+	case reflect.Pointer:
+		if k := v.Elem().Kind(); k == reflect.Pointer || k == reflect.Interface {
+			depth++ // such a chain has no other levels
+		}
+		r.value(v.Elem(), depth)
+	}
+}
+
+func (r *renderer) list(v reflect.Value, depth int) {
+	r.out = append(r.out, '[')
+	for i := range v.Len() {
+		r.separate()
+		if r.room() <= 0 {
+			r.text(fmt.Sprintf("(%d more)", v.Len()-i))
+			r.noteCut()
+			break
+		}
+		r.value(v.Index(i), depth+1)
+	}
+	r.out = append(r.out, ']')
+}
+
+// separate writes a comma, unless a list or an object has just begun.
+func (r *renderer) separate() {
+	if last := r.out[len(r.out)-1]; last != '[' && last != '{' {
+		r.out = append(r.out, ',')
+	}
+}
+
+// member is a name and a value of a JSON object.
+type member struct {
+	name   string
+	value  reflect.Value
+	quoted bool // the tag has the option string
+}
+
+// members writes an object. unlisted counts further members.
+func (r *renderer) members(all []member, unlisted, depth int) {
+	r.out = append(r.out, '{')
+	for i, m := range all {
+		if r.room() <= 0 {
+			unlisted += len(all) - i
+			break
+		}
+		r.separate()
+		r.text(clip(m.name, noteMax))
+		r.out = append(r.out, ':')
+		start := len(r.out)
+		r.value(m.value, depth+1)
+		if m.quoted && !isNil(m.value) {
+			inner := string(r.out[start:])
+			r.out = r.out[:start]
+			r.text(inner)
+		}
+	}
+	if unlisted > 0 {
+		r.separate()
+		r.out = fmt.Appendf(r.out, `"…":"(%d more)"`, unlisted)
+		r.noteCut()
+	}
+	r.out = append(r.out, '}')
+}
+
+func (r *renderer) entries(v reflect.Value, depth int) {
+	var all []member
+	for entry, size := v.MapRange(), 0; entry.Next() && size < 4*r.room(); {
+		name := r.key(entry.Key(), depth)
+		size += len(name) + len(`"":0,`)
+		all = append(all, member{name: name, value: entry.Value()})
+	}
+	slices.SortStableFunc(all, func(a, b member) int { return cmp.Compare(a.name, b.name) })
+	r.members(all, v.Len()-len(all), depth)
+}
+
+// key returns the name for a key of a map. A key that JSON has no name for, such as a struct, is named by its JSON.
+func (r *renderer) key(k reflect.Value, depth int) string {
+	if k.Kind() == reflect.String && !encodesItself(k.Type()) {
+		return clip(k.String(), noteMax)
+	}
+	inner := renderer{limit: noteMax, open: r.open, layouts: r.layouts, notes: r.notes}
+	inner.value(k, depth+1)
+	r.notes = inner.notes
+	name := string(inner.out)
+	if name[0] == '"' {
+		_ = json.Unmarshal(inner.out, &name) // the renderer writes valid JSON
+	}
+	return name
+}
+
+func (r *renderer) object(v reflect.Value, depth int) {
+	l, ok := r.layouts[v.Type()]
+	if !ok {
+		l = layoutOf(v.Type())
+		r.layouts[v.Type()] = l
+	}
+	if len(l.unexported) > 0 {
+		r.note("the unexported fields of %v aren't shown (%s): export them, or give the type MarshalJSON", v.Type(), strings.Join(l.unexported, ", "))
+	}
+	var all []member
+	for _, f := range l.fields {
+		if value, err := v.FieldByIndexErr(f.index); err == nil && !f.omits(value) { // an embedded pointer may be nil
+			all = append(all, member{f.name, value, f.quoted})
+		}
+	}
+	r.members(all, 0, depth)
+}
