@@ -48,6 +48,15 @@ async function request(...args) {
 // get returns the body of an answer.
 export const get = async (path, query, signal) => (await request(path, query, signal)).json();
 
+// getExact is get for a body with the program's own values. JSON.stringify shows their numbers with all
+// digits, even those of 64 bits; in a browser without JSON.rawJSON, it shows such numbers in quotes.
+export async function getExact(path, query, signal) {
+	const text = await (await request(path, query, signal)).text();
+	const rounded = (source) => /^-?\d{16,}$/.test(source) && !Number.isSafeInteger(Number(source));
+	if (JSON.rawJSON) return JSON.parse(text, (_, value, { source }) => (typeof value === "number" && rounded(source) ? JSON.rawJSON(source) : value));
+	return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (part) => (rounded(part) ? `"${part}"` : part)));
+}
+
 // fetched returns an answer as a file.
 export const fetched = async (path, query, signal) => (await request(path, query, signal)).blob();
 

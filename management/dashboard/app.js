@@ -9,6 +9,7 @@ import { address, shortener } from "./format.js";
 import * as actors from "./pages/actors.js";
 import * as busiest from "./pages/busiest.js";
 import * as data from "./pages/data.js";
+import * as entity from "./pages/entity.js";
 import * as journal from "./pages/journal.js";
 import * as letters from "./pages/deadletters.js";
 import * as log from "./pages/log.js";
@@ -23,7 +24,7 @@ import * as shards from "./pages/shards.js";
 import * as signin from "./pages/signin.js";
 import * as timeline from "./pages/timeline.js";
 
-const pages = { overview, busiest, shards, actors, timeline, network, log, letters, services, data, journal, projections, outboxes, sagas, runtime };
+const pages = { overview, busiest, shards, entity, actors, timeline, network, log, letters, services, data, journal, projections, outboxes, sagas, runtime };
 const bar = document.getElementById("bar");
 const main = document.getElementById("main");
 

@@ -3,7 +3,7 @@
 import { get } from "../api.js";
 import { h, mark, table } from "../dom.js";
 import { count, plural, rate, seconds, unescaped } from "../format.js";
-import { nodePicker } from "./parts.js";
+import { entityHref, entityOf, nodePicker } from "./parts.js";
 
 export const title = "Actors";
 export const every = 3;
@@ -127,8 +127,10 @@ function list(data, context) {
 
 function detail(actor, { query, go }) {
 	const pair = (name, value) => [h("dt", {}, name), h("dd", {}, value)];
+	const entity = entityOf(query.path);
 	return h("aside", { class: "card", "aria-label": "One actor" },
 		h("div", { class: "head" }, h("h2", {}, h("code", {}, query.path)), h("button", { type: "button", class: "quiet", onclick: () => go({ path: undefined }) }, "Close")),
+		entity && h("a", { href: entityHref(entity) }, "Show the entity, with its stored state"),
 		actor.error ? h("p", { class: "state" }, mark("warn"), h("span", {}, actor.error)) : [
 			h("dl", { class: "pairs" }, pair("Type", h("code", {}, actor.type || "restarting")), pair("Waiting", count(actor.waiting)), actor.oldestSeconds > 0 && pair("Oldest", seconds(actor.oldestSeconds)), pair("Handled", count(actor.processed)),
 				pair("Restarts", count(actor.restarts)), pair("Stashed", count(actor.stashed)), pair("Timers", count(actor.timers)), pair("Watches", count(actor.watching)), pair("Watched by", count(actor.watchers))),

@@ -3,7 +3,7 @@
 import { get } from "../api.js";
 import { h, table } from "../dom.js";
 import { clock, count, rate } from "../format.js";
-import { place } from "./parts.js";
+import { entityHref, entityLink, place } from "./parts.js";
 
 export const title = "Busiest";
 export const every = 4; // and the nodes measure for a second
@@ -42,7 +42,7 @@ function turn(t, { look }) {
 		look();
 	};
 	return h("li", { key }, h("time", { datetime: t.time }, clock(t.time)), h("div", { class: "said" },
-		h("code", {}, place(t.actor)), h("span", { class: "soft" }, `noticed after ${t.for.replace(/(\.\d)\d+/, "$1")}`),
+		entityLink(t.actor, place(t.actor)), h("span", { class: "soft" }, `noticed after ${t.for.replace(/(\.\d)\d+/, "$1")}`),
 		t.stack && h("button", { type: "button", class: "link", onclick: toggle, "aria-expanded": String(opened.has(key)) }, "Stack"),
 		t.stack && opened.has(key) && h("pre", { tabindex: "0", "aria-label": "Stack" }, t.stack)));
 }
@@ -56,7 +56,7 @@ export function view({ errors, entities, shards, turns }, context) {
 		h("h1", {}, "Busiest"),
 		[...errors].map(([node, text]) => h("p", { class: "notice", key: node }, h("code", {}, node), " is missing: ", text)),
 		h("div", { class: "pair" },
-			loads("Entities", { head: "Entity", class: "first id", cell: (l) => h("a", { href: "#actors?" + new URLSearchParams({ node: l.node, path: l.path }) }, h("code", {}, l.id)) }, entities, cluster),
+			loads("Entities", { head: "Entity", class: "first id", cell: (l) => h("a", { href: entityHref(l) }, h("code", {}, l.id)) }, entities, cluster),
 			loads("Shards", { head: "Shard", class: "first", cell: (l) => `${l.shard}` }, shards, cluster)),
 		h("section", {}, h("h2", {}, "Slow turns"),
 			turns.length ? h("ol", { class: "events turns" }, turns.map((t) => turn(t, context))) : h("p", { class: "soft" }, "No handler has taken too long for a message.")),

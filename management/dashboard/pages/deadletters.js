@@ -3,7 +3,7 @@
 import { get } from "../api.js";
 import { h, table } from "../dom.js";
 import { clock, count } from "../format.js";
-import { nodePicker, place } from "./parts.js";
+import { entityLink, nodePicker, place } from "./parts.js";
 
 export const title = "Dead letters";
 export const every = 1;
@@ -46,7 +46,7 @@ export function view({ counts, silent, groups, skipped }, context) {
 				{ head: "Last", cell: (l) => h("time", { datetime: l.time }, clock(l.time)) },
 				{ head: "Times", class: "n", cell: (l) => count(l.times) },
 				{ head: "Message", class: "first", cell: (l) => h("code", {}, l.message) },
-				{ head: "To", class: "long", cell: (l) => h("code", {}, place(l.to)) },
+				{ head: "To", class: "long", cell: (l) => entityLink(l.to, place(l.to)) },
 				{ head: "Reason", cell: (l) => l.reason },
 				{ head: "Lost on", cell: (l) => h("code", {}, context.cluster.short(l.node)) },
 			], groups, "Those of Troupe's own protocols are counted, but not listed."),

@@ -3,6 +3,7 @@
 import { get } from "../api.js";
 import { h, mark, table } from "../dom.js";
 import { count, plural, seconds } from "../format.js";
+import { entityLink } from "./parts.js";
 
 export const title = "Outboxes";
 export const every = 3;
@@ -24,14 +25,14 @@ function stuckReceivers(outboxes) {
 	return h("section", {},
 		h("div", { class: "head" }, h("h2", {}, "Stuck receivers"), all > rows.length && h("p", { class: "soft" }, `the oldest ${count(rows.length)} of ${count(all)}`)),
 		table("Stuck receivers", [
-			{ head: "Receiver", class: "first", cell: (r) => h("code", {}, r.receiver) },
+			{ head: "Receiver", class: "first", cell: (r) => entityLink(r.receiver) },
 			{ head: "Senders", cell: (r) => h("code", {}, r.senders) },
 			{ head: "Cause", class: "long", cell: (r) => stated(r.cause ? ["bad", r.cause] : ["moving", "the receiver is slow, or is catching up"]) },
 			{ head: "Messages", class: "n", cell: (r) => count(r.messages) },
 			{ head: "Oldest", class: "n", cell: (r) => seconds(r.ageSeconds) },
 			{ head: "Failures", class: "n", cell: (r) => count(r.failures) },
 		], rows, "No receiver is stuck."),
-		rows.length > 0 && h("p", { class: "soft" }, "The messages are retried until the receiver works. To list them, run ", h("code", {}, "troupe outbox show TYPE/ID"), "."));
+		rows.length > 0 && h("p", { class: "soft" }, "The messages are retried until the receiver works. To list them, select the receiver, or run ", h("code", {}, "troupe outbox show TYPE/ID"), "."));
 }
 
 export function view({ outboxes, unasked }, { cluster }) {

@@ -1,7 +1,7 @@
 // Elements that several pages share.
 
 import { h, mark } from "../dom.js";
-import { address, clock } from "../format.js";
+import { address, clock, unescaped } from "../format.js";
 
 // Statuses of members, with the sign for each.
 const signs = { Joining: "moving", WeaklyUp: "moving", Up: "good", Leaving: "moving", Exiting: "moving", Down: "bad", Removed: "gone", PreparingForShutdown: "moving", ReadyForShutdown: "moving" };
@@ -44,6 +44,35 @@ export function eventLine(event) {
 
 // place removes the scheme and the system from a ref.
 export const place = (ref) => ref.replace(/^\w+:\/\/[^@]*@/, "");
+
+// unquoted removes the quotes or brackets that an error or a log line has put around a name.
+function unquoted(name) {
+	const [, text] = name.match(/^\s*(".+"|'.+'|\[.+\])[:,;\s]*$/s) ?? [];
+	if (!text) return name;
+	try {
+		return text[0] === '"' ? JSON.parse(text) : text.slice(1, -1);
+	} catch {
+		return text.slice(1, -1);
+	}
+}
+
+// entityOf returns the type and the id of the entity that a name stands for, or null. It reads the names that troupe entity show reads.
+export function entityOf(text) {
+	const name = unquoted(text);
+	const path = name.match(/^\s*(?:troupe:\/\/[^/]*|[^/\s]*[:@][^/\s]*)?\/(?:sharding\/([\w-]+)|system\/sharding-([\w-]+)\/[^/]+)\/([^/#\s]+)/);
+	if (path) return { type: path[1] ?? path[2], id: unescaped(path[3]) };
+	const plain = name.match(/^\s*([\w-]+)([/ ])(.+)$/s);
+	return plain && { type: plain[1], id: plain[2] === " " ? unquoted(plain[3]) : plain[3] };
+}
+
+// entityHref returns the address of the page about an entity.
+export const entityHref = ({ type, id }) => "#entity?" + new URLSearchParams({ type, id });
+
+// entityLink shows a name, which leads to the page about its entity if it names one.
+export function entityLink(name, label = name) {
+	const entity = entityOf(name);
+	return entity ? h("a", { href: entityHref(entity) }, h("code", {}, label)) : h("code", {}, label);
+}
 
 // turner leads to the next page of a list, and back to the first. name is the parameter of the
 // address that says where the page begins.

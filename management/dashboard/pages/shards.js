@@ -3,6 +3,7 @@
 import { get } from "../api.js";
 import { h, mark, svg, table } from "../dom.js";
 import { clock, count, plural, ranges } from "../format.js";
+import { entityHref } from "./parts.js";
 
 export const title = "Shards";
 export const every = 1;
@@ -20,7 +21,7 @@ export async function load({ query, signal }) {
 	const name = encodeURIComponent(type);
 	const [map, found] = await Promise.all([
 		get("api/v1/shards/" + name, {}, signal),
-		query.id && get(`api/v1/entities/${name}/${encodeURIComponent(query.id)}`, {}, signal).catch((error) => ({ why: error.message })),
+		query.id && get(`api/v1/entities/${name}/${encodeURIComponent(query.id)}`, { include: "place" }, signal).catch((error) => ({ why: error.message })),
 	]);
 	if (memory.type !== type) memory = fresh(type);
 	remember(map);
@@ -197,7 +198,7 @@ function finder({ query, go }, found) {
 	};
 	return h("section", {}, h("h2", {}, h("label", { for: "id" }, "Find an entity")),
 		h("form", { class: "row", onsubmit: submit }, h("input", { id: "id", name: "id", value: query.id, placeholder: "its id", autocomplete: "off", spellcheck: "false" }), h("button", {}, "Find")),
-		found && h("p", { role: "status" }, found.shard === undefined ? found.why : [`Shard ${found.shard}`, found.node && [" on ", h("code", {}, found.node)], `: ${found.why}.`]));
+		found && h("p", { role: "status" }, found.shard === undefined ? found.why : [`Shard ${found.shard}`, found.node && [" on ", h("code", {}, found.node)], `: ${found.why}. `, h("a", { href: entityHref(found) }, "Show the entity")]));
 }
 
 export function view({ types, type, map, found }, context) {

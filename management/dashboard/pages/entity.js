@@ -1,0 +1,139 @@
+// Where does one entity run, what is its state, and how did it get there?
+
+import { getExact } from "../api.js";
+import { h, mark, table } from "../dom.js";
+import { count, plural } from "../format.js";
+import { entityLink, entityOf } from "./parts.js";
+
+export const title = "Entity";
+export const every = 5;
+
+const eventsMax = 25;
+const previewMax = 160; // characters of an event that isn't selected
+
+export async function load({ query, signal }) {
+	const { type, id, at, before } = query;
+	if (!type || !id) return {};
+	try {
+		return { entity: await getExact("api/v1/entities/" + encodeURIComponent(`${type}/${id}`), { include: "all", at, before, limit: eventsMax }, signal) };
+	} catch (error) {
+		if (error.status !== 400 && error.status !== 404) throw error;
+		return { refused: error.message };
+	}
+}
+
+const stated = (kind, ...text) => h("span", { class: "state" }, mark(kind), h("span", {}, text));
+const warning = (text, kind = "warn") => text && h("p", {}, stated(kind, text));
+const soft = (...text) => h("p", { class: "soft" }, text);
+const time = (at) => at && h("time", { datetime: at }, new Date(at).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" }));
+const json = (value, label) => h("pre", { tabindex: "0", "aria-label": label }, JSON.stringify(value, null, 2));
+
+let unreadable = ""; // the last text in the finder that names no entity
+
+function finder({ go, look }) {
+	const submit = (event) => {
+		event.preventDefault();
+		const input = event.target.elements.entity, found = entityOf(input.value);
+		unreadable = found ? "" : input.value;
+		if (!found) return look();
+		input.value = "";
+		go({ ...found, at: undefined, before: undefined });
+		look();
+	};
+	const label = "Type and id, such as trip 42, or a path";
+	return h("section", { key: "finder" },
+		h("form", { class: "row", onsubmit: submit }, h("input", { name: "entity", placeholder: label, "aria-label": label, autocomplete: "off", spellcheck: "false" }), h("button", {}, "Show")),
+		unreadable && h("p", { class: "notice", role: "alert" }, h("code", {}, unreadable), " names no entity. Enter its type and its id, or its path."));
+}
+
+function host({ type, id, shard, host: { node, actor, error } }) {
+	const where = h("code", {}, node);
+	if (error) return stated("warn", node ? ["On ", where, ": "] : "The host is unknown: ", error);
+	if (!actor) return stated("gone", node ? [`Doesn't run. Its shard ${shard} is on `, where] : `Doesn't run, and its shard ${shard} has no host`);
+	const link = h("a", { href: "#actors?" + new URLSearchParams({ node, path: actor.path }), "aria-label": `The actor of ${type} ${id}` }, "Actor");
+	return stated("good", "Runs on ", where, ` in shard ${shard}, with ${plural(actor.waiting, "message")} waiting · `, link);
+}
+
+function stored({ seq, deleted, state, notes, error }, { query, go }) {
+	return h("section", { "aria-label": "Stored state" },
+		h("div", { class: "head" }, h("h2", {}, query.at ? `State after event ${query.at}` : "Stored state"),
+			query.at ? h("button", { type: "button", class: "link", name: "latest", onclick: () => go({ at: undefined }) }, "Show the latest") : seq > 0 && h("span", { class: "soft" }, `after event ${seq}`)),
+		error ? warning(error) : deleted ? soft("The entity has deleted its data.") : seq > 0 ? json(state ?? null, "State") : soft("Nothing is stored."),
+		notes?.map((note) => warning(note)));
+}
+
+function inMemory(actor, { highest }) {
+	if (!actor || (actor.state === undefined && !actor.stateError && highest > 0)) return null;
+	return h("section", {}, h("h2", {}, "State in memory"), warning(actor.stateError),
+		actor.state !== undefined ? json(actor.state, "State in memory") : !actor.stateError && soft("It shows here if the entity has a method ", h("code", {}, "Inspect"), "."),
+		actor.stateNotes?.map((note) => warning(note)));
+}
+
+function event(e, { query, go }) {
+	const chosen = String(e.seq) === query.at, text = JSON.stringify(e.event) ?? "";
+	return h("li", { key: e.seq, class: chosen ? "chosen" : undefined },
+		h("button", { type: "button", name: `event-${e.seq}`, "aria-pressed": String(chosen), onclick: () => go({ at: chosen ? undefined : e.seq }) },
+			h("strong", {}, `${e.seq}`), h("code", {}, e.name), h("span", { class: "soft" }, time(e.time)),
+			!chosen && h("code", { class: "preview soft" }, text.length > previewMax ? text.slice(0, previewMax) + "…" : text)),
+		e.eventError ? warning(e.eventError) : chosen && json(e.event, `Event ${e.seq}`));
+}
+
+function history({ events, highest, earlier, deleted, error }, context) {
+	const { query, go } = context;
+	return h("section", {},
+		h("div", { class: "head" }, h("h2", {}, "History"), events.length > 0 && soft("Select an event to see the state after it.")),
+		warning(error),
+		events.length > 0 ? h("ol", { class: "history short", key: query.before ?? "newest", "aria-label": "Events, newest first" }, events.toReversed().map((e) => event(e, context)))
+			: !error && !deleted && soft(highest ? "No events on this page." : "No events."),
+		deleted && soft(`The events up to ${deleted} are deleted.`),
+		(earlier || query.before) && h("div", { class: "row" },
+			query.before && h("button", { type: "button", name: "newest", onclick: () => go({ before: undefined }) }, "Newest events"),
+			earlier && h("button", { type: "button", name: "earlier", onclick: () => go({ before: earlier }) }, "Earlier events")));
+}
+
+const period = (s) => [[86400, "day"], [3600, "hour"], [60, "minute"]].filter(([unit]) => s % unit === 0).map(([unit, name]) => plural(s / unit, name))[0] ?? `${s} s`;
+
+function reminders({ reminders: all, total, error }) {
+	return h("section", {},
+		h("div", { class: "head" }, h("h2", {}, "Reminders"), total > all.length && soft(`the next ${count(all.length)} of ${count(total)}`)),
+		warning(error) || table("Reminders", [
+			{ head: "Name", class: "first id", cell: (r) => h("code", {}, r.name) },
+			{ head: "Due", cell: (r) => time(r.due) },
+			{ head: "Repeats", cell: (r) => (r.cron ? h("code", {}, `${r.cron} ${r.zone ?? ""}`) : r.everySeconds ? `every ${period(r.everySeconds)}` : "no") },
+			{ head: "State", class: "long", cell: (r) => (r.failures ? stated("bad", `${plural(r.failures, "failed delivery", "failed deliveries")}, the next at `, time(r.attempt)) : stated("good", "set")) },
+		], all, "No reminders."));
+}
+
+function stuck({ messages, notes }, own) {
+	const party = (name) => (name === own ? "this entity" : entityLink(name));
+	return h("section", {}, h("h2", {}, "Stuck messages"),
+		table("Stuck messages", [
+			{ head: "Command", class: "first id", cell: (m) => h("code", {}, m.command) },
+			{ head: "From", class: "id", cell: (m) => party(m.from) },
+			{ head: "To", class: "id", cell: (m) => party(m.to) },
+			{ head: "Sent", cell: (m) => time(m.time) },
+			{ head: "Cause", class: "long", cell: (m) => (m.cause ? stated("bad", m.cause) : stated("moving", "the receiver is slow, or is catching up")) },
+		], messages, notes ? "None were found." : "No stuck messages."),
+		notes?.map((note) => warning(note)));
+}
+
+function details(entity, context) {
+	if (!entity.source) return h("p", { class: "notice" }, "The nodes with this type run release 0.5 or older, which shows only the shard: ", `${entity.shard}`, ".");
+	const shown = entity.source.showsEvents && (entity.history.highest > 0 || entity.history.error);
+	return [
+		h("p", { key: "host" }, host(entity)),
+		h("div", { key: `${entity.type}/${entity.id}`, class: shown ? "pair past" : "past" },
+			h("div", { class: "side" }, inMemory(entity.host.actor, entity.history), stored(entity.stored, context)),
+			shown && history(entity.history, context)),
+		reminders(entity.reminders),
+		stuck(entity.stuck, `${entity.type}/${entity.id}`),
+	];
+}
+
+export function view({ entity, refused }, context) {
+	const { type, id } = context.query;
+	return [
+		h("div", { class: "head finding" }, h("h1", { class: "id" }, type && id ? [h("span", { class: "soft" }, type), " ", h("bdi", {}, id)] : "Entity"), finder(context)),
+		refused ? h("p", { class: "notice" }, refused) : entity ? details(entity, context) : soft("This page shows the host, the state, the history, the reminders and the stuck messages of one entity. It doesn't start the entity."),
+	];
+}
