@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,6 +60,7 @@ func actorTree(c *call, _ []string) error {
 // actorPath returns the path in the name of an actor. Other commands print names such as
 // troupe://shop@10.0.0.2:2551/user/mail#7; the call is then about that member.
 func (c *call) actorPath(name string) string {
+	name = adminapi.Unquote(name)
 	if _, rest, ok := strings.Cut(name, "://"); ok {
 		node, path, _ := strings.Cut(rest, "/")
 		if _, addr, ok := strings.Cut(node, "@"); ok {
@@ -74,6 +76,20 @@ func (c *call) actorPath(name string) string {
 	return name
 }
 
+// entityRef returns the path of the ref to an entity.
+func entityRef(typ, id string) string { return "/sharding/" + typ + "/" + url.PathEscape(id) }
+
+// oneActor is actorPath for a command about one actor, which may be named like an entity in an error: trip/42.
+func (c *call) oneActor(name string) string {
+	name = adminapi.Unquote(name)
+	root := name[:max(0, strings.IndexAny(name, "/ "))]
+	typ, id, ok := adminapi.ParseEntityName(name)
+	if ok && typ == root && !slices.Contains([]string{"user", "system", "sharding", "temp", "singleton-proxy", "sharding-in"}, root) {
+		return entityRef(typ, id)
+	}
+	return c.actorPath(name)
+}
+
 // escaped returns the path of an actor as it stands in a URL.
 func escaped(path string) string {
 	names := strings.Split(strings.TrimPrefix(path, "/"), "/")
@@ -84,7 +100,9 @@ func escaped(path string) string {
 }
 
 func actorShow(c *call, args []string) error {
-	return show(c, "/api/v1/actors/"+escaped(c.actorPath(args[0])), func(a adminapi.Inspection, t *table) {
+	path := c.oneActor(args[0])
+	typ, id, isEntity := adminapi.ParseEntityName(path)
+	err := show(c, "/api/v1/actors/"+escaped(path), func(a adminapi.Inspection, t *table) {
 		t.add("path", a.Path)
 		t.add("type", a.Type)
 		t.add("waiting", a.Waiting)
@@ -103,16 +121,23 @@ func actorShow(c *call, args []string) error {
 		if a.StateError != "" {
 			t.add("state", "unknown: "+a.StateError)
 		}
+		if isEntity && a.State == nil {
+			t.add("stored state", "see "+entityCommand(typ, id))
+		}
 	})
+	if isEntity && isNotFound(err) {
+		return fmt.Errorf("%w; for an entity that has moved or doesn't run, see %s", err, entityCommand(typ, id))
+	}
+	return err
 }
 
 func actorStop(c *call, args []string) error {
 	if !c.yes {
 		return usage("%s would stop, with the actors below it, and what waits for it would be lost. If you mean it, add -yes", args[0])
 	}
-	return change(c, http.MethodPut, "/api/v1/actors/"+escaped(c.actorPath(args[0])), url.Values{"operation": {"Stop"}})
+	return change(c, http.MethodPut, "/api/v1/actors/"+escaped(c.oneActor(args[0])), url.Values{"operation": {"Stop"}})
 }
 
 func actorAsk(c *call, args []string) error {
-	return c.askActor("/api/v1/asks/"+escaped(c.actorPath(args[0])), args[1:])
+	return c.askActor("/api/v1/asks/"+escaped(c.oneActor(args[0])), args[1:])
 }

@@ -68,7 +68,7 @@ func TestJSONOutputIsAPI(t *testing.T) {
 			"projection list", "projection pause sales", "projection resume sales", "actor list", "actor tree", "actor show /user/checkout",
 			"deadletters", "askcycles", "slowturns", "associations", "log show", "log level", "log level DEBUG /user/checkout", "health", "version",
 			"config cluster.heartbeat.every", "metrics troupe_actors",
-			"feed list", "outbox list", "outbox refused", "outbox show account/42", "saga types", "saga list checkout parked", "saga show checkout 17",
+			"feed list", "outbox list", "outbox refused", "outbox show account/42", "saga types", "saga list checkout parked", "saga show checkout 17", "entity show cart ada",
 			"member-status", "leader", "unreachable", "is-singleton", "is-available",
 		} {
 			synctest.Wait()

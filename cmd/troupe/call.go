@@ -144,7 +144,19 @@ func (c *call) ask(method, path string, form url.Values) ([]byte, error) {
 	if err != nil || status == http.StatusOK {
 		return body, err
 	}
-	return nil, c.refusal(path, status, body)
+	err = c.refusal(path, status, body)
+	if status == http.StatusNotFound {
+		err = notFound{err}
+	}
+	return nil, err
+}
+
+// notFound is a refusal with the status 404.
+type notFound struct{ error }
+
+func isNotFound(err error) bool {
+	_, ok := errors.AsType[notFound](err)
+	return ok
 }
 
 var errOtherToken = errors.New("has another token")

@@ -49,6 +49,7 @@ func clusterCommands() []command {
 		{"shard resume", "TYPE", "let the node host shards again", "", shardResume},
 		{"shard verify", "TYPE", "whether the store of remembered entities agrees with those that run, on all nodes; exits with 3 if not. Reads the whole store: a large one needs a longer -timeout", "", shardVerify},
 		{"shard rebuild", "TYPE", "write the store of remembered entities again, from those that run", "yes", shardRebuild},
+		{"entity show", "TYPE [ID]", "an entity's host, state, reminders, stuck messages and latest events; a name from an error, such as trip/42 or a path, replaces TYPE and ID", "at before limit", entityShow},
 		{"singleton list", "", "where the singletons run that the node takes part in", "", singletonList},
 		{"ddata list", "", "distributed data on the node", "", ddataList},
 		{"ddata keys", "DATA [PREFIX]", "its keys, with their types and sizes", "after limit", ddataKeys},
@@ -132,7 +133,7 @@ type options struct {
 	sort, under, after, level string
 	serviceFlags              string
 	depth, limit, offset      int
-	from                      int
+	from, at, before          int
 	every, within             time.Duration
 
 	nodeOptions
@@ -184,6 +185,10 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 			fs.StringVar(&o.serviceFlags, name, o.serviceFlags, "the node's built-in `flags`, with spaces between them: '-secret FILE -plaintext'")
 		case "from":
 			fs.IntVar(&o.from, name, o.from, "`number` of the first event")
+		case "at":
+			fs.IntVar(&o.at, name, o.at, "`number` of an event: show the state after it, and the events up to it")
+		case "before":
+			fs.IntVar(&o.before, name, o.before, "`number` of an event: show the events before it")
 		case "every":
 			fs.Var((*setting.DurationFlag)(&o.every), name, "`time` between two looks; 2s by default")
 		case "within":

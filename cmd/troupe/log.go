@@ -85,6 +85,7 @@ func logLevel(c *call, args []string) error {
 
 // logger returns the logger that an argument names: the path of an actor, or Akka's ROOT.
 func (c *call) logger(name string) string {
+	name = adminapi.Unquote(name)
 	if strings.Contains(name, "://") {
 		return c.actorPath(name)
 	}

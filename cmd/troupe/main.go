@@ -3,7 +3,7 @@
 package main
 
 // Read main.go, command.go, call.go, table.go, output.go, then the commands: cluster.go, events.go,
-// actors.go, messages.go, shards.go, singletons.go, ddata.go, registrations.go, persistence.go,
+// actors.go, messages.go, shards.go, entities.go, singletons.go, ddata.go, registrations.go, persistence.go,
 // projections.go, feeds.go, outboxes.go, sagas.go, log.go, node.go, health.go, doctor.go, profile.go, top.go, screen.go, resize_unix.go,
 // resize_other.go, new.go, vet.go, local.go, lighthouse.go, akka.go.
 

@@ -369,7 +369,7 @@ func TestWhereTheTokenComesFrom(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	for typed, want := range map[string]string{
-		"":                              "cluster shard singleton ddata service pubsub persistence lease projection feed outbox saga actor top deadletters askcycles slowturns associations doctor diagnostics profile log config metrics health member-status leader unreachable is-singleton is-available lighthouse new vet version completion help",
+		"":                              "cluster shard entity singleton ddata service pubsub persistence lease projection feed outbox saga actor top deadletters askcycles slowturns associations doctor diagnostics profile log config metrics health member-status leader unreachable is-singleton is-available lighthouse new vet version completion help",
 		"c":                             "cluster config completion",
 		"cluster ":                      "status members join leave down down-unreachable wait prepare-shutdown forget-zone events history",
 		"-node a:1 -json cluster l":     "leave",

@@ -71,8 +71,12 @@ func ageText(seconds float64) string {
 	return time.Duration(seconds * float64(time.Second)).Round(time.Second).String()
 }
 
-// receiverPath returns the path for the arguments TYPE/ID, or TYPE and ID.
+// receiverPath returns the path for the arguments TYPE and ID, or for one name of an entity.
 func receiverPath(args []string) string {
+	// The node reads TYPE ID, and takes quotes for a part of the id.
+	if typ, id, ok := adminapi.ParseEntityName(args[0]); ok && len(args) == 1 && !strings.HasPrefix(args[0], typ+" ") {
+		args = []string{typ, id}
+	}
 	return outboxesPath + "/receivers/" + url.PathEscape(strings.Join(args, "/"))
 }
 

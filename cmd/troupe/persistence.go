@@ -25,15 +25,28 @@ func persistenceEvents(c *call, args []string) error {
 	if c.from > 0 {
 		query.Set("from", strconv.Itoa(c.from))
 	}
-	return show(c, "/api/v1/persistence/"+url.PathEscape(args[0])+"?"+query.Encode(), func(all adminapi.StoredEvents, t *table) {
-		t.add("SEQ", "TIME", "TYPE", "EVENT")
-		for _, e := range all.Events {
-			event := string(e.Event)
-			if e.EventError != "" {
-				event = fmt.Sprintf("%d bytes: %s", e.Bytes, e.EventError)
-			}
-			t.add(e.Seq, timeText(e.Time), e.Name, event)
+	err := showEvents(c, args[0], query)
+	// Any text can be a persistence id, so the argument counts as the path of an entity only if the journal lacks it.
+	if typ, id, ok := adminapi.ParseEntityName(args[0]); ok && isNotFound(err) && typ+"/"+id != args[0] {
+		return showEvents(c, typ+"/"+id, query)
+	}
+	return err
+}
+
+func (t *table) addEvents(all []adminapi.StoredEvent) {
+	t.add("SEQ", "TIME", "TYPE", "EVENT")
+	for _, e := range all {
+		event := string(e.Event)
+		if e.EventError != "" {
+			event = fmt.Sprintf("%d bytes: %s", e.Bytes, e.EventError)
 		}
+		t.add(e.Seq, timeText(e.Time), e.Name, event)
+	}
+}
+
+func showEvents(c *call, id string, query url.Values) error {
+	return show(c, "/api/v1/persistence/"+url.PathEscape(id)+"?"+query.Encode(), func(all adminapi.StoredEvents, t *table) {
+		t.addEvents(all.Events)
 		if all.Next > 0 {
 			t.add(fmt.Sprintf("there are more, up to %d: -from %d", all.Highest, all.Next))
 		}

@@ -91,7 +91,7 @@ func shardResume(c *call, args []string) error {
 }
 
 func shardLocate(c *call, args []string) error {
-	return show(c, "/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), func(p adminapi.Entity, t *table) {
+	return show(c, "/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1])+"?include=place", func(p adminapi.Entity, t *table) {
 		t.add("shard", p.Shard)
 		t.add("node", p.Node)
 		t.add("why", p.Why)
