@@ -21,7 +21,7 @@ func (s *Server) Tool(program string, args ...string) (string, error) {
 	cmd.Dir, cmd.Stderr = s.dir, &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", program, err, stderr.String())
+		return "", fmt.Errorf("%s: %w: %s%s", program, err, stderr.String(), out[max(0, len(out)-1000):]) // initdb reports a signal in its output
 	}
 	return strings.TrimSpace(string(out)), nil
 }
