@@ -29,27 +29,20 @@ func (s *storage) checkHooks() {
 	if s.readOnly() { // a duplicate has no effect either
 		return
 	}
-	variable := s.behaviour.commandVariable()
-	commands := reflect.TypeOf(variable).Elem()
+	commands := reflect.TypeOf(s.behaviour.commandVariable()).Elem()
 	s.mixedCommands = commands.Kind() == reflect.Interface
-	if !s.mixedCommands && s.counts.commandTypes.AddStatic(variable, s.variant()) {
+	if !s.mixedCommands {
 		s.checkIdentified(commands)
 	}
 }
 
-// checkCommand examines the type of the current command, if the type is new. It needs mixedCommands.
-func (s *storage) checkCommand() {
-	variable, types := s.behaviour.commandVariable(), &s.counts.commandTypes
-	if !types.HasDynamic(variable, s.variant()) && types.AddDynamic(variable, s.variant()) {
-		s.checkIdentified(reflect.ValueOf(variable).Elem().Elem().Type())
-	}
-}
-
-// variant is 1 if the entity remembers commands. A type of commands may be right for one entity, and wrong for another.
-func (s *storage) variant() mistake.Variant { return mistake.Variant(min(s.cfg.RememberCommands, 1)) }
-
-// checkIdentified warns if the CommandID of a type of commands can have no effect. It never calls the method.
+// checkIdentified warns if the CommandID of a type of commands can have no effect. It never calls the method, and examines a type only once.
 func (s *storage) checkIdentified(command reflect.Type) {
+	examined := &s.counts.commandTypes[min(s.cfg.RememberCommands, 1)]
+	if _, known := examined.Load(command); known || command == nil {
+		return
+	}
+	examined.Store(command, nil)
 	if fix := s.identifiedFix(command); fix != "" {
 		s.counts.mistakes.Report(mistake.CommandID, command, "CommandID of %v has no effect, so a repeated command is applied again: %s", command, fix)
 	}

@@ -76,7 +76,7 @@ func (e *entity) currentCommand() reflect.Value {
 // receive runs the pipeline for the current command.
 func (e *entity) receive(ctx *actor.Context) {
 	if e.store.mixedCommands {
-		e.store.checkCommand()
+		e.store.checkIdentified(reflect.TypeOf(ctx.Message()))
 	}
 	c := command{record: relay.OwnStep(ctx)}
 	switch {

@@ -50,8 +50,8 @@ type counts struct {
 	logged   sync.Map // of loggedField, and of the reflect.Type of a struct without a key
 	senders  sync.Map // of *senders, by the type of the entities
 
-	commandTypes mistake.TypeSet // whose CommandID was examined, with and without RememberCommands
-	faults       logging.Causes  // of refused commands, by the type of the behaviour
+	commandTypes [2]sync.Map    // the reflect.Types whose CommandID was examined, without and with RememberCommands
+	faults       logging.Causes // of refused commands, by the type of the behaviour
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64

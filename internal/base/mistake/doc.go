@@ -5,4 +5,4 @@
 //	reporter := access.System(sys).Mistakes
 package mistake
 
-// Read reporter.go, hook.go, request.go, typeset.go.
+// Read reporter.go, hook.go, request.go.
