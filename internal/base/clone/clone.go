@@ -128,6 +128,20 @@ func (w *walk) detachElements(v reflect.Value) {
 	}
 }
 
+// noteFields makes pointers to the structs within original lead into copied, as the sentinel of a linked list needs.
+func (w *walk) noteFields(original, copied reflect.Value) {
+	if original.Kind() != reflect.Struct {
+		return
+	}
+	for i := range original.NumField() {
+		if field := copied.Field(i); field.Kind() == reflect.Struct && !w.isOpaque(field.Type()) {
+			pointer := reflect.NewAt(field.Type(), field.Addr().UnsafePointer())
+			w.copies[referent{address: original.Field(i).Addr().Pointer(), of: pointer.Type()}] = pointer
+			w.noteFields(original.Field(i), field)
+		}
+	}
+}
+
 // copyReferent returns a pointer, a map or a slice like v, which refers to a copy.
 func (w *walk) copyReferent(v reflect.Value) reflect.Value {
 	t := v.Type()
@@ -147,6 +161,7 @@ func (w *walk) copyReferent(v reflect.Value) reflect.Value {
 		w.copies[key] = copied
 		w.bytes += int(t.Elem().Size())
 		copied.Elem().Set(v.Elem())
+		w.noteFields(v.Elem(), copied.Elem())
 		w.detach(copied.Elem())
 	case reflect.Slice:
 		copied := reflect.MakeSlice(t, v.Len(), v.Len())

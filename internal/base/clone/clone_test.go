@@ -1,6 +1,7 @@
 package clone_test
 
 import (
+	"container/list"
 	"io"
 	"math/big"
 	"net/netip"
@@ -62,6 +63,16 @@ func TestACopyHasTheSameCycles(t *testing.T) {
 	require.Same(t, copiedRing, copiedRing.next.next)
 	require.NotSame(t, &list[0], &copiedList[0])
 	require.Same(t, &copiedList[0], &copiedList[0].([]any)[0])
+}
+
+func TestACopiedListEndsAtItsOwnSentinel(t *testing.T) {
+	original := list.New()
+	original.PushBack("x")
+	value, _ := new(clone.Cloner).Clone(original)
+	first := value.(*list.List).Front()
+	require.NotSame(t, original.Front(), first)
+	require.Equal(t, "x", first.Value)
+	require.Nil(t, first.Next())
 }
 
 func TestIdentitiesAreKept(t *testing.T) {
