@@ -88,12 +88,28 @@ func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, er
 		default:
 			r, err = s.readTo(l, earlier, highest)
 		}
+		if errors.Is(err, states.ErrGone) && !s.durableState {
+			r, err = s.readNewestSnapshot(l, highest, err)
+		}
 		if !errors.Is(err, states.ErrGone) {
-			break
+			return r, err
 		}
 		earlier = nil
 	}
-	return r, err
+	return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)
+}
+
+// readNewestSnapshot returns the state in the newest snapshot, if the snapshot contains the event seq. Otherwise it returns cause. A reader
+// that is slower than the owner's deletions can't replay, but finds such a snapshot.
+func (s *storage) readNewestSnapshot(l *idleTimeout, seq uint64, cause error) (*recovery, error) {
+	r := newRecovery(s.upTo(SeqMax), l, SeqMax)
+	if err := r.loadSnapshot(); err != nil {
+		return nil, err
+	}
+	if r.seq < seq {
+		return nil, cause
+	}
+	return r, r.findDeletion()
 }
 
 // readTo reads the state after the event seq. It continues an earlier read if the events in between are still stored.
@@ -226,8 +242,9 @@ func (c *cursor) Snapshot() (name string, payload []byte, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	if !reflect.DeepEqual(read.state, c.current.state) {
-		return "", nil, fmt.Errorf("encoding changes a %T: export its fields", state.Value)
+	isDeclared := c.store.cfg.SnapshotEvery > 0 || c.store.behaviour.signature().snapshotter
+	if !isDeclared && !reflect.DeepEqual(read.state, c.current.state) {
+		return "", nil, fmt.Errorf("a decoded %T differs from the original, as it does with unexported fields or local times", state.Value)
 	}
 	return snap.Name, snap.Payload, nil
 }
