@@ -28,6 +28,9 @@ const (
 	searchEventsMax = 8192
 	// searchPause is the time between two searches, in which changes accumulate.
 	searchPause = 10 * time.Millisecond
+	// All views are refreshed every sweepEvery, or every sweepPerView for each view if that is longer. So followers also advance if the
+	// search misses their events, as behind a journal that changes ids.
+	sweepEvery, sweepPerView = 5 * time.Second, 10 * time.Millisecond
 	// retryPause is the time from a failed search or read to the next attempt.
 	retryPause = 500 * time.Millisecond
 	// outageMax is how long followers wait for a store that keeps failing.
@@ -219,11 +222,15 @@ func (all *followers) search() {
 	sys, life := all.of.sys, all.of.cfg.Life
 	var position states.Position
 	var failures outage
+	swept := sys.Clock().Now()
 	for views := all.countOrStop(); views > 0; views = all.countOrStop() {
 		changes, err := all.of.changes.AwaitChanges(life, position, min(views*eventsPerRead, searchEventsMax))
-		pause := retryPause
+		pause, now := retryPause, sys.Clock().Now()
+		if now.Sub(swept) >= max(sweepEvery, time.Duration(views)*sweepPerView) {
+			changes.All, swept = true, now
+		}
 		all.mu.Lock()
-		switch tooLong := failures.isTooLong(sys.Clock().Now(), err); {
+		switch tooLong := failures.isTooLong(now, err); {
 		case tooLong:
 			all.endAll(err)
 		case err == nil:

@@ -117,6 +117,39 @@ func TestAJournalThatCannotBeSearchedIsPolled(t *testing.T) {
 	})
 }
 
+func TestAFollowerAdvancesIfTheSearchMissesItsEvents(t *testing.T) {
+	s := &service{}
+	s.useSpy().prefix = "tenant/"
+	s.run(t, func(t *testing.T) {
+		f := s.follow(t, "a")
+		f.next()
+		time.Sleep(time.Second)
+		s.count(t, "a", "x")
+		require.Equal(t, 1, f.next().Value.Total)
+	})
+}
+
+func TestAFollowerThatIsSlowerThanTheDeletionsAdvances(t *testing.T) {
+	s := &service{}
+	s.cfg.Persistence = persistence.Config[tally]{SnapshotEvery: 1, DeleteEvents: true}
+	journal := s.useSpy()
+	s.cfg.Persistence.Snapshots = journal
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "x")
+		f := s.follow(t, "a")
+		f.next()
+		journal.latency.Store(int64(20 * time.Millisecond))
+		for range 500 {
+			s.count(t, "a", "x")
+			time.Sleep(2 * time.Millisecond)
+		}
+		began := time.Now()
+		require.Greater(t, f.next().Value.Total, 400)
+		require.Zero(t, time.Since(began), "the follower has advanced during the writes")
+		time.Sleep(time.Second) // ends the read in progress
+	})
+}
+
 func TestAFollowerOutlastsAShortOutageAndReportsALongOutage(t *testing.T) {
 	s := &service{}
 	journal := s.useSpy()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -171,6 +172,8 @@ type spy struct {
 	*persistence.Memory
 	replays, searched atomic.Int64
 	down              atomic.Bool
+	latency           atomic.Int64 // of a replay
+	prefix            string       // of the ids in the result of Events
 }
 
 func (j *spy) HighestSeq(ctx context.Context, id string) (uint64, error) {
@@ -184,6 +187,9 @@ var errDown = errors.New("the database is down")
 
 func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
 	j.replays.Add(1)
+	if latency := j.latency.Load(); latency > 0 {
+		time.Sleep(time.Duration(latency))
+	}
 	return j.Memory.Replay(ctx, id, from, to)
 }
 
@@ -191,6 +197,7 @@ func (j *spy) Events(ctx context.Context, f persistence.Filter, after persistenc
 	return func(yield func(persistence.Envelope, error) bool) {
 		j.Memory.Events(ctx, f, after)(func(e persistence.Envelope, err error) bool {
 			j.searched.Add(1)
+			e.PersistenceID = j.prefix + e.PersistenceID
 			return yield(e, err)
 		})
 	}
