@@ -65,11 +65,12 @@ func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[
 	if err != nil {
 		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", p.name, err)
 	}
-	return startProjection(n, p.name, p.of, optional, func() (projection.Target, error) {
-		return p.target(n, t.reading.NewProjector(reading.ProjectorConfig{
-			Name: p.name, BytesMax: cmp.Or(cfg.StateBytes, stateBytesDefault), Checkpoints: n.backend.Store, Tagged: cfg.Projection.Filter.Tag != "",
-		}))
-	})
+	ownAdapters := cfg.Projection.Adapters != nil && cfg.Projection.Adapters != t.stored.config.Adapters
+	projector := reading.ProjectorConfig{
+		Name: p.name, BytesMax: cmp.Or(cfg.StateBytes, stateBytesDefault), Checkpoints: n.backend.Store,
+		Partial: cfg.Projection.Filter.Tag != "" || ownAdapters,
+	}
+	return startProjection(n, p.name, p.of, optional, func() (projection.Target, error) { return p.target(n, t.reading.NewProjector(projector)) })
 }
 
 func (p stateProjection) check(n *Node, cfg ProjectionConfig) (*readableType, error) {
@@ -95,7 +96,27 @@ func (p stateProjection) target(n *Node, projector *reading.Projector) (projecti
 		})
 	}
 	if p.inTransaction {
-		return n.inTransaction(handle)
+		target, err := n.inTransaction(handle)
+		return preparedTarget{target, projector}, err
 	}
-	return n.atLeastOnce(func(ctx context.Context, events []projection.Event) error { return handle(ctx, nil, events) })
+	return n.atLeastOnce(func(ctx context.Context, events []projection.Event) error {
+		if err := projector.Prepare(ctx, events); err != nil {
+			return err
+		}
+		return handle(ctx, nil, events)
+	})
+}
+
+// preparedTarget reads the states of a batch before its transaction begins.
+type preparedTarget struct {
+	projection.Target
+	projector *reading.Projector
+}
+
+// Apply implements [projection.Target].
+func (t preparedTarget) Apply(ctx context.Context, name string, epoch actor.Epoch, events []projection.Event, from, to projection.Progress) error {
+	if err := t.projector.Prepare(ctx, events); err != nil {
+		return err
+	}
+	return t.Target.Apply(ctx, name, epoch, events, from, to)
 }

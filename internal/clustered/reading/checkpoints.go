@@ -2,64 +2,88 @@ package reading
 
 import (
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/internal/base/secret"
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// A checkpoint is a snapshot that a projection saves for itself when it evicts the state of a long history from memory. The entity's
-// own snapshots don't suffice: there may be none, and they are near the end of a history that the projection may just have begun.
+// A checkpoint is a snapshot that a projection saves for itself, so that it needn't replay a long history again. The entity's own
+// snapshots don't suffice: there may be none, and they are near the end of a history that the projection may just have begun.
+//
+// Checkpoints are encrypted with a key that only the running instance of the projection has. So no checkpoint outlives its instance in a
+// readable form: an entity's deletion needn't find the checkpoints of a removed projection, and a new release never uses a state that
+// an earlier Evolve has computed.
 
 // checkpointAfter is how many events a state must have beyond its last snapshot to be worth a checkpoint.
 const checkpointAfter = 100
 
-// checkpoints are those of one projection. Each entity has at most one.
+// checkpoints are those of one instance of a projection. Each entity has at most one.
 type checkpoints struct {
 	store      persistence.SnapshotStore // nil: the projection keeps none
 	projection string
+	cipher     cipher.AEAD // nil until the first checkpoint is saved
 }
 
-// idOf returns the persistence id of an entity's checkpoint, which is part of the stored format. The digest bounds its length.
-func (c checkpoints) idOf(persistenceID string) string {
+// idOf returns the persistence id of an entity's checkpoint. The digest bounds its length.
+func (c *checkpoints) idOf(persistenceID string) string {
 	sum := sha256.Sum256([]byte(c.projection + "\x00" + persistenceID))
 	return fmt.Sprintf("troupe.checkpoints/%x", sum[:16])
 }
 
 // load returns the checkpoint before the event seq, or a snapshot with Seq 0. A later checkpoint stems from before a rewind, when
-// Evolve or the history may have been different, so load deletes it.
-func (c checkpoints) load(ctx context.Context, persistenceID string, seq uint64) (persistence.Snapshot, error) {
-	if c.store == nil {
+// the history may have been different, so load deletes it.
+func (c *checkpoints) load(ctx context.Context, persistenceID string, seq uint64) (persistence.Snapshot, error) {
+	if c.cipher == nil {
 		return persistence.Snapshot{}, nil
 	}
 	snap, err := c.store.LoadSnapshot(ctx, c.idOf(persistenceID), persistence.SeqMax)
-	if errors.Is(err, persistence.ErrCorrupt) || err == nil && snap.Seq >= seq {
+	switch {
+	case err != nil && !errors.Is(err, persistence.ErrCorrupt):
+		return persistence.Snapshot{}, err
+	case err == nil && snap.Seq == 0:
+		return snap, nil
+	}
+	snap.Payload, err = c.cipher.Open(nil, nil, snap.Payload, nil)
+	if err != nil || snap.Seq >= seq {
 		return persistence.Snapshot{}, c.erase(ctx, persistenceID)
 	}
-	return snap, err
+	return snap, nil
 }
 
 // save replaces the checkpoint of an entity.
-func (c checkpoints) save(ctx context.Context, persistenceID string, snap persistence.Snapshot) error {
-	snap.PersistenceID = c.idOf(persistenceID)
-	if err := c.store.SaveSnapshot(ctx, snap); err != nil {
+func (c *checkpoints) save(ctx context.Context, persistenceID string, snap persistence.Snapshot) (err error) {
+	if c.cipher == nil {
+		if c.cipher, err = newCipher(); err != nil {
+			return err
+		}
+	}
+	if err := c.erase(ctx, persistenceID); err != nil {
 		return err
 	}
-	return c.store.DeleteSnapshots(ctx, snap.PersistenceID, 0, snap.Seq-1)
+	snap.PersistenceID, snap.Payload = c.idOf(persistenceID), c.cipher.Seal(nil, nil, snap.Payload, nil)
+	return c.store.SaveSnapshot(ctx, snap)
 }
 
-func (c checkpoints) erase(ctx context.Context, persistenceID string) error {
-	if c.store == nil {
+func newCipher() (cipher.AEAD, error) {
+	var key [32]byte
+	_, _ = secret.Numbers(0, "").Read(key[:]) // never fails. No run depends on the key, so a simulation needs no seed for it
+	block, err := aes.NewCipher(key[:])
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}
+
+func (c *checkpoints) erase(ctx context.Context, persistenceID string) error {
+	if c.cipher == nil {
 		return nil
 	}
 	return c.store.DeleteSnapshots(ctx, c.idOf(persistenceID), 0, persistence.SeqMax)
-}
-
-// isWorthSaving reports whether a cursor needs a checkpoint before it is evicted.
-func (c checkpoints) isWorthSaving(cursor states.Cursor) bool {
-	return c.store != nil && cursor.Replayed() >= checkpointAfter
 }
 
 // withCheckpoint is the snapshot store of an entity, as a cursor sees it if the checkpoint is among the snapshots.

@@ -22,8 +22,8 @@ type ProjectorConfig struct {
 	BytesMax int
 	// Checkpoints is where the projection saves evicted states; nil for nowhere.
 	Checkpoints persistence.SnapshotStore
-	// Tagged says that the projection gets only some events of an entity. It may miss a deletion, so it saves no checkpoints.
-	Tagged bool
+	// Partial says that the projection may get only some of the events that Evolve gets.
+	Partial bool
 }
 
 // Projector gives each event of a projection the state after that event. It keeps the states of recent entities in memory, and reads
@@ -34,7 +34,7 @@ type Projector struct {
 	checkpoints checkpoints
 	recent      *simplelru.LRU[string, *projected] // by the id of the entity
 	bytes       int
-	batch       uint64          // counts the calls of Project
+	batch       uint64          // counts the calls of Prepare
 	warned      map[string]bool // by message
 }
 
@@ -42,7 +42,7 @@ type Projector struct {
 type projected struct {
 	cursor states.Cursor
 	state  states.State // shares its memory with cursor
-	batch  uint64       // of the last event
+	batch  uint64       // of the last use
 	bytes  int
 }
 
@@ -52,33 +52,70 @@ const cursorBytes = 2 << 10
 // NewProjector returns a projector without states in memory.
 func (t *Type) NewProjector(cfg ProjectorConfig) *Projector {
 	p := &Projector{of: t, cfg: cfg, warned: map[string]bool{}}
-	if !cfg.Tagged && !t.cfg.Durable {
-		p.checkpoints = checkpoints{cfg.Checkpoints, cfg.Name}
-	}
+	p.checkpoints = checkpoints{store: cfg.Checkpoints, projection: cfg.Name}
 	p.recent, _ = simplelru.NewLRU(math.MaxInt, func(_ string, e *projected) { p.bytes -= e.bytes }) // the size is positive
 	return p
 }
 
-// Project calls handle for each event, with the id of its entity and a copy of the state.
-func (p *Projector) Project(ctx context.Context, batch []projection.Event, handle func(string, states.State, projection.Event) error) error {
+// Prepare reads the state before each entity's first event in a batch, as far as the states fit into memory. Call it before Project, and
+// outside of the target's transaction, which then hardly waits for the journal. The states that Prepare has read outlast a timeout.
+func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error {
 	p.batch++
+	if p.of.cfg.Durable {
+		return nil
+	}
+	bytes := 0
 	for _, event := range batch {
-		id, ok := strings.CutPrefix(event.PersistenceID, p.of.persistenceID(""))
-		if !ok { // the kind also selects ids with the separator |, which aren't entities of the type
+		id, ok := p.entityOf(event)
+		if entity, inMemory := p.recent.Peek(id); !ok || inMemory && entity.batch == p.batch {
 			continue
 		}
-		entity, err := p.advance(ctx, id, event.Event)
-		switch {
-		case errors.Is(err, errSuperseded):
+		entity, err := p.takeBefore(ctx, id, event.Event)
+		if errors.Is(err, errclass.ErrPermanent) {
+			return nil // Project fails at that event, or leaves it out
+		}
+		if err != nil {
+			return asOutage(ctx, err)
+		}
+		bytes += entity.bytes
+		p.keep(ctx, id, entity)
+		if bytes > p.cfg.BytesMax/2 {
+			break
+		}
+	}
+	return nil
+}
+
+// entityOf returns the id of an event's entity. The kind also selects ids with the separator |, which aren't entities of the type.
+func (p *Projector) entityOf(event projection.Event) (id string, ok bool) {
+	return strings.CutPrefix(event.PersistenceID, p.of.persistenceID(""))
+}
+
+// asOutage marks an error of the store. After a timeout the error stays unmarked, so that the projection tries smaller batches.
+func asOutage(ctx context.Context, err error) error {
+	if ctx.Err() != nil || errors.Is(err, errclass.ErrPermanent) {
+		return err
+	}
+	return projection.Outage(err)
+}
+
+// Project calls handle for each event of the prepared batch, with the id of its entity and a copy of the state.
+func (p *Projector) Project(ctx context.Context, batch []projection.Event, handle func(string, states.State, projection.Event) error) error {
+	for _, event := range batch {
+		id, ok := p.entityOf(event)
+		if !ok {
+			continue
+		}
+		entity, err := p.takeAfter(ctx, id, event.Event)
+		if errors.Is(err, errSuperseded) {
 			p.warnOnce(event.PersistenceID, err, "a projection of states leaves out events whose earlier history is deleted, and goes on with later states")
 			continue
-		case errors.Is(err, errclass.ErrPermanent):
-			return err
-		case err != nil:
-			return projection.Outage(err)
 		}
-		state, bytes := p.of.detach(entity.state)
-		p.keep(ctx, id, entity, bytes)
+		if err != nil {
+			return asOutage(ctx, err)
+		}
+		state := p.copyAndMeasure(entity)
+		p.keep(ctx, id, entity)
 		if err := handle(id, state, event); err != nil {
 			return err
 		}
@@ -86,29 +123,59 @@ func (p *Projector) Project(ctx context.Context, batch []projection.Event, handl
 	return nil
 }
 
+func (p *Projector) copyAndMeasure(entity *projected) states.State {
+	state, bytes := p.of.detach(entity.state)
+	entity.bytes = bytes + cursorBytes
+	return state
+}
+
 var errSuperseded = errors.New("a snapshot or a deletion has replaced the events of the state")
 
-// advance takes an entity out of memory, and returns its state after an event. If it fails, the next attempt reads the state again.
-func (p *Projector) advance(ctx context.Context, id string, e persistence.Event) (entity *projected, err error) {
+// take takes an entity out of memory, so that its state is read again after a failure. The state is not beyond the event.
+func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (entity *projected, isRepeated bool, err error) {
 	entity, inMemory := p.recent.Peek(id)
 	p.recent.Remove(id)
-	// Between two events of one batch, an entity has only records.
-	sameBatch := inMemory && entity.batch == p.batch
-	if sameBatch && entity.state.Seq == e.Seq { // an adapter has split the event
-		return entity, nil
+	if inMemory && (entity.state.Seq < e.Seq || entity.state.Seq == e.Seq && entity.batch == p.batch) {
+		return entity, false, nil
 	}
-	if !inMemory || entity.state.Seq >= e.Seq { // the batch is repeated, or the projection was rewound
-		if entity, err = p.begin(ctx, id, e); err != nil {
-			return nil, err
-		}
-		sameBatch = false
+	checkpoint, err := p.checkpoints.load(ctx, e.PersistenceID, e.Seq)
+	if err != nil {
+		return nil, false, err
 	}
-	if e.Name == persistence.DeletedName {
-		if err := p.checkpoints.erase(ctx, e.PersistenceID); err != nil {
-			return nil, err
-		}
+	cursor, err := p.of.newCursor(id, withCheckpoint{p.of.cfg.Persistence.Snapshots, checkpoint})
+	return &projected{cursor: cursor, bytes: cursorBytes}, inMemory, err
+}
+
+// takeBefore is take with the state before the event.
+func (p *Projector) takeBefore(ctx context.Context, id string, e persistence.Event) (*projected, error) {
+	entity, isRepeated, err := p.take(ctx, id, e)
+	if err != nil || e.Name == persistence.DeletedName || e.Seq == entity.state.Seq+1 {
+		return entity, err
 	}
-	if p.of.cfg.Durable || e.Name == persistence.DeletedName || e.Seq == entity.state.Seq+1 || sameBatch && !p.cfg.Tagged {
+	isNew := entity.state.Seq == 0
+	if entity.state, err = entity.cursor.Read(ctx, e.Seq-1); err != nil {
+		return nil, err
+	}
+	if isNew {
+		p.copyAndMeasure(entity)
+	}
+	if isRepeated { // the event may fail again
+		p.saveCheckpoint(ctx, id, entity)
+	}
+	return entity, nil
+}
+
+// takeAfter is take with the state after the event.
+func (p *Projector) takeAfter(ctx context.Context, id string, e persistence.Event) (*projected, error) {
+	entity, _, err := p.take(ctx, id, e)
+	if err == nil && e.Name == persistence.DeletedName {
+		err = p.checkpoints.erase(ctx, e.PersistenceID)
+	}
+	if err != nil || entity.state.Seq == e.Seq { // an adapter may split an event
+		return entity, err
+	}
+	onlyRecordsBetween := entity.batch == p.batch && !p.cfg.Partial
+	if p.of.cfg.Durable || e.Name == persistence.DeletedName || e.Seq == entity.state.Seq+1 || onlyRecordsBetween {
 		entity.state, err = entity.cursor.Apply(e.Seq, e.Name, e.Payload)
 		return entity, err
 	}
@@ -121,42 +188,34 @@ func (p *Projector) advance(ctx context.Context, id string, e persistence.Event)
 	return entity, err
 }
 
-// begin returns an entity in its initial state.
-func (p *Projector) begin(ctx context.Context, id string, e persistence.Event) (*projected, error) {
-	checkpoint, err := p.checkpoints.load(ctx, e.PersistenceID, e.Seq)
-	if err != nil {
-		return nil, err
-	}
-	cursor, err := p.of.newCursor(id, withCheckpoint{p.of.cfg.Persistence.Snapshots, checkpoint})
-	return &projected{cursor: cursor}, err
-}
-
 // keep puts an entity into memory, and evicts the least recently used entities beyond the limit. The newest entity always stays.
-func (p *Projector) keep(ctx context.Context, id string, entity *projected, stateBytes int) {
+func (p *Projector) keep(ctx context.Context, id string, entity *projected) {
 	if p.of.cfg.Durable { // each event is a whole state
 		return
 	}
-	entity.batch, entity.bytes = p.batch, stateBytes+cursorBytes
+	entity.batch = p.batch
 	p.recent.Add(id, entity)
 	p.bytes += entity.bytes
 	for p.bytes > p.cfg.BytesMax && p.recent.Len() > 1 {
 		evictedID, evicted, _ := p.recent.RemoveOldest()
-		if p.checkpoints.isWorthSaving(evicted.cursor) {
-			p.saveCheckpoint(ctx, p.of.persistenceID(evictedID), evicted)
-		}
+		p.saveCheckpoint(ctx, evictedID, evicted)
 	}
 }
 
-// saveCheckpoint only warns of a failure, because a checkpoint is an optimization.
-func (p *Projector) saveCheckpoint(ctx context.Context, persistenceID string, entity *projected) {
+// saveCheckpoint saves the state of a long history. It only warns of a failure, because a checkpoint is an optimization.
+func (p *Projector) saveCheckpoint(ctx context.Context, id string, entity *projected) {
+	if p.checkpoints.store == nil || entity.cursor.Replayed() < checkpointAfter {
+		return
+	}
+	persistenceID := p.of.persistenceID(id)
 	name, payload, err := entity.cursor.Snapshot()
 	if err == nil {
 		snap := persistence.Snapshot{Seq: entity.state.Seq, Name: name, Payload: payload, Time: p.of.sys.Clock().Now()}
 		err = p.checkpoints.save(ctx, persistenceID, snap)
 	}
 	if err != nil {
-		p.warnOnce(persistenceID, err, "a projection can't save the states that don't fit into its memory, so it replays their histories; "+
-			"register the type of the state, or raise ProjectionConfig.StateBytes")
+		p.warnOnce(persistenceID, err, "a projection can't save a checkpoint, so it replays whole histories after evictions and failures; "+
+			"register the type of the state, and set SnapshotEvery for the entities")
 	}
 }
 

@@ -121,16 +121,85 @@ func TestTheWorkForAnEventDoesNotGrowWithTheHistory(t *testing.T) {
 			require.Less(t, s.evolved.Load(), int64(2*rounds*(perCommand+100)), "a read begins at the checkpoint")
 		}
 
-		// The id is part of the stored format.
 		const checkpointOfA = "troupe.checkpoints/c77ecf065fc40daebe52991270626716"
 		snap, err := s.node.Backend().Store.LoadSnapshot(t.Context(), checkpointOfA, persistence.SeqMax)
 		require.NoError(t, err)
 		require.NotZero(t, snap.Seq)
+		require.NotContains(t, string(snap.Payload), "Words", "the checkpoint is encrypted")
 		s.send(t, "a", count{Delete: true})
 		p.do(t, projection.CatchUp{})
 		snap, err = s.node.Backend().Store.LoadSnapshot(t.Context(), checkpointOfA, persistence.SeqMax)
 		require.NoError(t, err)
 		require.Zero(t, snap.Seq, "a deletion erases the checkpoint")
+	})
+}
+
+func TestRetriesDoNotReplayTheHistoryAgainAndAgain(t *testing.T) {
+	const history = 2000
+	s := &service{}
+	failures := 10
+	p := &table{}
+	s.more = func(n *troupe.Node) (err error) {
+		p.ref, err = troupe.StateProjection(n, "table", s.entities, func(_ context.Context, state troupe.State[tally], _ projection.Event) error {
+			if state.Value.Total > history && failures > 0 {
+				failures--
+				return errDown
+			}
+			return nil
+		}, troupe.ProjectionConfig{Projection: projection.Config{Retry: actor.Backoff{Max: time.Second}}})
+		return err
+	}
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", slices.Repeat([]string{"x"}, history)...)
+		p.do(t, projection.CatchUp{})
+		s.evolved.Store(0)
+		s.count(t, "a", "x")
+		p.do(t, projection.CatchUp{})
+		require.Zero(t, failures)
+		require.Less(t, s.evolved.Load(), int64(history+100))
+	})
+}
+
+func TestABatchWhoseReadsOutlastTheTimeoutIsHandled(t *testing.T) {
+	s := &service{}
+	journal := s.useSpy()
+	p := s.project(troupe.ProjectionConfig{Projection: projection.Config{HandleTimeout: time.Second}})
+	s.run(t, func(t *testing.T) {
+		for _, command := range []projection.Command{projection.CatchUp{}, projection.GetStatus{}} {
+			for i := range 50 {
+				s.count(t, fmt.Sprint(i), "x")
+			}
+			p.do(t, command, projection.Pause{})
+		}
+		s.node.Restart()
+		journal.latency.Store(int64(100 * time.Millisecond))
+		p.do(t, projection.Resume{}, projection.CatchUp{})
+		state, _ := p.row("49", 2)
+		require.Equal(t, 2, state.Value.Total)
+	})
+}
+
+func TestTheStateHasTheEventsThatTheProjectionsAdaptersDrop(t *testing.T) {
+	s := &service{}
+	p := &table{rows: map[string]troupe.State[tally]{}}
+	s.more = func(n *troupe.Node) (err error) {
+		var cfg troupe.ProjectionConfig
+		cfg.Projection.Adapters, err = persistence.NewAdapters(n.System().Registry(), persistence.FromJournal("t.Counted", func(e counted) []counted {
+			return slices.Repeat([]counted{e}, len(e.Word))
+		}))
+		if err == nil {
+			p.ref, err = troupe.StateProjection(n, "table", s.entities, p.handle, cfg)
+		}
+		return err
+	}
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "x", "", "split", "x")
+		p.do(t, projection.CatchUp{})
+		totals := map[string]int{}
+		for key, state := range p.rows {
+			totals[key] = state.Value.Total
+		}
+		require.Equal(t, map[string]int{"a@1": 1, "a@3": 3, "a@4": 4}, totals)
 	})
 }
 
@@ -144,7 +213,7 @@ func TestAProjectionLeavesOutTheEventsThatAreErasedDuringItsBatch(t *testing.T) 
 				_, err = actor.Call(ctx, s.entities.Ref("b"), count{Delete: true})
 			}
 			return err
-		}, troupe.ProjectionConfig{Projection: projection.Config{StartAt: time.Now().Add(time.Minute)}})
+		}, troupe.ProjectionConfig{StateBytes: 1, Projection: projection.Config{StartAt: time.Now().Add(time.Minute)}}) // only "a" is read in advance
 		return err
 	}
 	s.run(t, func(t *testing.T) {

@@ -82,7 +82,7 @@ type Cursor interface {
 	Apply(seq uint64, name string, payload []byte) (State, error)
 	// Replayed returns how many events the state has beyond the snapshot that the cursor began with.
 	Replayed() uint64
-	// Snapshot returns the state as a snapshot. It fails unless decoding the snapshot restores an equal state.
+	// Snapshot returns the state as a snapshot. Unless the entity takes snapshots itself, decoding must restore an equal state.
 	Snapshot() (name string, payload []byte, err error)
 	// History yields the events since the last deletion. It doesn't move the cursor.
 	History(ctx context.Context) iter.Seq2[Event, error]
