@@ -54,7 +54,7 @@ func (h detailsHandler) get(w http.ResponseWriter, r *http.Request) {
 func (h detailsHandler) forward(w http.ResponseWriter, r *http.Request, q entityQuery) {
 	best, unasked := h.findMember(r.Context(), q)
 	if best.Node == "" {
-		text := noRegion(q.typ) + " on any member; troupe shard list shows the types of a member"
+		text := noRegion(q.typ) + " on any member; troupe shard list shows the types of a member, and troupe saga show a saga"
 		if unasked != nil {
 			text += "; but not all nodes have answered: " + unasked.Error()
 		}

@@ -43,6 +43,8 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 	}
 	reader, ok := states.Of(h.cl.System(), q.typ)
 	switch {
+	case q.at > highest && highest > 0:
+		return body, fmt.Errorf("event %d isn't stored yet; the last event is %d", q.at, highest)
 	case !ok && highest > 0:
 		return body, errors.New("only the program can compute this state, because neither troupe.EventSourced nor troupe.DurableState has " +
 			"started the type on this node; use one of them, or give the actor an Inspect method")

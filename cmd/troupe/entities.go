@@ -88,7 +88,7 @@ func (t *table) addStored(s adminapi.EntityState, showsItself bool) {
 		t.add("after event", s.Seq)
 		t.addState("state", s.State, s.Notes)
 	case !showsItself:
-		t.add("state", "nothing is stored; an entity in memory shows its state if it has an Inspect method")
+		t.add("state", "nothing is stored under this id; if the type isn't persistent, an Inspect method shows its state")
 	}
 }
 
