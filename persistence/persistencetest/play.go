@@ -12,7 +12,7 @@ import (
 type Step[S, E any] struct {
 	// Events are the stored events.
 	Events []E
-	// Replies are the messages sent to the command's sender.
+	// Replies are the messages sent to the command's sender. A refusal is an actor.Failure.
 	Replies []any
 	// Messages are the durable messages that the command sends.
 	Messages []persistence.Message
