@@ -146,6 +146,9 @@ func (r *recovery) classify(err error) error {
 		return err
 	}
 	for first, readErr := range cfg.Journal.Replay(r.limit, cfg.ID, r.seq+1, r.highest) {
+		if readErr != nil && !errors.Is(readErr, ErrCorrupt) {
+			return readErr
+		}
 		if readErr != nil || first.Seq == r.seq+1 || r.unread != nil {
 			return err
 		}
