@@ -43,11 +43,14 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 			failovers := c.failovers.Load()
 			host := hosts[(c.sys.UID()+uint64(failovers))%uint64(len(hosts))] // the UID spreads the clients
 			r, err := c.askHost(ctx, host, q)
-			if err == nil || ctx.Err() != nil || errors.Is(err, persistence.ErrCorrupt) || errors.Is(err, persistence.ErrInvalid) {
+			if err == nil || errors.Is(err, persistence.ErrCorrupt) || errors.Is(err, persistence.ErrInvalid) {
 				return r, err
 			}
 			cause = fmt.Errorf("%s: %w", host, err)
-			c.failovers.CompareAndSwap(failovers, failovers+1)
+			c.failovers.CompareAndSwap(failovers, failovers+1) // also if the caller's time is over, for the sake of the next caller
+			if ctx.Err() != nil {
+				return result{}, cause
+			}
 		}
 		if err := await.Sleep(ctx, c.sys, retryPause); err != nil {
 			return result{}, errors.Join(err, cause)

@@ -3,6 +3,7 @@ package reading
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 
@@ -70,15 +71,18 @@ func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error
 		if entity, inMemory := p.recent.Peek(id); !ok || inMemory && entity.batch == p.batch {
 			continue
 		}
-		entity, err := p.takeBefore(ctx, id, event.Event)
+		entity, err := p.takeBefore(context.WithoutCancel(ctx), id, event.Event) // a long replay has its own timeout, for progress
 		if errors.Is(err, errclass.ErrPermanent) {
 			return nil // Project fails at that event, or leaves it out
 		}
 		if err != nil {
-			return asOutage(ctx, err)
+			return projection.Outage(err)
 		}
 		bytes += entity.bytes
 		p.keep(ctx, id, entity)
+		if ctx.Err() != nil {
+			return projection.Outage(fmt.Errorf("read the states of the batch: %w", context.Cause(ctx)))
+		}
 		if bytes > p.cfg.BytesMax/2 {
 			break
 		}
@@ -91,9 +95,10 @@ func (p *Projector) entityOf(event projection.Event) (id string, ok bool) {
 	return strings.CutPrefix(event.PersistenceID, p.of.persistenceID(""))
 }
 
-// asOutage marks an error of the store. After a timeout the error stays unmarked, so that the projection tries smaller batches.
-func asOutage(ctx context.Context, err error) error {
-	if ctx.Err() != nil || errors.Is(err, errclass.ErrPermanent) {
+// asOutage marks an error of the store, which mustn't count against a single event. With several events the error stays unmarked, so
+// that the projection handles them one by one instead of repeating all their reads.
+func asOutage(batch []projection.Event, err error) error {
+	if len(batch) > 1 || errors.Is(err, errclass.ErrPermanent) {
 		return err
 	}
 	return projection.Outage(err)
@@ -112,7 +117,7 @@ func (p *Projector) Project(ctx context.Context, batch []projection.Event, handl
 			continue
 		}
 		if err != nil {
-			return asOutage(ctx, err)
+			return asOutage(batch, err)
 		}
 		state := p.copyAndMeasure(entity)
 		p.keep(ctx, id, entity)

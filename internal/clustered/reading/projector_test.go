@@ -160,23 +160,37 @@ func TestRetriesDoNotReplayTheHistoryAgainAndAgain(t *testing.T) {
 	})
 }
 
-func TestABatchWhoseReadsOutlastTheTimeoutIsHandled(t *testing.T) {
-	s := &service{}
-	journal := s.useSpy()
-	p := s.project(troupe.ProjectionConfig{Projection: projection.Config{HandleTimeout: time.Second}})
-	s.run(t, func(t *testing.T) {
-		for _, command := range []projection.Command{projection.CatchUp{}, projection.GetStatus{}} {
-			for i := range 50 {
-				s.count(t, fmt.Sprint(i), "x")
-			}
-			p.do(t, command, projection.Pause{})
-		}
-		s.node.Restart()
-		journal.latency.Store(int64(100 * time.Millisecond))
-		p.do(t, projection.Resume{}, projection.CatchUp{})
-		state, _ := p.row("49", 2)
-		require.Equal(t, 2, state.Value.Total)
-	})
+func TestSlowOrFailingReadsNeitherStallAProjectionNorSkipAnEvent(t *testing.T) {
+	for name, c := range map[string]struct {
+		entities, stateBytes, failEvery int
+		latency                         time.Duration
+	}{
+		"the reads of a batch outlast the timeout": {entities: 50, latency: 100 * time.Millisecond},
+		"one read outlasts the timeout":            {entities: 1, latency: 2 * time.Second},
+		"each batch has a read that fails":         {entities: 50, stateBytes: 1, failEvery: 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &service{}
+			journal := s.useSpy()
+			p := s.project(troupe.ProjectionConfig{StateBytes: c.stateBytes, Projection: projection.Config{HandleTimeout: time.Second, SkipAfter: 1}})
+			s.run(t, func(t *testing.T) {
+				for _, command := range []projection.Command{projection.CatchUp{}, projection.GetStatus{}} {
+					for i := range c.entities {
+						s.count(t, fmt.Sprint(i), "x")
+					}
+					p.do(t, command, projection.Pause{})
+				}
+				s.node.Restart()
+				journal.latency.Store(int64(c.latency))
+				journal.failEvery.Store(int64(c.failEvery))
+				p.do(t, projection.Resume{}, projection.CatchUp{})
+				for i := range c.entities {
+					state, _ := p.row(fmt.Sprint(i), 2)
+					require.Equal(t, 2, state.Value.Total)
+				}
+			})
+		})
+	}
 }
 
 func TestTheStateHasTheEventsThatTheProjectionsAdaptersDrop(t *testing.T) {

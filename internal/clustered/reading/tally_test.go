@@ -173,6 +173,7 @@ type spy struct {
 	replays, searched atomic.Int64
 	down              atomic.Bool
 	latency           atomic.Int64 // of a replay
+	failEvery         atomic.Int64 // replays
 	prefix            string       // of the ids in the result of Events
 }
 
@@ -186,9 +187,12 @@ func (j *spy) HighestSeq(ctx context.Context, id string) (uint64, error) {
 var errDown = errors.New("the database is down")
 
 func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
-	j.replays.Add(1)
+	count := j.replays.Add(1)
 	if latency := j.latency.Load(); latency > 0 {
 		time.Sleep(time.Duration(latency))
+	}
+	if every := j.failEvery.Load(); every > 0 && count%every == 0 {
+		return func(yield func(persistence.Event, error) bool) { yield(persistence.Event{}, errDown) }
 	}
 	return j.Memory.Replay(ctx, id, from, to)
 }
