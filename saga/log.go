@@ -26,9 +26,13 @@ type failureLine struct {
 
 const parkedMessage = "saga parked"
 
-// log writes a line, unless sagas of this type have recently logged its cause at that step. Outside a turn, ctx is nil.
+// log writes a line, unless sagas of this type have recently logged its cause at that step. Every parked saga is logged, because
+// it needs an operator. Outside a turn, ctx is nil.
 func (e *entity) log(ctx *actor.Context, l failureLine) {
-	due, unlogged := e.logged.Take(e.sys.Clock().Now(), l.message+"/"+l.step, e.id, l.cause)
+	due, unlogged := true, 0
+	if l.message != parkedMessage {
+		due, unlogged = e.logged.Take(e.sys.Clock().Now(), l.message+"/"+l.step, e.id, l.cause)
+	}
 	if !due {
 		return
 	}
