@@ -25,7 +25,7 @@ func (h detailsHandler) get(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	region, mayForward := regionNamed(h.cl.System(), q.typ), q.parts != nil && r.FormValue("node") == ""
+	region, mayForward := regionNamed(h.cl.System(), q.typ), q.parts != nil && !q.isImplied && r.FormValue("node") == ""
 	switch {
 	case region == nil && mayForward:
 		h.forward(w, r, q)
@@ -127,7 +127,7 @@ func rankSource(addr string, answer peerResponse) (source adminapi.EntitySource,
 // read reads the parts at the same time. A part that fails says so, and leaves the others alone.
 func (h detailsHandler) read(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityDetails) {
 	body.Source = &adminapi.EntitySource{Node: h.cl.Self().Addr, HostsType: h.hosts(region), ShowsEvents: h.journal != nil}
-	ctx, cancel := context.WithTimeout(ctx, entityTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, q.timeout(), fmt.Errorf("no result within %v", q.timeout()))
 	defer cancel()
 	p := partReader{ctx: ctx, query: q, reads: h.reads}
 	host := func(ctx context.Context, q entityQuery) (adminapi.EntityHost, error) { return h.host(ctx, region, q) }
@@ -191,5 +191,5 @@ func isolated[T any](ctx context.Context, slots chan struct{}, work func() (T, e
 		}
 	case <-ctx.Done():
 	}
-	return none, fmt.Errorf("no result within %v: a store or a node is slow, or the history is long and needs snapshots", entityTimeout)
+	return none, fmt.Errorf("%w: a store or a node is slow, or the history is long and needs snapshots", context.Cause(ctx))
 }

@@ -311,3 +311,18 @@ func TestAStateThatMisbehavesAffectsOnlyItsOwnPart(t *testing.T) {
 		require.Equal(t, "1", string(n.entity("cart/blocks", "").Stored.State))
 	})
 }
+
+func TestAStateThatWasNotAskedForHardlyDelaysThePlace(t *testing.T) {
+	journal := persistence.NewMemory()
+	inClusterWith(t, management.Config{Token: token, Journal: journal}, func(t *testing.T, nodes []*node) {
+		n, release := nodes[0], make(chan struct{})
+		defer close(release)
+		require.NoError(t, states.Set(n.sys, "cart", moody{release: release}))
+		store(t, n, journal, "cart/blocks", 1, sold{Pens: 3})
+		began := time.Now()
+		e := get[adminapi.EntityDetails](n, "/api/v1/entities/cart/blocks")
+		require.Less(t, time.Since(began), time.Second)
+		require.Equal(t, "blocks", e.ID)
+		require.Contains(t, e.Stored.Error, "no result within 500ms")
+	})
+}

@@ -17,6 +17,8 @@ import (
 const (
 	// entityTimeout limits the reads of one request. With the search for a member, it is below the default timeout of the command line.
 	entityTimeout = 5 * time.Second
+	// impliedTimeout is how long a state may take that the client hasn't asked for.
+	impliedTimeout = 500 * time.Millisecond
 	// partReadsMax is how many reads of one part may run at the same time.
 	partReadsMax = 8
 )
@@ -43,10 +45,19 @@ type entityQuery struct {
 	at      uint64   // the state after this event; 0: the latest
 	before  uint64   // the history before this event; 0: the latest
 	limit   int
+
+	isImplied bool // the client hasn't asked for the state, so it waits neither for other members nor long for the store
 }
 
 // name returns the persistence id of the entity, which is also its name as a receiver of durable messages.
 func (q entityQuery) name() string { return q.typ + "/" + q.id }
+
+func (q entityQuery) timeout() time.Duration {
+	if q.isImplied {
+		return impliedTimeout
+	}
+	return entityTimeout
+}
 
 func (q entityQuery) path() string { return entitiesPath + url.PathEscape(q.name()) }
 
@@ -88,7 +99,7 @@ func (h detailsHandler) queryOf(r *http.Request) (q entityQuery, err error) {
 	case include != "":
 		q.parts = strings.Split(include, ",")
 	case h.journal != nil || q.at > 0:
-		q.parts = []string{partState}
+		q.parts, q.isImplied = []string{partState}, q.at == 0
 	}
 	for _, part := range q.parts {
 		if h.reads[part] == nil {
