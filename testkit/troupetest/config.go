@@ -26,6 +26,11 @@ type Config struct {
 	// Driver opens the database of troupe.Node.DB in a temporary file, such as sqlite.Driver{}.
 	// Default nil: the nodes have no SQL database.
 	Driver persistence.Driver
+	// SkipIdlePolls makes idle days cheap for the node of [Start] inside synctest.Test. Once the node has handled no message
+	// of the program for two minutes, Troupe's own polls come ever more rarely, until the next such message. The program's
+	// timers, reminders and the timeouts of sagas stay exact. What only a poll notices happens up to a tenth of the idle
+	// time late. Default false: a virtual day takes about a minute.
+	SkipIdlePolls bool
 	// Local has a value of each message type that never leaves its node, and so needs no registration.
 	Local []any
 }

@@ -7,9 +7,6 @@
 //     progress of projections are in memory, and survive the restart of a node.
 //   - As in production, setup runs before the node joins.
 //   - On one node, a message that couldn't go to another node fails the test.
-//   - Inside synctest.Test, the node of [Start] lets idle days pass in a fraction of a second. Once it has handled no
-//     message of the program for two minutes, Troupe's own polls and heartbeats come ever more rarely, until the next such
-//     message. The program's timers, reminders and the timeouts of sagas stay exact.
 //
 // # Duties
 //

@@ -56,7 +56,7 @@ func roleOf(msg any) role {
 	}
 	switch pkg + "." + typ.Name() {
 	case "cluster.tick", "cluster.beatDue", "cluster.reapDue", "cluster.compareDue", "cluster.presenceDue", "cluster/audit.tick",
-		"ddata.tick", "receptionist.maintainDue", "singleton.tick", "saga.tick",
+		"ddata.tick", "receptionist.maintainDue", "singleton.tick", "saga.tick", "router.reviewDue",
 		"sharding.tick", "sharding.keepAlive", "sharding/internal/host.checkIdle",
 		"persistence/projection.pollJournal", "persistence/reminder.tick":
 		return poll

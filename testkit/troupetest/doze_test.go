@@ -52,7 +52,7 @@ func (n *watchedNode) timeOf(what string) time.Time {
 func startWatched(t *testing.T, placement sharding.Config[command]) *watchedNode {
 	n := &watchedNode{times: map[string]time.Time{}}
 	t.Cleanup(func() { require.Empty(t, n.warnings.String()) })
-	var cfg troupetest.Config
+	cfg := troupetest.Config{SkipIdlePolls: true}
 	cfg.Settings.System.Logger = slog.New(slog.NewTextHandler(n, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	cfg.Settings.System.Observer = &actor.Observer{Activity: func(a actor.Activity) {
 		if a.Kind == actor.ActivityHandled {

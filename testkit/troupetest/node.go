@@ -99,7 +99,7 @@ func (n *Node) start() {
 	if s.System.Logger == nil {
 		s.System.Logger = testkit.Logger(t).Level(zerolog.InfoLevel)
 	}
-	if s.System.Clock == nil {
+	if n.cfg.SkipIdlePolls && s.System.Clock == nil {
 		s.System.Observer = testkit.CombineObservers(s.System.Observer, newDozer().observer())
 	}
 	sys := testkit.Start(t, testkit.Config{System: s.System, CheckRegistrations: true, Local: n.cfg.Local})

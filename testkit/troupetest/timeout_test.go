@@ -20,7 +20,7 @@ func TestAWaitOfTwoDaysTimesOut(t *testing.T) {
 		troupetest.Start(t, func(n *troupe.Node) (err error) {
 			reviews, err = troupe.Saga(n, "review", []saga.Step[string]{saga.Await[string](approval, 48*time.Hour, nil)})
 			return err
-		})
+		}, troupetest.Config{SkipIdlePolls: true})
 		require.NoError(t, reviews.Begin(t.Context(), "17", "draft"))
 
 		time.Sleep(48*time.Hour + time.Minute)
