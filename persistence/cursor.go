@@ -14,7 +14,7 @@ import (
 // cursor implements [states.Cursor]. It reads as a recovery does, but without a claim, so the owner may append and delete meanwhile.
 type cursor struct {
 	store   *storage
-	current *recovery // nil before the first read and after a failure. Work that may be abandoned takes the recovery out of this field
+	current *recovery // nil before the first read and after some failures. Work that may be abandoned takes the recovery out of this field
 }
 
 //go:noinline
@@ -56,11 +56,15 @@ func (c *cursor) Read(ctx context.Context, seq uint64) (states.State, error) {
 		}
 		return c.store.readLatest(l, earlier)
 	})
-	if err != nil {
-		return states.State{}, fmt.Errorf("read %q: %w", c.store.cfg.ID, err)
+	var state states.State
+	if r != nil && (err == nil || r.seq > 0 && !errors.Is(err, errclass.ErrPermanent)) {
+		c.current = r
+		state = c.state()
 	}
-	c.current = r
-	return c.state(), nil
+	if err != nil {
+		return state, fmt.Errorf("read %q: %w", c.store.cfg.ID, err)
+	}
+	return state, nil
 }
 
 func (c *cursor) state() states.State {
@@ -78,7 +82,7 @@ func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, er
 		highest, err = s.cfg.Journal.HighestSeq(l, s.cfg.ID)
 		switch {
 		case err != nil:
-			return nil, err
+			return earlier, err
 		case earlier != nil && earlier.seq == highest:
 			return earlier, nil
 		case highest == 0:
@@ -112,7 +116,8 @@ func (s *storage) readNewestSnapshot(l *idleTimeout, seq uint64, cause error) (*
 	return r, r.findDeletion()
 }
 
-// readTo reads the state after the event seq. It continues an earlier read if the events in between are still stored.
+// readTo reads the state after the event seq. It continues an earlier read if the events in between are still stored. After an
+// error, the result is how far the read has got.
 func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recovery, error) {
 	if s.durableState {
 		return s.readWhole(l, seq, seq)
@@ -126,7 +131,7 @@ func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recove
 	}
 	r := newRecovery(s.upTo(seq), l, seq)
 	if err := r.restore(); err != nil {
-		return nil, r.classify(err)
+		return r, r.classify(err)
 	}
 	if r.lastChange != "" || r.snapshot == 0 {
 		return r, nil

@@ -76,7 +76,8 @@ type Persistent interface {
 // use. Each State shares its memory with the cursor, and is valid until the next call. An error that a retry can't fix has the mark
 // errclass.ErrPermanent.
 type Cursor interface {
-	// Read moves the cursor to the event seq, or with 0 to the last event.
+	// Read moves the cursor to the event seq, or with 0 to the last event. After an error, the state says how far the cursor has got, and
+	// the next call goes on from there.
 	Read(ctx context.Context, seq uint64) (State, error)
 	// Apply applies a stored event without reading. The caller knows that the event is the next one that changes the state.
 	Apply(seq uint64, name string, payload []byte) (State, error)
