@@ -48,9 +48,12 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 			}
 			cause = fmt.Errorf("%s: %w", host, err)
 			c.failovers.CompareAndSwap(failovers, failovers+1) // also if the caller's time is over, for the sake of the next caller
-			if ctx.Err() != nil {
+			if ctx.Err() != nil || c.sys.Stopping() {
 				return result{}, cause
 			}
+		}
+		if c.sys.Stopping() {
+			break
 		}
 		if err := await.Sleep(ctx, c.sys, retryPause); err != nil {
 			return result{}, errors.Join(err, cause)

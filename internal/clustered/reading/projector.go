@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
@@ -47,6 +48,9 @@ type projected struct {
 	bytes  int
 }
 
+// slowRead is from when the read of a state takes too much of the handler's time.
+const slowRead = time.Second
+
 // cursorBytes is about the memory of a cursor without its state.
 const cursorBytes = 2 << 10
 
@@ -59,33 +63,37 @@ func (t *Type) NewProjector(cfg ProjectorConfig) *Projector {
 }
 
 // Prepare reads the state before each entity's first event in a batch, as far as the states fit into memory. Call it before Project, and
-// outside of the target's transaction, which then hardly waits for the journal. The states that Prepare has read outlast a timeout.
+// outside of the target's transaction, which then hardly waits for the journal. What Prepare has read outlasts its failure.
 func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error {
 	p.batch++
 	if p.of.cfg.Durable {
 		return nil
 	}
-	bytes := 0
+	bytes, began := 0, p.of.sys.Clock().Now()
 	for _, event := range batch {
 		id, ok := p.entityOf(event)
 		if entity, inMemory := p.recent.Peek(id); !ok || inMemory && entity.batch == p.batch {
 			continue
 		}
-		entity, err := p.takeBefore(context.WithoutCancel(ctx), id, event.Event) // a long replay has its own timeout, for progress
-		if errors.Is(err, errclass.ErrPermanent) {
-			return nil // Project fails at that event, or leaves it out
+		entity, err := p.takeBefore(ctx, id, event.Event)
+		switch {
+		case errors.Is(err, states.ErrGone):
+			continue // Project may find a snapshot at the event
+		case errors.Is(err, errclass.ErrPermanent):
+			return err
+		case entity != nil:
+			bytes += entity.bytes
+			p.keep(ctx, id, entity)
 		}
 		if err != nil {
 			return projection.Outage(err)
 		}
-		bytes += entity.bytes
-		p.keep(ctx, id, entity)
-		if ctx.Err() != nil {
-			return projection.Outage(fmt.Errorf("read the states of the batch: %w", context.Cause(ctx)))
-		}
 		if bytes > p.cfg.BytesMax/2 {
 			break
 		}
+	}
+	if took := p.of.sys.Clock().Now().Sub(began); len(batch) == 1 && took > slowRead { // a timeout would count against the event
+		return projection.Outage(fmt.Errorf("reading the state has taken %v, so the handler gets its time in the next attempt", took))
 	}
 	return nil
 }
@@ -148,26 +156,27 @@ func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (e
 		return nil, false, err
 	}
 	cursor, err := p.of.newCursor(id, withCheckpoint{p.of.cfg.Persistence.Snapshots, checkpoint})
-	return &projected{cursor: cursor, bytes: cursorBytes}, inMemory, err
+	if err != nil {
+		return nil, false, err
+	}
+	return &projected{cursor: cursor, bytes: cursorBytes}, inMemory, nil
 }
 
-// takeBefore is take with the state before the event.
+// takeBefore is take with the state before the event. After an error, the entity has an earlier state, or is nil.
 func (p *Projector) takeBefore(ctx context.Context, id string, e persistence.Event) (*projected, error) {
 	entity, isRepeated, err := p.take(ctx, id, e)
 	if err != nil || e.Name == persistence.DeletedName || e.Seq == entity.state.Seq+1 {
 		return entity, err
 	}
 	isNew := entity.state.Seq == 0
-	if entity.state, err = entity.cursor.Read(ctx, e.Seq-1); err != nil {
-		return nil, err
-	}
+	entity.state, err = entity.cursor.Read(ctx, e.Seq-1)
 	if isNew {
 		p.copyAndMeasure(entity)
 	}
-	if isRepeated { // the event may fail again
+	if isRepeated && err == nil { // the event may fail again
 		p.saveCheckpoint(ctx, id, entity)
 	}
-	return entity, nil
+	return entity, err
 }
 
 // takeAfter is take with the state after the event.

@@ -166,7 +166,6 @@ func TestSlowOrFailingReadsNeitherStallAProjectionNorSkipAnEvent(t *testing.T) {
 		latency                         time.Duration
 	}{
 		"the reads of a batch outlast the timeout": {entities: 50, latency: 100 * time.Millisecond},
-		"one read outlasts the timeout":            {entities: 1, latency: 2 * time.Second},
 		"each batch has a read that fails":         {entities: 50, stateBytes: 1, failEvery: 20},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -191,6 +190,31 @@ func TestSlowOrFailingReadsNeitherStallAProjectionNorSkipAnEvent(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAReplayThatOutlastsTheTimeoutIsResumedAndDelaysNoStop(t *testing.T) {
+	const history = 1000
+	s := &service{}
+	journal := s.useSpy()
+	p := s.project(troupe.ProjectionConfig{Projection: projection.Config{HandleTimeout: 5 * time.Second, SkipAfter: 1}})
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", slices.Repeat([]string{"x"}, history)...)
+		p.do(t, projection.CatchUp{}, projection.Pause{})
+		s.count(t, "a", "x")
+		s.node.Restart()
+		journal.perEvent.Store(int64(20 * time.Millisecond))
+		p.do(t, projection.Resume{})
+		time.Sleep(time.Second)
+		began := time.Now()
+		s.node.Restart()
+		require.Less(t, time.Since(began), 10*time.Second)
+
+		s.evolved.Store(0)
+		p.do(t, projection.CatchUp{})
+		state, _ := p.row("a", history+1)
+		require.Equal(t, history+1, state.Value.Total)
+		require.LessOrEqual(t, s.evolved.Load(), int64(history+1))
+	})
 }
 
 func TestTheStateHasTheEventsThatTheProjectionsAdaptersDrop(t *testing.T) {

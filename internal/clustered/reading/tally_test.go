@@ -174,6 +174,7 @@ type spy struct {
 	down              atomic.Bool
 	latency           atomic.Int64 // of a replay
 	failEvery         atomic.Int64 // replays
+	perEvent          atomic.Int64 // latency
 	prefix            string       // of the ids in the result of Events
 }
 
@@ -194,7 +195,14 @@ func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[
 	if every := j.failEvery.Load(); every > 0 && count%every == 0 {
 		return func(yield func(persistence.Event, error) bool) { yield(persistence.Event{}, errDown) }
 	}
-	return j.Memory.Replay(ctx, id, from, to)
+	return func(yield func(persistence.Event, error) bool) {
+		j.Memory.Replay(ctx, id, from, to)(func(e persistence.Event, err error) bool {
+			if perEvent := j.perEvent.Load(); perEvent > 0 {
+				time.Sleep(time.Duration(perEvent))
+			}
+			return yield(e, err)
+		})
+	}
 }
 
 func (j *spy) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
