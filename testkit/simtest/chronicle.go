@@ -47,6 +47,7 @@ type entry struct {
 	remark     string        // what is worth knowing, but also happens in a healthy run
 	lost       bool          // the request or the write had no effect
 	leap       bool          // the wall clocks leap; see World.FastForward
+	rehandled  bool          // a projection has handled an event again, which can corrupt its table for any subject
 	repeats    int           // identical requests that a story has folded into this one
 	repeated   time.Duration // when the last of them was sent
 	down       []string      // the lanes that were dead, paused or unavailable

@@ -181,6 +181,7 @@ func (s *scribe) saving(p *process, name string, from, to projection.Progress, h
 	switch former := s.formers["projection "+name]; {
 	case repeated >= 0:
 		e.warn(covered[repeated] + " was handled again")
+		e.rehandled = true
 	case former != nil && former.crashed:
 		if unsaved := s.readBetween(former, from, to); len(unsaved) > 0 {
 			e.warn(fmt.Sprintf("%s was read again; %s had read it, and may have handled it, before its crash", unsaved[0], former.node.name))

@@ -200,6 +200,7 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	add(alarmsMax, func(e *entry) bool {
 		return s.about[e] && (e.alarm != "" || e.topic == topicLog && len(s.subjects) > 0)
 	})
+	add(2, func(e *entry) bool { return e.rehandled && e.at <= s.to })
 	add(alarmsMax, func(e *entry) bool { return s.about[e] && e.remark != "" && len(s.subjects) > 0 })
 	add(faultsMax, fault)
 	add(room, func(e *entry) bool { return s.about[e] && e.main() })
