@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261231035705-1bc4a9772ebd
+	github.com/troupe-go/troupe v0.0.0-20261231054352-512cebcab2bb
 	google.golang.org/protobuf v1.36.12
 )
 
