@@ -36,7 +36,7 @@ type (
 func sample() state {
 	return state{
 		byKey: map[[2]string][]int{{"a", "b"}: {1}}, any: map[string]any{"list": []any{&node{names: []string{"x"}}}},
-		array: [2]*int{new(1)}, handle: new(2), amount: *big.NewInt(3), empty: []int{},
+		array: [2]*int{new(1)}, handle: new(2), amount: *big.NewInt(3), empty: []int{}, nothing: nil,
 	}
 }
 
