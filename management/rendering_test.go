@@ -56,8 +56,9 @@ func TestRenderingAgreesWithEncodingJSON(t *testing.T) {
 		hiding{}, hiding{credentials{"ada", "secret", "secret"}, &contact{"a@b", "secret"}, nil, "secret", "secret", &maskedPointer{"secret"},
 			alwaysZero{"secret"}, masked("secret"), "secret"},
 		struct {
-			A int       `json:"a,string"`
-			B *int      `json:",string"`
+			A int  `json:"a,string"`
+			B *int `json:",string"`
+			//lint:ignore SA5008 encoding/json names such a field "-"
 			C string    `json:"-,"`
 			D []int     `json:",omitempty"`
 			E time.Time `json:",omitzero"`
