@@ -78,7 +78,7 @@ func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error
 		entity, err := p.takeBefore(ctx, id, event.Event)
 		switch {
 		case errors.Is(err, states.ErrGone):
-			continue // Project may find a snapshot at the event
+			return nil // Project may find a snapshot at the event. A later event of the entity must not pass for its first
 		case errors.Is(err, errclass.ErrPermanent):
 			return err
 		case entity != nil:

@@ -268,6 +268,29 @@ func TestAProjectionLeavesOutTheEventsThatAreErasedDuringItsBatch(t *testing.T) 
 	})
 }
 
+func TestAnEventWhoseHistoryIsErasedGetsNoStateFromTheDeletionInItsBatch(t *testing.T) {
+	s := &service{}
+	journal := s.useSpy()
+	p := s.project(troupe.ProjectionConfig{})
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "x")
+		p.do(t, projection.CatchUp{}, projection.Pause{})
+		s.count(t, "a", "x")
+		s.node.Restart()
+		head, err := journal.ReadHead(t.Context(), "tally/a")
+		require.NoError(t, err)
+		require.NoError(t, journal.Append(t.Context(), "tally/a", head.Fence, []persistence.Event{{Seq: 3, Name: persistence.DeletedName}}))
+		erase := func() { err = journal.DeleteTo(t.Context(), "tally/a", head.Fence, 2) }
+		journal.beforeReplay.Store(&erase)
+		p.do(t, projection.Resume{}, projection.CatchUp{})
+		require.NoError(t, err)
+		state, shown := p.row("a", 2)
+		require.False(t, shown, "%+v", state)
+		state, _ = p.row("a", 3)
+		require.True(t, state.Deleted)
+	})
+}
+
 func TestAProjectionOfStatesRefusesEntitiesThatDeleteEvents(t *testing.T) {
 	s := &service{}
 	s.cfg.Persistence = persistence.Config[tally]{SnapshotEvery: 10, DeleteEvents: true}

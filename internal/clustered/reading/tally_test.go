@@ -172,10 +172,11 @@ type spy struct {
 	*persistence.Memory
 	replays, searched atomic.Int64
 	down              atomic.Bool
-	latency           atomic.Int64 // of a replay
-	failEvery         atomic.Int64 // replays
-	perEvent          atomic.Int64 // latency
-	prefix            string       // of the ids in the result of Events
+	latency           atomic.Int64           // of a replay
+	failEvery         atomic.Int64           // replays
+	perEvent          atomic.Int64           // latency
+	beforeReplay      atomic.Pointer[func()] // is called once
+	prefix            string                 // of the ids in the result of Events
 }
 
 func (j *spy) HighestSeq(ctx context.Context, id string) (uint64, error) {
@@ -189,6 +190,9 @@ var errDown = errors.New("the database is down")
 
 func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
 	count := j.replays.Add(1)
+	if erase := j.beforeReplay.Swap(nil); erase != nil {
+		(*erase)()
+	}
 	if latency := j.latency.Load(); latency > 0 {
 		time.Sleep(time.Duration(latency))
 	}
