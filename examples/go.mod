@@ -11,11 +11,11 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261231054352-512cebcab2bb
-	github.com/troupe-go/troupe/kafka v0.0.0-20261231054504-36383d05b3f4
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261231054504-36383d05b3f4
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261231054504-36383d05b3f4
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261231054504-36383d05b3f4
+	github.com/troupe-go/troupe v0.0.0-20261231063226-0c3c202e0de4
+	github.com/troupe-go/troupe/kafka v0.0.0-20261231063227-56ebc4d9e6fc
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261231063227-56ebc4d9e6fc
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261231063227-56ebc4d9e6fc
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261231063227-56ebc4d9e6fc
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
