@@ -3,6 +3,8 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"errors"
+	"fmt"
 )
 
 // Store has the events and snapshots of a service, and reads events across persistence ids.
@@ -25,6 +27,25 @@ type DurableStore interface {
 	Close() error
 }
 
+// Diagnoser is an optional interface of a store: it reports dangerous settings of its database. A node calls it after its
+// start and at long intervals, and its doctor shows the results.
+type Diagnoser interface {
+	// Diagnose returns the problems that exist now; none for a sound database. An error means that they are unknown.
+	Diagnose(ctx context.Context) ([]Diagnosis, error)
+}
+
+// Diagnosis is a dangerous setting of a store's database. Its texts must not contain credentials.
+type Diagnosis struct {
+	// Code is a short name of the problem that stays the same in later releases, such as "replication".
+	Code string
+	// Problem says what is set, and what can happen because of it.
+	Problem string
+	// Advice says how to correct the setting.
+	Advice string
+	// LosesData says that the setting can lose acknowledged writes.
+	LosesData bool
+}
+
 // Driver opens the stores of one kind of database, so that a program can choose the database by
 // URL. The packages persistence/sqlite and persistence/postgres each have one. If a driver also has the method
 // DefaultURL() string, and the result isn't empty, a node without a URL opens that one.
@@ -37,7 +58,17 @@ type Driver interface {
 	// projections, reminders and the application. The pool connects at its first use. If the driver
 	// also has a method OpenRuntimeDB with this signature, a node calls that first, and uses its
 	// pool for reminders and for the progress of projections that have no transaction.
+	//
+	// A driver without SQL embeds [WithoutSQL], or returns neither a pool nor an error.
 	OpenDB(at Location) (*sql.DB, error)
+}
+
+// WithoutSQL is for a [Driver] to embed if its database has no SQL.
+type WithoutSQL struct{}
+
+// OpenDB returns an error that wraps [errors.ErrUnsupported].
+func (WithoutSQL) OpenDB(Location) (*sql.DB, error) {
+	return nil, fmt.Errorf("persistence: the driver has no SQL database: %w", errors.ErrUnsupported)
 }
 
 // Location tells a [Driver] what to open. A field that is set takes precedence over the driver's

@@ -87,6 +87,14 @@ type Submitter interface {
 	Submit(ctx context.Context, id string, epoch actor.Epoch, events []Event, done func(error)) bool
 }
 
+// AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of [CheckAppend]. An actor
+// refuses a command whose events fail the check, and goes on without a recovery.
+type AppendChecker interface {
+	// CheckAppend returns an error that wraps [ErrInvalid] if Append would refuse these events whatever is stored.
+	// It does no I/O, and neither keeps nor changes the events.
+	CheckAppend(id string, events []Event) error
+}
+
 // Journal stores the events of many persistence ids. Its methods block until they are done or
 // ctx ends, and are safe for concurrent use. Successive calls for one id take effect in order.
 // Every implementation must pass the conformance kit of package persistencetest.
