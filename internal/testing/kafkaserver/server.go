@@ -3,17 +3,18 @@ package kafkaserver
 import (
 	"bytes"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
+	"github.com/troupe-go/troupe/internal/testing/jvm"
 	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
+
+// Version is the broker's version.
+const Version = "4.4.0"
 
 // Options of a [Server].
 type Options struct {
@@ -24,11 +25,10 @@ type Options struct {
 
 // Server is a private broker. Its methods must not be called concurrently, except Addr.
 type Server struct {
-	java, libs, dir, addr string
-	opt                   Options
-
-	process *os.Process
-	ended   <-chan struct{}
+	installed jvm.Installation
+	dir, addr string
+	opt       Options
+	process   *jvm.Process
 }
 
 // settings has placeholders for the addresses of the broker and the controller, and for the data folder.
@@ -67,24 +67,19 @@ func ForTest(t testing.TB) *Server {
 }
 
 // Require ends a test if err, an error of [Start], isn't nil. It skips the test if the cause is
-// [ErrNotInstalled], unless CI is true.
+// [jvm.ErrNotInstalled], unless CI is true.
 func Require(t testing.TB, err error) {
 	t.Helper()
-	if errors.Is(err, ErrNotInstalled) {
-		servertest.Missing(t, "Java 17 or Maven", servertest.Debian("default-jre-headless maven"))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	jvm.Require(t, err)
 }
 
 // Start formats the storage of a broker, starts the broker and waits until it serves.
 func Start(opt Options) (s *Server, err error) {
 	s = &Server{opt: opt}
-	if s.java, err = findJava(); err != nil {
-		return nil, err
-	}
-	if s.libs, err = install(); err != nil {
+	s.installed, err = jvm.Install("kafka-"+Version,
+		jvm.Artifact{Group: "org.apache.kafka", Name: "kafka_2.13", Version: Version},
+		jvm.Artifact{Group: "org.slf4j", Name: "slf4j-simple", Version: "1.7.36"}) // a logger that needs no configuration file
+	if err != nil {
 		return nil, err
 	}
 	if s.dir, err = os.MkdirTemp("", "kafkaserver"); err != nil {
@@ -138,54 +133,25 @@ func (s *Server) command(class string, args ...string) *exec.Cmd {
 	if s.opt.Optimize {
 		flags = []string{"-Xms1g", "-Xmx1g"}
 	}
-	flags = append(flags, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.io.tmpdir="+s.dir, "-cp", filepath.Join(s.libs, "*"), class)
-	cmd := exec.Command(s.java, append(flags, args...)...)
-	cmd.Dir = s.dir
-	return cmd
+	flags = append(flags, "-XX:+UseSerialGC", class)
+	return s.installed.Command(s.dir, append(flags, args...)...)
 }
 
 // Run starts a broker that was killed, on the same port with the same data, and waits until it serves.
 func (s *Server) Run() error {
-	name := filepath.Join(s.dir, "server.log")
-	log, err := os.Create(name)
+	process, err := jvm.Start(s.command("kafka.Kafka", "server.properties"), filepath.Join(s.dir, "server.log"))
 	if err != nil {
 		return err
 	}
-	defer log.Close()
-	cmd := s.command("kafka.Kafka", "server.properties")
-	cmd.Stdout, cmd.Stderr = log, log
-	ended, err := servertest.Run(cmd)
-	if err != nil {
-		return err
-	}
-	s.process, s.ended = cmd.Process, ended
+	s.process = process
 	// The port accepts connections long before the broker answers, so the log tells when it is ready.
-	limit := time.After(5 * time.Minute)
-	for {
-		problem := ""
-		select {
-		case <-ended:
-			problem = "has ended"
-		case <-limit:
-			problem = "hasn't started within 5 minutes"
-		case <-time.After(100 * time.Millisecond):
-		}
-		text, _ := os.ReadFile(name)
-		if problem != "" {
-			s.Kill()
-			return fmt.Errorf("the broker %s:\n%s", problem, text[max(0, len(text)-8000):])
-		}
-		if strings.Contains(string(text), "Kafka Server started") {
-			return nil
-		}
-	}
+	return process.Await("Kafka Server started")
 }
 
 // Kill ends the broker as kill -9 does, and waits until it is gone.
 func (s *Server) Kill() {
 	if s.process != nil {
-		_ = s.process.Kill() // it may have ended already
-		<-s.ended
+		s.process.Kill()
 	}
 }
 
