@@ -9,18 +9,10 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/behind"
 	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/persistence"
 )
-
-// withoutBreakers returns the journal that was given to [persistence.WithBreaker], whose result hides all methods except
-// those of a Journal. A breaker changes neither the events nor where they are stored.
-func withoutBreakers(journal persistence.Journal) persistence.Journal {
-	if guarded, ok := journal.(interface{ JournalBehindBreaker() persistence.Journal }); ok {
-		return withoutBreakers(guarded.JournalBehindBreaker())
-	}
-	return journal
-}
 
 // hostedType is a type of persistent entities or sagas that the node hosts.
 type hostedType struct {
@@ -31,7 +23,7 @@ type hostedType struct {
 
 // journalID returns the id of a type's journal, or "" if the journal has none.
 func (n *Node) journalID(t hostedType) string {
-	journal := withoutBreakers(t.journal)
+	journal := behind.Breakers(t.journal)
 	if journal == nil {
 		journal = n.backend.Store
 	}
@@ -93,7 +85,7 @@ func (n *Node) reportMainJournal() {
 // journalToProject returns the journal for a projection of entities with the given journal of their own, or nil
 // for the node's store.
 func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
-	own = withoutBreakers(own)
+	own = behind.Breakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch v := reflect.ValueOf(own); {
 	case own == nil || v.Kind() == reflect.Pointer && v.IsNil(): // a node that doesn't host the entities needn't open it

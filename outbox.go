@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/behind"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/spread"
@@ -135,7 +136,7 @@ func (n *Node) journalOfSenders(t *entityType) (persistence.Journal, persistence
 	if t.journal == nil {
 		return n.backend.Store, n.backend.Store, nil
 	}
-	reader, ok := withoutBreakers(t.journal).(persistence.ReadJournal)
+	reader, ok := behind.Breakers(t.journal).(persistence.ReadJournal)
 	if !ok {
 		return nil, nil, errUnreadableJournal
 	}

@@ -21,7 +21,7 @@ type guarded struct {
 	breaker *breaker.Breaker
 }
 
-// JournalBehindBreaker is for package troupe, which reads and identifies the journal of a type of entities.
+// JournalBehindBreaker is for the parts of Troupe that need the optional methods of the journal.
 func (g guarded) JournalBehindBreaker() Journal { return g.Journal }
 
 // response is what a working store has answered: the result or a refusal.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/behind"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -22,7 +23,7 @@ const (
 // reports that all ids may have changed. So a few followers don't read all events of a busy kind.
 func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error) {
 	s, deadline := c.store, c.store.sys.Clock().Now().Add(changesWait)
-	journal, readable := behindBreakers(s.cfg.Journal).(ReadJournal)
+	journal, readable := behind.Breakers(s.cfg.Journal).(ReadJournal)
 	if !readable {
 		return states.Changes{All: true}, await.Sleep(ctx, s.sys, PollEvery)
 	}

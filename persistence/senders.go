@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/internal/base/behind"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/retention"
 )
@@ -63,7 +64,7 @@ func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) erro
 	if last == 0 {
 		return nil
 	}
-	reader, ok := behindBreakers(u.journal).(ReadJournal)
+	reader, ok := behind.Breakers(u.journal).(ReadJournal)
 	if !ok {
 		return errUndelivered
 	}
@@ -95,12 +96,4 @@ func (u undeclaredOutbox) done(ctx context.Context, reader ReadJournal) (Offset,
 		}
 	}
 	return reader.OffsetOf(ctx, outbox.StartID(u.kind), 1)
-}
-
-// behindBreakers returns the journal that was given to [WithBreaker].
-func behindBreakers(journal Journal) Journal {
-	if guarded, ok := journal.(interface{ JournalBehindBreaker() Journal }); ok {
-		return behindBreakers(guarded.JournalBehindBreaker())
-	}
-	return journal
 }

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"reflect"
 
+	"github.com/troupe-go/troupe/internal/base/behind"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -25,15 +26,13 @@ func (t *Type) Through(events persistence.EventReader) states.Reader {
 }
 
 func sameStore(a, b any) bool {
-	a, b = behindBreaker(a), behindBreaker(b)
-	return a != nil && reflect.ValueOf(a).Comparable() && a == b
-}
-
-func behindBreaker(store any) any {
-	if guarded, ok := store.(interface{ JournalBehindBreaker() persistence.Journal }); ok {
-		return guarded.JournalBehindBreaker()
+	if journal, ok := a.(persistence.Journal); ok {
+		a = behind.Breakers(journal)
 	}
-	return store
+	if journal, ok := b.(persistence.Journal); ok {
+		b = behind.Breakers(journal)
+	}
+	return a != nil && reflect.ValueOf(a).Comparable() && a == b
 }
 
 // replaced is a journal whose events come from another reader. A cursor calls no other methods.

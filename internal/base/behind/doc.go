@@ -1,0 +1,2 @@
+// Package behind finds the journal behind the circuit breakers of persistence.WithBreaker.
+package behind
