@@ -12,6 +12,9 @@
 //		persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return open(t) })
 //	}
 //
+// A check that needs an optional interface or mechanism that the store lacks is reported as skipped, with the reason: in a
+// subtest of a *testing.T, and in the log of any other testing.TB.
+//
 // # Duties
 //
 // The function that opens a store must return an empty store every time and register its own

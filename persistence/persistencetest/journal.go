@@ -3,8 +3,10 @@ package persistencetest
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math"
 	"math/rand/v2"
+	"sort"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +34,7 @@ var journalChecks = []check[persistence.Journal]{
 	{"ids that look alike are different ids", independentIDs},
 	{"arguments outside the contract are refused", invalidArguments},
 	{"the largest arguments of the contract are accepted", largest},
+	{"Append agrees with the journal's own CheckAppend", ownLimits},
 	{"an ended context ends the call and stores nothing", endedContext},
 	{"the journal keeps no slice of the caller", ownSlices},
 	{"a replay is independent of what happens meanwhile", interleavedReplay},
@@ -241,12 +244,57 @@ func largest(t testing.TB, j persistence.Journal) {
 	for range persistence.TagsMax {
 		e.Tags = append(e.Tags, strings.Repeat("t", persistence.NameMax))
 	}
-	if err := j.Append(context.Background(), id, epoch(1), []persistence.Event{e}); err != nil {
+	var refusals []string
+	if err := ownCheck(j, id, []persistence.Event{e}); err != nil {
+		refusals = append(refusals, "the largest event")
+	} else if err := j.Append(context.Background(), id, epoch(1), []persistence.Event{e}); err != nil {
 		t.Fatalf("append of the largest event: %v", err)
+	} else {
+		wantStored(t, j, id, []persistence.Event{e})
 	}
-	wantStored(t, j, id, []persistence.Event{e})
-	mustAppend(t, j, "many", epoch(1), 1, persistence.AppendMax)
-	wantSeqs(t, j, "many", 1, persistence.SeqMax, 1, persistence.AppendMax)
+	if err := ownCheck(j, "many", Events("many", epoch(1), 1, persistence.AppendMax)); err != nil {
+		refusals = append(refusals, "the longest append")
+	} else {
+		mustAppend(t, j, "many", epoch(1), 1, persistence.AppendMax)
+		wantSeqs(t, j, "many", 1, persistence.SeqMax, 1, persistence.AppendMax)
+	}
+	if len(refusals) > 0 {
+		skip(t, "the journal's CheckAppend refuses "+strings.Join(refusals, " and "))
+	}
+}
+
+// ownCheck applies the limits of a [persistence.AppendChecker]. Other journals have none.
+func ownCheck(j persistence.Journal, id string, events []persistence.Event) error {
+	if checker, ok := j.(persistence.AppendChecker); ok {
+		return checker.CheckAppend(id, events)
+	}
+	return nil
+}
+
+// ownLimits tries the appends on both sides of the limits of a [persistence.AppendChecker], with small and with large events.
+func ownLimits(t testing.TB, j persistence.Journal) {
+	if _, ok := j.(persistence.AppendChecker); !ok {
+		skip(t, "the journal isn't a persistence.AppendChecker")
+		return
+	}
+	for _, size := range []int{1, 64 << 10} {
+		id, payload := fmt.Sprint("limit|", size), bytes.Repeat([]byte{0xfe}, size)
+		events := Events(id, epoch(1), 1, uint64(min(persistence.AppendMax, persistence.AppendBytesMax/size)))
+		for i := range events {
+			events[i].Payload = payload
+		}
+		most := sort.Search(len(events), func(n int) bool { return ownCheck(j, id, events[:n+1]) != nil })
+		if most < len(events) {
+			what := fmt.Sprintf("%d events of %d bytes", most+1, size)
+			wantError(t, "CheckAppend of "+what, ownCheck(j, id, events[:most+1]), persistence.ErrInvalid)
+			wantError(t, "append of "+what+", which CheckAppend refuses", j.Append(context.Background(), id, epoch(1), events[:most+1]), persistence.ErrInvalid)
+			wantHighest(t, j, id, 0)
+		}
+		if err := j.Append(context.Background(), id, epoch(1), events[:most]); err != nil {
+			t.Fatalf("append of %d events of %d bytes, which CheckAppend accepts: %v", most, size, err)
+		}
+		wantStored(t, j, id, events[:most])
+	}
 }
 
 func endedContext(t testing.TB, j persistence.Journal) {

@@ -37,6 +37,16 @@ func run(t testing.TB, name string, f func(t testing.TB)) {
 	f(t)
 }
 
+// skip reports that a check doesn't apply to a store. The check must return afterwards: a t without subtests only gets
+// a line in its log, because skipping it would end the remaining checks too.
+func skip(t testing.TB, reason string) {
+	t.Helper()
+	if subtest, ok := t.(*testing.T); ok { // see run
+		subtest.Skip(reason)
+	}
+	t.Logf("skipped: %s", reason)
+}
+
 // base is the time of the kit's events.
 var base = time.Date(2026, 3, 1, 12, 0, 0, 123456789, time.UTC)
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,14 +47,91 @@ func TestKitCatchesBrokenSnapshotStores(t *testing.T) {
 	require.Contains(t, caught[0], `snapshot of "x" up to 13`)
 }
 
+// plain hides the optional interfaces and the bounded reads of a store.
+type plain struct{ persistence.Store }
+
+func (p plain) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
+	return p.Store.Events(withoutValues{ctx}, f, after)
+}
+
+type withoutValues struct{ context.Context }
+
+func (withoutValues) Value(any) any { return nil }
+
+func TestKitLogsWhatItSkipsAndGoesOn(t *testing.T) {
+	r := &recorder{TB: t}
+	persistencetest.Journal(r, func(testing.TB) persistence.Journal { return plain{persistence.NewMemory()} })
+	persistencetest.ReadJournal(r, func(testing.TB) persistencetest.ReadableJournal { return plain{persistence.NewMemory()} })
+	persistencetest.Snapshots(r, func(testing.TB) persistence.SnapshotStore {
+		return struct{ persistence.SnapshotStore }{persistence.NewMemory()}
+	})
+	require.Empty(t, r.failures)
+	skipped := slices.DeleteFunc(r.log, func(line string) bool { return !strings.HasPrefix(line, "skipped: ") })
+	missing := []string{"AppendChecker", "Submitter", "bounded reads", "bounded reads", "Notifier", "IDReader", "EventWriter"}
+	require.Len(t, skipped, len(missing))
+	for i, what := range missing {
+		require.Contains(t, skipped[i], what)
+	}
+}
+
+func TestKitSkipsOnlyTheSubtestsThatDoNotApply(t *testing.T) {
+	var subtests []testing.TB
+	persistencetest.ReadJournal(t, func(t testing.TB) persistencetest.ReadableJournal {
+		subtests = append(subtests, t)
+		return plain{persistence.NewMemory()}
+	})
+	require.Len(t, slices.DeleteFunc(subtests, func(t testing.TB) bool { return !t.Skipped() }), 4)
+}
+
+// limited is a journal whose CheckAppend and Append each accept some number of bytes.
+type limited struct {
+	persistence.Journal
+	checked, stored int
+}
+
+func atMost(limit int, events []persistence.Event) error {
+	for _, e := range events {
+		limit -= len(e.Payload)
+	}
+	if limit < 0 {
+		return fmt.Errorf("%w: too large", persistence.ErrInvalid)
+	}
+	return nil
+}
+
+func (j limited) CheckAppend(_ string, events []persistence.Event) error {
+	return atMost(j.checked, events)
+}
+
+func (j limited) Append(ctx context.Context, id string, e actor.Epoch, events []persistence.Event) error {
+	if err := atMost(j.stored, events); err != nil {
+		return err
+	}
+	return j.Journal.Append(ctx, id, e, events)
+}
+
+func TestKitHoldsAJournalToItsOwnLimits(t *testing.T) {
+	failures := func(checked, stored int) string {
+		return strings.Join(catch(func(t testing.TB) {
+			persistencetest.Journal(t, func(testing.TB) persistence.Journal { return limited{persistence.NewMemory(), checked, stored} })
+		}), "\n")
+	}
+	require.Empty(t, failures(256<<10, 256<<10))
+	require.Contains(t, failures(256<<10, 512<<10), "which CheckAppend refuses")
+	require.Contains(t, failures(512<<10, 256<<10), "which CheckAppend accepts")
+}
+
 // recorder is a testing.TB that notes failures instead of failing.
 type recorder struct {
 	testing.TB
-	failures []string
+	failures, log []string
 }
 
-func (r *recorder) Helper()             {}
-func (r *recorder) Logf(string, ...any) {}
+func (r *recorder) Helper() {}
+func (r *recorder) Logf(format string, args ...any) {
+	r.log = append(r.log, fmt.Sprintf(format, args...))
+}
+
 func (r *recorder) Errorf(format string, args ...any) {
 	r.failures = append(r.failures, fmt.Sprintf(format, args...))
 }

@@ -89,6 +89,7 @@ func commitOrder(t testing.TB, j ReadableJournal) {
 func listed(t testing.TB, j ReadableJournal) {
 	reader, ok := j.(persistence.IDReader)
 	if !ok {
+		skip(t, "the journal isn't a persistence.IDReader")
 		return
 	}
 	for _, id := range []string{"b/2", "b/10", "a", "b", "c", "B/1", "b%1"} {
@@ -242,6 +243,7 @@ func offsetAhead(t testing.TB, j ReadableJournal) {
 func notified(t testing.TB, j ReadableJournal) {
 	n, ok := j.(persistence.Notifier)
 	if !ok {
+		skip(t, "the journal isn't a persistence.Notifier")
 		return
 	}
 	told := make(chan struct{}, 1000)

@@ -115,6 +115,7 @@ func claimAgainstWriter(t testing.TB, j persistence.Journal) {
 func submitted(t testing.TB, j persistence.Journal) {
 	s, ok := j.(persistence.Submitter)
 	if !ok {
+		skip(t, "the journal isn't a persistence.Submitter")
 		return
 	}
 	const ids, events = 20, 10

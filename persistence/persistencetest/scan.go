@@ -11,7 +11,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// The checks in this file apply only to journals that obey a scan.Scan: Troupe's own, and those that wrap them.
+// The checks in this file apply only to journals that obey a scan.Scan: those that use package storekit, Troupe's own, and
+// those that wrap them.
+
+const withoutScans = "the journal's Events doesn't carry out the bounded reads of package storekit"
 
 // scanAll reads in bounded steps from q.After to the end. ok is false if the journal doesn't obey the scan.
 func scanAll(t testing.TB, j persistence.ReadJournal, f persistence.Filter, q scan.Request) (all []persistence.Envelope, sum scan.Result, ok bool) {
@@ -65,6 +68,7 @@ func boundedReads(t testing.TB, j ReadableJournal) {
 		} {
 			got, sum, ok := scanAll(t, j, f, q)
 			if !ok {
+				skip(t, withoutScans)
 				return
 			}
 			want := slices.DeleteFunc(slices.Clone(stored), func(e persistence.Envelope) bool { return q.Skip || !f.Matches(e.Event) || e.Time.Before(q.Since) })
@@ -107,6 +111,7 @@ func reportedDeletions(t testing.TB, j ReadableJournal) {
 	} {
 		_, sum, ok := scanAll(t, j, c.f, scan.Request{After: scan.Offset(stored[c.after-1].Offset), Events: 2, Bytes: 1 << 20, Idle: true})
 		if !ok {
+			skip(t, withoutScans)
 			return
 		}
 		var got []string

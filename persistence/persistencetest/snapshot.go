@@ -175,7 +175,8 @@ func endedSnapshotContext(t testing.TB, s persistence.SnapshotStore) {
 func fencedSnapshot(t testing.TB, s persistence.SnapshotStore) {
 	j, ok := s.(persistence.EventWriter)
 	if !ok {
-		return // a store without a journal has no fence
+		skip(t, "the store isn't a persistence.EventWriter, so it has no fence")
+		return
 	}
 	mustAppend(t, j, "x", epoch(1), 1, 2)
 	mustSave(t, s, snapshot("x", 1))
