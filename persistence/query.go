@@ -145,6 +145,9 @@ var ErrOffsetAhead = errors.New("offset is ahead of the journal")
 
 // ReadJournal reads the events of many persistence ids in the order of their commits. Its
 // methods block until they are done or ctx ends, and are safe for concurrent use.
+//
+// An append gets a higher offset than every event whose existence the same store value has reported before: by an append,
+// a conflict, HighestSeq, Claim, Replay or Events. Durable messages rely on this order.
 type ReadJournal interface {
 	// Events yields the events that f selects and that come after an offset. It stops
 	// before any event that a transaction still under way could precede, so a reader that
