@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"reflect"
 	"slices"
@@ -89,7 +90,28 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	if err := w.id.check(len(w.batch.events)); err != nil {
 		return err
 	}
-	return CheckAppend(e.store.cfg.ID, w.batch.events)
+	if err := CheckAppend(e.store.cfg.ID, w.batch.events); err != nil || e.store.checker == nil {
+		return err
+	}
+	return e.checkWithJournal(w)
+}
+
+// outcomeMax is the longest stored outcome of a command. A reply's name has a byte or more, and its two lengths add at most two
+// bytes for each byte of the reply.
+const outcomeMax = IDMax + 3*binary.MaxVarintLen64 + 3*answersMax
+
+// outcomeFiller stands in for an outcome whose replies are still unknown.
+var outcomeFiller = make([]byte, outcomeMax)
+
+// checkWithJournal applies the journal's own limits. The replies of a remembered command are made after Evolve, when it is too
+// late to refuse the command, so they count with their greatest size.
+func (e *entity) checkWithJournal(w *write) error {
+	if w.id.Key != "" {
+		reserved := &w.batch.events[w.outcomeAt]
+		reserved.Payload = outcomeFiller
+		defer func() { reserved.Payload = nil }()
+	}
+	return e.store.checker.CheckAppend(e.store.cfg.ID, w.batch.events)
 }
 
 // noteExtent stores where the append ends; see outbox.AppendExtent.

@@ -88,7 +88,8 @@ type Submitter interface {
 }
 
 // AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of [CheckAppend]. An actor
-// refuses a command whose events fail the check, and goes on without a recovery.
+// refuses a command whose events fail the check, and goes on without a recovery. The replies of a remembered command
+// (see [Config].RememberCommands) count as about 13 KiB. A type that wraps such a journal must have the method too; [WithBreaker] needn't.
 type AppendChecker interface {
 	// CheckAppend returns an error that wraps [ErrInvalid] if Append would refuse these events whatever is stored.
 	// It does no I/O, and neither keeps nor changes the events.

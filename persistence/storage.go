@@ -19,6 +19,7 @@ type storage struct {
 	mixedCommands bool        // the type of the commands is an interface, so each command may be of a new type
 	hasSent       atomic.Bool // the one exception: set before the first durable message is stored, and before a recovery deletes
 	cfg           settings
+	checker       AppendChecker // the journal, also behind breakers; nil if it has no limits of its own
 	behaviour     typedBehaviour
 	hooks         any // the user's behaviour, for the optional interfaces that it may implement
 	sys           *actor.System
