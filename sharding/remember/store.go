@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/clustered/fit"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -196,7 +197,7 @@ func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, start
 	add(systemevent.EntitiesStopped, stopped)
 	sh.stale = true // unless all appends return nil
 	for first := true; first || len(events) > 0; first = false {
-		n := min(len(events), appendMax)
+		n := len(fit.Prefix(s.journal, idOf(id), events[:min(len(events), appendMax)]))
 		if err := s.journal.Append(ctx, idOf(id), sh.epoch, events[:n]); err != nil {
 			return failure("write", id, err)
 		}

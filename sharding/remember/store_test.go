@@ -26,6 +26,33 @@ func TestOverAJournalInMemory(t *testing.T) {
 	})
 }
 
+// single is a journal that takes one event in an append.
+type single struct{ persistence.Journal }
+
+func (single) CheckAppend(_ string, events []persistence.Event) error {
+	if len(events) > 1 {
+		return persistence.ErrInvalid
+	}
+	return nil
+}
+
+func (j single) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
+	if err := j.CheckAppend(id, events); err != nil {
+		return err
+	}
+	return j.Journal.Append(ctx, id, epoch, events)
+}
+
+func TestOverAJournalWithLimitsOfItsOwn(t *testing.T) {
+	journals := map[string]persistence.Journal{}
+	remembertest.Test(t, func(_ *testing.T, name string) sharding.EntityStore {
+		if journals[name] == nil {
+			journals[name] = single{persistence.NewMemory()}
+		}
+		return remember.New(journals[name])
+	})
+}
+
 func Example() {
 	store := remember.New(persistence.NewMemory()) // or one of persistence/sqlite
 	shard, epoch := sharding.ShardID{Sharding: "sensor", Shard: 7}, actor.Epoch{Cluster: 1, Node: 1, Count: 1}

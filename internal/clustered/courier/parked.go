@@ -85,7 +85,7 @@ func (q storedQueue) append(ctx context.Context, messages []*outbox.Posted) (cor
 			extent.Oldest = m.Time
 		}
 	}
-	err = q.store.append(ctx, q.id, extent.Last, payloads)
+	err = q.store.appendInParts(ctx, q.id, extent.Last, payloads)
 	extent.Last += uint64(len(payloads))
 	return extent, err
 }

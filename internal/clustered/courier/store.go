@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/fit"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/outbox"
@@ -41,12 +42,31 @@ func timed[R any](s store, work func(context.Context) (R, error)) func(context.C
 	}
 }
 
-// append stores payloads after the event last of a persistence id.
+// append stores payloads after the event last of a persistence id, all or none.
 func (s store) append(ctx context.Context, id string, last uint64, payloads [][]byte) error {
+	return s.appendEvents(ctx, id, s.events(last, payloads))
+}
+
+// appendInParts is append in as many steps as the journal's own limits need. After an error, the first payloads may be stored.
+func (s store) appendInParts(ctx context.Context, id string, last uint64, payloads [][]byte) error {
+	for events := s.events(last, payloads); ; {
+		part := fit.Prefix(s.cfg.Journal, id, events)
+		if err := s.appendEvents(ctx, id, part); err != nil || len(part) == len(events) {
+			return err
+		}
+		events = events[len(part):]
+	}
+}
+
+func (s store) events(last uint64, payloads [][]byte) []persistence.Event {
 	events, now := make([]persistence.Event, len(payloads)), s.sys.Clock().Now()
 	for i, payload := range payloads {
 		events[i] = persistence.Event{Seq: last + uint64(i) + 1, Name: persistence.HandledName, Time: now, Payload: payload}
 	}
+	return events
+}
+
+func (s store) appendEvents(ctx context.Context, id string, events []persistence.Event) error {
 	if err := s.cfg.Journal.Append(ctx, id, s.epoch, events); err != nil {
 		return fmt.Errorf("append to %q: %w", id, err)
 	}
