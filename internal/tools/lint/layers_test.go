@@ -134,6 +134,27 @@ func checkLayers(all []*source) []finding {
 	return out
 }
 
+// publicOnly are modules that show that a third party could write them: they use only Troupe's public API.
+var publicOnly = []string{"persistence/cassandra"}
+
+func checkPublicOnly(all []*source) []finding {
+	var out []finding
+	for _, s := range all {
+		at := slices.IndexFunc(publicOnly, func(dir string) bool { return within(s.dir(), dir) })
+		if s.isTest() || at < 0 {
+			continue
+		}
+		for _, spec := range s.ast.Imports {
+			p, _ := strconv.Unquote(spec.Path.Value)
+			dir, ours := strings.CutPrefix(p, module+"/")
+			if ours && !within(dir, publicOnly[at]) && slices.Contains(strings.Split(dir, "/"), "internal") {
+				out = append(out, s.found(spec, "%s imports %s: use only public packages, and export what a store needs in persistence/storekit", publicOnly[at], dir))
+			}
+		}
+	}
+	return out
+}
+
 // pure packages contain only values and functions. They get everything else as an argument.
 func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||

@@ -43,6 +43,18 @@ func requireFindings(t *testing.T, got []finding, want ...string) {
 	}
 }
 
+func TestPublicOnly(t *testing.T) {
+	check := func(path, imports string) []finding {
+		return checkPublicOnly([]*source{sourceOf(t, path, fmt.Sprintf("import _ %q", module+"/"+imports))})
+	}
+	requireFindings(t, check("persistence/cassandra/store.go", "persistence/internal/scan"), "use only public packages")
+	requireFindings(t, check("persistence/cassandra/internal/core/log.go", "internal/wire"), "use only public packages")
+	requireFindings(t, check("persistence/cassandra/store.go", "persistence/cassandra/internal/core"))
+	requireFindings(t, check("persistence/cassandra/store.go", "persistence/storekit"))
+	requireFindings(t, check("persistence/cassandra/store_test.go", "internal/testing/drivertest"))
+	requireFindings(t, check("persistence/postgres/store.go", "persistence/internal/scan"))
+}
+
 func TestLayers(t *testing.T) {
 	for _, c := range []struct {
 		title, path, imports string

@@ -24,6 +24,7 @@ func TestTree(t *testing.T) {
 	}{
 		{"imports go down", checkLayers(all)},
 		{"pure packages stay pure", checkPure(all)},
+		{"public API only", checkPublicOnly(all)},
 		{"few foreign modules", checkForeign(all)},
 		{"the world is injected", checkCalls(all, injected)},
 		{"no order from maps", checkOrder(all)},
