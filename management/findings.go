@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/management/internal/health"
@@ -96,7 +97,9 @@ func (h doctorHandler) examineOnce() error {
 					return
 				}
 				for _, f := range examine(context.Background(), h.cl, h.accepted).findings {
-					sys.Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
+					if f.Rule != diagnoses.RuleLosesData && f.Rule != diagnoses.RuleSettings { // logged when they are found
+						sys.Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
+					}
 				}
 			})
 		})

@@ -27,4 +27,4 @@ package doctor
 
 // Read finding.go, facts.go, monitor.go, probes.go, blocked.go, stuck.go, backlogs.go, bottlenecks.go, failures.go,
 // certificates.go, causes.go, rules_node.go,
-// rules_work.go, rules_outbox.go, rules_downing.go, rules_members.go, rules_network.go, rules_process.go.
+// rules_work.go, rules_outbox.go, rules_downing.go, rules_members.go, rules_network.go, rules_store.go, rules_process.go.

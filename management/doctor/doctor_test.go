@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -108,6 +109,11 @@ var violations = map[string]func(f *facts){
 	"proof-declined": withLifeline(lifeline.Declined),
 	"large-messages": func(f *facts) { f.remote.MemoryMax = 500 << 20 },
 	"buffers":        func(f *facts) { f.config.Remote.BufferMax = 400 << 20 },
+
+	"store-loses-data": func(f *facts) {
+		f.diagnoses = []diagnoses.Finding{{Rule: diagnoses.RuleLosesData, Problem: "one replica"}}
+	},
+	"store-settings": func(f *facts) { f.diagnoses = []diagnoses.Finding{{Rule: diagnoses.RuleSettings, Problem: "slow"}} },
 
 	"threads":           func(f *facts) { f.process.threads = 64 },
 	"cpu-quota":         func(f *facts) { f.process.processors, f.process.threads = 0.2, 1 },

@@ -22,6 +22,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/dbusage"
@@ -53,6 +54,7 @@ type facts struct {
 	lifelines        []lifeline.Report // none without ProofOfDeath
 	certificates     []certificate.Expiry
 	database         dbusage.Usage
+	diagnoses        []diagnoses.Finding
 	process          process
 	work             work
 	leaveTimeout     time.Duration // how long this node waits for the others when it leaves
@@ -110,7 +112,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
 		self:         cl.Self(), status: view.SelfMember().Status, members: view.Members(), unreachable: view.Unreachable(),
 		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: dbusage.Latest(sys),
-		work: work{roles: map[string]string{}, outboxes: courier.Running(sys)},
+		diagnoses: diagnoses.Latest(sys), work: work{roles: map[string]string{}, outboxes: courier.Running(sys)},
 	}
 	f.work.projections = withoutCouriers(projection.Running(sys), f.work.outboxes)
 	if f.config.ProofOfDeath {

@@ -73,7 +73,7 @@ func (r rule) isSetting() bool {
 }
 
 func all() []rule {
-	return slices.Concat(nodeRules, workRules, outboxRules, downingRules, memberRules, networkRules, processRules)
+	return slices.Concat(nodeRules, workRules, outboxRules, downingRules, memberRules, networkRules, storeRules, processRules)
 }
 
 func examine(f *facts) []Finding {
@@ -83,7 +83,7 @@ func examine(f *facts) []Finding {
 		if problem == "" {
 			continue
 		}
-		found := Finding{Rule: r.name, Critical: r.critical, Problem: problem, Cure: r.fix + skipAdvice(r.name, f), Setting: r.isSetting()}
+		found := Finding{Rule: r.name, Critical: r.critical, Problem: problem, Cure: r.fix + skipAdvice(r.name, f) + storeAdvice(r.name, f), Setting: r.isSetting()}
 		if r.critical {
 			critical = append(critical, found)
 		} else {

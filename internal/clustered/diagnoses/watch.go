@@ -1,0 +1,103 @@
+package diagnoses
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// The doctor's rules for diagnoses with and without LosesData.
+const (
+	RuleLosesData = "store-loses-data"
+	RuleSettings  = "store-settings"
+)
+
+const (
+	// interval is the pause between two calls of a store, and timeout the limit of a call.
+	interval, timeout = time.Minute, 30 * time.Second
+	// diagnosesMax limits the diagnoses of a store, and textMax the characters of a problem and of its advice.
+	diagnosesMax, textMax = 32, 1000
+)
+
+// Finding is a diagnosis in the doctor's terms.
+type Finding struct{ Rule, Code, Problem, Advice string }
+
+// watcher follows one store.
+type watcher struct {
+	sys      *actor.System
+	name     string
+	store    persistence.Diagnoser
+	accepted []string
+	latest   atomic.Pointer[[]Finding]
+}
+
+// Watch asks a store now and then once a minute, in the background, until ctx ends. name describes the store to operators, and
+// differs for each store of a system. Findings of the accepted rules aren't logged.
+func Watch(ctx context.Context, sys *actor.System, name string, store persistence.Diagnoser, accepted []string) error {
+	w := &watcher{sys: sys, name: name, store: store, accepted: accepted}
+	w.latest.Store(new([]Finding))
+	if err := started.Put(sys, name, w); err != nil {
+		return err
+	}
+	sys.Executor().Go(func() { w.run(ctx) })
+	return nil
+}
+
+// Latest returns the current findings of all stores. It doesn't block.
+func Latest(sys *actor.System) (all []Finding) {
+	for _, w := range started.All[*watcher](sys) {
+		all = append(all, *w.latest.Load()...)
+	}
+	return all
+}
+
+// run keeps the findings after a failed call, because an outage corrects no setting.
+func (w *watcher) run(ctx context.Context) {
+	for failing := false; ; {
+		found, err := w.ask(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil:
+			w.update(found)
+		case !failing:
+			w.sys.Log().Warn().Err(err).Msg("can't check the database's settings for " + w.name + "; the node keeps trying")
+		}
+		failing = err != nil
+		if await.Sleep(ctx, w.sys, interval) != nil {
+			return
+		}
+	}
+}
+
+func (w *watcher) ask(ctx context.Context) (_ []persistence.Diagnosis, err error) {
+	ctx, cancel := await.Limit(ctx, w.sys, timeout)
+	defer cancel()
+	defer contain.PanicAs(&err)
+	return w.store.Diagnose(ctx)
+}
+
+func (w *watcher) update(found []persistence.Diagnosis) {
+	before := *w.latest.Load()
+	var now []Finding
+	for _, d := range found[:min(len(found), diagnosesMax)] {
+		f := Finding{RuleSettings, d.Code, fmt.Sprintf("%s: %.*s", w.name, textMax, d.Problem), fmt.Sprintf("%.*s", textMax, d.Advice)}
+		if d.LosesData {
+			f.Rule = RuleLosesData
+		}
+		known := slices.ContainsFunc(before, func(b Finding) bool { return b.Rule == f.Rule && b.Code == f.Code })
+		if !known && !slices.Contains(w.accepted, f.Rule) {
+			w.sys.Log().Warn().Str("rule", f.Rule).Str("code", f.Code).Str("cure", f.Advice).Msg(f.Problem)
+		}
+		now = append(now, f)
+	}
+	w.latest.Store(&now)
+}

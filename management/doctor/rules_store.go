@@ -1,0 +1,36 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
+)
+
+// storeRules report what the stores say about the settings of their databases; see persistence.Diagnoser.
+var storeRules = []rule{storeRule(diagnoses.RuleLosesData, true), storeRule(diagnoses.RuleSettings, false)}
+
+func storeRule(name string, critical bool) rule {
+	return rule{name, critical, "correct the database's settings", func(f *facts) string {
+		return f.diagnosed(name, func(d diagnoses.Finding) string { return d.Problem })
+	}}
+}
+
+// storeAdvice returns what the stores add to the fix of a rule.
+func storeAdvice(rule string, f *facts) string {
+	if advice := f.diagnosed(rule, func(d diagnoses.Finding) string { return d.Advice }); advice != "" {
+		return ": " + advice
+	}
+	return ""
+}
+
+// diagnosed joins the different texts of a rule's diagnoses.
+func (f *facts) diagnosed(rule string, textOf func(diagnoses.Finding) string) string {
+	var texts []string
+	for _, d := range f.diagnoses {
+		if text := textOf(d); d.Rule == rule && text != "" && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	return strings.Join(texts, "; ")
+}
