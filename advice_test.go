@@ -51,6 +51,7 @@ func TestFollowingTheAdviceOfErrorsLeadsToAWorkingReminder(t *testing.T) {
 		_, err := actor.Ask(t.Context(), start(t), windUp{})
 		require.ErrorIs(t, err, persistence.ErrInvalid)
 		require.ErrorContains(t, err, "the effect changes a reminder; call troupe.Reminders with the entities' name before troupe.EventSourced")
+		require.ErrorContains(t, err, "pass -sql")
 	})
 	synctest.Test(t, func(t *testing.T) {
 		_, err := actor.Ask(t.Context(), start(t, remind), timeIsUp{})

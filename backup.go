@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -41,7 +42,10 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 	}
 	copier, ok := driver.(backupDriver)
 	if !ok {
-		return fmt.Errorf("-backup: the driver %T makes no backups; use the database's own tool, such as pg_dump", driver)
+		return fmt.Errorf("-backup: the driver %T makes no backups; use the database's own tool, such as pg_dump for PostgreSQL", driver)
+	}
+	if url := setting.Trim(asked.settings.Store.SQL); url != "" && url != None && !asked.backupIncomplete {
+		return errors.New("-backup doesn't copy the database of -sql; use that database's own tool, and pass -backup-incomplete")
 	}
 	if signals { // so that an interrupted backup removes its partial copy
 		var release func()

@@ -53,6 +53,6 @@
 // A service that has its own main function, flags, signals and HTTP server calls [Start], [Node.Adopt] and [Node.Stop].
 package troupe
 
-// Reading order: run.go, start.go, discovery.go, settings.go, sources.go, flags.go, storage.go, stamp.go, backup.go, node.go, messages.go; the components in
+// Reading order: run.go, start.go, discovery.go, settings.go, sources.go, flags.go, storage.go, sql.go, stamp.go, backup.go, node.go, messages.go; the components in
 // leases.go, entities.go, journal.go, outbox.go, reader.go, singleton.go, workers.go, projection.go, projection_states.go, feed.go, saga.go, topic.go;
 // http.go, adopt.go, status.go.

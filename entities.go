@@ -389,7 +389,8 @@ func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
 // of [EventSourced] entities can then set them with [persistence.Effect.Remind]. Call Reminders
 // before the function that starts the entities. message makes the message that an entity gets; it
 // may be nil if a [reminder.Delivery] is an M. The reminders take the role of their entities, unless the
-// config has a Role. Call Reminders on all nodes of that role, which need a store.
+// config has a Role. Call Reminders on all nodes of that role, which need a store. A store without SQL
+// may also need [StoreSettings].SQL.
 func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M, cfg ...reminder.Config[M]) (*reminder.Service[M], error) {
 	c, err := admit(n, cfg)
 	if c.Store == nil {
@@ -403,7 +404,7 @@ func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M,
 	case t != nil:
 		err = errors.New("the entities have started: call Reminders before the function that starts them")
 	case c.Store == nil:
-		err = errStoreRequired
+		err = n.errNoReminders()
 	default:
 		err = checkName(name, c.Name)
 	}

@@ -71,7 +71,8 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	}
 	c := &s.Cluster
 	flags.String("config", "", "YAML `file` with settings; variables and flags win over it")
-	text("data", &s.Store.URL, "`path` of a file, for nodes on one machine, or the URL of a database (default "+cmp.Or(s.Store.URL, name+".db")+")")
+	text("data", &s.Store.URL, "`path` of a file, for nodes on one machine, or the URL of a database (default "+withoutPassword(cmp.Or(s.Store.URL, name+".db"))+")")
+	text("sql", &s.Store.SQL, "`URL` of a SQL database for reminders, sagas and tables, if the database of -data has no SQL")
 	flags.Func("data-connections", "most `connections` of this node to PostgreSQL, at least 4 (default: the driver's limits)", s.setConnectionsMax)
 	flags.String("backup", "", "copy the SQLite files of -data into this new `directory` and exit; other nodes may run meanwhile")
 	flags.Bool("backup-incomplete", false, "with -backup: succeed even if a second SQLite journal can't be copied")
@@ -103,6 +104,14 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		return err
 	})
 	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
+}
+
+// withoutPassword returns a path or a URL as it is, unless it may contain a password.
+func withoutPassword(url string) string {
+	if strings.ContainsAny(url, "=@") {
+		return describeStore(url)
+	}
+	return url
 }
 
 func (s *Settings) setConnectionsMax(text string) error {

@@ -2,6 +2,7 @@ package troupe
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -46,8 +48,7 @@ func (n *Node) reportJournal(t hostedType) error {
 		return nil
 	}
 	// A joining node is compared with one member, which may not host the type. Sharding compares all hosts.
-	enforced := n.cluster.Config().Membership.Compatibility == membership.Enforce
-	if enforced {
+	if n.cluster.Config().Membership.Compatibility == membership.Enforce {
 		journalid.Set(n.System(), t.kind, id)
 	}
 	if t.journal == nil {
@@ -55,13 +56,35 @@ func (n *Node) reportJournal(t hostedType) error {
 	}
 	n.cluster.AddSetting(t.joinSetting(id))
 	declaration := cluster.Declaration{Kind: "entities", Name: t.kind} // release 0.5 compares only this declaration
-	settings := []membership.Setting{{Key: "Journal", Value: id}}
-	if enforced {
-		declaration.Must = settings
+	return declareShared(n.cluster, declaration, membership.Setting{Key: "Journal", Value: id})
+}
+
+// declareShared declares a setting on which nodes must agree, or only should if the cluster doesn't enforce compatibility.
+func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Setting) error {
+	if cl.Config().Membership.Compatibility == membership.Enforce {
+		d.Must = []membership.Setting{s}
 	} else {
-		declaration.Should = settings
+		d.Should = []membership.Setting{s}
 	}
-	return n.cluster.Declare(declaration)
+	return cl.Declare(d)
+}
+
+// watchDiagnoses has the node's store and the journals of its types checked for dangerous settings.
+func (n *Node) watchDiagnoses() error {
+	var watched []persistence.Diagnoser
+	watch := func(name string, journal persistence.Journal) error {
+		store, ok := behind.Breakers(journal).(persistence.Diagnoser)
+		if !ok || reflect.ValueOf(store).Comparable() && slices.Contains(watched, store) {
+			return nil
+		}
+		watched = append(watched, store)
+		return diagnoses.Watch(n.life, n.System(), name, store, n.settings.Management.Accepted)
+	}
+	err := watch("the node's store", n.backend.Store)
+	for _, t := range n.hosted {
+		err = errors.Join(err, watch(fmt.Sprintf("the journal of %q", t.kind), t.journal))
+	}
+	return err
 }
 
 // joinSettingsMax is how many of the 128 settings of a join reportMainJournal fills. The rest is for the cluster and the application.
@@ -87,8 +110,8 @@ func (n *Node) reportMainJournal() {
 func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
 	own = behind.Breakers(own)
 	readable, ok := own.(persistence.ReadJournal)
-	switch v := reflect.ValueOf(own); {
-	case own == nil || v.Kind() == reflect.Pointer && v.IsNil(): // a node that doesn't host the entities needn't open it
+	switch {
+	case isNil(own): // a node that doesn't host the entities needn't open it
 		return nil
 	case !ok: // it may wrap the node's store
 		n.Log().Warn("the projection reads the node's store, because the journal of its entities isn't a persistence.ReadJournal; "+

@@ -7,11 +7,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// leaseKeeper is a journal whose database also stores leases, as those of PostgreSQL, SQLite and the simulator do.
-type leaseKeeper interface{ Leases() lease.Store }
-
 var errNoLeases = errors.New("LeaseFailover: this node has no journal that stores leases, which every node of the role needs, also with ProxyOnly: " +
-	"give the node a store of PostgreSQL or SQLite without a wrapper, or set Sharding.Leases, or leave LeaseFailover out")
+	"give the node a store with leases, such as that of PostgreSQL or SQLite, without a wrapper, or set Sharding.Leases, or leave LeaseFailover out")
 
 // fillLeases completes the settings of a persistent type for LeaseFailover: by default, the leases are in the database
 // of the journal. A node without the role holds and reads no leases, so it needs no store.
@@ -22,7 +19,7 @@ func (n *Node) fillLeases(role string, journal persistence.Journal, failover *bo
 	if journal == nil {
 		journal = n.backend.Store
 	}
-	switch keeper, ok := journal.(leaseKeeper); {
+	switch keeper, ok := journal.(lease.StoreProvider); {
 	case ok:
 		*leases = keeper.Leases()
 	case n.HasRole(role):

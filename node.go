@@ -95,6 +95,9 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	if err := n.includeInBackups(); err != nil {
 		return nil, err
 	}
+	if err := n.watchDiagnoses(); err != nil {
+		return nil, err
+	}
 	for _, task := range n.tasks {
 		if err := n.schedule(task); err != nil {
 			return nil, err
@@ -120,12 +123,17 @@ func (n *Node) Settings() *Settings { return n.settings }
 func (n *Node) Backend() Backend { return n.backend }
 
 // DB returns the database for the application's tables, or an error if the node has none. In
-// PostgreSQL it is the database of the journal; with SQLite it is a second file.
+// PostgreSQL it is the database of the journal; with SQLite it is a second file. Beside a store without SQL, it is the
+// database of [StoreSettings].SQL.
 func (n *Node) DB() (*sql.DB, error) {
-	if n.backend.DB == nil {
-		return nil, errors.New("the node has no SQL database: set Options.Drivers and -data, or in a test troupetest.Config.Driver")
+	const inTest = ", or in a test set troupetest.Config.Driver"
+	switch {
+	case n.backend.DB != nil:
+		return n.backend.DB, nil
+	case n.backend.Store != nil:
+		return nil, errors.New("the node has no SQL database: " + sqlAdvice + inTest)
 	}
-	return n.backend.DB, nil
+	return nil, errors.New("the node has no SQL database: set Options.Drivers and -data or -sql" + inTest)
 }
 
 // HasRole reports whether the node has a role. Every node has the role "".
@@ -262,3 +270,11 @@ var (
 	errStoreRequired = errors.New("the node has no store: set Options.Drivers and -data")
 	errNoStore       = fmt.Errorf("%w, or set a Role that this node doesn't have", errStoreRequired)
 )
+
+// errNoReminders says why the node's backend has no reminders.
+func (n *Node) errNoReminders() error {
+	if n.backend.Store == nil {
+		return errStoreRequired
+	}
+	return errors.New("the node's store keeps no reminders, so they need a SQL database: " + sqlAdvice)
+}

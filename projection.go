@@ -44,8 +44,10 @@ func (n *Node) atLeastOnce(handle func(ctx context.Context, events []projection.
 	switch {
 	case handle == nil:
 		return nil, errNoHandler
-	case n.backend.Offsets == nil:
+	case n.backend.Offsets == nil && n.backend.Store == nil:
 		return nil, errNoStore
+	case n.backend.Offsets == nil:
+		return nil, errors.New("the node's store keeps no progress of projections, so that needs a SQL database: " + sqlAdvice)
 	}
 	return projection.AtLeastOnce(n.backend.Offsets, handle), nil
 }

@@ -14,7 +14,7 @@ import (
 // Saga starts a type of sagas with states S; see package saga. The name must never change. In the
 // config, leave Name and Steps empty; Journal and Reminders default to the node's stores. The section
 // of [Settings].EntityTypes for the sagas is "saga-" and the name. Saga needs a store on every node that
-// calls it.
+// calls it. Sagas set reminders, so a store without SQL may also need [StoreSettings].SQL.
 func Saga[S any](n *Node, name string, steps []saga.Step[S], cfg ...saga.Config[S]) (*saga.Sagas[S], error) {
 	c, err := admit(n, cfg)
 	if err == nil {
@@ -42,8 +42,11 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	if *reminders == nil {
 		*reminders = n.backend.Reminders
 	}
-	if *journal == nil || *reminders == nil {
+	switch {
+	case *journal == nil:
 		return errStoreRequired
+	case *reminders == nil:
+		return n.errNoReminders()
 	}
 	// Sagas are remembered entities, so they must take no settings of passivation from the file.
 	entities := *given

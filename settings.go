@@ -36,7 +36,7 @@ type Configurable interface{ nodeSettings() *Settings }
 
 func (s *Settings) nodeSettings() *Settings { return s }
 
-// None turns off Store.URL, Store.Owner, HTTP.Listen or Management.Listen in [Settings].
+// None turns off Store.URL, Store.SQL, Store.Owner, HTTP.Listen or Management.Listen in [Settings].
 const None = "none"
 
 // StoreSettings say which store a node opens.
@@ -46,7 +46,12 @@ type StoreSettings struct {
 	// the service's name with ".db", or no store if there is no driver. A node
 	// with [None] has no store, and can only send to the persistent entities of other roles.
 	URL string
-	// Schema is the schema in PostgreSQL. Default "troupe". Clusters that share a database need a
+	// SQL names a SQL database beside a store that has no SQL, in the same way as URL. It has [Node.DB] and the progress of each
+	// [SQLProjection]. It also has the reminders and the progress of other projections, unless the store keeps those itself. All nodes that
+	// set SQL must name the same database, which must be available when they start. A node whose store has SQL refuses the setting.
+	// Default: none, so that a component that needs SQL refuses to start.
+	SQL string
+	// Schema is the schema of a journal in PostgreSQL. Default "troupe". Clusters that share a database need a
 	// schema each.
 	Schema string
 	// Owner identifies the cluster. A node with another owner can't open the store. Default: the

@@ -53,7 +53,7 @@ func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Dri
 	if url == "" && len(drivers) > 0 {
 		url = defaultStore(name, drivers)
 	}
-	applies := url == "" || postgresURL.MatchString(url)
+	applies := url == "" || postgresURL.MatchString(url) || postgresURL.MatchString(setting.Trim(s.SQL))
 	if applies && s.ConnectionsMax != 0 && s.ConnectionsMax < connectionsMin {
 		return fmt.Errorf("store.connectionsMax is %d: PostgreSQL needs at least %d, or 0 for the default", s.ConnectionsMax, connectionsMin)
 	}

@@ -36,6 +36,9 @@ func (st *storage) watch(n *Node) error {
 	if st.store == nil {
 		return nil
 	}
+	if err := st.separate.declare(n.cluster); err != nil {
+		return err
+	}
 	n.cluster.ReadyWhen("store", st.store.Err)
 	sys := n.System()
 	pid, err := sys.Internal().Spawn("store-watcher", func() actor.Actor { return &storeWatcher{storage: st, node: n} })

@@ -3,12 +3,12 @@ package troupe
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,8 +29,8 @@ const journalSetting = "troupe.journal"
 // storage is the database of a process. Its store is nil if the node has none.
 type storage struct {
 	store       persistence.DurableStore
-	db          *sql.DB // for the application
-	runtimeDB   *sql.DB // for reminders and offsets; nil: they use db
+	pools       pools // of the store's driver, or else of separate
+	separate    separateSQL
 	driver, url string
 	journalKey  string // of the cluster setting that has the journal's id
 	stamp       uint64 // of the newest cluster that the journal had seen when it was opened
@@ -49,11 +49,17 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 		URL: cmp.Or(url, defaultStore(name, drivers)), Schema: setting.Trim(s.Store.Schema), Owner: s.owner(name), TakeOverFrom: setting.Trim(s.Store.TakeOverFrom),
 		ConnectionsMax: s.Store.ConnectionsMax,
 	}
-	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(at.URL) })
+	driver, err := driverFor(at.URL, "-data", drivers)
+	return driver, at, err
+}
+
+// driverFor returns the first driver that accepts the URL of a flag.
+func driverFor(url, flag string, drivers []persistence.Driver) (persistence.Driver, error) {
+	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(url) })
 	if i < 0 {
-		return nil, at, errNoDriver(at.URL, drivers)
+		return nil, errNoDriver(url, flag, drivers)
 	}
-	return drivers[i], at, nil
+	return drivers[i], nil
 }
 
 // defaultStore returns the URL of a node whose settings have none.
@@ -71,50 +77,45 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 	if err != nil {
 		return nil, err
 	}
-	if driver == nil {
-		return &storage{}, nil
+	st := &storage{}
+	if st.separate, err = locateSQL(s.Store, drivers); err != nil {
+		return nil, err
 	}
-	st := &storage{driver: fmt.Sprintf("%T", driver), url: at.URL, exclusive: at.Owner != "" && s.Cluster.Zone == ""}
-	at.OnChange = st.logChange
-	if st.store, err = driver.OpenStore(ctx, at); err != nil {
-		return nil, explainOwner(err)
+	if driver != nil {
+		st.exclusive = at.Owner != "" && s.Cluster.Zone == ""
+		err = st.openStore(ctx, driver, at)
 	}
-	at.Journal = st.store
-	if st.stamp, err = st.store.Stamp(ctx); err == nil {
-		err = st.openTables(driver, at)
+	switch {
+	case err != nil || st.separate.driver == nil:
+	case st.pools.application != nil:
+		err = fmt.Errorf("-sql is for a store without SQL, but the driver %s keeps reminders and tables in the database of -data: leave -sql out", st.driver)
+	default:
+		st.pools, err = st.separate.open(ctx, st.store)
 	}
 	if err != nil {
-		return nil, errors.Join(err, st.store.Close())
+		return nil, errors.Join(err, st.close())
 	}
 	return st, nil
 }
 
-// runtimeDriver is a driver that keeps Troupe's tables out of the way of the application's queries and transactions.
-type runtimeDriver interface {
-	OpenRuntimeDB(at persistence.Location) (*sql.DB, error)
-}
-
-func (st *storage) openTables(driver persistence.Driver, at persistence.Location) (err error) {
-	if d, ok := driver.(runtimeDriver); ok {
-		if st.runtimeDB, err = d.OpenRuntimeDB(at); err != nil {
-			return err
-		}
+// openStore opens the store, and the pools of its driver. The caller closes the storage, also after an error.
+func (st *storage) openStore(ctx context.Context, driver persistence.Driver, at persistence.Location) error {
+	st.driver, st.url = fmt.Sprintf("%T", driver), at.URL
+	at.OnChange = st.logChange
+	store, err := driver.OpenStore(ctx, at)
+	if err != nil {
+		return explainOwner(err)
 	}
-	if st.db, err = driver.OpenDB(at); err != nil {
-		return errors.Join(err, st.closeRuntimeDB())
+	st.store, at.Journal = store, store
+	if st.stamp, err = store.Stamp(ctx); err != nil {
+		return err
 	}
-	return nil
-}
-
-func (st *storage) closeRuntimeDB() error {
-	if st.runtimeDB == nil {
-		return nil
-	}
-	return st.runtimeDB.Close()
+	st.pools, err = openPools(driver, at)
+	return err
 }
 
 // errNoDriver quotes only the scheme of the URL, because the rest may contain a password.
-func errNoDriver(url string, drivers []persistence.Driver) error {
+func errNoDriver(url, flag string, drivers []persistence.Driver) error {
 	what := fmt.Sprintf("%.100q", url)
 	if scheme, _, found := strings.Cut(url, ":/"); found && !strings.ContainsAny(scheme, "=@: ") {
 		what = fmt.Sprintf("this URL with the scheme %.20q", scheme)
@@ -125,7 +126,7 @@ func errNoDriver(url string, drivers []persistence.Driver) error {
 	for _, d := range drivers {
 		names = append(names, fmt.Sprintf("%T", d))
 	}
-	return fmt.Errorf("no driver opens %s: correct -data, or add a driver to Options.Drivers, which has [%s]", what, strings.Join(names, ", "))
+	return fmt.Errorf("no driver opens %s: correct %s, or add a driver to Options.Drivers, which has [%s]", what, flag, strings.Join(names, ", "))
 }
 
 // plainURL matches a URL whose host and path can be told from its password, and captures the scheme and the two.
@@ -186,22 +187,68 @@ func (st *storage) configure(s *Settings, journalKey string) {
 	m := &s.Cluster.Membership
 	m.CreatedAfter = max(m.CreatedAfter, int64(min(st.stamp, math.MaxInt64)))
 	m.Settings = append(m.Settings, membership.Setting{Key: journalKey, Value: st.store.ID()})
+	st.separate.configure(m)
 }
 
 // backend returns the stores for the node that runs on sys.
 func (st *storage) backend(sys *actor.System) Backend {
-	if st.store == nil {
-		return Backend{}
-	}
 	st.sys.Store(sys)
-	sys.Log().Info().Str("driver", st.driver).Str("store", describeStore(st.url)).Str("id", st.store.ID()).Msg("the store is open")
-	db := cmp.Or(st.runtimeDB, st.db)
-	return Backend{Store: st.store, DB: st.db, Offsets: &projection.SQLOffsets{DB: db}, Reminders: &reminder.SQL{DB: db, Journal: st.store}}
+	st.logOpen(sys)
+	b := Backend{DB: st.pools.application}
+	if st.store == nil {
+		return b
+	}
+	b.Store = st.store
+	if db := st.pools.forRuntime(); db != nil {
+		b.Offsets, b.Reminders = &projection.SQLOffsets{DB: db}, &reminder.SQL{DB: db, Journal: st.store}
+	}
+	if b.DB == nil || st.separate.driver != nil {
+		st.preferStore(&b)
+	}
+	return b
+}
+
+// preferStore uses the offsets and reminders of a store without SQL. They take precedence over those in the database of -sql,
+// so that adding that flag restarts no projection and loses no reminder.
+func (st *storage) preferStore(b *Backend) {
+	if provider, ok := st.store.(projection.OffsetsProvider); ok {
+		if offsets := provider.Offsets(); !isNil(offsets) {
+			b.Offsets = offsets
+		}
+	}
+	if provider, ok := st.store.(reminder.StoreProvider); ok {
+		if reminders := provider.Reminders(); !isNil(reminders) {
+			b.Reminders = reminders
+		}
+	}
+}
+
+// isNil reports whether an interface is nil or has a nil pointer.
+func isNil(value any) bool {
+	v := reflect.ValueOf(value)
+	return value == nil || v.Kind() == reflect.Pointer && v.IsNil()
+}
+
+func (st *storage) logOpen(sys *actor.System) {
+	if st.store != nil {
+		sys.Log().Info().Str("driver", st.driver).Str("store", describeStore(st.url)).Str("id", st.store.ID()).Msg("the store is open")
+	}
+	separate := &st.separate
+	if separate.driver == nil {
+		return
+	}
+	database := describeStore(separate.at.URL)
+	sys.Log().Info().Str("driver", fmt.Sprintf("%T", separate.driver)).Str("database", database).Str("id", separate.id).Msg("the SQL database is open")
+	if separate.isNew && st.stamp > 0 {
+		sys.Log().Warn().Str("database", database).Msg("the journal has been in use, but never with this SQL database; " +
+			"if -sql has named another database before, the reminders and the tables of projections are still there")
+	}
 }
 
 func (st *storage) close() error {
+	err := st.pools.close()
 	if st.store == nil {
-		return nil
+		return err
 	}
-	return errors.Join(st.db.Close(), st.closeRuntimeDB(), st.store.Close())
+	return errors.Join(err, st.store.Close())
 }

@@ -59,7 +59,9 @@ type Driver interface {
 	// also has a method OpenRuntimeDB with this signature, a node calls that first, and uses its
 	// pool for reminders and for the progress of projections that have no transaction.
 	//
-	// A driver without SQL embeds [WithoutSQL], or returns neither a pool nor an error.
+	// A driver without SQL embeds [WithoutSQL], or returns neither a pool nor an error. Its store may then implement
+	// projection.OffsetsProvider and reminder.StoreProvider, and a node's flag -sql may name a SQL database of another
+	// driver. That driver's OpenStore isn't called.
 	OpenDB(at Location) (*sql.DB, error)
 }
 

@@ -145,7 +145,7 @@ func (r *reminderSet) adviceWithoutStore() string {
 	case r.store.cfg.SkipRecovery:
 		return "an entity with SkipRecovery can't know its reminders: leave SkipRecovery out"
 	}
-	return "call troupe.Reminders with the entities' name before troupe.EventSourced; " +
+	return "call troupe.Reminders with the entities' name before troupe.EventSourced, and pass -sql if the store has no SQL; " +
 		"if the program calls persistence.New itself, pass the result of reminder.Service.Of as Reminders"
 }
 

@@ -22,6 +22,13 @@ type Store interface {
 	Swap(ctx context.Context, name string, old, next Record) error
 }
 
+// StoreProvider is an optional interface of a journal whose database also stores leases. Package troupe uses that store for
+// persistent entities with LeaseFailover.
+type StoreProvider interface {
+	// Leases returns the leases in the journal's database. They can be used until the journal is closed.
+	Leases() Store
+}
+
 // Record is what a store keeps for one lease.
 type Record struct {
 	// Version counts the changes, including renewals. 0 means that there was none.

@@ -41,6 +41,13 @@ type Offsets interface {
 	Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error
 }
 
+// OffsetsProvider is an optional interface of a store whose driver has no SQL. A node keeps the progress of projections
+// without a transaction there, also if it has a SQL database beside the store.
+type OffsetsProvider interface {
+	// Offsets returns the progress in the store's database, which can be used until the store is closed. nil means none.
+	Offsets() Offsets
+}
+
 // Target is what a projection keeps up to date.
 type Target interface {
 	Offsets

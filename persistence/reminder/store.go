@@ -48,3 +48,10 @@ type Store interface {
 	// stored.
 	Update(ctx context.Context, kind string, changes []Change) error
 }
+
+// StoreProvider is an optional interface of a journal whose driver has no SQL. A node keeps the reminders of entities and
+// sagas there, also if it has a SQL database beside the journal.
+type StoreProvider interface {
+	// Reminders returns the reminders in the journal's database, which can be used until the journal is closed. nil means none.
+	Reminders() Store
+}

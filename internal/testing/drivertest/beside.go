@@ -1,0 +1,139 @@
+package drivertest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+	"github.com/troupe-go/troupe/persistence/reminder"
+)
+
+// beside is a service whose journal has no SQL.
+type beside struct {
+	t       *testing.T
+	drivers []persistence.Driver
+	handled atomic.Int64 // events, by the projection without a transaction
+	plain   actor.Ref[projection.Command]
+}
+
+func (b *beside) start(setup func(*troupe.Node) error, args ...string) (*troupe.Node, error) {
+	o := troupe.Options{
+		Drivers: b.drivers,
+		Args:    append([]string{"-data", "memory://", "-listen", "127.0.0.1:0", "-management", "none", "-log", "fatal"}, args...),
+	}
+	n, err := troupe.Start(b.t.Context(), "test", o, setup)
+	if err == nil {
+		b.t.Cleanup(func() { _ = n.Stop(context.Background()) }) // the checks see the result where it matters
+	}
+	return n, err
+}
+
+// run starts a node with the database at url, and stops the node after check.
+func (b *beside) run(url string, check func(n *node)) {
+	n := &node{}
+	_, err := b.start(func(node *troupe.Node) (err error) {
+		if err := n.setup(node); err != nil {
+			return err
+		}
+		b.plain, err = troupe.Projection(node, "plain", n.counters, func(_ context.Context, events []projection.Event) error {
+			b.handled.Add(int64(len(events)))
+			return nil
+		})
+		return err
+	}, "-sql", url)
+	require.NoError(b.t, err)
+	check(n)
+	require.NoError(b.t, n.Stop(b.t.Context()))
+}
+
+// add stores the event seq of a counter, and requires that both projections have handled each event once.
+func (b *beside) add(ctx context.Context, n *node, seq int) {
+	sum, err := actor.Ask(ctx, n.counters.Ref("a"), add{By: 1})
+	require.NoError(b.t, err)
+	require.Equal(b.t, seq, sum)
+	for _, p := range []actor.Ref[projection.Command]{n.table, b.plain} {
+		_, err = actor.Ask(ctx, p, projection.WaitFor{At: persistence.Position{ID: "counter/a", Seq: uint64(seq)}})
+		require.NoError(b.t, err)
+	}
+	var rows int
+	require.NoError(b.t, n.Backend().DB.QueryRow("SELECT count(*) FROM added").Scan(&rows))
+	require.Equal(b.t, seq, rows)
+	require.EqualValues(b.t, seq, b.handled.Load())
+}
+
+// BesideJournal checks a driver's database as that of the flag -sql. url and other are two databases that no such node has used.
+func BesideJournal(t *testing.T, driver persistence.Driver, url, other string) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	b := &beside{t: t, drivers: []persistence.Driver{MemoryDriver{Store: NewMemoryStore("beside")}, driver}}
+	b.run(url, func(n *node) {
+		b.add(ctx, n, 1)
+		require.NoError(t, n.reminders.Set(ctx, reminder.Reminder{Entity: "a", Name: "later", At: time.Now().Add(time.Hour)}))
+	})
+	b.run(url, func(n *node) {
+		b.add(ctx, n, 2)
+		require.NoError(t, n.reminders.Set(ctx, reminder.Reminder{Entity: "a", Name: "now", At: time.Now()}))
+		require.Eventually(t, func() bool {
+			left, err := n.reminders.List(ctx, "a")
+			return err == nil && len(left) == 1 && left[0].Name == "later"
+		}, time.Minute, 10*time.Millisecond, "the due reminder is delivered, and the other one has outlasted the restart")
+	})
+	b.checkJoins(url, other)
+
+	store := StoreWithOffsets{NewMemoryStore("with offsets"), &projection.Memory{}}
+	b.drivers[0] = MemoryDriver{Store: store}
+	n, err := b.start(nothing, "-sql", url)
+	require.NoError(t, err)
+	require.Same(t, store.Progress, n.Backend().Offsets, "adding -sql must restart no projection")
+	require.IsType(t, &reminder.SQL{}, n.Backend().Reminders)
+
+	n, err = b.start(nothing, "-data", troupe.None, "-sql", url)
+	require.NoError(t, err)
+	require.NoError(t, n.Backend().DB.QueryRow("SELECT count(*) FROM added").Scan(new(int)), "a node without a store reads the tables")
+}
+
+func nothing(*troupe.Node) error { return nil }
+
+// checkJoins lets nodes with the same database, with none and with another one join.
+func (b *beside) checkJoins(url, other string) {
+	t := b.t
+	join := func(args ...string) (*troupe.Node, error) {
+		n, err := b.start(nothing, args...)
+		require.NoError(t, err)
+		up := make(chan struct{})
+		n.Cluster().Up().Notify(func() { close(up) })
+		select {
+		case <-up:
+			return n, nil
+		case <-n.Context().Done():
+			return nil, errors.Join(errors.New("the node has ended"), n.Stop(t.Context()))
+		}
+	}
+	first, err := join("-sql", url)
+	require.NoError(t, err)
+	seed := first.Cluster().Self().Addr
+	_, err = join("-sql", other, "-seeds", seed)
+	require.ErrorIs(t, err, cluster.ErrIncompatible)
+	require.ErrorContains(t, err, "troupe.sql")
+	_, err = join("-sql", url, "-seeds", seed)
+	require.NoError(t, err)
+	without, err := join("-seeds", seed)
+	require.NoError(t, err, "a rolling update can add -sql")
+
+	stray, err := join("-sql", other, "-seeds", without.Cluster().Self().Addr)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		err := stray.Ready()
+		return err != nil && strings.Contains(err.Error(), "-sql")
+	}, time.Minute, 50*time.Millisecond, "a node with another database has joined through a member without one")
+}
