@@ -1,0 +1,111 @@
+package cassandra
+
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
+	"github.com/troupe-go/troupe/persistence/storekit"
+)
+
+const (
+	// claimCQL also voids this process's tickets, whose appends may be in doubt.
+	claimCQL = `UPDATE @history SET fence = ?, settled = ?, provisional = 0 WHERE id = ? IF fence <= ? AND settled < ?`
+	// fenceCQL is for a head that has voided those tickets already. Unlike claimCQL, it can't be outdated by a former owner's appends.
+	fenceCQL      = `UPDATE @history SET fence = ?, provisional = 0 WHERE id = ? IF fence <= ? AND settled >= ?`
+	removeHeadCQL = `DELETE highest, fence, settled, provisional FROM @history WHERE id = ? IF provisional = ? AND highest = 0`
+)
+
+// Claim implements [persistence.EventWriter].
+func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error) {
+	err = s.change(ctx, id, func() (err error) {
+		highest, err = s.claim(ctx, id, epoch)
+		return err
+	})
+	return highest, annotate("claim", err)
+}
+
+func (s *Store) claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
+	if err := s.journal.raiseStamp(ctx, epoch.Cluster); err != nil {
+		return 0, err
+	}
+	h, err := s.readHead(ctx, id)
+	now := s.announcer.now()
+	for range swapsMax {
+		if err == nil {
+			_, err = h.Claim(id, epoch)
+		}
+		if err != nil {
+			return 0, err
+		}
+		outcome, failure := s.db.Swap(ctx, claimOf(id, epoch, h, now))
+		switch {
+		case failure != nil:
+			return 0, cql.Harmless(ctx, failure)
+		case outcome != cql.Applied:
+			h, err = s.readHeadSerially(ctx, id)
+		case h.Exists:
+			h, err = s.readHead(ctx, id)
+			return h.Highest, err
+		default:
+			storekit.OnRelease(ctx, func() { s.release(release{id, now}) })
+			return 0, nil
+		}
+	}
+	return 0, errContended("the head of " + id)
+}
+
+func claimOf(id string, epoch actor.Epoch, h tickets.Head, now tickets.Time) cql.Statement {
+	fence, at := encodeEpoch(epoch), int64(now)
+	switch {
+	case !h.Exists:
+		return cql.New(createHeadCQL, fence, at, at, id)
+	case h.Settled < now:
+		return cql.New(claimCQL, fence, at, id, fence, at)
+	}
+	return cql.New(fenceCQL, fence, id, fence, at)
+}
+
+// confirm is an append without events: it checks that epoch still owns id, and raises the fence to a newer epoch.
+func (s *Store) confirm(ctx context.Context, id string, epoch actor.Epoch) error {
+	h, err := s.readHeadSerially(ctx, id)
+	if err == nil && h.Fence != epoch {
+		_, err = s.claim(ctx, id, epoch)
+	}
+	return err
+}
+
+const (
+	// releasesMax is how many heads may wait for their removal. Further heads stay, which costs only their space.
+	releasesMax = 1 << 14
+	releasers   = 4
+)
+
+// release is a claim that has created a head, and whose actor has stopped without storing anything.
+type release struct {
+	id    string
+	claim tickets.Time
+}
+
+func (s *Store) release(r release) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.closed {
+		return
+	}
+	select {
+	case s.releases <- r:
+	default:
+	}
+}
+
+// removeReleased removes heads until the store is closed. Whatever else has used a head since the claim has reset its column provisional.
+func (s *Store) removeReleased() {
+	ctx := context.Background() // Close ends the session
+	for r := range s.releases {
+		unlock, _ := s.locks.lock(ctx, r.id)
+		_, _ = s.db.Swap(ctx, cql.New(removeHeadCQL, r.id, int64(r.claim))) // after a failure the head stays
+		unlock()
+	}
+}

@@ -1,0 +1,34 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Driver is the [persistence.Driver] for Cassandra. It accepts the URLs of [Open]. It has no SQL, so a node needs a SQL database beside
+// the journal for reminders, sagas and SQL projections.
+type Driver struct {
+	persistence.WithoutSQL
+	// Config configures the stores that the driver opens.
+	Config Config
+}
+
+// Accepts implements [persistence.Driver].
+func (Driver) Accepts(url string) bool { return strings.HasPrefix(url, "cassandra://") }
+
+// OpenStore implements [persistence.Driver].
+func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persistence.DurableStore, error) {
+	cfg := d.Config
+	cfg.Owner, cfg.TakeOverFrom = cmp.Or(at.Owner, cfg.Owner), cmp.Or(at.TakeOverFrom, cfg.TakeOverFrom)
+	if at.OnChange != nil {
+		cfg.OnChange = at.OnChange
+	}
+	store, err := Open(ctx, at.URL, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return store, nil
+}

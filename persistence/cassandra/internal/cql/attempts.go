@@ -1,0 +1,135 @@
+package cql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	attemptsMax = 6
+	// firstShare is the part of the timeout that a first attempt gets. Each further attempt gets twice the time.
+	firstShare = 8
+	// allowanceMax limits the additional time of a large statement.
+	allowanceMax = 20 * time.Second
+)
+
+// allowance returns the additional time for statements: a second for each thousand statements, and for each MiB.
+func allowance(statements []Statement) time.Duration {
+	bytes := 0
+	for _, st := range statements {
+		for _, arg := range st.Args {
+			if b, ok := arg.([]byte); ok {
+				bytes += len(b)
+			}
+		}
+	}
+	return min(time.Duration(len(statements)+bytes>>10)*time.Millisecond, allowanceMax)
+}
+
+// attempt executes a statement until it succeeds. doubt says that a failed attempt may have reached a replica.
+func (s *Session) attempt(ctx context.Context, st gocql.Statement, extra time.Duration) (result *gocql.Iter, doubt bool, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, false, err
+	}
+	deadline, limit := time.Now().Add(s.timeout+extra), s.timeout/firstShare
+	backoff := actor.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
+	for attempts := 1; ; attempts++ {
+		limited, cancel := context.WithTimeout(ctx, min(limit+extra, time.Until(deadline)))
+		result = st.IterContext(limited)
+		cancel()
+		if err = errorOf(result); err == nil {
+			return result, doubt, nil
+		}
+		sent, temporary := classify(err)
+		doubt = doubt || sent
+		if !temporary || ctx.Err() != nil {
+			return nil, doubt, err
+		}
+		s.coordinators.avoid(result.Host())
+		delay := backoff.Delay(attempts-1, nil)
+		if attempts == attemptsMax || time.Until(deadline) <= delay || !sleep(ctx, delay) {
+			return nil, doubt, describe(err, result.Host())
+		}
+		limit *= 2
+	}
+}
+
+// errorOf returns the error of a result, without discarding its rows.
+func errorOf(result *gocql.Iter) error {
+	if result.NumRows() > 0 {
+		return nil
+	}
+	return result.Close()
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// classify reports whether a statement that has failed may have reached a replica, and whether another attempt may succeed. Even an
+// unavailable quorum leaves a conditional write in doubt, because the coordinator may notice it between two rounds.
+func classify(err error) (sent, temporary bool) {
+	if errors.Is(err, gocql.ErrNoConnections) || errors.Is(err, gocql.ErrNoStreams) {
+		return false, true
+	}
+	if errors.Is(err, gocql.ErrSessionClosed) {
+		return false, false
+	}
+	var refusal gocql.RequestError
+	if errors.As(err, &refusal) {
+		switch refusal.Code() {
+		case gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeConfig, gocql.ErrCodeAlreadyExists:
+			return false, false
+		case gocql.ErrCodeInvalid: // also the code of a commit that exceeds a limit of the server
+			return true, false
+		}
+	}
+	return true, true
+}
+
+func describe(err error, host *gocql.HostInfo) error {
+	switch {
+	case host == nil:
+		return err
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("the server %s doesn't answer in time", host.ConnectAddressAndPort())
+	}
+	return fmt.Errorf("the server %s: %w", host.ConnectAddressAndPort(), err)
+}
+
+// failure returns the error of a call; nil for nil.
+func failure(ctx context.Context, err error, doubt bool) error {
+	switch {
+	case err == nil:
+		return nil
+	case doubt:
+		return fmt.Errorf("%w: %v", persistence.ErrInDoubt, err)
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, gocql.ErrSessionClosed):
+		return persistence.ErrClosed
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%w: Cassandra doesn't answer in time", persistence.ErrUnavailable)
+	}
+	return fmt.Errorf("%w: %w", persistence.ErrUnavailable, err)
+}
+
+// Harmless returns the error of a conditional write that does no harm if it is applied after all. The result isn't in doubt.
+func Harmless(ctx context.Context, err error) error {
+	if !errors.Is(err, persistence.ErrInDoubt) {
+		return err
+	}
+	return failure(ctx, errors.New(err.Error()), false)
+}

@@ -1,0 +1,95 @@
+package cql
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+)
+
+// probeEvery is how often an avoided coordinator is tested, and how long the test may take.
+const probeEvery = time.Second
+
+// coordinators chooses the server that executes a statement. It prefers the replicas of the statement's partition, and
+// offers a server that has failed only after all others. The driver alone would need minutes to give up on a frozen server, and
+// never gives up on a server that is cut off from its peers.
+type coordinators struct {
+	gocql.HostSelectionPolicy
+	probe func(ctx context.Context, hostID string) error
+
+	avoided sync.Map // of host ids
+	count   atomic.Int32
+
+	mu      sync.Mutex // no probe starts after stop
+	ctx     context.Context
+	stop    context.CancelFunc
+	probing sync.WaitGroup
+}
+
+func newCoordinators(probe func(ctx context.Context, hostID string) error) *coordinators {
+	c := &coordinators{HostSelectionPolicy: gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy()), probe: probe}
+	c.ctx, c.stop = context.WithCancel(context.Background())
+	return c
+}
+
+// Pick implements gocql.HostSelectionPolicy.
+func (c *coordinators) Pick(st gocql.ExecutableStatement) gocql.NextHost {
+	next := c.HostSelectionPolicy.Pick(st)
+	if c.count.Load() == 0 {
+		return next
+	}
+	var preferred, avoided []gocql.SelectedHost
+	for host := next(); host != nil; host = next() {
+		if _, avoid := c.avoided.Load(host.Info().HostID()); avoid {
+			avoided = append(avoided, host)
+		} else {
+			preferred = append(preferred, host)
+		}
+	}
+	rand.Shuffle(len(avoided), func(i, j int) { avoided[i], avoided[j] = avoided[j], avoided[i] }) // all servers may have failed
+	rest := append(preferred, avoided...)
+	return func() (host gocql.SelectedHost) {
+		if len(rest) > 0 {
+			host, rest = rest[0], rest[1:]
+		}
+		return host
+	}
+}
+
+// avoid passes a server over until the server has answered a probe, or the driver has no connection to it. host may be nil.
+func (c *coordinators) avoid(host *gocql.HostInfo) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if host == nil || c.ctx.Err() != nil {
+		return
+	}
+	id := host.HostID()
+	if _, known := c.avoided.LoadOrStore(id, true); known {
+		return
+	}
+	c.count.Add(1)
+	c.probing.Go(func() {
+		for sleep(c.ctx, probeEvery) && !c.recovered(id) {
+		}
+		c.avoided.Delete(id)
+		c.count.Add(-1)
+	})
+}
+
+func (c *coordinators) recovered(hostID string) bool {
+	ctx, cancel := context.WithTimeout(c.ctx, probeEvery)
+	defer cancel()
+	err := c.probe(ctx, hostID)
+	return err == nil || errors.Is(err, gocql.ErrNoConnections)
+}
+
+func (c *coordinators) close() {
+	c.mu.Lock()
+	c.stop()
+	c.mu.Unlock()
+	c.probing.Wait()
+}

@@ -1,0 +1,16 @@
+// Package cql executes the statements of a Cassandra store, at the consistency levels QUORUM and SERIAL.
+//
+// # Guarantees
+//
+//   - A statement that fails for a temporary reason is repeated, on another coordinator if there is one. A coordinator that
+//     has failed gets no further statements while others work, until it answers again.
+//   - Every call ends within the session's timeout, plus an allowance for a large statement.
+//   - An error wraps persistence.ErrInDoubt if a conditional write may have been applied. Every other error is the context's
+//     error, or wraps persistence.ErrClosed or persistence.ErrUnavailable.
+//
+// # Duties
+//
+//   - Every statement must do no harm if it is executed twice, or long after its call has ended.
+package cql
+
+// Read session.go, attempts.go, coordinators.go.

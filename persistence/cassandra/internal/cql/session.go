@@ -1,0 +1,165 @@
+package cql
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+)
+
+// Statement is a CQL statement with its arguments. In the text, @ precedes the names of Troupe's tables; see [Qualify].
+type Statement struct {
+	Text string
+	Args []any
+}
+
+// New returns a statement.
+func New(text string, args ...any) Statement { return Statement{text, args} }
+
+// Qualify replaces each @ in a text with a keyspace and the prefix of Troupe's tables.
+func Qualify(text, keyspace string) string {
+	return strings.ReplaceAll(text, "@", `"`+keyspace+`".troupe_`)
+}
+
+// Unset is an argument that leaves its column unchanged. Unlike nil, it writes no tombstone.
+func Unset() any { return gocql.UnsetValue }
+
+// Session is a pool of connections to the servers of a cluster. It is safe for concurrent use.
+type Session struct {
+	driver       *gocql.Session
+	coordinators *coordinators
+	timeout      time.Duration
+	keyspace     string
+	qualified    sync.Map // of texts
+}
+
+// Connect opens a session whose calls take at most timeout. It replaces the policies and consistency levels of cluster. probe is a
+// statement that reads at a quorum, with which the session tests a coordinator that has failed.
+func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration, probe Statement) (*Session, error) {
+	s := &Session{timeout: timeout, keyspace: keyspace}
+	s.coordinators = newCoordinators(func(ctx context.Context, hostID string) error {
+		return s.query(probe).SetHostID(hostID).ExecContext(ctx)
+	})
+	cluster.PoolConfig.HostSelectionPolicy = s.coordinators
+	cluster.Consistency, cluster.SerialConsistency = gocql.Quorum, gocql.Serial
+	cluster.RetryPolicy, cluster.DefaultIdempotence = nil, false
+	cluster.Timeout, cluster.WriteTimeout = timeout+allowanceMax, timeout
+	driver, err := cluster.CreateSession()
+	if err != nil {
+		s.coordinators.close()
+		return nil, err
+	}
+	s.driver = driver
+	return s, nil
+}
+
+// Driver returns the driver's session, for what needs a particular server.
+func (s *Session) Driver() *gocql.Session { return s.driver }
+
+// Close closes the connections. Calls that are under way fail.
+func (s *Session) Close() {
+	s.coordinators.close()
+	s.driver.Close()
+}
+
+func (s *Session) query(st Statement) *gocql.Query {
+	return s.driver.Query(s.qualify(st.Text), st.Args...).PageSize(0)
+}
+
+func (s *Session) qualify(text string) string {
+	qualified, ok := s.qualified.Load(text)
+	if !ok {
+		qualified, _ = s.qualified.LoadOrStore(text, Qualify(text, s.keyspace))
+	}
+	return qualified.(string)
+}
+
+// Rows is the result of a query. It is in memory, so a query must limit its result.
+type Rows interface {
+	// Scan decodes the next row, and reports whether there was one. A null becomes the zero value.
+	Scan(dest ...any) bool
+}
+
+// Read executes a query, and calls scan once with the result.
+func (s *Session) Read(ctx context.Context, st Statement, scan func(Rows)) error {
+	return s.read(ctx, s.query(st), scan)
+}
+
+// ReadSerial is like Read, but first completes or excludes the conditional writes to the partition that are under way.
+func (s *Session) ReadSerial(ctx context.Context, st Statement, scan func(Rows)) error {
+	return s.read(ctx, s.query(st).Consistency(gocql.Serial), scan)
+}
+
+func (s *Session) read(ctx context.Context, q *gocql.Query, scan func(Rows)) error {
+	rows, _, err := s.attempt(ctx, q, 0)
+	if err != nil {
+		return failure(ctx, err, false)
+	}
+	scan(rows)
+	return failure(ctx, rows.Close(), false)
+}
+
+// Get reads the first row of a query into dest, and reports whether there is one.
+func (s *Session) Get(ctx context.Context, st Statement, dest ...any) (found bool, err error) {
+	err = s.Read(ctx, st, func(rows Rows) { found = rows.Scan(dest...) })
+	return found, err
+}
+
+// GetSerial is like Get, with the consistency of ReadSerial.
+func (s *Session) GetSerial(ctx context.Context, st Statement, dest ...any) (found bool, err error) {
+	err = s.ReadSerial(ctx, st, func(rows Rows) { found = rows.Scan(dest...) })
+	return found, err
+}
+
+// Write executes unconditional statements, atomically if they concern one partition. After an error they may still take effect.
+func (s *Session) Write(ctx context.Context, statements ...Statement) error {
+	_, _, err := s.attempt(ctx, s.combine(statements), allowance(statements))
+	return failure(ctx, err, false)
+}
+
+// Outcome is the result of a conditional write.
+type Outcome uint8
+
+// The outcomes.
+const (
+	// Applied: the conditions held.
+	Applied Outcome = iota + 1
+	// Refused: the conditions didn't hold, and nothing was written.
+	Refused
+	// RefusedInDoubt: the conditions didn't hold at the last attempt, but an earlier attempt may have been applied, or may still be.
+	RefusedInDoubt
+)
+
+// Swap executes statements on one partition atomically, if the conditions of all hold.
+func (s *Session) Swap(ctx context.Context, statements ...Statement) (Outcome, error) {
+	result, doubt, err := s.attempt(ctx, s.combine(statements), allowance(statements))
+	if err != nil {
+		return 0, failure(ctx, err, doubt)
+	}
+	var applied bool
+	dest := make([]any, max(len(result.Columns()), 1)) // nil skips a column
+	dest[0] = &applied
+	result.Scan(dest...)
+	switch err := result.Close(); {
+	case err != nil:
+		return 0, failure(ctx, err, true)
+	case applied:
+		return Applied, nil
+	case doubt:
+		return RefusedInDoubt, nil
+	}
+	return Refused, nil
+}
+
+func (s *Session) combine(statements []Statement) gocql.Statement {
+	if len(statements) == 1 {
+		return s.query(statements[0]).NoSkipMetadata() // the columns of a conditional write depend on its outcome
+	}
+	batch := s.driver.Batch(gocql.UnloggedBatch)
+	for _, st := range statements {
+		batch.Query(s.qualify(st.Text), st.Args...)
+	}
+	return batch
+}

@@ -1,0 +1,56 @@
+package cassandra
+
+import (
+	"context"
+	"sync"
+)
+
+// locks has a lock for each persistence id that is in use. The zero value is ready for use.
+type locks struct {
+	mu   sync.Mutex
+	used map[string]*idLock
+}
+
+type idLock struct {
+	held  chan struct{} // has a value while the lock is held
+	users int           // the holder and those who wait
+}
+
+// lock waits for the lock of id, behind all earlier callers.
+func (l *locks) lock(ctx context.Context, id string) (unlock func(), err error) {
+	one := l.use(id)
+	select {
+	case one.held <- struct{}{}:
+		return func() {
+			<-one.held
+			l.leave(id, one)
+		}, nil
+	case <-ctx.Done():
+		l.leave(id, one)
+		return nil, ctx.Err()
+	}
+}
+
+func (l *locks) use(id string) *idLock {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.used == nil {
+		l.used = map[string]*idLock{}
+	}
+	one := l.used[id]
+	if one == nil {
+		one = &idLock{held: make(chan struct{}, 1)}
+		l.used[id] = one
+	}
+	one.users++
+	return one
+}
+
+func (l *locks) leave(id string, one *idLock) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	one.users--
+	if one.users == 0 {
+		delete(l.used, id)
+	}
+}

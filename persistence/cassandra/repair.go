@@ -1,0 +1,64 @@
+package cassandra
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
+)
+
+const (
+	// setHeadCQL keeps settled, on which readers have relied. So even the zero head leaves a row.
+	setHeadCQL          = `UPDATE @history SET highest = ?, deleted = ?, fence = ?, deleted_commit = 0, deleted_index = 0 WHERE id = ? IF settled = ?`
+	deleteLaterCQL      = `DELETE FROM @history WHERE id = ? AND section IN (0, 1) AND seq > ?`
+	countedEventsAtOnce = 10_000
+)
+
+// SetHead implements [persistence.Repairer]. It needs [Config].Repair.
+func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) error {
+	if !s.cfg.Repair {
+		return fmt.Errorf("set head: %w: the journal isn't open for repairs; stop all nodes, and set Config.Repair", persistence.ErrInvalid)
+	}
+	return annotate("set head", s.change(ctx, id, func() error { return s.setHead(ctx, id, h) }))
+}
+
+func (s *Store) setHead(ctx context.Context, id string, next persistence.Head) error {
+	if err := s.journal.raiseStamp(ctx, next.Fence.Cluster); err != nil {
+		return err
+	}
+	err := s.swapUntilApplied(id, func() (cql.Outcome, error) {
+		h, err := s.settle(ctx, id, s.announcer.now())
+		if err != nil {
+			return 0, err
+		}
+		stored, err := s.countEvents(ctx, id, next.DeletedTo, min(next.Highest, h.Highest))
+		if err == nil {
+			err = next.CheckStored(id, stored)
+		}
+		if err != nil {
+			return 0, err
+		}
+		return s.db.Swap(ctx,
+			cql.New(setHeadCQL, int64(next.Highest), nullIfZero(next.DeletedTo), encodeEpoch(next.Fence), id, int64(h.Settled)),
+			cql.New(deleteEventsCQL, id, int64(next.DeletedTo)),
+			cql.New(deleteLaterCQL, id, int64(next.Highest)))
+	})
+	if err != nil || next.Highest == persistence.SeqMax {
+		return err
+	}
+	return s.deleteUploads(ctx, id, next.Highest+1, persistence.SeqMax)
+}
+
+// countEvents counts the stored events after one number and up to another. It may stop at a gap.
+func (s *Store) countEvents(ctx context.Context, id string, after, last uint64) (total uint64, err error) {
+	for after < last {
+		end := min(last, after+countedEventsAtOnce)
+		var count uint64
+		if _, err := s.db.Get(ctx, cql.New(countEventsCQL, id, int64(after+1), int64(end)), &count); err != nil || count == 0 {
+			return total, err
+		}
+		total, after = total+count, end
+	}
+	return total, nil
+}

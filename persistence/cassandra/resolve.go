@@ -1,0 +1,70 @@
+package cassandra
+
+import (
+	"context"
+	"sync"
+
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
+)
+
+// resolve answers the queries of a resolution until it has ended.
+func (s *Store) resolve(ctx context.Context, r *tickets.Resolution) error {
+	return s.resolveRun(ctx, []*tickets.Resolution{r})
+}
+
+// resolveRun resolves tickets of one id whose events follow each other. Their first queries are shared, and mostly suffice.
+func (s *Store) resolveRun(ctx context.Context, run []*tickets.Resolution) error {
+	id := run[0].Ticket.ID
+	events, err := s.readEvents(ctx, id, run[0].From, run[len(run)-1].To)
+	if err != nil {
+		return err
+	}
+	sharedHead := sync.OnceValues(func() (tickets.Head, error) { return s.readHead(ctx, id) })
+	for _, r := range run {
+		count := 0
+		for count < len(events) && events[count].Seq <= r.To {
+			count++
+		}
+		r.Step(tickets.Answer{Events: events[:count]})
+		events = events[count:]
+		if err := s.complete(ctx, r, sharedHead); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Store) complete(ctx context.Context, r *tickets.Resolution, sharedHead func() (tickets.Head, error)) (err error) {
+	for id := r.Ticket.ID; r.Next != tickets.Resolved; {
+		var a tickets.Answer
+		switch r.Next {
+		case tickets.ReadHead:
+			a.Head, err = sharedHead()
+		case tickets.Settle:
+			a.Head, err = s.settle(ctx, id, r.Ticket.Time())
+		case tickets.RereadHead:
+			a.Head, err = s.readHeadSerially(ctx, id)
+		default:
+			a.Events, err = s.readEvents(ctx, id, r.From, r.To)
+		}
+		if err != nil {
+			return err
+		}
+		r.Step(a)
+	}
+	return nil
+}
+
+// resolveAll resolves tickets, which are in the order of their offsets.
+func (s *Store) resolveAll(ctx context.Context, all []*tickets.Resolution) error {
+	var runs [][]*tickets.Resolution
+	latest := map[string]int{} // the index of each id's last run
+	for _, r := range all {
+		i, ok := latest[r.Ticket.ID]
+		if !ok || runs[i][len(runs[i])-1].To+1 != r.From {
+			i, runs = len(runs), append(runs, nil)
+		}
+		runs[i], latest[r.Ticket.ID] = append(runs[i], r), i
+	}
+	return forEach(ctx, len(runs), func(ctx context.Context, i int) error { return s.resolveRun(ctx, runs[i]) })
+}

@@ -1,0 +1,131 @@
+package cassandra
+
+import (
+	"context"
+	"slices"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
+)
+
+// A snapshot is in the partition of its id, so that the fence refuses it atomically. The row of a large snapshot has no payload; its columns
+// offset_commit and offset_index have the time and the log of an upload.
+const (
+	saveSnapshotCQL = `UPDATE @history SET provisional = 0, offset_commit = ?, offset_index = ?, epoch = ?, name = ?, time = ?, payload = ?, size = ?, checksum = ?
+		WHERE id = ? AND section = 1 AND seq = ?`
+	saveFencedCQL   = saveSnapshotCQL + ` IF fence <= ?`
+	saveHeadlessCQL = saveSnapshotCQL + ` IF fence = null`
+	loadSnapshotCQL = `SELECT seq, offset_commit, offset_index, epoch, name, time, payload, size, checksum FROM @history
+		WHERE id = ? AND section = 1 AND seq <= ? ORDER BY section DESC, seq DESC LIMIT 1`
+	deleteSnapshotsCQL = `DELETE FROM @history WHERE id = ? AND section = 1 AND seq >= ? AND seq <= ?`
+	// alwaysCQL makes a batch conditional, so that its timestamp follows those of all earlier writes, whatever the clocks say. No
+	// snapshot has the number 0.
+	alwaysCQL = `DELETE FROM @history WHERE id = ? AND section = 1 AND seq = 0 IF settled != -1`
+)
+
+// SaveSnapshot implements [persistence.SnapshotStore].
+func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
+	return annotate("save snapshot", s.saveSnapshot(ctx, snap))
+}
+
+func (s *Store) saveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
+	if err := snap.Check(); err != nil {
+		return err
+	}
+	row := snapshotRow{Snapshot: snap, size: len(snap.Payload), checksum: int32(snap.Checksum())}
+	if len(snap.Payload) > chunkBytes {
+		var err error
+		if row.upload, err = s.upload(ctx, snap); err != nil {
+			return err
+		}
+		row.Payload = nil
+	}
+	err := s.change(ctx, snap.PersistenceID, func() error { return s.writeSnapshot(ctx, row) })
+	if err != nil && row.upload != (upload{}) {
+		s.abandon(ctx, row.upload, err)
+	}
+	return err
+}
+
+// snapshotRow is a stored snapshot, whose payload may be in an upload.
+type snapshotRow struct {
+	persistence.Snapshot
+	upload   upload
+	size     int
+	checksum int32
+}
+
+func (s *Store) writeSnapshot(ctx context.Context, row snapshotRow) error {
+	id, epoch := row.PersistenceID, encodeEpoch(row.Epoch)
+	args := []any{int64(row.upload.time), int64(row.upload.log), epoch, row.Name, encodeTime(row.Time), notNull(row.Payload), row.size, row.checksum, id, int64(row.Seq)}
+	fenced, headless := cql.New(saveFencedCQL, slices.Concat(args, []any{epoch})...), cql.New(saveHeadlessCQL, args...)
+	statement := fenced
+	return s.swapUntilApplied(id, func() (cql.Outcome, error) {
+		outcome, err := s.db.Swap(ctx, statement)
+		if outcome == cql.Applied || err != nil {
+			return outcome, err
+		}
+		h, err := s.readHeadSerially(ctx, id)
+		if err == nil {
+			_, err = h.Claim(id, row.Epoch)
+		}
+		statement = headless
+		if h.Exists {
+			statement = fenced
+		}
+		return outcome, err
+	})
+}
+
+// LoadSnapshot implements [persistence.SnapshotStore].
+func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (persistence.Snapshot, error) {
+	if err := persistence.CheckID(id); err != nil {
+		return persistence.Snapshot{}, annotate("load snapshot", err)
+	}
+	for skipped := 0; ; skipped++ {
+		row, err := s.readSnapshot(ctx, id, min(toSeq, persistence.SeqMax))
+		switch {
+		case err != nil:
+			return persistence.Snapshot{}, annotate("load snapshot", err)
+		case row.Seq == 0:
+			return persistence.Snapshot{Skipped: skipped}, nil
+		case row.Checksum() == uint32(row.checksum):
+			row.Skipped = skipped
+			return row.Snapshot, nil
+		}
+		toSeq = row.Seq - 1
+	}
+}
+
+// readSnapshot returns the newest snapshot up to a number, which may be damaged.
+func (s *Store) readSnapshot(ctx context.Context, id string, toSeq uint64) (row snapshotRow, err error) {
+	var uploaded, log, nanoseconds int64
+	var epoch []byte
+	_, err = s.db.Get(ctx, cql.New(loadSnapshotCQL, id, int64(toSeq)), &row.Seq, &uploaded, &log, &epoch, &row.Name, &nanoseconds, &row.Payload, &row.size, &row.checksum)
+	row.PersistenceID, row.Time, row.Payload = id, decodeTime(nanoseconds), nilIfEmpty(row.Payload)
+	row.Epoch, _ = decodeEpoch(epoch) // the checksum covers the epoch
+	if err == nil && uploaded != 0 {
+		row.Payload, err = s.download(ctx, upload{tickets.Time(uploaded), tickets.Log(log)}, row.size)
+	}
+	return row, err
+}
+
+// DeleteSnapshots implements [persistence.SnapshotStore].
+func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
+	toSeq = min(toSeq, persistence.SeqMax)
+	return annotate("delete snapshots", s.change(ctx, id, func() error {
+		if fromSeq > toSeq {
+			return nil
+		}
+		return s.deleteSnapshots(ctx, id, fromSeq, toSeq)
+	}))
+}
+
+// deleteSnapshots deletes the rows before the uploads, so that no snapshot lacks its payload.
+func (s *Store) deleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
+	if _, err := s.db.Swap(ctx, cql.New(alwaysCQL, id), cql.New(deleteSnapshotsCQL, id, int64(fromSeq), int64(toSeq))); err != nil {
+		return err
+	}
+	return s.deleteUploads(ctx, id, fromSeq, toSeq)
+}

@@ -1,0 +1,111 @@
+package cassandra
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
+)
+
+// An upload never changes. Its writes have its time as their timestamp, and so does its deletion, which therefore wins even against a write
+// that arrives later.
+const (
+	listUploadCQL    = `INSERT INTO @uploads (id, seq, upload, log) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
+	writeChunkCQL    = `INSERT INTO @chunks (upload, log, part, data) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
+	readChunksCQL    = `SELECT data FROM @chunks WHERE upload = ? AND log = ? AND part >= ? LIMIT 16`
+	deleteChunksCQL  = `DELETE FROM @chunks USING TIMESTAMP ? WHERE upload = ? AND log = ?`
+	readUploadsCQL   = `SELECT seq, upload, log FROM @uploads WHERE id = ? AND seq >= ? AND seq <= ? LIMIT 1000`
+	unlistUploadsCQL = `DELETE FROM @uploads USING TIMESTAMP ? WHERE id = ? AND (seq) >= (?) AND (seq, upload, log) <= (?, ?, ?)`
+)
+
+// chunkBytes is the size of a chunk, and of the largest snapshot that needs no upload.
+const chunkBytes = 256 << 10
+
+// upload identifies the chunks of a large snapshot.
+type upload struct {
+	time tickets.Time
+	log  tickets.Log
+}
+
+// upload stores the payload of a snapshot. It lists the upload first, so that deleting the snapshot's number also removes an upload that
+// was interrupted or replaced.
+func (s *Store) upload(ctx context.Context, snap persistence.Snapshot) (upload, error) {
+	if err := s.admit(ctx); err != nil {
+		return upload{}, err
+	}
+	defer s.writes.Done()
+	h, err := s.readHead(ctx, snap.PersistenceID)
+	if err == nil {
+		_, err = h.Claim(snap.PersistenceID, snap.Epoch)
+	}
+	if err != nil {
+		return upload{}, err
+	}
+	u := upload{s.announcer.now(), s.journal.log}
+	at, log := int64(u.time), int32(u.log)
+	if err := s.db.Write(ctx, cql.New(listUploadCQL, snap.PersistenceID, int64(snap.Seq), at, log, at)); err != nil {
+		return upload{}, err
+	}
+	chunks := slices.Collect(slices.Chunk(snap.Payload, chunkBytes))
+	return u, forEach(ctx, len(chunks), func(ctx context.Context, part int) error {
+		return s.db.Write(ctx, cql.New(writeChunkCQL, at, log, part, chunks[part], at))
+	})
+}
+
+// abandon deletes the chunks of a snapshot that certainly isn't stored. If that fails, they stay until the snapshot's number is deleted.
+func (s *Store) abandon(ctx context.Context, u upload, cause error) {
+	if !errors.Is(cause, persistence.ErrInDoubt) {
+		_ = s.deleteChunks(ctx, u)
+	}
+}
+
+func (s *Store) deleteChunks(ctx context.Context, u upload) error {
+	return s.db.Write(ctx, cql.New(deleteChunksCQL, int64(u.time), int64(u.time), int32(u.log)))
+}
+
+// download returns the payload of an upload, which is incomplete if chunks are missing.
+func (s *Store) download(ctx context.Context, u upload, size int) ([]byte, error) {
+	size = min(max(size, 0), persistence.SnapshotMax)
+	payload := make([]byte, 0, size)
+	for part, before := 0, -1; len(payload) < size && len(payload) > before; {
+		before = len(payload)
+		err := s.db.Read(ctx, cql.New(readChunksCQL, int64(u.time), int32(u.log), part), func(rows cql.Rows) {
+			for chunk := []byte(nil); rows.Scan(&chunk); part++ {
+				payload = append(payload, chunk...)
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return payload, nil
+}
+
+// deleteUploads deletes the uploads for a range of snapshots, whose rows are deleted already.
+func (s *Store) deleteUploads(ctx context.Context, id string, fromSeq, toSeq uint64) error {
+	for {
+		var all []upload
+		var seq, at, newest int64
+		var log int32
+		err := s.db.Read(ctx, cql.New(readUploadsCQL, id, int64(fromSeq), int64(toSeq)), func(rows cql.Rows) {
+			for rows.Scan(&seq, &at, &log) {
+				all, newest = append(all, upload{tickets.Time(at), tickets.Log(log)}), max(newest, at)
+			}
+		})
+		if err == nil && len(all) == 0 {
+			return nil
+		}
+		if err == nil {
+			err = forEach(ctx, len(all), func(ctx context.Context, i int) error { return s.deleteChunks(ctx, all[i]) })
+		}
+		if err == nil { // one tombstone for all rows, which replaces the earlier tombstones
+			err = s.db.Write(ctx, cql.New(unlistUploadsCQL, newest, id, int64(fromSeq), seq, at, log))
+		}
+		if err != nil {
+			return inDoubt(err)
+		}
+	}
+}
