@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -226,4 +227,20 @@ func TestTheSQLDatabaseComesFromAFileAVariableOrAFlag(t *testing.T) {
 
 	_, err := troupe.Check("bank", troupe.Options{Args: []string{"-data", memoryURL, "-sql", "postgres://db/shop", "-data-connections", "3"}})
 	require.ErrorContains(t, err, "PostgreSQL needs at least 4")
+}
+
+func TestHelpShowsNoPassword(t *testing.T) {
+	help, err := os.Create(filepath.Join(t.TempDir(), "help"))
+	require.NoError(t, err)
+	defer help.Close()
+	stderr := os.Stderr
+	os.Stderr = help
+	settings := &troupe.Settings{Store: troupe.StoreSettings{URL: memoryURL, SQL: "postgres://user:hunter2@db/shop"}}
+	err = troupe.Run(t.Context(), "bank", troupe.Options{Settings: settings, Args: []string{"-help"}}, setup)
+	os.Stderr = stderr
+	require.ErrorIs(t, err, flag.ErrHelp)
+	text, err := os.ReadFile(help.Name())
+	require.NoError(t, err)
+	require.Contains(t, string(text), "(default memory://host1,host2:9042/keyspace)")
+	require.NotContains(t, string(text), "hunter2")
 }

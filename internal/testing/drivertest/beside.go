@@ -3,11 +3,14 @@ package drivertest
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
@@ -20,16 +23,17 @@ import (
 
 // beside is a service whose journal has no SQL.
 type beside struct {
-	t       *testing.T
-	drivers []persistence.Driver
-	handled atomic.Int64 // events, by the projection without a transaction
-	plain   actor.Ref[projection.Command]
+	t        *testing.T
+	drivers  []persistence.Driver
+	settings troupe.Settings
+	handled  atomic.Int64 // events, by the projection without a transaction
+	plain    actor.Ref[projection.Command]
 }
 
 func (b *beside) start(setup func(*troupe.Node) error, args ...string) (*troupe.Node, error) {
 	o := troupe.Options{
-		Drivers: b.drivers,
-		Args:    append([]string{"-data", "memory://", "-listen", "127.0.0.1:0", "-management", "none", "-log", "fatal"}, args...),
+		Drivers: b.drivers, Settings: new(b.settings),
+		Args: append([]string{"-data", "memory://", "-listen", "127.0.0.1:0", "-management", "none", "-log", "fatal"}, args...),
 	}
 	n, err := troupe.Start(b.t.Context(), "test", o, setup)
 	if err == nil {
@@ -88,6 +92,8 @@ func BesideJournal(t *testing.T, driver persistence.Driver, url, other string) {
 			return err == nil && len(left) == 1 && left[0].Name == "later"
 		}, time.Minute, 10*time.Millisecond, "the due reminder is delivered, and the other one has outlasted the restart")
 	})
+	require.False(t, b.warnsOfNewDatabase(url))
+	require.True(t, b.warnsOfNewDatabase(other))
 	b.checkJoins(url, other)
 
 	store := StoreWithOffsets{NewMemoryStore("with offsets"), &projection.Memory{}}
@@ -100,6 +106,22 @@ func BesideJournal(t *testing.T, driver persistence.Driver, url, other string) {
 	n, err = b.start(nothing, "-data", troupe.None, "-sql", url)
 	require.NoError(t, err)
 	require.NoError(t, n.Backend().DB.QueryRow("SELECT count(*) FROM added").Scan(new(int)), "a node without a store reads the tables")
+}
+
+// warnsOfNewDatabase reports whether a node says at its start that the journal's reminders may be in another database.
+func (b *beside) warnsOfNewDatabase(url string) bool {
+	path := filepath.Join(b.t.TempDir(), "log")
+	log, err := os.Create(path)
+	require.NoError(b.t, err)
+	defer log.Close()
+	b.settings.System.Logger = new(zerolog.New(log))
+	defer func() { b.settings.System.Logger = nil }()
+	n, err := b.start(nothing, "-sql", url, "-log", "warn")
+	require.NoError(b.t, err)
+	require.NoError(b.t, n.Stop(b.t.Context()))
+	text, err := os.ReadFile(path)
+	require.NoError(b.t, err)
+	return strings.Contains(string(text), "never with this SQL database")
 }
 
 func nothing(*troupe.Node) error { return nil }
