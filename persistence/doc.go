@@ -66,8 +66,9 @@
 //
 // [Memory] and the packages persistence/sqlite and persistence/postgres are stores: they implement
 // [Journal] and [SnapshotStore]. To write another store, build on [Head], which has the rules as
-// pure functions, on [CheckAppend] and on [Event.Checksum], and run the conformance kit of package
-// persistencetest.
+// pure functions, on [CheckAppend], on [Event.Checksum] and on package persistence/storekit, and run the
+// conformance kit of package persistencetest. A store may state tighter limits as an [AppendChecker], and report
+// dangerous settings as a [Diagnoser]. Its [Driver] needs no SQL: see [WithoutSQL], and docs/guides/writing-a-store.md.
 //
 // [NewState] is for actors that need no history: their state is stored whole. Package
 // persistence/replicated replicates an actor across data centres.
