@@ -38,7 +38,8 @@ func openPools(driver persistence.Driver, at persistence.Location) (p pools, err
 			return pools{}, err
 		}
 	}
-	if p.application, err = ifSupported(driver.OpenDB(at)); p.application == nil {
+	p.application, err = ifSupported(driver.OpenDB(at))
+	if p.application == nil {
 		return pools{}, errors.Join(err, p.close())
 	}
 	return p, nil
