@@ -78,4 +78,4 @@
 package projection
 
 // Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, outage.go, change.go, wait.go, hold.go, notice.go,
-// claim.go, source.go, second.go, witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.
+// claim.go, source.go, second.go, witness.go, config.go, target.go, records.go, sql.go, sql_table.go, command.go, running.go, share.go.
