@@ -31,4 +31,5 @@ package cassandra
 //   - opening: config.go, url.go, driver.go, store.go, schema.go, journal.go, health.go;
 //   - one persistence id: head.go, row.go, locks.go, claim.go, append.go, delete.go, replay.go, snapshot.go, upload.go, repair.go;
 //   - the order of all events, whose protocol is in internal/tickets: announcer.go, register.go, pages.go, index.go;
-//   - reading in that order: survey.go, fetch.go, fetch_id.go, resolve.go, trim.go.
+//   - reading in that order: survey.go, fetch.go, fetch_id.go, resolve.go, trim.go;
+//   - beside the journal: versioned.go, offsets.go, lease.go.

@@ -31,12 +31,14 @@ func tables() []string {
 		// The pages of tickets, by minute and lane, and a tree of the buckets that have pages.
 		`CREATE TABLE IF NOT EXISTS @pages (bucket bigint, time bigint, log int, tickets blob, PRIMARY KEY (bucket, time, log))`,
 		`CREATE TABLE IF NOT EXISTS @buckets (level int, parent bigint, child bigint, PRIMARY KEY ((level, parent), child))`,
+		`CREATE TABLE IF NOT EXISTS @progress (name text PRIMARY KEY, version bigint, writer bigint, offset_commit bigint, offset_index bigint, paused boolean, fence blob, source text)`,
+		`CREATE TABLE IF NOT EXISTS @leases (name text PRIMARY KEY, version bigint, writer bigint, owner blob, fencing_token bigint, nanoseconds bigint)`,
 	}
 }
 
 // prepareSchema creates the keyspace and the tables that are missing.
 func prepareSchema(ctx context.Context, db *cql.Session, at location) error {
-	if _, err := db.Get(ctx, cql.New(`SELECT child FROM @buckets WHERE level = -1 AND parent = 0`), nil); err == nil {
+	if _, err := db.Get(ctx, cql.New(`SELECT name FROM @leases WHERE name = '-'`), nil); err == nil {
 		return nil
 	}
 	statements := tables()

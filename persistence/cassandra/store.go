@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
+	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
@@ -23,6 +24,7 @@ type Store struct {
 	db      *cql.Session
 	journal *journalRow
 	health  health
+	offsets projection.Offsets
 
 	locks     locks
 	permits   *semaphore.Weighted // of appends
@@ -67,6 +69,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 		cfg: cfg, db: db, health: health{onChange: cfg.OnChange}, pages: &pages{db: db, index: index{db: db}},
 		permits: semaphore.NewWeighted(int64(cfg.writesMax())), releases: make(chan release, releasesMax), appended: make(chan struct{}, 1),
 	}
+	s.offsets = newOffsets(s)
 	if err := s.prepare(ctx, at); err != nil {
 		db.Close()
 		return nil, err
