@@ -32,6 +32,8 @@ var (
 	streamTests      = check{"./stream", time.Minute}
 	sqliteTests      = check{"./persistence/sqlite", 2 * time.Minute}
 	postgresTests    = check{"./persistence/postgres", 2 * time.Minute}
+	ticketsSim       = check{"./persistence/cassandra/internal/tickets -run ^TestReadersMissNoEventUnderFaults$ -tickets.seeds=400", 5 * time.Minute}
+	ticketsTests     = check{"./persistence/cassandra/internal/tickets -skip ^TestReadersMissNoEventUnderFaults$", time.Minute}
 
 	// The scenarios of the simulator that know a protocol, in few worlds: a mistake that needs
 	// hundreds of them deserves a test in its own package.
