@@ -11,14 +11,15 @@ import (
 )
 
 // An upload never changes. Its writes have its time as their timestamp, and so does its deletion, which therefore wins even against a write
-// that arrives later.
+// that arrives later. Only conditional writes change the list of uploads.
 const (
-	listUploadCQL    = `INSERT INTO @uploads (id, seq, upload, log) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
+	listUploadCQL    = `INSERT INTO @uploads (id, seq, upload, log) VALUES (?, ?, ?, ?) IF NOT EXISTS`
 	writeChunkCQL    = `INSERT INTO @chunks (upload, log, part, data) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
 	readChunksCQL    = `SELECT data FROM @chunks WHERE upload = ? AND log = ? AND part >= ? LIMIT 16`
 	deleteChunksCQL  = `DELETE FROM @chunks USING TIMESTAMP ? WHERE upload = ? AND log = ?`
 	readUploadsCQL   = `SELECT seq, upload, log FROM @uploads WHERE id = ? AND seq >= ? AND seq <= ? LIMIT 1000`
-	unlistUploadsCQL = `DELETE FROM @uploads USING TIMESTAMP ? WHERE id = ? AND (seq) >= (?) AND (seq, upload, log) <= (?, ?, ?)`
+	unlistUploadsCQL = `DELETE FROM @uploads WHERE id = ? AND (seq) >= (?) AND (seq, upload, log) <= (?, ?, ?)`
+	unlistLastCQL    = `DELETE FROM @uploads WHERE id = ? AND seq = ? AND upload = ? AND log = ? IF EXISTS`
 )
 
 // chunkBytes is the size of a chunk, and of the largest snapshot that needs no upload.
@@ -46,8 +47,8 @@ func (s *Store) upload(ctx context.Context, snap persistence.Snapshot) (upload, 
 	}
 	u := upload{s.announcer.now(), s.journal.log}
 	at, log := int64(u.time), int32(u.log)
-	if err := s.db.Write(ctx, cql.New(listUploadCQL, snap.PersistenceID, int64(snap.Seq), at, log, at)); err != nil {
-		return upload{}, err
+	if _, err := s.db.Swap(ctx, cql.New(listUploadCQL, snap.PersistenceID, int64(snap.Seq), at, log)); err != nil {
+		return upload{}, cql.Harmless(ctx, err)
 	}
 	chunks := slices.Collect(slices.Chunk(snap.Payload, chunkBytes))
 	return u, forEach(ctx, len(chunks), func(ctx context.Context, part int) error {
@@ -88,11 +89,11 @@ func (s *Store) download(ctx context.Context, u upload, size int) ([]byte, error
 func (s *Store) deleteUploads(ctx context.Context, id string, fromSeq, toSeq uint64) error {
 	for {
 		var all []upload
-		var seq, at, newest int64
+		var seq, at int64
 		var log int32
 		err := s.db.Read(ctx, cql.New(readUploadsCQL, id, int64(fromSeq), int64(toSeq)), func(rows cql.Rows) {
 			for rows.Scan(&seq, &at, &log) {
-				all, newest = append(all, upload{tickets.Time(at), tickets.Log(log)}), max(newest, at)
+				all = append(all, upload{tickets.Time(at), tickets.Log(log)})
 			}
 		})
 		if err == nil && len(all) == 0 {
@@ -102,7 +103,7 @@ func (s *Store) deleteUploads(ctx context.Context, id string, fromSeq, toSeq uin
 			err = forEach(ctx, len(all), func(ctx context.Context, i int) error { return s.deleteChunks(ctx, all[i]) })
 		}
 		if err == nil { // one tombstone for all rows, which replaces the earlier tombstones
-			err = s.db.Write(ctx, cql.New(unlistUploadsCQL, newest, id, int64(fromSeq), seq, at, log))
+			_, err = s.db.Swap(ctx, cql.New(unlistLastCQL, id, seq, at, log), cql.New(unlistUploadsCQL, id, int64(fromSeq), seq, at, log))
 		}
 		if err != nil {
 			return inDoubt(err)
