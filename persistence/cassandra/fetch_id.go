@@ -44,7 +44,8 @@ func (x *fetching) fetchPartition(ctx context.Context, id string, h tickets.Head
 	from, err := x.firstAfter(ctx, id, h)
 	for err == nil && !x.full {
 		var events []tickets.Event
-		if _, events, err = x.readHistory(ctx, id, from, h.Highest, max(x.events, fetchEventsMin)); len(events) == 0 {
+		_, events, err = x.readHistory(ctx, id, from, h.Highest, max(x.events, fetchEventsMin))
+		if len(events) == 0 {
 			break
 		}
 		for _, e := range events {

@@ -40,7 +40,8 @@ func (s *Store) getHead(ctx context.Context, id string, get getter) (h tickets.H
 	if err != nil || len(fence) == 0 {
 		return tickets.Head{}, err
 	}
-	if h.Fence, h.Exists = decodeEpoch(fence); !h.Exists {
+	h.Fence, h.Exists = decodeEpoch(fence)
+	if !h.Exists {
 		return tickets.Head{}, fmt.Errorf("%w: the fence of %q has %d bytes; restore the journal from a backup", persistence.ErrCorrupt, id, len(fence))
 	}
 	h.Settled, h.Provisional = tickets.Time(settled), tickets.Time(provisional)

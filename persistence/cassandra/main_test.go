@@ -71,7 +71,8 @@ func admin(t testing.TB) *gocql.Session {
 	shared.once.Do(func() {
 		shared.host = *useHost
 		if shared.host == "" {
-			if shared.cluster, shared.err = cassandraserver.Start(cassandraserver.Options{FastSchema: true}); shared.err != nil {
+			shared.cluster, shared.err = cassandraserver.Start(cassandraserver.Options{FastSchema: true})
+			if shared.err != nil {
 				return
 			}
 			shared.host = shared.cluster.Hosts()[0]

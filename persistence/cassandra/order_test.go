@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/testkit"
 )
 
 func epochOf(n uint64) actor.Epoch { return actor.Epoch{Cluster: 1, Count: n} }
@@ -36,26 +39,40 @@ type follower struct {
 	names  []string
 }
 
+// read reads the events that can be read now.
 func (f *follower) read() error {
-	for e, err := range f.store.Events(context.Background(), f.filter, f.offset) {
+	return f.take(f.store.Events(context.Background(), f.filter, f.offset), math.MaxInt)
+}
+
+// follow reads until there are so many events, or until ctx ends.
+func (f *follower) follow(ctx context.Context, sys *actor.System, count int) error {
+	if len(f.names) >= count {
+		return nil
+	}
+	return f.take(persistence.Follow(ctx, sys, f.store, f.filter, f.offset), count)
+}
+
+func (f *follower) take(events iter.Seq2[persistence.Envelope, error], count int) error {
+	for e, err := range events {
 		if err != nil {
 			return err
 		}
 		f.offset, f.names = e.Offset, append(f.names, fmt.Sprintf("%s:%d", e.PersistenceID, e.Seq))
+		if len(f.names) == count {
+			break
+		}
 	}
 	return nil
 }
 
-// await reads until there are so many events, and returns them.
+// await waits for so many events, and returns them with all further events that can be read.
 func (f *follower) await(t testing.TB, count int) []string {
 	t.Helper()
-	for deadline := time.Now().Add(patient); ; time.Sleep(20 * time.Millisecond) {
-		require.NoError(t, f.read())
-		if len(f.names) >= count {
-			return f.names
-		}
-		require.True(t, time.Now().Before(deadline), "got only %v", f.names)
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	defer cancel()
+	require.NoError(t, f.follow(ctx, testkit.New(t), count), "after %v", &f.names)
+	require.NoError(t, f.read())
+	return f.names
 }
 
 func TestReadersAgreeOnOneOrderWhileSkewedWritersTakeOverEachOthersIDs(t *testing.T) {
@@ -81,14 +98,12 @@ func TestReadersAgreeOnOneOrderWhileSkewedWritersTakeOverEachOthersIDs(t *testin
 			}
 		})
 	}
+	sys := testkit.New(t)
 	writing, stop := context.WithCancel(t.Context())
 	live := []*follower{{store: stores[0]}, {store: stores[1]}}
 	for _, f := range live {
 		readers.Go(func() {
-			for writing.Err() == nil {
-				_ = f.read() // the comparison below shows whatever is missing
-				time.Sleep(20 * time.Millisecond)
-			}
+			_ = f.follow(writing, sys, math.MaxInt) // the comparison below shows whatever is missing
 		})
 	}
 	writers.Wait()

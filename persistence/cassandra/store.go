@@ -129,10 +129,8 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 	return row.stamp, nil
 }
 
-// closeMax is how long Close works on what only costs space or time if it is left undone.
-const closeMax = 3 * time.Second
-
-// Close waits for the writes that are under way, and closes the connections. It may be called more than once.
+// Close waits for the writes that are under way, and closes the connections. It spends up to a quarter of [Config].Timeout on telling
+// readers that this process has ended, and on removing unused heads. It may be called more than once.
 func (s *Store) Close() error {
 	s.closing.Do(func() {
 		s.mu.Lock()
@@ -141,7 +139,7 @@ func (s *Store) Close() error {
 		s.writes.Wait()
 		s.announcer.leave()
 		close(s.releases)
-		limit := time.AfterFunc(closeMax, s.db.Close)
+		limit := time.AfterFunc(s.cfg.timeout()/4, s.db.Close)
 		defer limit.Stop()
 		s.stop()
 		s.background.Wait()

@@ -136,10 +136,6 @@ func TestOnlyAnUnusedHeadIsRemoved(t *testing.T) {
 		require.NoError(t, errors.Join(err, use(id)))
 		claim.Release()
 	}
-	require.Eventually(t, func() bool {
-		h, err := s.ReadHead(ctx, "unused")
-		return err == nil && h == persistence.Head{}
-	}, patient, 10*time.Millisecond)
 	require.NoError(t, s.Close())
 	s = j.open(cassandra.Config{})
 	for id := range uses {

@@ -10,10 +10,11 @@ import (
 // process appends, deletes and reads all events from the beginning, as a store does.
 type process struct {
 	*world
-	log    tickets.Log
-	skew   tickets.Time
-	dead   bool
-	thawAt tickets.Time
+	log        tickets.Log
+	skew       tickets.Time
+	dead       bool
+	thawAt     tickets.Time
+	mutedUntil tickets.Time // its heartbeats are lost, so that it is sealed while it works
 
 	writer   *tickets.Writer
 	lastKey  tickets.Key
@@ -72,7 +73,12 @@ func (p *process) step(in tickets.Input) {
 	for _, e := range p.writer.Step(p.clock(), in) {
 		switch e := e.(type) {
 		case tickets.Operation:
-			p.execute(e, func(result tickets.Input) { p.do(func() { p.step(result) }) })
+			done := func(result tickets.Input) { p.do(func() { p.step(result) }) }
+			if beat, ok := e.(tickets.Publish); ok && p.now < p.mutedUntil && !joins(in) {
+				p.after(p.delay(), func() { done(tickets.Published{Row: beat.Row, Err: errTimeout}) })
+				continue
+			}
+			p.execute(e, done)
 		case tickets.Grant:
 			p.reply(e.Key, e)
 		case tickets.Refuse:
@@ -81,6 +87,15 @@ func (p *process) step(in tickets.Input) {
 			p.reply(e.Key, e)
 		}
 	}
+}
+
+// joins reports whether an input can make a log join.
+func joins(in tickets.Input) bool {
+	switch in.(type) {
+	case tickets.Request, tickets.SealRead:
+		return true
+	}
+	return false
 }
 
 func (p *process) reply(key tickets.Key, e tickets.Effect) {

@@ -95,6 +95,21 @@ func TestAHorizonTakesItsTopFromAnEarlierRead(t *testing.T) {
 	require.EqualValues(t, 50, w.Step(0, tickets.RegisterRead{Top: 50}).(tickets.Seen).Horizon.Time, "the journal was restored")
 }
 
+func TestARowIsRemovedOnlyAfterItsSealIsStored(t *testing.T) {
+	var w tickets.Watch
+	silent := tickets.RegisterRead{Rows: []tickets.Row{{Log: 1, Beat: 5}}}
+	look := func(now tickets.Time) tickets.Effect {
+		w.Step(now, tickets.Look{})
+		return w.Step(now, silent)
+	}
+	require.IsType(t, tickets.Seen{}, look(tickets.Second))
+	require.IsType(t, tickets.Seen{}, look(tickets.SealAfter))
+	require.Equal(t, tickets.WriteSeal{Row: silent.Rows[0]}, look(tickets.Minute))
+	require.Equal(t, tickets.Seen{Err: errTimeout}, w.Step(tickets.Minute, tickets.Written{Err: errTimeout}))
+	look(tickets.Minute)
+	require.Equal(t, tickets.Withdraw{Row: silent.Rows[0]}, w.Step(tickets.Minute, tickets.Written{}))
+}
+
 func TestAHeadThatMayBeRemovedExcludesNothing(t *testing.T) {
 	h := tickets.Head{Exists: true, Settled: 10, Provisional: 10}
 	require.False(t, h.Excludes(5))

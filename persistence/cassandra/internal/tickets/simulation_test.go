@@ -54,9 +54,12 @@ func simulate(t *testing.T, seed uint64, counts map[string]int) {
 	w.checkReaders(living)
 }
 
-// disturb kills, freezes or closes a process, and returns the process that runs afterwards.
+// disturb mutes, freezes, closes or kills a process, and returns the process that runs afterwards.
 func (w *world) disturb(p *process) *process {
-	switch w.random.IntN(4) {
+	switch w.random.IntN(6) {
+	case 2, 3:
+		p.mutedUntil = w.now + w.upTo(5*tickets.SealAfter)
+		return p
 	case 0:
 		p.thawAt = max(p.thawAt, w.now+w.upTo(3*tickets.SealAfter))
 		return p

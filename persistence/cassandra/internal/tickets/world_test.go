@@ -115,11 +115,12 @@ var errTimeout = errors.New("timeout")
 
 // write calls done when two replicas have the cells, or with an error.
 func (w *world) write(written cells, done func(error)) {
-	fails, stored := w.fault(4*w.slowness), 0
+	t := sortedKeys(written)[0].table
+	fails, stored := w.fault(4*w.slowness) || t == seals && w.fault(3), 0
 	if fails {
 		w.after(w.delay(), func() { done(errTimeout) })
 	}
-	t, lost := sortedKeys(written)[0].table, w.random.IntN(3)
+	lost := w.random.IntN(3)
 	for i, replica := range w.replicas {
 		if (fails || i == lost) && w.fault(2) {
 			continue
@@ -241,7 +242,8 @@ func (w *world) swap(id string, change func(*version) bool, done func(applied bo
 		if applied {
 			e.versions = append(e.versions, v)
 		}
-		if number := len(e.versions) - 1; !fails {
+		number := len(e.versions) - 1
+		if !fails {
 			w.after(w.delay(), func() {
 				e.reveal(number)
 				done(applied, v.head, nil)
