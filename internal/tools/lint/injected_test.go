@@ -13,7 +13,8 @@ func core(dir string) bool {
 		"internal/base/budget", "internal/base/pace", "internal/base/secret", "internal/warm",
 	} {
 		if within(dir, tree) {
-			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode")
+			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode") &&
+				(!within(dir, "persistence/cassandra") || pure(dir))
 		}
 	}
 	return false

@@ -33,12 +33,13 @@ var layers = map[string]int{
 	"internal/warm":   2,
 	"handoff":         2,
 
-	"internal/clustered":   3,
-	"cluster":              3,
-	"fencing":              3,
-	"stream":               3,
-	"persistence/postgres": 3,
-	"persistence/sqlite":   3,
+	"internal/clustered":    3,
+	"cluster":               3,
+	"fencing":               3,
+	"stream":                3,
+	"persistence/cassandra": 3,
+	"persistence/postgres":  3,
+	"persistence/sqlite":    3,
 
 	"cluster/clustermetrics":       4,
 	"cluster/clusterrouter":        4,
@@ -160,6 +161,7 @@ func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
 		within(dir, "internal/base/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") ||
+		within(dir, "persistence/cassandra/internal/tickets") ||
 		strings.HasSuffix(dir, "/internal/core") || strings.Contains(dir, "/internal/core/")
 }
 
@@ -188,34 +190,36 @@ func checkPure(all []*source) []finding {
 // foreign are third-party modules, with the folders that may use them outside of tests.
 // Everybody who imports our packages gets these too, so keep the list short.
 var foreign = map[string][]string{
-	"github.com/vmihailenco/msgpack/v5":    {"codec", "actor", "stream", "persistence/internal/fields"},
-	"github.com/vmihailenco/tagparser/v2":  {"codec"}, // msgpack needs it anyway
-	"github.com/rs/zerolog":                {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/base/logging", "internal/base/shutdown", "internal/base/slogbridge", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
-	"github.com/hashicorp/golang-lru/v2":   {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/base/admission", "internal/base/logging", "internal/clustered/reading"},
-	"github.com/cespare/xxhash/v2":         {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
-	"github.com/stretchr/testify":          {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
-	"github.com/anishathalye/porcupine":    {"testkit/simtest"}, // only tests import the simulator
-	"go.uber.org/goleak":                   {"testkit"},
-	"github.com/twmb/franz-go":             {"kafka", "examples", "e2e"},              // a module of its own
-	"github.com/klauspost/compress":        {"remote", "internal/clustered/failover"}, // measures messages as package remote, which it imports, does
-	"github.com/netresearch/go-cron":       {"persistence/reminder"},
-	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
-	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
-	"golang.org/x/sys":                     {"internal/ops/httpserver"}, // a filter of the kernel, in place of deprecated calls of package syscall
-	"golang.org/x/tools":                   {"cmd/troupe"},              // troupe vet; no library imports it
-	"golang.org/x/mod":                     {"internal/tools/release"},  // a module of its own, which users don't fetch
-	"google.golang.org/protobuf":           {"codec/protobuf", "benchmarks", "examples/grpc"},
-	"connectrpc.com":                       {"examples/grpc"},
-	"go.opentelemetry.io/otel":             {"telemetry/otel", "examples/artifactstate", "examples/grpc"},
-	"go.opentelemetry.io/contrib":          {"telemetry/otel/otlp", "examples/artifactstate"},
-	"go.etcd.io/etcd":                      {"cluster/lease/etcdv3"}, // a module of its own
-	"google.golang.org/grpc":               {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
-	"go.uber.org/zap":                      {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
-	"github.com/HdrHistogram/hdrhistogram": {"examples"},
-	"go.yaml.in/yaml/v3":                   {"config", "cmd"},
-	"github.com/asynkron/protoactor-go":    {"benchmarks/local", "benchmarks/remote"}, // for comparison, in a module that users don't fetch
-	"github.com/dbos-inc":                  {"benchmarks/saga/dbos"},                  // the same, in a module outside go.work
-	"github.com/mattn/go-isatty":           {"examples"},
+	"github.com/vmihailenco/msgpack/v5":           {"codec", "actor", "stream", "persistence/internal/fields"},
+	"github.com/vmihailenco/tagparser/v2":         {"codec"}, // msgpack needs it anyway
+	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/base/logging", "internal/base/shutdown", "internal/base/slogbridge", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
+	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/base/admission", "internal/base/logging", "internal/clustered/reading"},
+	"github.com/cespare/xxhash/v2":                {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
+	"github.com/stretchr/testify":                 {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
+	"github.com/anishathalye/porcupine":           {"testkit/simtest"}, // only tests import the simulator
+	"go.uber.org/goleak":                          {"testkit"},
+	"github.com/twmb/franz-go":                    {"kafka", "examples", "e2e"},              // a module of its own
+	"github.com/klauspost/compress":               {"remote", "internal/clustered/failover"}, // measures messages as package remote, which it imports, does
+	"github.com/netresearch/go-cron":              {"persistence/reminder"},
+	"github.com/apache/cassandra-gocql-driver/v2": {"persistence/cassandra", "benchmarks"},
+	"golang.org/x/sync":                           {"persistence/cassandra"},
+	"github.com/jackc/pgx/v5":                     {"persistence/postgres", "examples", "benchmarks"},
+	"modernc.org/sqlite":                          {"persistence/sqlite", "examples"},
+	"golang.org/x/sys":                            {"internal/ops/httpserver"}, // a filter of the kernel, in place of deprecated calls of package syscall
+	"golang.org/x/tools":                          {"cmd/troupe"},              // troupe vet; no library imports it
+	"golang.org/x/mod":                            {"internal/tools/release"},  // a module of its own, which users don't fetch
+	"google.golang.org/protobuf":                  {"codec/protobuf", "benchmarks", "examples/grpc"},
+	"connectrpc.com":                              {"examples/grpc"},
+	"go.opentelemetry.io/otel":                    {"telemetry/otel", "examples/artifactstate", "examples/grpc"},
+	"go.opentelemetry.io/contrib":                 {"telemetry/otel/otlp", "examples/artifactstate"},
+	"go.etcd.io/etcd":                             {"cluster/lease/etcdv3"}, // a module of its own
+	"google.golang.org/grpc":                      {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
+	"go.uber.org/zap":                             {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
+	"github.com/HdrHistogram/hdrhistogram":        {"examples"},
+	"go.yaml.in/yaml/v3":                          {"config", "cmd"},
+	"github.com/asynkron/protoactor-go":           {"benchmarks/local", "benchmarks/remote"}, // for comparison, in a module that users don't fetch
+	"github.com/dbos-inc":                         {"benchmarks/saga/dbos"},                  // the same, in a module outside go.work
+	"github.com/mattn/go-isatty":                  {"examples"},
 }
 
 func checkForeign(all []*source) []finding {
