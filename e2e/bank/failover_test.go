@@ -67,7 +67,7 @@ type secureBank struct {
 }
 
 func TestProofOfDeath(t *testing.T) {
-	if !inPrivateNetwork() {
+	if !drill.InPrivateNetwork() {
 		err := rerunInPrivateNetwork(t)
 		if err == nil {
 			return
@@ -146,7 +146,7 @@ func (b *secureBank) faults() []drill.Fault {
 			return b.startProxy
 		}),
 	}
-	if !inPrivateNetwork() {
+	if !drill.InPrivateNetwork() {
 		return faults
 	}
 	rejectWith := func(answer string) func(string) func() {
