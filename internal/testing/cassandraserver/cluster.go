@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -37,6 +38,8 @@ type Options struct {
 	Settings map[string]string
 	// JavaFlags follow the other flags of Java, and override them.
 	JavaFlags []string
+	// Prepare may change the command of a server before each start. The index is that of [Cluster.Servers].
+	Prepare func(index int, cmd *exec.Cmd)
 	// Password makes clients log in, as [User] with [Password].
 	Password bool
 	// TLS makes clients use TLS, with the files of [Cluster.ClientFiles].
@@ -71,13 +74,22 @@ func Require(t testing.TB, err error) {
 	jvm.Require(t, err)
 }
 
+// Install fetches the server unless it is in the cache. [Start] does so too, but needs a route to Maven's repository then.
+func Install() error {
+	_, err := install()
+	return err
+}
+
+func install() (jvm.Installation, error) {
+	return jvm.Install("cassandra-"+Version, jvm.Artifact{Group: "org.apache.cassandra", Name: "cassandra-all", Version: Version})
+}
+
 // Start starts the servers, and waits until each serves clients and sees all others.
 func Start(opt Options) (c *Cluster, err error) {
 	opt.Servers = max(opt.Servers, 1)
 	opt.TLS = opt.TLS || opt.RequireClientCertificate
 	c = &Cluster{opt: opt}
-	c.installed, err = jvm.Install("cassandra-"+Version, jvm.Artifact{Group: "org.apache.cassandra", Name: "cassandra-all", Version: Version})
-	if err != nil {
+	if c.installed, err = install(); err != nil {
 		return nil, err
 	}
 	if c.dir, err = os.MkdirTemp("", "cassandraserver"); err != nil {

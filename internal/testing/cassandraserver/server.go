@@ -11,7 +11,7 @@ import (
 // started is what a server logs when it serves clients.
 const started = "Startup complete"
 
-// Server is one server of a [Cluster]. Its methods must not be called concurrently, except Addr and Log.
+// Server is one server of a [Cluster]. Its methods must not be called concurrently, except Addr, PeerAddr and Log.
 type Server struct {
 	cluster        *Cluster
 	index          int
@@ -22,6 +22,9 @@ type Server struct {
 
 // Addr returns the host and port for clients.
 func (s *Server) Addr() string { return s.clients.String() }
+
+// PeerAddr returns the host and port for the other servers.
+func (s *Server) PeerAddr() string { return s.peers.String() }
 
 // Log returns the name of the file with the output of the server's latest run.
 func (s *Server) Log() string { return filepath.Join(s.dir, "server.log") }
@@ -42,7 +45,11 @@ func (s *Server) Run() error {
 
 func (s *Server) launch() error {
 	args := append(s.javaFlags(), "org.apache.cassandra.service.CassandraDaemon")
-	process, err := jvm.Start(s.cluster.installed.Command(s.dir, args...), s.Log())
+	cmd := s.cluster.installed.Command(s.dir, args...)
+	if prepare := s.cluster.opt.Prepare; prepare != nil {
+		prepare(s.index, cmd)
+	}
+	process, err := jvm.Start(cmd, s.Log())
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ const logback = `<configuration>
   </appender>
   <logger name="org.apache.cassandra.db" level="WARN"/>
   <logger name="org.apache.cassandra.db.commitlog" level="INFO"/>
+  <logger name="org.apache.cassandra.io" level="WARN"/>
   <root level="INFO"><appender-ref ref="out"/></root>
 </configuration>
 `
