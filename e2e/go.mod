@@ -38,6 +38,7 @@ require (
 	github.com/netresearch/go-cron v0.15.1 // indirect
 	github.com/pierrec/lz4/v4 v4.1.34 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
+	github.com/troupe-go/troupe/persistence/cassandra v0.0.0
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.3.6 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
@@ -65,3 +66,5 @@ replace (
 	github.com/troupe-go/troupe/persistence/sqlite => ../persistence/sqlite
 	github.com/troupe-go/troupe/telemetry/otel => ../telemetry/otel
 )
+
+replace github.com/troupe-go/troupe/persistence/cassandra => ../persistence/cassandra

@@ -105,8 +105,8 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 			"(default the entity nodes: "+defaultSeeds+")")
 	o.discovery.define(flags)
 	flags.StringVar(&o.data, "data", defaultData,
-		"where entities are stored: an SQLite file, which the entity nodes of one machine share, or the postgres:// URL of a database,\n"+
-			"which nodes anywhere share (its password is better kept in PGPASSWORD than in the URL)")
+		"where entities are stored: an SQLite file, which the entity nodes of one machine share, or the URL of a database, which nodes\n"+
+			"anywhere share: postgres://host/database (keep its password in PGPASSWORD) or cassandra://host1,host2/keyspace")
 	flags.StringVar(&o.takeOverFrom, "take-over-from", "",
 		"take the data over from the cluster of this name, once none of its nodes runs any more")
 	flags.BoolVar(&o.verifyReads, "verify-reads", false,

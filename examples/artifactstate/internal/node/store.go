@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/cassandra"
 	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
@@ -31,21 +31,33 @@ const (
 
 // IsDatabase reports whether data, as given by the user, is the URL of a database and not
 // the path of a file.
-func IsDatabase(data string) bool {
+func IsDatabase(data string) bool { return isPostgres(data) || isCassandra(data) }
+
+func isCassandra(data string) bool { return cassandra.Driver{}.Accepts(data) }
+
+func isPostgres(data string) bool {
 	return strings.HasPrefix(data, "postgres://") || strings.HasPrefix(data, "postgresql://")
 }
 
-// DataName returns data without its password, for messages.
+// DataName returns data without its user, password and parameters, for messages. Package url can't parse every list of hosts.
 func DataName(data string) string {
-	if u, err := url.Parse(data); err == nil && IsDatabase(data) {
-		return u.Redacted()
+	if !IsDatabase(data) {
+		return data
 	}
-	return data
+	scheme, rest, _ := strings.Cut(data, "://")
+	place, parameters, _ := strings.Cut(rest, "?")
+	if strings.Contains(parameters, "@") { // either part may have the password
+		return scheme + "://…"
+	}
+	return scheme + "://" + place[strings.LastIndex(place, "@")+1:]
 }
 
 // locate returns the driver for data, and the URL that the driver gets.
 func locate(data string) (persistence.Driver, string) {
-	if IsDatabase(data) {
+	switch {
+	case isCassandra(data):
+		return cassandra.Driver{}, data
+	case isPostgres(data):
 		// The commits of the entity nodes already overlap. With one writer each, more writes share a commit.
 		return postgres.Driver{Config: postgres.Config{Schema: "artifactstate", Writers: 1}}, data
 	}
