@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills transfers failover mutants stops refs overload scaling matrix connections drill flaws drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills transfers failover mutants stops refs overload scaling matrix connections drill flaws drills kafka cassandra bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -105,6 +105,9 @@ flaws: ## show that the simulator and the drill find each flaw that can be plant
 
 kafka: ## the tests with a real Kafka broker, and a million records through 60 kills of nodes and 6 of the broker (needs Java; RECORDS=1000000 KILLS=60)
 	KAFKA_RECORDS=$(or $(RECORDS),1000000) KAFKA_KILLS=$(or $(KILLS),60) .ci/run --only kafka
+
+cassandra: ## three Cassandra servers and three nodes under kills, freezes and partitions, then check every write (needs Java; root and nft for all partitions; DRILL=20m SEED=1)
+	go test -count=1 -timeout 0 ./e2e/cassandra -run '^TestDrill$$' -v -drill $(or $(DRILL),1s) -drill.seed $(or $(SEED),0)
 
 drills: ## check the dashboard's headline in a browser during each fault (needs Chromium)
 	go test ./management/internal/dashboardtest -run '^Test(Drills|MembersComeAndGo)$$' -v -drills

@@ -1,0 +1,165 @@
+//go:build unix
+
+package cassandra_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/e2e/drill"
+	"github.com/troupe-go/troupe/internal/testing/cassandraserver"
+	"github.com/troupe-go/troupe/testkit/multinode"
+)
+
+const (
+	// patience bounds each wait for a recovery.
+	patience = 2 * time.Minute
+	// skew is how far the journal's clock of skewedNode is off. Each of its processes draws the direction.
+	skew       = 5 * time.Second
+	skewedNode = "c"
+)
+
+var nodes = []string{"a", "b", "c"}
+
+// plan says what a world consists of.
+type plan struct {
+	servers int
+	flawed  bool
+	seed    uint64
+}
+
+// world has the servers, the nodes and the load of one run.
+type world struct {
+	plan
+	*drill.Supervisor
+	cassandra *cassandraserver.Cluster
+	load      *load
+	random    *rand.Rand
+	url       string
+	sightings string // the name of the projection's file
+	began     time.Time
+}
+
+// newWorld starts the servers and the nodes, and waits until the nodes form a cluster.
+func newWorld(t *testing.T, p plan) *world {
+	w := &world{plan: p, random: rand.New(rand.NewPCG(p.seed, 1)), sightings: filepath.Join(t.ArtifactDir(), "sightings.txt"), began: time.Now()}
+	require.NoError(t, os.WriteFile(w.sightings, nil, 0o644))
+	w.cassandra = cassandraserver.ForTest(t, cassandraserver.Options{
+		Servers:  p.servers,
+		Settings: map[string]string{"write_request_timeout": "2s"}, // Cassandra's default
+		Prepare: func(index int, cmd *exec.Cmd) {
+			if drill.InPrivateNetwork() {
+				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(serverGroup(index))}}
+			}
+		},
+	})
+	w.url = w.cassandra.URL("diaries")
+	w.Supervisor = &drill.Supervisor{
+		T: t, Kit: multinode.New(t, multinode.Config{Roles: nodes}), Program: w.program, Patience: patience, Poll: 200 * time.Millisecond,
+		State: func() string {
+			s := w.load.score(time.Now().Add(-10 * time.Second))
+			return fmt.Sprintf("the last 10 s: %v; the last failure: %s", s, s.cause)
+		},
+	}
+	t.Cleanup(func() {
+		for i := range w.cassandra.Servers {
+			w.keepLog(i)
+		}
+	})
+	w.load = &load{client: http.Client{Timeout: askTimeout + time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: diaryCount}}}
+	t.Cleanup(w.load.client.CloseIdleConnections)
+	for _, node := range nodes { // all create the keyspace at once, as at the first start of a service
+		w.load.nodes = append(w.load.nodes, w.Kit.Port(node, "http"))
+		w.Start(node)
+	}
+	drill.Until(t, patience, "the nodes form a cluster", func() error {
+		require.False(t, slices.ContainsFunc(nodes, w.HasEnded), "a node has ended at its first start")
+		return drill.Unless(w.formCluster(nodes), "they haven't")
+	})
+	t.Logf("%d servers and %d nodes are up after %.0f s", p.servers, len(nodes), time.Since(w.began).Seconds())
+	return w
+}
+
+func (w *world) program(node string) multinode.Program {
+	args := []string{"-data", w.url, "-sightings", w.sightings, "-flawed=" + strconv.FormatBool(w.flawed)}
+	if node == skewedNode {
+		args = append(args, "-skew", []time.Duration{-skew, skew}[w.random.IntN(2)].String())
+	}
+	if drill.InPrivateNetwork() {
+		args = append(args, "-group", strconv.Itoa(nodeGroup(node)))
+	}
+	return multinode.Self(args...)
+}
+
+// keepLog copies the log of a server's latest run to the artifacts of the test.
+func (w *world) keepLog(index int) {
+	s := w.cassandra.Servers[index]
+	text, err := os.ReadFile(s.Log())
+	require.NoError(w.T, err)
+	require.NoError(w.T, os.WriteFile(filepath.Join(w.T.ArtifactDir(), fmt.Sprintf("server%d-%d.log", index+1, s.PID())), text, 0o644))
+}
+
+// underLoad writes to the diaries while faults runs.
+func (w *world) underLoad(faults func()) {
+	working, stop := context.WithCancel(w.T.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		w.load.run(working, w.seed)
+	}()
+	defer func() {
+		stop()
+		<-done
+	}()
+	faults()
+}
+
+// formCluster reports whether each of some nodes sees as many members, all up.
+func (w *world) formCluster(some []string) bool {
+	for _, node := range some {
+		status, count, err := w.load.call(http.MethodGet, "http://"+w.Kit.Port(node, "http")+"/members")
+		if err != nil || status != http.StatusOK || count != strconv.Itoa(len(some)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (w *world) awaitCluster() {
+	w.Await("all nodes are members", func() bool { return w.formCluster(nodes) })
+}
+
+// stalled returns an error unless each diary has acknowledged a write that began after a time, and the projection has seen those writes.
+func (w *world) stalled(since time.Time) error {
+	writes := w.load.firstSuccesses(since)
+	if len(writes) < diaryCount {
+		return fmt.Errorf("only %d of %d entities have stored a write; the last failure: %s", len(writes), diaryCount, w.load.score(since).cause)
+	}
+	for _, s := range w.projected() {
+		if s.number >= writes[s.diary].number {
+			delete(writes, s.diary)
+		}
+	}
+	return drill.Unless(len(writes) == 0, fmt.Sprintf("the projection lacks the writes of %d entities", len(writes)))
+}
+
+// awaitProgress waits until every entity and the projection work. It restarts no node.
+func (w *world) awaitProgress(what string) time.Duration {
+	since := time.Now()
+	return drill.Until(w.T, patience, what, func() error {
+		time.Sleep(w.Poll) // the check reads a growing file
+		return w.stalled(since)
+	})
+}
