@@ -28,6 +28,7 @@ jobs:
           - { name: scaling, sections: "scaling" }
           - { name: manual, sections: "manual" }
           - { name: kafka, sections: "kafka" }
+          - { name: cassandra, sections: "cassandra" }
           - { name: platforms, sections: "platforms" }
           - { name: govulncheck, sections: "vulnerabilities" }
     steps:
