@@ -55,7 +55,7 @@ func TestAnIdleLogRests(t *testing.T) {
 func TestASealedWriterJoinsAgainForItsCallers(t *testing.T) {
 	w, page := openWriter(t, tickets.Ticket{ID: "a", First: 1, Count: 1})
 	w.Step(1000, tickets.PageWritten{})
-	join := w.Step(1000, tickets.SealRead{Seal: 1000})[0].(tickets.Publish)
+	join := w.Step(1000, tickets.SealRead{Seal: 1000})[1].(tickets.Publish)
 	w.Step(1000, tickets.Published{Row: join.Row})
 	again := w.Step(1000, tickets.TopRead{Top: 9000})[0].(tickets.WritePage).Page
 	require.Greater(t, again.Time, tickets.Time(9000))

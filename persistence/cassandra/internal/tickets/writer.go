@@ -69,7 +69,7 @@ func (w *Writer) Step(now Time, in Input) []Effect {
 	case PageWritten:
 		w.onPage(in)
 	case SealRead:
-		w.onSeal(in)
+		w.onSeal(now, in)
 	}
 	w.advance(now)
 	return w.effects
@@ -209,7 +209,7 @@ func (w *Writer) onPage(result PageWritten) {
 	}
 }
 
-func (w *Writer) onSeal(result SealRead) {
+func (w *Writer) onSeal(now Time, result SealRead) {
 	if w.state != checking {
 		return
 	}
@@ -218,7 +218,7 @@ func (w *Writer) onSeal(result SealRead) {
 	case result.Err != nil:
 		w.refuse(w.announced, result.Err)
 	case result.Seal >= w.joined:
-		w.rejoin()
+		w.rejoin(now)
 	default:
 		for i, r := range w.announced {
 			w.emit(Grant{r.Key, w.page.Tickets[i].At})
@@ -227,7 +227,7 @@ func (w *Writer) onSeal(result SealRead) {
 }
 
 // rejoin abandons a page that readers may have passed. The callers that still wait get tickets in a later page.
-func (w *Writer) rejoin() {
+func (w *Writer) rejoin(now Time) {
 	var again []Request
 	for _, r := range w.announced {
 		if _, waits := w.held[r.Key]; waits {
@@ -235,7 +235,8 @@ func (w *Writer) rejoin() {
 			again = append(again, r)
 		}
 	}
-	w.state, w.waiting = resting, append(again, w.waiting...)
+	w.waiting = append(again, w.waiting...)
+	w.rest(now)
 }
 
 func (w *Writer) finish(now Time, key Key) {
