@@ -78,6 +78,11 @@ func (a *appending) run(ctx context.Context) error {
 		return s.waitError(ctx, err)
 	}
 	defer s.permits.Release(permits)
+	if a.events[0].Seq == 1 {
+		if err := s.ids.add(ctx, a.id); err != nil {
+			return err
+		}
+	}
 	for range swapsMax {
 		ticket, finish, err := s.announcer.announce(waiting, tickets.For(a.id, a.events))
 		if err != nil {

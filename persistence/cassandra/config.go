@@ -2,10 +2,13 @@ package cassandra
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"time"
 	"unicode/utf8"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -32,6 +35,13 @@ type Config struct {
 	// appended nothing for ten seconds; if such a node writes to an id that was repaired, it is refused and reads the id again. An empty
 	// Owner stands for the journal's owner. Default false: Store.SetHead is refused.
 	Repair bool
+	// ManualSchema forbids Open to create the keyspace or tables. An operator creates the tables with the script of [Schema]. Default false.
+	ManualSchema bool
+	// TLS encrypts the connections. The URL's parameters for TLS take precedence over its fields. Default nil: the URL decides.
+	TLS *tls.Config
+	// Cluster adjusts the driver's settings, for example its AddressTranslator, Authenticator, Dialer or Logger. Afterwards, Open sets the
+	// consistency levels, the timeouts of statements, and the policies for retries and for the choice of servers. Default nil: no changes.
+	Cluster func(*gocql.ClusterConfig)
 	// OnChange is called with the error when the journal becomes unavailable, and with nil when it is available again. It may be nil.
 	// It must be quick and must not use the store.
 	OnChange func(err error)

@@ -3,7 +3,6 @@ package cassandra
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -17,7 +16,10 @@ type Driver struct {
 }
 
 // Accepts implements [persistence.Driver].
-func (Driver) Accepts(url string) bool { return strings.HasPrefix(url, "cassandra://") }
+func (Driver) Accepts(url string) bool {
+	_, ok := cutScheme(url)
+	return ok
+}
 
 // OpenStore implements [persistence.Driver].
 func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persistence.DurableStore, error) {

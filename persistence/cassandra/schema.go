@@ -1,55 +1,150 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 )
 
-// schemaVersion is the version of the tables and of their contents.
-const schemaVersion = 1
+const (
+	hasKeyspaceCQL = `SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?`
+	listTablesCQL  = `SELECT table_name, read_repair, default_time_to_live FROM system_schema.tables WHERE keyspace_name = ? AND table_name IN ?`
+	// agreeEvery is how often Open looks whether the servers have the new tables.
+	agreeEvery = 100 * time.Millisecond
+)
 
-// tables has the definitions of all tables. Every table needs blocking read repair, which is Cassandra's default.
-func tables() []string {
-	return []string{
-		// One row, which only conditional writes change.
-		`CREATE TABLE IF NOT EXISTS @journal (key int PRIMARY KEY, id text, version int, owner text, stamp blob, logs int)`,
-		// The head, the events and the snapshots of each persistence id. Only conditional writes change a partition.
-		`CREATE TABLE IF NOT EXISTS @history (id text, section tinyint, seq bigint,
-			highest bigint STATIC, deleted bigint STATIC, fence blob STATIC, settled bigint STATIC, provisional bigint STATIC,
-			deleted_commit bigint STATIC, deleted_index bigint STATIC, large boolean STATIC,
-			offset_commit bigint, offset_index bigint, epoch blob, name text, time bigint, tags frozen<list<text>>, payload blob, size int, checksum int,
-			PRIMARY KEY (id, section, seq))`,
-		// The payloads of large snapshots, and the list by which they are deleted.
-		`CREATE TABLE IF NOT EXISTS @chunks (upload bigint, log int, part int, data blob, PRIMARY KEY ((upload, log), part))`,
-		`CREATE TABLE IF NOT EXISTS @uploads (id text, seq bigint, upload bigint, log int, PRIMARY KEY (id, seq, upload, log))`,
-		// The open logs. A row that returns after its tombstone has expired is sealed again, so tombstones needn't stay long.
-		`CREATE TABLE IF NOT EXISTS @register (key int, log int, top bigint STATIC, beat bigint, promise bigint, PRIMARY KEY (key, log))
-			WITH gc_grace_seconds = 10800`,
-		`CREATE TABLE IF NOT EXISTS @seals (log int PRIMARY KEY, seal bigint)`,
-		// The pages of tickets, by minute and lane, and a tree of the buckets that have pages.
-		`CREATE TABLE IF NOT EXISTS @pages (bucket bigint, time bigint, log int, tickets blob, PRIMARY KEY (bucket, time, log))`,
-		`CREATE TABLE IF NOT EXISTS @buckets (level int, parent bigint, child bigint, PRIMARY KEY ((level, parent), child))`,
-		`CREATE TABLE IF NOT EXISTS @progress (name text PRIMARY KEY, version bigint, writer bigint, offset_commit bigint, offset_index bigint, paused boolean, fence blob, source text)`,
-		`CREATE TABLE IF NOT EXISTS @leases (name text PRIMARY KEY, version bigint, writer bigint, owner blob, fencing_token bigint, nanoseconds bigint)`,
-	}
+// schemaView is what one server has of the schema.
+type schemaView struct {
+	hasKeyspace bool
+	missing     []table
+	unfit       error // the option of a table breaks a guarantee
 }
 
-// prepareSchema creates the keyspace and the tables that are missing.
-func prepareSchema(ctx context.Context, db *cql.Session, at location) error {
-	if _, err := db.Get(ctx, cql.New(`SELECT name FROM @leases WHERE name = '-'`), nil); err == nil {
-		return nil
+// prepareSchema creates what is missing, and waits until every server that answers has all tables. After the timeout, most of
+// those servers suffice. It changes nothing if any server has all tables.
+func prepareSchema(ctx context.Context, db *cql.Session, at location, cfg Config) error {
+	views, err := viewSchemas(ctx, db, at.keyspace, cfg)
+	if err != nil {
+		return err
 	}
-	statements := tables()
-	if at.replication > 0 {
-		keyspace := fmt.Sprintf(`CREATE KEYSPACE IF NOT EXISTS %q WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': %d}`, at.keyspace, at.replication)
-		statements = append([]string{keyspace}, statements...)
-	}
-	for _, text := range statements {
-		if err := db.Driver().Query(cql.Qualify(text, at.keyspace)).ExecContext(ctx); err != nil {
+	if len(views[0].value.missing) > 0 {
+		if err := completeSchema(ctx, views[0], at, cfg); err != nil {
 			return err
 		}
 	}
+	for deadline := time.Now().Add(cfg.timeout()); ; {
+		behind := slices.IndexFunc(views, func(v answer[schemaView]) bool { return len(v.value.missing) > 0 })
+		late := time.Now().After(deadline)
+		switch {
+		case behind < 0 || late && 2*behind > len(views):
+			return views[0].value.unfit
+		case late:
+			return fmt.Errorf("%w: the server %v still lacks tables of the keyspace %s; check the schema versions with nodetool describecluster",
+				persistence.ErrUnavailable, views[behind].server, at.keyspace)
+		case !pause(ctx, agreeEvery):
+			return ctx.Err()
+		}
+		if views, err = viewSchemas(ctx, db, at.keyspace, cfg); err != nil {
+			return err
+		}
+	}
+}
+
+// viewSchemas returns the views of the servers that answer, the most complete view first. There is at least one.
+func viewSchemas(ctx context.Context, db *cql.Session, keyspace string, cfg Config) ([]answer[schemaView], error) {
+	views := askServers(ctx, db, cfg.timeout()/2, func(ctx context.Context, s server) (schemaView, error) { return viewSchema(ctx, s, keyspace) })
+	var cause error
+	views = slices.DeleteFunc(views, func(v answer[schemaView]) bool {
+		cause = cmp.Or(cause, v.err)
+		return v.err != nil
+	})
+	if len(views) == 0 {
+		return nil, cmp.Or(ctx.Err(), fmt.Errorf("%w: no server reports its schema: %v", persistence.ErrUnavailable, cause))
+	}
+	slices.SortStableFunc(views, func(a, b answer[schemaView]) int { return a.value.lacks() - b.value.lacks() })
+	return views, nil
+}
+
+// lacks counts what must be created.
+func (v schemaView) lacks() int {
+	if !v.hasKeyspace {
+		return len(v.missing) + 1
+	}
+	return len(v.missing)
+}
+
+func viewSchema(ctx context.Context, s server, keyspace string) (schemaView, error) {
+	names := make([]string, len(tables))
+	for i, t := range tables {
+		names[i] = tablePrefix + t.name
+	}
+	v := schemaView{missing: slices.Clone(tables)}
+	rows := s.run(ctx, listTablesCQL, keyspace, names)
+	var name, readRepair string
+	for ttl := 0; rows.Scan(&name, &readRepair, &ttl); {
+		v.missing = slices.DeleteFunc(v.missing, func(t table) bool { return tablePrefix+t.name == name })
+		v.unfit = cmp.Or(v.unfit, checkOptions(fmt.Sprintf("%q.%s", keyspace, name), readRepair, ttl))
+	}
+	if err := rows.Close(); err != nil {
+		return v, err
+	}
+	rows = s.run(ctx, hasKeyspaceCQL, keyspace)
+	v.hasKeyspace = rows.NumRows() > 0
+	return v, rows.Close()
+}
+
+func checkOptions(table, readRepair string, ttl int) error {
+	switch {
+	case !strings.EqualFold(readRepair, "BLOCKING"):
+		return fmt.Errorf("%w: a table has read_repair = '%s', with which readers can miss events; run ALTER TABLE %s WITH read_repair = 'BLOCKING'",
+			persistence.ErrInvalid, readRepair, table)
+	case ttl != 0:
+		return fmt.Errorf("%w: the rows of a table expire after %d s, which damages the journal; run ALTER TABLE %s WITH default_time_to_live = 0",
+			persistence.ErrInvalid, ttl, table)
+	}
 	return nil
+}
+
+// completeSchema creates what a server lacks. All statements go to that server, so none of them waits for the others to agree.
+func completeSchema(ctx context.Context, view answer[schemaView], at location, cfg Config) error {
+	manual := cfg.ManualSchema || at.manualSchema
+	var statements []string
+	switch {
+	case manual && !view.value.hasKeyspace:
+		return fmt.Errorf("%w: the keyspace %q doesn't exist, and the schema is manual; create the keyspace, and %s", persistence.ErrInvalid, at.keyspace, scriptAdvice(at.keyspace))
+	case manual:
+		return fmt.Errorf("%w: the table %s%s doesn't exist, and the schema is manual; %s", persistence.ErrInvalid, tablePrefix, view.value.missing[0].name, scriptAdvice(at.keyspace))
+	case !view.value.hasKeyspace && at.replication == 0:
+		return fmt.Errorf("%w: the keyspace %q doesn't exist; create it, or add ?replication=3 to the URL (1 for a single server). A name with capitals needs double quotes",
+			persistence.ErrInvalid, at.keyspace)
+	case !view.value.hasKeyspace:
+		statements = append(statements, createKeyspace(at.keyspace, at.replication))
+	}
+	for _, t := range view.value.missing {
+		statements = append(statements, t.create(at.keyspace))
+	}
+	for _, text := range statements {
+		switch err := view.server.run(ctx, text).Close(); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case isUnauthorized(err):
+			return fmt.Errorf("%w: create the schema: %v; grant the permission, or %s", persistence.ErrInvalid, err, scriptAdvice(at.keyspace))
+		case err != nil:
+			return fmt.Errorf("%w: create the schema on the server %v: %v; the next start continues", persistence.ErrUnavailable, view.server, err)
+		}
+	}
+	return nil
+}
+
+func scriptAdvice(keyspace string) string {
+	if keyspace != strings.ToLower(keyspace) {
+		keyspace = `'"` + keyspace + `"'`
+	}
+	return "run the output of this command with cqlsh: go run github.com/troupe-go/troupe/persistence/cassandra/cmd/schema " + keyspace
 }

@@ -25,6 +25,10 @@ type Store struct {
 	journal *journalRow
 	health  health
 	offsets projection.Offsets
+	ids     *idIndex
+
+	keyspace string
+	tls      tlsParameters
 
 	locks     locks
 	permits   *semaphore.Weighted // of appends
@@ -47,7 +51,20 @@ type Store struct {
 
 // Open connects to the servers of a URL, and opens the journal in its keyspace:
 //
-//	cassandra://host1,host2:9042/keyspace
+//	cassandra://[user[:password]@]host1[:port],host2[:port]/keyspace?parameter=value&...
+//
+// One host that answers suffices; the others are learned from the cluster. The default port is 9042. A password may be
+// percent-encoded; a % before two hexadecimal digits must be. The keyspace keeps its capitals only in double quotes. The parameters are:
+//
+//   - replication: creates a missing keyspace, with this many replicas in each data centre;
+//   - manual_schema=true: see [Config].ManualSchema;
+//   - password_file: a file with the user's password;
+//   - tls=true: encrypts the connections, and verifies the servers. The following parameters imply it;
+//   - tls_ca: a PEM file with the authorities of the servers, in place of the system's;
+//   - tls_cert, tls_key: PEM files with a client certificate and its key, which may also be in the first file;
+//   - tls_server_name: the name that every server's certificate must have. Default: a host name of the URL, or the server's IP address.
+//
+// The files are read for each new connection. Open creates missing tables, and returns when ctx ends. Its errors don't show the password.
 func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	s, err := open(ctx, url, cfg)
 	if err != nil {
@@ -61,7 +78,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	if err = errors.Join(err, cfg.Validate()); err != nil {
 		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
 	}
-	db, err := connect(at, cfg)
+	db, err := connect(ctx, at, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +86,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 		cfg: cfg, db: db, health: health{onChange: cfg.OnChange}, pages: &pages{db: db, index: index{db: db}},
 		permits: semaphore.NewWeighted(int64(cfg.writesMax())), releases: make(chan release, releasesMax), appended: make(chan struct{}, 1),
 	}
-	s.offsets = newOffsets(s)
+	s.keyspace, s.tls, s.ids, s.offsets = at.keyspace, at.tls, newIDIndex(db), newOffsets(s)
 	if err := s.prepare(ctx, at); err != nil {
 		db.Close()
 		return nil, err
@@ -80,7 +97,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 
 // prepare makes sure that the journal exists, and that this process may use it.
 func (s *Store) prepare(ctx context.Context, at location) (err error) {
-	if err := prepareSchema(ctx, s.db, at); err != nil {
+	if err := prepareSchema(ctx, s.db, at, s.cfg); err != nil {
 		return err
 	}
 	if s.journal, err = openJournalRow(ctx, s.db, s.cfg); err != nil {

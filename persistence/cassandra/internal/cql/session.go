@@ -32,8 +32,15 @@ type Session struct {
 	coordinators *coordinators
 	timeout      time.Duration
 	keyspace     string
-	qualified    sync.Map // of texts
+	qualified    sync.Map     // of texts
+	dialer       disconnecter // may be nil
 }
+
+// disconnecter is a gocql.HostDialer that can end its connections. The driver's Close alone waits for a heartbeat to a frozen server.
+type disconnecter interface{ Disconnect() }
+
+// closeMax is how long Close waits for the driver before it ends the connections.
+const closeMax = time.Second
 
 // Connect opens a session whose calls take at most timeout. It replaces the policies and consistency levels of cluster. probe is a
 // statement that reads at a quorum, with which the session tests a coordinator that has failed.
@@ -52,6 +59,7 @@ func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration
 		return nil, err
 	}
 	s.driver = driver
+	s.dialer, _ = cluster.HostDialer.(disconnecter)
 	return s, nil
 }
 
@@ -61,6 +69,9 @@ func (s *Session) Driver() *gocql.Session { return s.driver }
 // Close closes the connections. Calls that are under way fail.
 func (s *Session) Close() {
 	s.coordinators.close()
+	if s.dialer != nil {
+		defer time.AfterFunc(closeMax, s.dialer.Disconnect).Stop()
+	}
 	s.driver.Close()
 }
 

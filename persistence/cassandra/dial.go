@@ -1,0 +1,124 @@
+package cassandra
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+)
+
+// dialer opens the driver's connections, with the files for TLS as they are at that moment.
+type dialer struct {
+	tcp      gocql.Dialer
+	timeout  time.Duration
+	tls      tlsParameters
+	base     *tls.Config
+	names    []string // the hosts of the URL that aren't IP addresses
+	failures *failures
+
+	open context.Context // ends all connections
+	end  context.CancelFunc
+}
+
+func newDialer(at location, cfg Config, cluster *gocql.ClusterConfig, failures *failures) *dialer {
+	d := &dialer{tcp: cluster.Dialer, timeout: cluster.ConnectTimeout, tls: at.tls, base: cfg.TLS, failures: failures}
+	if d.tcp == nil {
+		d.tcp = &net.Dialer{KeepAlive: cluster.SocketKeepalive}
+	}
+	for _, a := range at.hosts {
+		if net.ParseIP(a.host) == nil {
+			d.names = append(d.names, a.host)
+		}
+	}
+	d.open, d.end = context.WithCancel(context.Background())
+	return d
+}
+
+// Disconnect ends all connections, and refuses new ones.
+func (d *dialer) Disconnect() { d.end() }
+
+// DialHost implements gocql.HostDialer.
+func (d *dialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.DialedHost, error) {
+	address := host.ConnectAddressAndPort()
+	if err := d.failures.of(address); err != nil { // a frozen server delays Open only once
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(d.open, cancel)()
+	if d.timeout > 0 {
+		ctx, cancel = context.WithTimeout(ctx, d.timeout)
+		defer cancel()
+	}
+	conn, err := d.dial(ctx, address, host.ConnectAddress().String())
+	if err != nil {
+		return nil, err
+	}
+	return &gocql.DialedHost{Conn: conn}, nil
+}
+
+// dial verifies a server's certificate for a name of the URL or for the server's IP address, unless the configuration has a name. The
+// driver learns the servers from the cluster, and knows only their addresses.
+func (d *dialer) dial(ctx context.Context, address, ip string) (net.Conn, error) {
+	config, err := d.tls.config(d.base)
+	switch {
+	case err != nil:
+		return nil, err
+	case config == nil:
+		return d.dialTCP(ctx, address)
+	case config.ServerName != "":
+		return d.dialTLS(ctx, address, config, config.ServerName)
+	}
+	names := slices.Concat(d.names, []string{ip})
+	conn, err := d.dialTLS(ctx, address, config, names[0])
+	if mismatch, ok := errors.AsType[x509.HostnameError](err); ok {
+		for _, name := range names[1:] {
+			if mismatch.Certificate.VerifyHostname(name) == nil {
+				return d.dialTLS(ctx, address, config, name)
+			}
+		}
+	}
+	return conn, err
+}
+
+func (d *dialer) dialTLS(ctx context.Context, address string, config *tls.Config, name string) (net.Conn, error) {
+	plain, err := d.dialTCP(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	config = config.Clone()
+	config.ServerName = name
+	conn := tls.Client(plain, config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = plain.Close() // the handshake's error says more
+		return nil, err
+	}
+	return conn, nil
+}
+
+func (d *dialer) dialTCP(ctx context.Context, address string) (net.Conn, error) {
+	if d.open.Err() != nil {
+		return nil, net.ErrClosed
+	}
+	conn, err := d.tcp.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return trackedConn{conn, context.AfterFunc(d.open, func() { _ = conn.Close() })}, nil
+}
+
+// trackedConn is a connection that Disconnect ends.
+type trackedConn struct {
+	net.Conn
+	forget func() bool
+}
+
+func (c trackedConn) Close() error {
+	c.forget()
+	return c.Conn.Close()
+}

@@ -1,0 +1,59 @@
+package cassandra
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+)
+
+// login has the credentials of a URL.
+type login struct{ user, password, passwordFile string }
+
+func (l login) check() error {
+	switch {
+	case l.passwordFile != "" && l.user == "":
+		return errors.New("the URL has password_file, but no user; write cassandra://user@host/keyspace")
+	case l.passwordFile != "" && l.password != "":
+		return errors.New("the URL has both a password and password_file; remove one")
+	}
+	return nil
+}
+
+// authenticator is called for each new connection, so that a password can change without a restart.
+func (l login) authenticator(*gocql.HostInfo) (gocql.Authenticator, error) {
+	if l.passwordFile != "" {
+		content, err := readParameterFile("password_file", l.passwordFile)
+		if err != nil {
+			return nil, err
+		}
+		l.password = strings.TrimRight(string(content), "\r\n")
+	}
+	return gocql.PasswordAuthenticator{Username: l.user, Password: l.password}, nil
+}
+
+// fileMax is the size of the largest file with a password, a key or certificates.
+const fileMax = 4 << 20
+
+// readParameterFile reads the file that a parameter of the URL names. Errors omit the path, because it may be a misplaced secret.
+func readParameterFile(parameter, path string) ([]byte, error) {
+	file, err := os.Open(path)
+	var content []byte
+	if err == nil {
+		defer file.Close()
+		content, err = io.ReadAll(io.LimitReader(file, fileMax+1))
+	}
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		err = failed.Err
+	}
+	if len(content) > fileMax {
+		err = errors.New("it has more than 4 MiB")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the file of the parameter %s can't be read: %w", parameter, err)
+	}
+	return content, nil
+}

@@ -1,0 +1,54 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
+)
+
+// server is one server, for what differs between servers: their schema and their settings.
+type server struct {
+	db   *cql.Session
+	host *gocql.HostInfo
+}
+
+func (s server) String() string { return s.host.ConnectAddressAndPort() }
+
+// run executes a statement on the server, once.
+func (s server) run(ctx context.Context, text string, args ...any) *gocql.Iter {
+	return s.db.Driver().Query(text, args...).Consistency(gocql.One).SetHostID(s.host.HostID()).PageSize(0).IterContext(ctx)
+}
+
+// answer is what a server has answered, or why it hasn't.
+type answer[T any] struct {
+	server server
+	value  T
+	err    error
+}
+
+// askServers asks all servers concurrently, and returns their answers in the order of their addresses.
+func askServers[T any](ctx context.Context, db *cql.Session, limit time.Duration, ask func(context.Context, server) (T, error)) []answer[T] {
+	hosts := db.Driver().GetHosts()
+	answers := make([]answer[T], len(hosts))
+	_ = forEach(ctx, len(hosts), func(ctx context.Context, i int) error { // the errors are in the answers
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		a := &answers[i]
+		a.server = server{db, hosts[i]}
+		a.value, a.err = ask(ctx, a.server)
+		return nil
+	})
+	slices.SortFunc(answers, func(a, b answer[T]) int { return cmp.Compare(a.server.String(), b.server.String()) })
+	return answers
+}
+
+func isUnauthorized(err error) bool {
+	var refusal gocql.RequestError
+	return errors.As(err, &refusal) && refusal.Code() == gocql.ErrCodeUnauthorized
+}
