@@ -11,7 +11,7 @@ import (
 const (
 	// setHeadCQL keeps settled, on which readers have relied. So even the zero head leaves a row.
 	setHeadCQL          = `UPDATE @history SET highest = ?, deleted = ?, fence = ?, deleted_commit = 0, deleted_index = 0 WHERE id = ? IF settled = ?`
-	deleteLaterCQL      = `DELETE FROM @history WHERE id = ? AND section IN (0, 1) AND seq > ?`
+	deleteLaterCQL      = `DELETE FROM @history WHERE id = ? AND section = ? AND seq > ?`
 	countedEventsAtOnce = 10_000
 )
 
@@ -26,6 +26,11 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 func (s *Store) setHead(ctx context.Context, id string, next persistence.Head) error {
 	if err := s.journal.raiseStamp(ctx, next.Fence.Cluster); err != nil {
 		return err
+	}
+	if next.Highest > 0 {
+		if err := s.ids.add(ctx, id); err != nil {
+			return err
+		}
 	}
 	err := s.swapUntilApplied(id, func() (cql.Outcome, error) {
 		h, err := s.settle(ctx, id, s.announcer.now())
@@ -42,7 +47,8 @@ func (s *Store) setHead(ctx context.Context, id string, next persistence.Head) e
 		return s.db.Swap(ctx,
 			cql.New(setHeadCQL, int64(next.Highest), nullIfZero(next.DeletedTo), encodeEpoch(next.Fence), id, int64(h.Settled)),
 			cql.New(deleteEventsCQL, id, int64(next.DeletedTo)),
-			cql.New(deleteLaterCQL, id, int64(next.Highest)))
+			cql.New(deleteLaterCQL, id, 0, int64(next.Highest)), // a conditional batch allows no IN
+			cql.New(deleteLaterCQL, id, 1, int64(next.Highest)))
 	})
 	if err != nil || next.Highest == persistence.SeqMax {
 		return err
