@@ -1,0 +1,203 @@
+package cassandra
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
+)
+
+const (
+	readKeyspaceCQL = `SELECT durable_writes, replication FROM system_schema.keyspaces WHERE keyspace_name = ?`
+	readSettingsCQL = `SELECT name, value FROM system_views.settings WHERE name IN ?`
+)
+
+// Diagnose implements [persistence.Diagnoser]. It checks the keyspace, and the settings of each server. Servers whose settings
+// can't be read are a finding of their own.
+func (s *Store) Diagnose(ctx context.Context) ([]persistence.Diagnosis, error) {
+	k := keyspaceSettings{name: s.keyspace, servers: map[string]int{}}
+	found, err := s.db.Get(ctx, cql.New(readKeyspaceCQL, k.name), &k.durable, &k.replication)
+	if err == nil && !found {
+		err = fmt.Errorf("%w: the keyspace %q no longer exists", persistence.ErrUnavailable, k.name)
+	}
+	if err != nil {
+		return nil, annotate("diagnose", err)
+	}
+	rules := settingRules(s.cfg.appendBytesMax())
+	var servers []serverSettings
+	for _, a := range askServers(ctx, s.db, s.cfg.timeout()/4, func(ctx context.Context, s server) (map[string]string, error) { return readSettings(ctx, s, rules) }) {
+		k.servers[a.server.host.DataCenter()]++
+		servers = append(servers, serverSettings{a.server.String(), a.value, a.err})
+	}
+	return slices.Concat(k.diagnose(), diagnoseSettings(servers, rules), diagnoseUnread(servers)), nil
+}
+
+// keyspaceSettings is a keyspace in its cluster.
+type keyspaceSettings struct {
+	name        string
+	durable     bool
+	replication map[string]string
+	servers     map[string]int // by data centre
+}
+
+func (k keyspaceSettings) diagnose() (all []persistence.Diagnosis) {
+	alter := fmt.Sprintf("ALTER KEYSPACE %q WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 3}, and then nodetool repair --full on each server", k.name)
+	wanted, actual := k.replicas()
+	if wanted < 3 {
+		d := persistence.Diagnosis{Code: "replication", Advice: "use at least three servers; stop all nodes, and run " + alter, LosesData: actual < 2,
+			Problem: fmt.Sprintf("the keyspace %s has a replication factor of %d, so the journal is unavailable while one server is down", k.name, wanted)}
+		if d.LosesData {
+			d.Problem += ", and a lost disk loses acknowledged writes"
+		}
+		all = append(all, d)
+	}
+	if actual < wanted {
+		all = append(all, persistence.Diagnosis{Code: "replication-servers", LosesData: actual < 2,
+			Problem: fmt.Sprintf("the keyspace %s asks for %d replicas, but its data centres have servers for %d, so fewer servers may fail than the replication factor suggests", k.name, wanted, actual),
+			Advice:  "add servers, or correct the factors and the names of the data centres in the keyspace's replication"})
+	}
+	if k.isSimple() && len(k.servers) > 1 {
+		all = append(all, persistence.Diagnosis{Code: "replication-strategy", Advice: "stop all nodes, and run " + alter,
+			Problem: fmt.Sprintf("the keyspace %s uses SimpleStrategy in %d data centres, so one data centre may have all replicas of a partition", k.name, len(k.servers))})
+	}
+	if !k.durable {
+		all = append(all, persistence.Diagnosis{Code: "durable-writes", LosesData: true,
+			Problem: fmt.Sprintf("the keyspace %s has durable_writes = false, so a server that crashes loses acknowledged writes", k.name),
+			Advice:  fmt.Sprintf("run ALTER KEYSPACE %q WITH durable_writes = true", k.name)})
+	}
+	return all
+}
+
+func (k keyspaceSettings) isSimple() bool {
+	return strings.HasSuffix(k.replication["class"], "SimpleStrategy")
+}
+
+// replicas returns how many replicas the keyspace asks for, and for how many of those there are servers.
+func (k keyspaceSettings) replicas() (wanted, actual int) {
+	total := 0
+	for count := range maps.Values(k.servers) { //det:ok a sum
+		total += count
+	}
+	for centre, text := range k.replication { //det:ok a sum
+		factor, _ := strconv.Atoi(strings.Split(text, "/")[0]) // 0 for the class; transient replicas follow the slash
+		servers := k.servers[centre]
+		if k.isSimple() {
+			servers = total
+		}
+		wanted, actual = wanted+factor, actual+min(factor, servers)
+	}
+	return wanted, actual
+}
+
+// serverSettings has settings of one server's cassandra.yaml, or why they are unknown.
+type serverSettings struct {
+	address string
+	values  map[string]string
+	err     error
+}
+
+// settingRule finds a dangerous value of any of some settings.
+type settingRule struct {
+	code                string
+	names               []string
+	dangerous           func(value string) bool
+	consequence, advice string
+	losesData           bool
+}
+
+func settingRules(appendBytesMax int) []settingRule {
+	needed := appendBytesMax + appendBytesMax/4 // with the keys, the timestamps and the state of Paxos
+	return []settingRule{
+		{code: "commitlog-sync", names: []string{"commitlog_sync"}, losesData: true,
+			dangerous:   func(v string) bool { return v == "periodic" },
+			consequence: "a power failure of several servers loses acknowledged writes",
+			advice:      "set commitlog_sync to batch or group in cassandra.yaml, remove commitlog_sync_period, and restart the servers one by one"},
+		{code: "paxos-linearizability", names: []string{"paxos_variant"}, losesData: true,
+			dangerous:   func(v string) bool { return strings.Contains(v, "without_linearizable") },
+			consequence: "an append that was found missing may still be stored, and projections can miss it",
+			advice:      "set paxos_variant to v2 in cassandra.yaml, and restart the servers one by one"},
+		{code: "paxos-speed", names: []string{"paxos_variant"},
+			dangerous:   func(v string) bool { return v == "v1" },
+			consequence: "each append takes four round trips between servers instead of two",
+			advice:      "run nodetool repair --full -pr on each server, set paxos_variant to v2 in cassandra.yaml, and restart the servers one by one"},
+		{code: "append-size", names: []string{"max_mutation_size", "native_transport_max_frame_size", "native_transport_max_message_size"},
+			dangerous: func(v string) bool {
+				size, ok := parseSize(v)
+				return ok && size < int64(needed)
+			},
+			consequence: fmt.Sprintf("a large append within Config.AppendBytesMax, which is %d, can fail in doubt", appendBytesMax),
+			advice: fmt.Sprintf("lower AppendBytesMax, or raise the setting in cassandra.yaml to at least %dMiB; commitlog_segment_size must be at least twice max_mutation_size",
+				(needed+1<<20-1)>>20)},
+	}
+}
+
+// parseSize reads a size as the servers print it, such as 16MiB.
+func parseSize(text string) (bytes int64, ok bool) {
+	for i, unit := range []string{"B", "KiB", "MiB", "GiB"} {
+		if number, err := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64); err == nil {
+			return number << (10 * i), true
+		}
+	}
+	return 0, false
+}
+
+func readSettings(ctx context.Context, s server, rules []settingRule) (map[string]string, error) {
+	var names []string
+	for _, rule := range rules {
+		names = append(names, rule.names...)
+	}
+	values := map[string]string{}
+	rows := s.run(ctx, readSettingsCQL, names)
+	for name, value := "", ""; rows.Scan(&name, &value); {
+		values[name] = value
+	}
+	return values, rows.Close()
+}
+
+func diagnoseSettings(servers []serverSettings, rules []settingRule) (all []persistence.Diagnosis) {
+	for _, rule := range rules {
+		var found []string
+		for _, name := range rule.names {
+			for _, s := range servers {
+				if rule.dangerous(s.values[name]) {
+					found = append(found, fmt.Sprintf("%s is %s on %s", name, s.values[name], s.address))
+				}
+			}
+		}
+		if len(found) > 0 {
+			all = append(all, persistence.Diagnosis{Code: rule.code, Problem: abridge(found) + ", so " + rule.consequence, Advice: rule.advice, LosesData: rule.losesData})
+		}
+	}
+	return all
+}
+
+func diagnoseUnread(servers []serverSettings) []persistence.Diagnosis {
+	var causes []string
+	advice := "check with nodetool status that the servers are up, and that this node can reach them"
+	for _, s := range servers {
+		if s.err != nil {
+			causes = append(causes, fmt.Sprintf("%s (%v)", s.address, s.err))
+		}
+		if isUnauthorized(s.err) {
+			advice = "run GRANT SELECT ON system_views.settings TO the role of the nodes"
+		}
+	}
+	if len(causes) == 0 {
+		return nil
+	}
+	return []persistence.Diagnosis{{Code: "settings-unknown", Problem: "commitlog_sync and other settings can't be checked on " + abridge(causes), Advice: advice}}
+}
+
+// abridge joins the first items of a list, which may have an item for each server.
+func abridge(items []string) string {
+	const shown = 4
+	if len(items) <= shown {
+		return strings.Join(items, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ", "), len(items)-shown)
+}
