@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -14,16 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
-	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/benchmarks/internal/nodes"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
 const (
@@ -63,29 +59,8 @@ func (s *service) setup(n *troupe.Node) error {
 }
 
 func startService(b *testing.B) *service {
-	server, err := pgtest.Start(pgtest.Options{Durable: true})
-	if err != nil {
-		b.Skip("it needs PostgreSQL: ", err)
-	}
-	b.Cleanup(server.Stop)
 	s := &service{b: b}
-	var seeds []string
-	for range 2 {
-		store, err := postgres.Open(b.Context(), server.URL("postgres"), postgres.Config{})
-		require.NoError(b, err)
-		b.Cleanup(func() { require.NoError(b, store.Close()) })
-		log := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-		sys, err := actor.NewSystem("bench", actor.Config{Logger: &log})
-		require.NoError(b, err)
-		b.Cleanup(func() { require.NoError(b, sys.Stop(context.Background())) })
-		cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", JoinLater: true})
-		require.NoError(b, err)
-		_, err = troupe.Attach(cl, troupe.Backend{Store: store}, troupe.Settings{}, s.setup)
-		require.NoError(b, err)
-		seeds = append(seeds, cl.Self().Addr)
-		require.NoError(b, cl.JoinSeeds(seeds[0]))
-		require.NoError(b, sys.Wait(b.Context(), cl.Up()))
-	}
+	nodes.Start(b, 2, s.setup)
 	return s
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -13,17 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
-	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/benchmarks/internal/nodes"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
-	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
 type (
@@ -96,29 +92,9 @@ func (s *service) setup(n *troupe.Node) error {
 	return errors.Join(errs[:]...)
 }
 
-func startService(b *testing.B, nodes int) *service {
-	server, err := pgtest.Start(pgtest.Options{Durable: true})
-	if err != nil {
-		b.Skip("it needs PostgreSQL: ", err)
-	}
-	b.Cleanup(server.Stop)
+func startService(b *testing.B, count int) *service {
 	s := &service{b: b, began: time.Now(), progress: make(chan struct{}, 1)}
-	for range nodes {
-		store, err := postgres.Open(b.Context(), server.URL("postgres"), postgres.Config{})
-		require.NoError(b, err)
-		b.Cleanup(func() { require.NoError(b, store.Close()) })
-		log := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-		sys, err := actor.NewSystem("bench", actor.Config{Logger: &log})
-		require.NoError(b, err)
-		b.Cleanup(func() { require.NoError(b, sys.Stop(context.Background())) })
-		cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", JoinLater: true})
-		require.NoError(b, err)
-		n, err := troupe.Attach(cl, troupe.Backend{Store: store}, troupe.Settings{}, s.setup)
-		require.NoError(b, err)
-		s.nodes = append(s.nodes, n)
-		require.NoError(b, cl.JoinSeeds(s.nodes[0].Cluster().Self().Addr))
-		require.NoError(b, sys.Wait(b.Context(), cl.Up()))
-	}
+	s.nodes = nodes.Start(b, count, s.setup)
 	s.plainRate(entities) // all entities are running
 	s.sendingRate(entities)
 	return s
@@ -182,9 +158,9 @@ func median(values []float64) float64 { return slices.Sorted(slices.Values(value
 
 // BenchmarkDelay takes b.N samples. With several nodes, the courier mostly learns of a commit from PostgreSQL.
 func BenchmarkDelay(b *testing.B) {
-	for _, nodes := range []int{1, 3} {
-		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
-			command, delivery := startService(b, nodes).delays(b.N, func() {})
+	for _, count := range []int{1, 3} {
+		b.Run(fmt.Sprint("nodes=", count), func(b *testing.B) {
+			command, delivery := startService(b, count).delays(b.N, func() {})
 			b.ReportMetric(command, "command-ms")
 			b.ReportMetric(delivery, "delivery-ms")
 			b.ReportMetric(delivery/command, "ratio")

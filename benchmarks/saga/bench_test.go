@@ -19,8 +19,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/benchmarks/internal/nodes"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -38,22 +38,13 @@ type order struct {
 	Price, Steps int
 }
 
-func startDatabase(b *testing.B) string {
-	server, err := pgtest.Start(pgtest.Options{Durable: true})
-	if err != nil {
-		b.Skip("it needs PostgreSQL: ", err)
-	}
-	b.Cleanup(server.Stop)
-	return server.URL("postgres")
-}
-
 // startSagas starts a node whose sagas take the given steps, and then three steps that change their state.
 func startSagas(b *testing.B, steps ...saga.Step[order]) *saga.Sagas[order] {
 	count := func(_ context.Context, _ saga.Call, o *order) error { o.Steps++; return nil }
 	for _, name := range []string{"reserve", "charge", "ship"} {
 		steps = append(steps, saga.Step[order]{Name: name, Do: count, Compensate: count})
 	}
-	database := startDatabase(b)
+	database := nodes.Postgres(b)
 	journal, err := postgres.Open(b.Context(), database, postgres.Config{Writers: *writers})
 	require.NoError(b, err)
 	b.Cleanup(func() { require.NoError(b, journal.Close()) })
@@ -99,7 +90,7 @@ func troupeRate(b *testing.B, callers int) float64 {
 }
 
 func dbosRate(b *testing.B, callers int) float64 {
-	database, err := url.Parse(startDatabase(b))
+	database, err := url.Parse(nodes.Postgres(b))
 	require.NoError(b, err)
 	query := database.Query()
 	query.Set("pool_max_conns", "20") // the default of DBOS

@@ -1,0 +1,54 @@
+package nodes
+
+import (
+	"context"
+	"os"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence/postgres"
+)
+
+// Postgres starts a server that commits durably, and returns the URL of a database. Without PostgreSQL, it skips the benchmark.
+func Postgres(b *testing.B) string {
+	server, err := pgtest.Start(pgtest.Options{Durable: true})
+	if err != nil {
+		b.Skip("it needs PostgreSQL: ", err)
+	}
+	b.Cleanup(server.Stop)
+	return server.URL("postgres")
+}
+
+// Start starts a server with [Postgres], and a cluster whose nodes run in this process, each with its own store.
+func Start(b *testing.B, count int, setup func(*troupe.Node) error) (all []*troupe.Node) {
+	url := Postgres(b)
+	for range count {
+		store, err := postgres.Open(b.Context(), url, postgres.Config{})
+		check(b, err)
+		b.Cleanup(func() { check(b, store.Close()) })
+		log := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
+		sys, err := actor.NewSystem("bench", actor.Config{Logger: &log})
+		check(b, err)
+		b.Cleanup(func() { check(b, sys.Stop(context.Background())) })
+		cl, err := cluster.Open(sys, cluster.Config{Listen: "127.0.0.1:0", JoinLater: true})
+		check(b, err)
+		n, err := troupe.Attach(cl, troupe.Backend{Store: store}, troupe.Settings{}, setup)
+		check(b, err)
+		all = append(all, n)
+		check(b, cl.JoinSeeds(all[0].Cluster().Self().Addr))
+		check(b, sys.Wait(b.Context(), cl.Up()))
+	}
+	return all
+}
+
+func check(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
