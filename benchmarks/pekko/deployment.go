@@ -54,7 +54,7 @@ func (d *deployment) add(role string, g group, where string) (string, error) {
 
 // measure takes one sample. compiling is the share of Java's compilers in the processor time of all processes, in per cent.
 func (d *deployment) measure(w workload) (figures compare.Figures, compiling float64, err error) {
-	before, err := usageOf(d.processes)
+	before, err := d.usage()
 	if err != nil {
 		return nil, 0, err
 	}
@@ -62,8 +62,17 @@ func (d *deployment) measure(w workload) (figures compare.Figures, compiling flo
 	if err != nil {
 		return nil, 0, err
 	}
-	after, err := usageOf(d.processes)
-	return figures, 100 * float64(after.compilers-before.compilers) / float64(max(after.all-before.all, 1)), err
+	after, err := d.usage()
+	return figures, after.Since(before).Compiling(), err
+}
+
+// usage returns the processor time of all processes.
+func (d *deployment) usage() (compare.Usage, error) {
+	var pids []int
+	for _, p := range d.processes {
+		pids = append(pids, p.cmd.Process.Pid)
+	}
+	return compare.UsageOf(pids...)
 }
 
 // order has the caller run a workload once.

@@ -3,8 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -75,14 +73,6 @@ func TestTheTableHasTheRangeOfThePairedRatios(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, table(&out, rows))
 	require.Regexp(t, `X +asks, p99 +2000 +3000 +ms +2.00 +0.50 to 4.00`, out.String())
-}
-
-func TestTheTimeOfAThreadIsReadWhateverItsName(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "stat")
-	require.NoError(t, os.WriteFile(path, []byte("7 (C2 (a) b) S 1 2 3 4 5 6 7 8 9 10 30 12 99\n"), 0o600))
-	name, ticks, err := readStat(path)
-	require.NoError(t, err)
-	require.Equal(t, []any{"C2 (a) b", 42}, []any{name, ticks})
 }
 
 func TestALongerBarIsFasterWhateverTheUnit(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/troupe-go/troupe/benchmarks/internal/accounts"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 )
 
@@ -63,7 +64,7 @@ func (d *sqliteDriver) insert(ctx context.Context, seq, count int) (err error) {
 	}
 	stmt := tx.StmtContext(ctx, d.stmt)
 	for head := range count {
-		if _, err := stmt.ExecContext(ctx, head, seq, make([]byte, 24), eventName, payload, seq, 1); err != nil {
+		if _, err := stmt.ExecContext(ctx, head, seq, make([]byte, 24), accounts.EventName, accounts.Payload, seq, 1); err != nil {
 			return errors.Join(err, tx.Rollback())
 		}
 	}
@@ -84,9 +85,9 @@ func (d *pgxDriver) insert(ctx context.Context, seq, count int) error {
 	seqs, times, sums, slices := make([]int64, count), make([]int64, count), make([]int64, count), make([]int16, count)
 	epochs, payloads := make(pgtype.FlatArray[[]byte], count), make(pgtype.FlatArray[[]byte], count)
 	for i := range count {
-		ids[i], names[i], kinds[i] = fmt.Sprintf("%s/%d-%d", kind, d.number, i), eventName, kind
+		ids[i], names[i], kinds[i] = fmt.Sprintf("%s/%d-%d", accounts.Kind, d.number, i), accounts.EventName, accounts.Kind
 		seqs[i], times[i], sums[i], slices[i] = int64(seq), int64(seq), 1, int16(i)
-		epochs[i], payloads[i] = make([]byte, 24), payload
+		epochs[i], payloads[i] = make([]byte, 24), accounts.Payload
 	}
 	_, err := d.conn.Exec(ctx, `INSERT INTO troupe.event (id, seq, epoch, name, payload, at, tags, crc, kind, slice, tx, nr)
 		SELECT id, seq, epoch, name, payload, at, NULL, crc, kind, slice, pg_current_xact_id()::text::bigint, nr

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/accounts"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
@@ -29,13 +30,13 @@ func BenchmarkRecovery(b *testing.B) {
 			require.NoError(b, err)
 			defer func() { require.NoError(b, store.Close()) }()
 			for from := 1; from <= events; from += batch {
-				require.NoError(b, store.Append(b.Context(), idOf(0), epoch, stored(from, from+batch-1)))
+				require.NoError(b, store.Append(b.Context(), accounts.ID(0), accounts.Epoch, accounts.Stored(from, from+batch-1)))
 			}
 			for b.Loop() {
-				all, err := start(store, 1)
+				all, err := accounts.Start(store, 1)
 				require.NoError(b, err)
-				require.NoError(b, all.recovered(b.Context(), events))
-				require.NoError(b, all.stop())
+				require.NoError(b, all.Recovered(b.Context(), events))
+				require.NoError(b, all.Stop())
 			}
 		})
 	}
@@ -44,11 +45,11 @@ func BenchmarkRecovery(b *testing.B) {
 // BenchmarkIdle reports the heap and stack of an idle entity.
 func BenchmarkIdle(b *testing.B) {
 	before := heapAndStacks()
-	all, err := start(nowhere{}, b.N)
+	all, err := accounts.Start(nowhere{}, b.N)
 	require.NoError(b, err)
-	require.NoError(b, all.recovered(b.Context(), 0))
+	require.NoError(b, all.Recovered(b.Context(), 0))
 	b.ReportMetric((heapAndStacks()-before)/float64(b.N), "B/entity")
-	require.NoError(b, all.stop())
+	require.NoError(b, all.Stop())
 }
 
 // nowhere is a journal that keeps nothing, so that only entities take memory.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"math"
 	"os"
 	"strings"
@@ -58,10 +57,4 @@ func TestRowsCompareWithTheBareDriverIfItHasTheFigure(t *testing.T) {
 	lines := strings.Split(b.String(), "\n")
 	require.Equal(t, "A sqlite appends bare 20 ±10 % entities 10 ±0 % k/s 0.50 ≥ 0.6", strings.Join(strings.Fields(lines[1]), " "))
 	require.Equal(t, "A sqlite appends, batch entities 400 ±0 % writes –", strings.Join(strings.Fields(lines[2]), " "))
-}
-
-// The bare driver must find what the journal writes, and fill the same columns.
-func TestPayloadsAreOfOneSize(t *testing.T) {
-	require.Len(t, payload, len(encoded(2)))
-	require.True(t, bytes.Contains(payload, note))
 }

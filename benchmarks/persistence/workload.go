@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-go/troupe/benchmarks/internal/accounts"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 )
@@ -134,17 +135,19 @@ func appendEach(ctx context.Context, set setting, ids, each int) (took time.Dura
 	defer func() { err = errors.Join(err, store.Close()) }()
 	var one func(i, seq int) error
 	if set.contender == entities {
-		all, err := start(store, ids)
+		all, err := accounts.Start(store, ids)
 		if err != nil {
 			return 0, 0, err
 		}
-		defer func() { _ = all.stop() }()
-		if err := all.recovered(ctx, 0); err != nil {
+		defer func() { _ = all.Stop() }()
+		if err := all.Recovered(ctx, 0); err != nil {
 			return 0, 0, err
 		}
-		one = func(i, seq int) error { return all.ask(ctx, i, deposit{Number: seq}, seq) }
+		one = func(i, seq int) error { return all.Deposit(ctx, i, seq) }
 	} else {
-		one = func(i, seq int) error { return store.Append(ctx, idOf(i), epoch, stored(seq, seq)) }
+		one = func(i, seq int) error {
+			return store.Append(ctx, accounts.ID(i), accounts.Epoch, accounts.Stored(seq, seq))
+		}
 	}
 	var commits atomic.Int64
 	defer store.Notify(func() { commits.Add(1) })()

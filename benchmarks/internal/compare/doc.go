@@ -3,4 +3,4 @@
 // medians and ratios.
 package compare
 
-// Reading order: program (flags and progress), process, compare, table.
+// Reading order: program (flags and progress), process, usage, compare, table.

@@ -1,4 +1,4 @@
-package main
+package accounts
 
 import (
 	"bytes"
@@ -18,8 +18,8 @@ import (
 
 // The events of all workloads: about 200 bytes each, stored under one name.
 const (
-	kind      = "account"
-	eventName = "bench.Deposited.v1"
+	Kind      = "account"
+	EventName = "bench.Deposited.v1"
 )
 
 type (
@@ -36,16 +36,19 @@ type (
 )
 
 var (
-	note    = bytes.Repeat([]byte("troupe"), 30)
-	epoch   = actor.Epoch{Cluster: 1, Node: 1, Count: 1}
-	payload = encoded(1)
+	note = bytes.Repeat([]byte("troupe"), 30)
+	// Epoch is the epoch of all entities.
+	Epoch = actor.Epoch{Cluster: 1, Node: 1, Count: 1}
+	// Payload is an encoded event.
+	Payload = encoded(1)
 )
 
-func idOf(i int) string { return fmt.Sprintf("%s/%d", kind, i) }
+// ID returns the persistence id of entity i.
+func ID(i int) string { return fmt.Sprintf("%s/%d", Kind, i) }
 
 func registry() *codec.Registry {
 	r := codec.NewRegistry()
-	if err := codec.Register[deposited](r, eventName); err != nil {
+	if err := codec.Register[deposited](r, EventName); err != nil {
 		panic(err)
 	}
 	return r
@@ -59,11 +62,11 @@ func encoded(number int) []byte {
 	return p
 }
 
-// stored returns the events from one number to another, both included.
-func stored(from, to int) []persistence.Event {
+// Stored returns the events from one number to another, both included.
+func Stored(from, to int) []persistence.Event {
 	events := make([]persistence.Event, 0, to-from+1)
 	for seq := from; seq <= to; seq++ {
-		events = append(events, persistence.Event{Seq: uint64(seq), Name: eventName, Payload: payload, Time: time.Unix(int64(seq), 0)})
+		events = append(events, persistence.Event{Seq: uint64(seq), Name: EventName, Payload: Payload, Time: time.Unix(int64(seq), 0)})
 	}
 	return events
 }
@@ -85,36 +88,45 @@ func (a account) Decide(count int, command any) persistence.Effect[int, deposite
 
 func (account) Evolve(count int, _ deposited) int { return count + 1 }
 
-// accounts are running entities.
-type accounts struct {
+// Running are running entities.
+type Running struct {
 	sys  *actor.System
 	refs []actor.Ref[any]
 }
 
-// start starts n entities on a journal. Their recoveries go on in the background.
-func start(journal persistence.Journal, n int) (*accounts, error) {
+// Start starts n entities on a journal. Their recoveries go on in the background.
+func Start(journal persistence.Journal, n int) (*Running, error) {
 	log := zerolog.New(os.Stderr).Level(zerolog.WarnLevel)
 	sys, err := actor.NewSystem("bench", actor.Config{Registry: registry(), Logger: &log, AskTimeout: time.Minute})
 	if err != nil {
 		return nil, err
 	}
-	all, permits := &accounts{sys: sys}, persistence.NewPermits(0)
+	all, permits := &Running{sys: sys}, persistence.NewPermits(0)
 	for i := range n {
 		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] {
-			return persistence.New(account{}, persistence.Config[int]{ID: idOf(i), Journal: journal, Epoch: epoch, Permits: permits})
+			return persistence.New(account{}, persistence.Config[int]{ID: ID(i), Journal: journal, Epoch: Epoch, Permits: permits})
 		})
 		if err != nil {
-			return nil, errors.Join(err, all.stop())
+			return nil, errors.Join(err, all.Stop())
 		}
 		all.refs = append(all.refs, ref)
 	}
 	return all, nil
 }
 
-func (a *accounts) stop() error { return a.sys.Stop(context.Background()) }
+// System returns the actor system of the entities.
+func (a *Running) System() *actor.System { return a.sys }
+
+// Stop stops the actor system.
+func (a *Running) Stop() error { return a.sys.Stop(context.Background()) }
+
+// Deposit makes entity i store an event, and checks that the event gets a sequence number.
+func (a *Running) Deposit(ctx context.Context, i, seq int) error {
+	return a.ask(ctx, i, deposit{Number: seq}, seq)
+}
 
 // ask asks entity i and checks the answer; want 0 accepts any.
-func (a *accounts) ask(ctx context.Context, i int, command any, want int) error {
+func (a *Running) ask(ctx context.Context, i int, command any, want int) error {
 	got, err := actor.AskAs[int](ctx, a.refs[i], command)
 	if err == nil && want != 0 && got != want {
 		err = fmt.Errorf("entity %d has %d events, want %d", i, got, want)
@@ -122,8 +134,8 @@ func (a *accounts) ask(ctx context.Context, i int, command any, want int) error 
 	return err
 }
 
-// recovered waits until every entity has answered that it has so many events.
-func (a *accounts) recovered(ctx context.Context, events int) error {
+// Recovered waits until every entity has answered that it has so many events.
+func (a *Running) Recovered(ctx context.Context, events int) error {
 	_, err := compare.Each(len(a.refs), len(a.refs), func(i int) error { return a.ask(ctx, i, show{}, events) })
 	return err
 }

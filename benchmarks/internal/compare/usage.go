@@ -1,29 +1,41 @@
-package main
+package compare
 
 import (
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
-// usage is processor time in ticks of the kernel.
-type usage struct{ all, compilers int }
+// tick is the unit of the processor times in /proc.
+const tick = 10 * time.Millisecond
 
-// usageOf returns the sum for some processes.
-func usageOf(processes []*process) (u usage, err error) {
-	for _, p := range processes {
-		dir := fmt.Sprint("/proc/", p.cmd.Process.Pid)
+// Usage is processor time: of all threads, and of Java's compilers among them.
+type Usage struct{ All, Compilers time.Duration }
+
+// Since returns the time that was used after an earlier reading.
+func (u Usage) Since(earlier Usage) Usage {
+	return Usage{u.All - earlier.All, u.Compilers - earlier.Compilers}
+}
+
+// Compiling returns the compilers' share in per cent.
+func (u Usage) Compiling() float64 { return 100 * float64(u.Compilers) / float64(max(u.All, tick)) }
+
+// UsageOf returns the sum for some processes.
+func UsageOf(pids ...int) (u Usage, err error) {
+	for _, pid := range pids {
+		dir := fmt.Sprint("/proc/", pid)
 		_, ticks, err := readStat(dir + "/stat")
 		if err != nil {
-			return usage{}, fmt.Errorf("read the processor time, which needs Linux: %w", err)
+			return Usage{}, fmt.Errorf("read the processor time, which needs Linux: %w", err)
 		}
-		u.all += ticks
+		u.All += time.Duration(ticks) * tick
 		threads, _ := filepath.Glob(dir + "/task/*/stat") // the pattern is valid
 		for _, thread := range threads {
 			// A thread that has just ended is no compiler: those run as long as their process.
 			if name, ticks, err := readStat(thread); err == nil && strings.Contains(name, "CompilerThre") {
-				u.compilers += ticks
+				u.Compilers += time.Duration(ticks) * tick
 			}
 		}
 	}
