@@ -3,12 +3,14 @@ module github.com/troupe-go/troupe/benchmarks
 go 1.26.0
 
 require (
+	github.com/apache/cassandra-gocql-driver/v2 v2.1.2
 	github.com/asynkron/protoactor-go v0.0.0-20240822202345-3c0e61ca19c9
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
 	github.com/troupe-go/troupe v0.0.0
 	github.com/troupe-go/troupe/kafka v0.0.0
+	github.com/troupe-go/troupe/persistence/cassandra v0.0.0
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0
 	github.com/twmb/franz-go v1.22.4
@@ -67,6 +69,7 @@ require (
 	golang.org/x/sys v0.48.0 // indirect
 	golang.org/x/text v0.42.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260817212433-ac3dfec99bb1 // indirect
+	gopkg.in/inf.v0 v0.9.1 // indirect
 	modernc.org/libc v1.77.1 // indirect
 	modernc.org/mathutil v1.7.1 // indirect
 	modernc.org/memory v1.12.1 // indirect
@@ -76,6 +79,7 @@ require (
 replace (
 	github.com/troupe-go/troupe => ..
 	github.com/troupe-go/troupe/kafka => ../kafka
+	github.com/troupe-go/troupe/persistence/cassandra => ../persistence/cassandra
 	github.com/troupe-go/troupe/persistence/postgres => ../persistence/postgres
 	github.com/troupe-go/troupe/persistence/sqlite => ../persistence/sqlite
 )
