@@ -16,10 +16,11 @@ type process struct {
 	thawAt     tickets.Time
 	mutedUntil tickets.Time // its heartbeats are lost, so that it is sealed while it works
 
-	writer   *tickets.Writer
-	lastKey  tickets.Key
-	callers  map[tickets.Key]func(tickets.Effect)
-	observed tickets.Time
+	writer     *tickets.Writer
+	lastKey    tickets.Key
+	callers    map[tickets.Key]func(tickets.Effect)
+	unanswered int // requests for tickets
+	observed   tickets.Time
 
 	watch  tickets.Watch
 	offset persistence.Offset
@@ -161,6 +162,7 @@ func (p *process) append(t tickets.Ticket) {
 	}
 	observed := p.observed
 	key = p.await(func(e tickets.Effect) {
+		p.unanswered--
 		grant, ok := e.(tickets.Grant)
 		if !ok {
 			p.work()
@@ -171,10 +173,12 @@ func (p *process) append(t tickets.Ticket) {
 		p.checkGrant(t, p.log)
 		p.swap(t.ID, appendWith(t), func(bool, tickets.Head, error) { p.do(finish) })
 	})
+	p.unanswered++
 	p.step(tickets.Request{Key: key, Ticket: t})
 	if p.fault(10) {
 		p.later(p.delay(), func() {
 			if p.callers[key] != nil { // the caller gives up
+				p.unanswered--
 				finish()
 			}
 		})

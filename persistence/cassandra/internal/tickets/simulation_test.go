@@ -52,6 +52,9 @@ func simulate(t *testing.T, seed uint64, counts map[string]int) {
 	w.calm = true
 	w.runFor(5 * delayMax)
 	w.checkReaders(living)
+	for _, p := range living {
+		require.Zero(t, p.unanswered, "seed %d: process %d never gets a ticket", seed, p.log)
+	}
 }
 
 // disturb mutes, freezes, closes or kills a process, and returns the process that runs afterwards.
