@@ -29,7 +29,7 @@ const (
 	// noticeFor is how long a notice lasts, and the shortest time between two equal lines in the log.
 	noticeFor = time.Minute
 
-	heldText  = "committed events wait for an earlier transaction that writes to the journal's events and hasn't ended; find it in pg_stat_activity"
+	heldText  = "committed events wait for an earlier transaction that writes to the journal's events and hasn't ended; in PostgreSQL, find it in pg_stat_activity"
 	rivalText = "another instance keeps changing the progress, and each gets only some of the events; run a projection once, and give each a name of its own"
 )
 
