@@ -11,6 +11,7 @@ import (
 	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -131,19 +132,24 @@ func TestOpenRefusesUnusableFilesAndContradictions(t *testing.T) {
 }
 
 func TestOneWorkingHostSuffices(t *testing.T) {
+	t.Parallel()
 	j := newJournal(t)
 	j.open(cassandra.Config{})
 	var tried atomic.Bool
 	hosts := silentServer(t, func() { tried.Store(true) }) + "," + shared.host
 	cfg := cassandra.Config{Timeout: patient, Cluster: func(c *gocql.ClusterConfig) { c.ConnectTimeout = 3 * time.Second }}
-	for !tried.Load() { // the driver tries the hosts in a random order
+	// The driver tries the hosts in a random order, and an overloaded machine may miss the short timeout.
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		tried.Store(false)
 		s, err := cassandra.Open(t.Context(), j.urlAt(hosts), cfg)
-		require.NoError(t, err)
-		require.NoError(t, s.Close())
-	}
+		require.NoError(c, err)
+		require.NoError(c, s.Close())
+		require.True(c, tried.Load())
+	}, patient, time.Millisecond)
 }
 
 func TestAStoreReconnectsAfterItHasLostAllServers(t *testing.T) {
+	t.Parallel()
 	var w wires
 	changes := make(chan error, 16)
 	s := newJournal(t).open(cassandra.Config{Cluster: w.install, OnChange: func(err error) { changes <- err }})

@@ -24,7 +24,8 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]str
 		return err
 	}
 	l := &listing{index: s.ids, prefix: prefix, from: from, batch: min(max(limit, 16), idsAtOnce), visit: func(id string) (more bool, err error) {
-		if candidates = append(candidates, id); len(candidates) == min(limit-len(ids), idsAtOnce) {
+		candidates = append(candidates, id)
+		if len(candidates) == min(limit-len(ids), idsAtOnce) {
 			err = confirm()
 		}
 		return len(ids) < limit, err

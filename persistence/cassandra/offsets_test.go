@@ -28,6 +28,7 @@ func TestOnlyTheOwnerChangesProgress(t *testing.T) {
 }
 
 func TestLeasesKit(t *testing.T) {
+	t.Parallel()
 	needServer(t)
 	leasetest.Run(t, func(t *testing.T) lease.Store { return openStore(t).Leases() })
 }

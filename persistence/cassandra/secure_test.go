@@ -79,6 +79,7 @@ func diagnosed(t *testing.T, s *cassandra.Store) (codes []string, advice string)
 }
 
 func TestASecureServer(t *testing.T) {
+	t.Parallel()
 	server := startSecureServer(t)
 	const ada = "ada:s3cr3t@/?#%@"
 	runScript(t, server.root, `CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1} AND durable_writes = false;

@@ -108,7 +108,8 @@ func unescape(text string) string {
 
 func parseHosts(list string) (all []address, err error) {
 	for text := range strings.SplitSeq(unescape(list), ",") {
-		if text = strings.TrimSpace(text); text == "" {
+		text = strings.TrimSpace(text)
+		if text == "" {
 			continue
 		}
 		a, err := parseHost(text)
