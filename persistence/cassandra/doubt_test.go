@@ -1,0 +1,103 @@
+package cassandra_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/cassandra"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
+)
+
+// beginHeldAppend begins the append of event 2 of x, whose request the network holds.
+func beginHeldAppend(ctx context.Context, s *cassandra.Store, n *network) (*heldRequest, <-chan error) {
+	n.toHold.Store(1)
+	result := make(chan error, 1)
+	go func() {
+		result <- s.Append(ctx, "x", epochOf(1), []persistence.Event{{Seq: 2, Name: "held", Payload: []byte(marker)}})
+	}()
+	return <-n.held, result
+}
+
+// leaveInDoubt gives up on an append whose request can still be delivered.
+func leaveInDoubt(t *testing.T, s *cassandra.Store, n *network) *heldRequest {
+	ctx, cancel := context.WithCancel(t.Context())
+	request, result := beginHeldAppend(ctx, s, n)
+	cancel()
+	require.ErrorIs(t, <-result, persistence.ErrInDoubt)
+	request.disconnect()
+	return request
+}
+
+func requireHighest(t *testing.T, s *cassandra.Store, want uint64) {
+	t.Helper()
+	highest, err := s.HighestSeq(t.Context(), "x")
+	require.NoError(t, err)
+	require.Equal(t, want, highest)
+}
+
+func TestAnAppendWhoseAnswerIsLostSucceedsOnce(t *testing.T) {
+	s, n := newJournal(t).openOnNetwork()
+	put(t, s, "x", 1, 1)
+	request, result := beginHeldAppend(t.Context(), s, n)
+	request.deliver()
+	request.disconnect()
+	require.NoError(t, <-result)
+	require.Equal(t, []string{"x:1", "x:2"}, (&follower{store: s}).await(t, 2))
+}
+
+func TestAnAppendInDoubtCanStillBeStored(t *testing.T) {
+	j := newJournal(t)
+	s, n := j.openOnNetwork()
+	put(t, s, "x", 1, 1)
+	leaveInDoubt(t, s, n).deliver()
+	require.Equal(t, []string{"x:1", "x:2"}, (&follower{store: j.open(cassandra.Config{})}).await(t, 2))
+}
+
+func TestAClaimSettlesAnAppendInDoubt(t *testing.T) {
+	j := newJournal(t)
+	s, n := j.openOnNetwork()
+	put(t, s, "x", 1, 1)
+	request := leaveInDoubt(t, s, n)
+	highest, err := s.Claim(t.Context(), "x", epochOf(1))
+	require.NoError(t, err)
+	require.EqualValues(t, 1, highest)
+	request.deliver()
+	requireHighest(t, s, 1)
+}
+
+func TestNoAppendIsStoredBehindAReader(t *testing.T) {
+	j := newJournal(t)
+	s, n := j.openOnNetwork()
+	put(t, s, "x", 1, 1)
+	request := leaveInDoubt(t, s, n)
+	put(t, s, "y", 1, 1)
+	require.Equal(t, []string{"x:1", "y:1"}, (&follower{store: j.open(cassandra.Config{})}).await(t, 2))
+	request.deliver()
+	requireHighest(t, s, 1)
+}
+
+func TestReadersPassASilentProcessWhichThenGoesOn(t *testing.T) {
+	j := newJournal(t)
+	silent, n := j.openOnNetwork()
+	put(t, silent, "x", 1, 1)
+	n.cut(true)
+	other := j.open(cassandra.Config{})
+	put(t, other, "y", 1, 1)
+	f := &follower{store: other}
+	require.Equal(t, []string{"x:1", "y:1"}, f.await(t, 2))
+
+	n.cut(false)
+	for deadline := time.Now().Add(patient); ; { // each attempt waits for the driver to connect again
+		err := silent.Append(t.Context(), "x", epochOf(1), persistencetest.Events("x", epochOf(1), 2, 2))
+		if err == nil {
+			break
+		}
+		require.ErrorIs(t, err, persistence.ErrUnavailable)
+		require.True(t, time.Now().Before(deadline), "%v", err)
+	}
+	require.Equal(t, []string{"x:1", "y:1", "x:2"}, f.await(t, 3))
+}
