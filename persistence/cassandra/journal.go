@@ -1,12 +1,15 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -22,8 +25,8 @@ const (
 	raiseStampCQL    = `UPDATE @journal SET stamp = ? WHERE key = 0 IF stamp < ?`
 )
 
-// enlistmentsMax is how often a process tries to get a log while other processes start.
-const enlistmentsMax = 1000
+// enlistmentTimeouts is how long a process tries to get a log while other processes start, in units of Config.Timeout.
+const enlistmentTimeouts = 6
 
 // journalRow is this process's view of the row that identifies the journal.
 type journalRow struct {
@@ -46,24 +49,34 @@ type journalValues struct {
 	logs      int32 // the number of the last log
 }
 
-// openJournalRow creates the row if it is missing, checks the version and the owner, and gets this process a log.
+// openJournalRow creates the row if it is missing, checks the version and the owner, and gets this process a log. Processes that
+// start together contend for the row, so each of them retries after a random pause. A log whose swap was in doubt stays unused.
 func openJournalRow(ctx context.Context, db *cql.Session, cfg Config) (*journalRow, error) {
 	j := &journalRow{db: db, caller: cfg.Owner, stamping: semaphore.NewWeighted(1)}
-	for range enlistmentsMax {
-		row, err := j.read(ctx)
-		done := false
+	deadline := time.Now().Add(enlistmentTimeouts * cfg.timeout())
+	for failures := 0; ; failures++ {
+		done, err := j.tryOpen(ctx, cfg)
 		switch {
-		case err != nil:
-		case row.id == "":
-			_, err = db.Swap(ctx, cql.New(createJournalCQL, rand.Text(), schemaVersion, encodeStamp(0)))
-		default:
-			done, err = j.enlist(ctx, row, cfg)
-		}
-		if done || err != nil {
-			return j, cql.Harmless(ctx, err)
+		case done || err != nil && !errors.Is(err, persistence.ErrInDoubt):
+			return j, err
+		case time.Now().After(deadline):
+			return nil, cmp.Or(cql.Harmless(ctx, err), errContended("the journal's row"))
+		case !pause(ctx, cql.RetryDelay(failures)):
+			return nil, ctx.Err()
 		}
 	}
-	return nil, errContended("the journal's row")
+}
+
+func (j *journalRow) tryOpen(ctx context.Context, cfg Config) (done bool, err error) {
+	row, err := j.read(ctx)
+	switch {
+	case err != nil:
+		return false, err
+	case row.id == "":
+		_, err = j.db.Swap(ctx, cql.New(createJournalCQL, rand.Text(), schemaVersion, encodeStamp(0)))
+		return false, err
+	}
+	return j.enlist(ctx, row, cfg)
 }
 
 // enlist reports false if another process has changed the row.
@@ -146,8 +159,12 @@ func (j *journalRow) raiseStamp(ctx context.Context, stamp uint64) error {
 	if stamp <= j.stamp.Load() {
 		return nil
 	}
-	encoded := encodeStamp(stamp)
-	if _, err := j.db.Swap(ctx, cql.New(raiseStampCQL, encoded, encoded)); err != nil {
+	row, err := j.read(ctx) // all nodes of a new cluster have the same stamp, and only the first needs to write it
+	if err == nil && row.stamp < stamp {
+		encoded := encodeStamp(stamp)
+		_, err = j.db.Swap(ctx, cql.New(raiseStampCQL, encoded, encoded))
+	}
+	if err != nil {
 		return cql.Harmless(ctx, err)
 	}
 	j.stamp.Store(stamp)

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
@@ -207,4 +209,30 @@ func TestARepairIsRefusedWhileAnotherProcessAppends(t *testing.T) {
 	require.ErrorContains(t, err, "stop all nodes")
 	require.NoError(t, s.Close())
 	j.open(cassandra.Config{Repair: true})
+}
+
+func TestManyProcessesOpenAJournalAtOnce(t *testing.T) {
+	const processes = 12
+	j := newJournal(t)
+	id := j.open(cassandra.Config{}).ID()
+	stores := make([]*cassandra.Store, processes)
+	var group errgroup.Group
+	for i := range stores {
+		group.Go(func() (err error) {
+			if stores[i], err = j.tryOpen(cassandra.Config{}); err != nil {
+				return err
+			}
+			return stores[i].Append(t.Context(), fmt.Sprint(i), epochOf(1), persistencetest.Events("", epochOf(1), 1, 1))
+		})
+	}
+	require.NoError(t, group.Wait())
+	logs := map[uint64]bool{}
+	for i, s := range stores {
+		require.Equal(t, id, s.ID())
+		at, err := s.OffsetOf(t.Context(), fmt.Sprint(i), 1)
+		require.NoError(t, err)
+		logs[at.Index] = true
+	}
+	require.Len(t, logs, processes, "each process has a log of its own")
+	require.Len(t, (&follower{store: stores[0]}).await(t, processes), processes)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
@@ -39,7 +40,6 @@ func (s *Session) attempt(ctx context.Context, st gocql.Statement, extra time.Du
 		return nil, false, err
 	}
 	deadline, limit := time.Now().Add(s.timeout+extra), s.timeout/firstShare
-	backoff := actor.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
 	for attempts := 1; ; attempts++ {
 		limited, cancel := context.WithTimeout(ctx, min(limit+extra, time.Until(deadline)))
 		result = st.IterContext(limited)
@@ -53,12 +53,18 @@ func (s *Session) attempt(ctx context.Context, st gocql.Statement, extra time.Du
 			return nil, doubt, err
 		}
 		s.coordinators.avoid(result.Host())
-		delay := backoff.Delay(attempts-1, nil)
+		delay := RetryDelay(attempts - 1)
 		if attempts == attemptsMax || time.Until(deadline) <= delay || !sleep(ctx, delay) {
 			return nil, doubt, describe(err, result.Host())
 		}
 		limit *= 2
 	}
+}
+
+// RetryDelay returns the pause after a failure, given the number of earlier failures. It is random, so that writers that contend drift apart.
+func RetryDelay(failures int) time.Duration {
+	longest := actor.Backoff{Min: 20 * time.Millisecond, Max: time.Second}.Delay(failures, nil)
+	return longest/4 + rand.N(longest*3/4)
 }
 
 // errorOf returns the error of a result, without discarding its rows.
