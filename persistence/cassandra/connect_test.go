@@ -1,7 +1,6 @@
 package cassandra_test
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"net"
@@ -42,60 +41,6 @@ func silentServer(t *testing.T, accepted func()) (address string) {
 	return l.Addr().String()
 }
 
-// wires is a gocql.Dialer whose connections can be broken.
-type wires struct {
-	refuse atomic.Bool
-	lose   atomic.Pointer[string] // the connection breaks before the answer to the next request with this text
-
-	mu  sync.Mutex
-	all []net.Conn
-}
-
-func (w *wires) install(c *gocql.ClusterConfig) { c.Dialer = w }
-
-func (w *wires) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	if w.refuse.Load() {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: net.ErrClosed}
-	}
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.all = append(w.all, conn)
-	return &wire{Conn: conn, wires: w}, nil
-}
-
-func (w *wires) cut() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, conn := range w.all {
-		_ = conn.Close() // the driver may have closed it
-	}
-}
-
-type wire struct {
-	net.Conn
-	wires  *wires
-	broken atomic.Bool
-}
-
-func (w *wire) Write(b []byte) (int, error) {
-	if text := w.wires.lose.Load(); text != nil && bytes.Contains(b, []byte(*text)) && w.wires.lose.CompareAndSwap(text, nil) {
-		w.broken.Store(true)
-	}
-	return w.Conn.Write(b)
-}
-
-func (w *wire) Read(b []byte) (int, error) {
-	n, err := w.Conn.Read(b)
-	if w.broken.Load() {
-		return 0, io.EOF
-	}
-	return n, err
-}
-
 func TestOpenEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	_, err := cassandra.Open(ctx, "cassandra://"+silentServer(t, cancel)+"/shop", cassandra.Config{Timeout: time.Hour})
@@ -103,9 +48,9 @@ func TestOpenEndsWithItsContext(t *testing.T) {
 }
 
 func TestOpenNamesTheServersThatItCannotReach(t *testing.T) {
-	var w wires
-	w.refuse.Store(true)
-	_, err := cassandra.Open(t.Context(), "cassandra://ada:secret@127.0.0.1:1,127.0.0.1:2/shop", cassandra.Config{Cluster: w.install})
+	n := newNetwork(t)
+	n.cut(true)
+	_, err := cassandra.Open(t.Context(), "cassandra://ada:secret@127.0.0.1:1,127.0.0.1:2/shop", cassandra.Config{Cluster: n.install})
 	require.ErrorIs(t, err, persistence.ErrUnavailable)
 	require.Regexp(t, `127.0.0.1:1: .*127.0.0.1:2: .*that the servers are running`, err.Error())
 	require.NotContains(t, err.Error(), "secret")
@@ -150,39 +95,38 @@ func TestOneWorkingHostSuffices(t *testing.T) {
 
 func TestAStoreReconnectsAfterItHasLostAllServers(t *testing.T) {
 	t.Parallel()
-	var w wires
+	n := newNetwork(t)
 	changes := make(chan error, 16)
-	s := newJournal(t).open(cassandra.Config{Cluster: w.install, OnChange: func(err error) { changes <- err }})
-	w.refuse.Store(true)
-	w.cut()
+	s := newJournal(t).open(cassandra.Config{Cluster: n.install, OnChange: func(err error) { changes <- err }})
+	n.cut(true)
 	require.ErrorIs(t, <-changes, persistence.ErrUnavailable)
-	w.refuse.Store(false)
+	n.cut(false)
 	require.NoError(t, <-changes)
 	_, err := s.Claim(t.Context(), "cart/1", actor.Epoch{Count: 1})
 	require.NoError(t, err)
 }
 
 func TestASwapWhoseAnswerIsLostSucceeds(t *testing.T) {
-	var w wires
-	s, ctx := newJournal(t).open(cassandra.Config{Cluster: w.install}), t.Context()
+	n := newNetwork(t)
+	s, ctx := newJournal(t).open(cassandra.Config{Cluster: n.install}), t.Context()
 	record := lease.Record{Version: 1, Owner: "the owner", Token: 1, TTL: time.Second}
-	w.lose.Store(&record.Owner)
+	n.loseAnswer(record.Owner)
 	require.NoError(t, s.Leases().Swap(ctx, "a", lease.Record{}, record))
-	require.Nil(t, w.lose.Load())
-	w.lose.Store(&record.Owner)
+	require.Nil(t, n.trap.Load(), "no answer was lost")
+	n.loseAnswer(record.Owner)
 	require.ErrorIs(t, s.Leases().Swap(ctx, "a", lease.Record{}, record), lease.ErrChanged, "an equal record of another swap")
 
 	later := record
 	later.Version++
 	require.NoError(t, s.Leases().Swap(ctx, "a", record, later))
-	w.lose.Store(&record.Owner)
+	n.loseAnswer(record.Owner)
 	require.ErrorIs(t, s.Leases().Swap(ctx, "a", lease.Record{}, record), persistence.ErrInDoubt, "the swap may have been applied and replaced")
 
 	index := "12345678"
 	to := projection.Progress{Offset: persistence.Offset{Commit: 1, Index: 0x3132333435363738}}
-	w.lose.Store(&index)
+	n.loseAnswer(index)
 	require.NoError(t, s.Offsets().Save(ctx, "totals", actor.Epoch{Count: 1}, projection.Progress{}, to))
-	require.Nil(t, w.lose.Load())
+	require.Nil(t, n.trap.Load(), "no answer was lost")
 }
 
 func TestTLSToAPlainServerIsExplained(t *testing.T) {

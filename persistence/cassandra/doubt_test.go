@@ -14,12 +14,13 @@ import (
 
 // beginHeldAppend begins the append of event 2 of x, whose request the network holds.
 func beginHeldAppend(ctx context.Context, s *cassandra.Store, n *network) (*heldRequest, <-chan error) {
-	n.toHold.Store(1)
+	const marker = "the network holds this request"
+	held := n.hold(marker)
 	result := make(chan error, 1)
 	go func() {
 		result <- s.Append(ctx, "x", epochOf(1), []persistence.Event{{Seq: 2, Name: "held", Payload: []byte(marker)}})
 	}()
-	return <-n.held, result
+	return <-held, result
 }
 
 // leaveInDoubt gives up on an append whose request can still be delivered.

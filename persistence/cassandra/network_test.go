@@ -7,24 +7,27 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"testing"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 
 	"github.com/troupe-go/troupe/persistence/cassandra"
 )
 
-// marker is a payload by which the network recognises a request.
-const marker = "<<the network holds this request>>"
-
 // network connects one store to the server through a relay for each connection. It can hold a request back, and can be cut.
 type network struct {
-	toHold atomic.Int32 // how many further requests with the marker are held
-	held   chan *heldRequest
+	trap atomic.Pointer[trap]
 
 	mu      sync.Mutex
 	isCut   bool
 	conns   []net.Conn
 	relayed sync.WaitGroup
+}
+
+// trap catches one request that contains a text.
+type trap struct {
+	text   string
+	caught func(*heldRequest)
 }
 
 // heldRequest is a request that hasn't reached the server. The store never gets its answer.
@@ -43,17 +46,39 @@ func (r *heldRequest) deliver() {
 // disconnect ends the store's connection, but not the server's.
 func (r *heldRequest) disconnect() { _ = r.client.Close() }
 
-// openOnNetwork opens a store whose connections pass through a network.
-func (j journal) openOnNetwork() (*cassandra.Store, *network) {
-	n := &network{held: make(chan *heldRequest, 16)}
-	j.t.Cleanup(func() {
+func newNetwork(t testing.TB) *network {
+	n := &network{}
+	t.Cleanup(func() {
 		n.cut(true)
 		n.relayed.Wait()
 	})
-	return j.open(cassandra.Config{Cluster: func(c *gocql.ClusterConfig) { c.Dialer = n }}), n
+	return n
 }
 
-// cut closes all connections and refuses new connections, or permits them again.
+func (n *network) install(c *gocql.ClusterConfig) { c.Dialer = n }
+
+// openOnNetwork opens a store whose connections pass through a network.
+func (j journal) openOnNetwork() (*cassandra.Store, *network) {
+	n := newNetwork(j.t)
+	return j.open(cassandra.Config{Cluster: n.install}), n
+}
+
+// hold holds the next conditional write that contains a text.
+func (n *network) hold(text string) <-chan *heldRequest {
+	held := make(chan *heldRequest, 1)
+	n.trap.Store(&trap{text, func(r *heldRequest) { held <- r }})
+	return held
+}
+
+// loseAnswer ends the connection of the next conditional write that contains a text, after the server has executed the write.
+func (n *network) loseAnswer(text string) {
+	n.trap.Store(&trap{text, func(r *heldRequest) {
+		r.deliver()
+		r.disconnect()
+	}})
+}
+
+// cut closes all connections and says whether new connections are refused.
 func (n *network) cut(isCut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -76,7 +101,7 @@ func (n *network) DialContext(ctx context.Context, kind, address string) (net.Co
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.isCut {
-		return nil, net.ErrClosed
+		return nil, &net.OpError{Op: "dial", Net: kind, Err: net.ErrClosed}
 	}
 	server, err := new(net.Dialer).DialContext(ctx, kind, address)
 	if err != nil {
@@ -94,10 +119,10 @@ func (n *network) relayRequests(r *heldRequest, holding *atomic.Bool) {
 	for buffer := make([]byte, 64<<10); ; {
 		length, err := r.client.Read(buffer)
 		request := buffer[:length]
-		if bytes.Contains(request, []byte(marker)) && n.toHold.Add(-1) >= 0 {
+		if trap := n.trap.Load(); trap != nil && bytes.Contains(request, []byte(trap.text)) && n.trap.CompareAndSwap(trap, nil) {
 			r.bytes = bytes.Clone(request)
 			holding.Store(true)
-			n.held <- r
+			trap.caught(r)
 			_, _ = io.Copy(io.Discard, r.client) // ends with the connection
 			return
 		}
@@ -116,7 +141,11 @@ func relayAnswers(r *heldRequest, holding *atomic.Bool) {
 	defer close(r.answered)
 	for buffer := make([]byte, 64<<10); ; {
 		length, err := r.server.Read(buffer)
-		if err != nil || holding.Load() && bytes.Contains(buffer[:length], []byte("[applied]")) {
+		if holding.Load() && bytes.Contains(buffer[:length], []byte("[applied]")) {
+			return
+		}
+		if err != nil {
+			r.disconnect()
 			return
 		}
 		_, _ = r.client.Write(buffer[:length]) // the store may have lost the connection

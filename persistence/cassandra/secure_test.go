@@ -132,8 +132,8 @@ func TestASecureServer(t *testing.T) {
 	t.Run("new connections read the files again", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "password")
 		require.NoError(t, os.WriteFile(file, []byte("s3cr3t@/?#%\n"), 0o600))
-		var w wires
-		s, err := openURL(t, server.url("ada@")+"&password_file="+file, cassandra.Config{Cluster: w.install})
+		n := newNetwork(t)
+		s, err := openURL(t, server.url("ada@")+"&password_file="+file, cassandra.Config{Cluster: n.install})
 		require.NoError(t, err)
 		works := func() bool {
 			_, err := s.Stamp(t.Context())
@@ -141,7 +141,7 @@ func TestASecureServer(t *testing.T) {
 		}
 		runScript(t, server.root, "ALTER ROLE ada WITH PASSWORD = 'rotated'")
 		require.NoError(t, os.WriteFile(file, []byte("rotated\r\n"), 0o600))
-		w.cut()
+		n.cut(false)
 		require.Eventually(t, works, patient, 10*time.Millisecond)
 
 		foreign := testca.New().Issue()
@@ -149,7 +149,7 @@ func TestASecureServer(t *testing.T) {
 		shown, err := s.ClientTLS().GetClientCertificate(nil)
 		require.NoError(t, err)
 		require.Equal(t, foreign.Certificate, shown.Certificate)
-		w.cut()
+		n.cut(false)
 		_, err = s.Stamp(t.Context())
 		require.ErrorIs(t, err, persistence.ErrUnavailable)
 	})
