@@ -19,6 +19,7 @@ const logback = `<configuration>
   <logger name="org.apache.cassandra.db" level="WARN"/>
   <logger name="org.apache.cassandra.db.commitlog" level="INFO"/>
   <logger name="org.apache.cassandra.io" level="WARN"/>
+  <logger name="org.apache.cassandra.utils.StatusLogger" level="WARN"/>
   <root level="INFO"><appender-ref ref="out"/></root>
 </configuration>
 `
@@ -113,7 +114,7 @@ func (s *Server) javaFlags() []string {
 		"-Dcassandra-foreground=yes",
 		"-Dcassandra.config=file://"+filepath.ToSlash(filepath.Join(s.dir, "cassandra.yaml")),
 		"-Dcassandra.storagedir="+s.dir,
-		"-Dorg.apache.cassandra.disable_mbean_registration=true",
+		"-Dorg.apache.cassandra.disable_mbean_registration=true", // GCInspector then logs a harmless NullPointerException
 		"-Dcassandra.memtable_row_overhead_computation_step=100", // shortens a measurement at the start
 		"-Dcassandra.triggers_dir=triggers",
 		"-Dcassandra.skip_wait_for_gossip_to_settle=0",
