@@ -13,7 +13,7 @@ func TestStopAndStartAllOnCassandra(t *testing.T) {
 	if !*realCassandra {
 		t.Skip("run it with -cassandra.real")
 	}
-	server := cassandraserver.ForTest(t, cassandraserver.Options{FastSchema: true})
+	server := cassandraserver.ForTest(t, cassandraserver.Options{Password: true, FastSchema: true})
 	p := newPlaces(t)
 	p.data = server.URL("artifactstate")
 	stopAndStartAll(t, p)
