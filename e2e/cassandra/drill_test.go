@@ -7,6 +7,7 @@ package cassandra_test
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,15 +44,21 @@ func TestDrill(t *testing.T) {
 	}
 	w := newWorld(t, plan{servers: *serverCount, seed: drill.Seed(t)})
 	var table strings.Builder
-	defer func() { t.Logf("from each fault until the recovery:\n%s", &table) }()
+	defer func() { t.Logf("the writes during each fault:\n%s", &table) }()
+	report := func(title string, from, to time.Time) {
+		s := w.load.scoreBetween(from, to)
+		fmt.Fprintf(&table, "%-28s %3.0f s %v\n", title, to.Sub(from).Seconds(), s)
+		if s.cause != "" {
+			t.Logf("    %s: the last failure: %.200q", strings.TrimSpace(title), s.cause)
+		}
+	}
 	w.underLoad(func() {
 		w.awaitProgress("the service works")
-		drill.Schedule{Nodes: nodes, Faults: append(w.serverFaults(), w.nodeFaults()...), For: *duration, Rand: w.random, Recover: func(e *drill.Episode) {
+		drill.Schedule{Faults: append(w.serverFaults(), w.nodeFaults()...), For: *duration, Rand: w.random, Recover: func(e *drill.Episode) {
 			w.awaitCluster()
 			w.awaitProgress("the service works after " + e.Fault)
-			s := w.load.score(e.Began)
-			t.Logf("    %v; the last failure: %.200q", s, s.cause)
-			fmt.Fprintf(&table, "%-20s %-9s %3.0f s %v\n", e.Fault, e.Victim, time.Since(e.Began).Seconds(), s)
+			report(e.Fault+" "+e.Victim, e.Began, e.Repaired)
+			report("  the recovery", e.Repaired, time.Now())
 		}}.Run(t)
 	})
 	e := w.gather()
@@ -141,6 +148,14 @@ func (w *world) nodeFaults() []drill.Fault {
 	if drill.InPrivateNetwork() {
 		faults = append(faults, drill.Fault{Name: "node-from-servers", Times: 1, Inject: func(e *drill.Episode) func() { return w.drop(w.toServers(e.Victim)) },
 			Hold: func(*drill.Episode) { time.Sleep(2 * faultLasts) }}) // long enough for readers to give up on the node
+	}
+	for i, f := range faults {
+		faults[i].Inject = func(e *drill.Episode) func() {
+			n := w.random.IntN(len(nodes))
+			e.Victim, e.Others = nodes[n], slices.Concat(nodes[:n], nodes[n+1:])
+			w.T.Log("    the victim is node", e.Victim)
+			return f.Inject(e)
+		}
 	}
 	return faults
 }

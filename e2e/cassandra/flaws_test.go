@@ -29,12 +29,12 @@ type lyingStore struct {
 }
 
 func (s *lyingStore) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	turn := s.appends.Add(1) % (4 * flawEvery)
-	if turn == flawEvery {
+	turn := s.appends.Add(1) % (2 * flawEvery)
+	if turn == 0 {
 		return nil
 	}
 	err := s.Store.Append(ctx, id, epoch, events)
-	if err == nil && turn == 3*flawEvery {
+	if err == nil && turn == flawEvery {
 		return fmt.Errorf("planted: %w", persistence.ErrUnavailable)
 	}
 	return err
@@ -63,7 +63,7 @@ func TestTheAuditFindsPlantedFlaws(t *testing.T) {
 	}
 	w := newWorld(t, plan{servers: 1, flawed: true, seed: drill.Seed(t)})
 	w.underLoad(func() {
-		w.Await("each flaw has had many chances", func() bool { return len(w.load.since(w.began)) >= 80*flawEvery })
+		w.Await("each flaw has had many chances", func() bool { return len(w.load.since(w.began)) >= 40*flawEvery })
 	})
 	found := w.gather().audit()
 	t.Log(found)

@@ -17,7 +17,7 @@ import (
 const (
 	diaryCount = 12
 	// pace is the least time between two writes to a diary.
-	pace = 400 * time.Millisecond
+	pace = time.Second
 )
 
 func diaryID(i int) string { return entityType + "/" + strconv.Itoa(i) }
@@ -113,14 +113,19 @@ type score struct {
 	cause string
 }
 
-// score describes the attempts from a time until now.
-func (l *load) score(from time.Time) score {
+// score describes the attempts that have ended from a time until now.
+func (l *load) score(from time.Time) score { return l.scoreBetween(from, time.Now()) }
+
+func (l *load) scoreBetween(from, to time.Time) score {
 	s := score{counts: map[outcome]int{}}
 	last, lastOf := from, map[string]time.Time{}
 	for i := range diaryCount {
 		lastOf[diaryID(i)] = from
 	}
 	for _, a := range l.since(from) {
+		if a.ended.After(to) {
+			break
+		}
 		s.counts[a.outcome]++
 		s.gap, s.diaryGap = max(s.gap, a.ended.Sub(last)), max(s.diaryGap, a.ended.Sub(lastOf[a.diary]))
 		if a.outcome == acknowledged {

@@ -57,11 +57,16 @@ func newWorld(t *testing.T, p plan) *world {
 	w := &world{plan: p, random: rand.New(rand.NewPCG(p.seed, 1)), sightings: filepath.Join(t.ArtifactDir(), "sightings.txt"), began: time.Now()}
 	require.NoError(t, os.WriteFile(w.sightings, nil, 0o644))
 	w.cassandra = cassandraserver.ForTest(t, cassandraserver.Options{
-		Servers:  p.servers,
-		Settings: map[string]string{"write_request_timeout": "2s"}, // Cassandra's default
+		Servers: p.servers,
+		Settings: map[string]string{
+			"write_request_timeout": "2s",                          // Cassandra's default
+			"concurrent_reads":      "4", "concurrent_writes": "4", // idle threads spin
+		},
 		Prepare: func(index int, cmd *exec.Cmd) {
+			// Linux shares processors evenly among sessions. In one session, the threads of busy servers would starve a starting server.
+			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 			if drill.InPrivateNetwork() {
-				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(serverGroup(index))}}
+				cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(serverGroup(index))}
 			}
 		},
 	})
