@@ -153,6 +153,9 @@ func (a *appending) statements(t tickets.Ticket) []cql.Statement {
 	} else {
 		all[0] = cql.New(appendCQL, slices.Concat(head, all[0].Args, []any{int64(t.First - 1), fence, at})...)
 	}
+	if t.First == 1 && sizeOf(&a.events[0]) > smallMax {
+		all = append(all, cql.New(frontRowCQL, a.id))
+	}
 	return all
 }
 

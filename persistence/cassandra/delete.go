@@ -49,7 +49,7 @@ func (s *Store) tryDeletion(ctx context.Context, id string, epoch actor.Epoch, s
 			return 0, err
 		}
 	}
-	return s.db.Swap(ctx, raiseDeleted(id, h, next, newest), cql.New(deleteEventsCQL, id, int64(next.DeletedTo)))
+	return s.db.Swap(ctx, raiseDeleted(id, h, next, newest), cql.New(deleteEventsCQL, id, int64(next.DeletedTo)), cql.New(frontRowCQL, id))
 }
 
 func raiseDeleted(id string, h tickets.Head, next persistence.Head, newest persistence.Offset) cql.Statement {

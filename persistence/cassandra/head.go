@@ -17,7 +17,10 @@ const (
 	readHeadCQL   = `SELECT DISTINCT highest, deleted, fence, settled, provisional, deleted_commit, deleted_index, large FROM @history WHERE id = ?`
 	createHeadCQL = `UPDATE @history SET highest = 0, fence = ?, settled = ?, provisional = ? WHERE id = ? IF fence = null`
 	voidCQL       = `UPDATE @history SET settled = ?, provisional = 0 WHERE id = ? IF settled < ?`
-	keepHeadCQL   = `UPDATE @history SET provisional = 0 WHERE id = ? IF provisional > 0`
+	// To find the head, a server reads the partition up to its first live row. frontRowCQL puts a row before all others, so that the
+	// server needn't pass deleted events or read a large event.
+	frontRowCQL = `INSERT INTO @history (id, section, seq) VALUES (?, -1, 0)`
+	keepHeadCQL = `UPDATE @history SET provisional = 0 WHERE id = ? IF provisional > 0`
 )
 
 // getter is cql.Session.Get or GetSerial.

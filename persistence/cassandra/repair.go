@@ -47,6 +47,7 @@ func (s *Store) setHead(ctx context.Context, id string, next persistence.Head) e
 		return s.db.Swap(ctx,
 			cql.New(setHeadCQL, int64(next.Highest), nullIfZero(next.DeletedTo), encodeEpoch(next.Fence), id, int64(h.Settled)),
 			cql.New(deleteEventsCQL, id, int64(next.DeletedTo)),
+			cql.New(frontRowCQL, id),
 			cql.New(deleteLaterCQL, id, 0, int64(next.Highest)), // a conditional batch allows no IN
 			cql.New(deleteLaterCQL, id, 1, int64(next.Highest)))
 	})

@@ -236,3 +236,13 @@ func TestManyProcessesOpenAJournalAtOnce(t *testing.T) {
 	require.Len(t, logs, processes, "each process has a log of its own")
 	require.Len(t, (&follower{store: stores[0]}).await(t, processes), processes)
 }
+
+func TestALiveRowPrecedesDeletedEvents(t *testing.T) {
+	j := newJournal(t)
+	s := j.open(cassandra.Config{})
+	put(t, s, "x", 1, 3)
+	require.NoError(t, s.DeleteTo(t.Context(), "x", epochOf(1), 2))
+	var section int
+	require.NoError(t, j.query("SELECT section FROM @history WHERE id = 'x' LIMIT 1").Scan(&section))
+	require.Negative(t, section, "each append would scan the deleted events")
+}
