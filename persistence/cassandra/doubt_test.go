@@ -102,3 +102,31 @@ func TestReadersPassASilentProcessWhichThenGoesOn(t *testing.T) {
 	}
 	require.Equal(t, []string{"x:1", "y:1", "x:2"}, f.await(t, 3))
 }
+
+func TestALateAttemptUndoesNoLaterChangeOfSnapshots(t *testing.T) {
+	s, n := newJournal(t).openOnNetwork()
+	ctx := t.Context()
+	for _, id := range []string{"with-a-head", "without-a-head"} {
+		if id == "with-a-head" {
+			put(t, s, id, 1, 1)
+		}
+		save := func() error {
+			return s.SaveSnapshot(ctx, persistence.Snapshot{PersistenceID: id, Seq: 1, Epoch: epochOf(1), Name: "personal"})
+		}
+		erase := func() error { return s.DeleteSnapshots(ctx, id, 0, 0x3132333435363738) }
+		overtake := func(text string, first, second func() error) uint64 {
+			held, result := n.hold(text), make(chan error, 1)
+			go func() { result <- first() }()
+			request := <-held
+			request.disconnect()
+			require.NoError(t, <-result, "the second attempt")
+			require.NoError(t, second())
+			request.deliver()
+			loaded, err := s.LoadSnapshot(ctx, id, 9)
+			require.NoError(t, err)
+			return loaded.Seq
+		}
+		require.Zero(t, overtake("personal", save, erase), id)
+		require.EqualValues(t, 1, overtake("12345678", erase, save), id)
+	}
+}

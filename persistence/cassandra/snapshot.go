@@ -2,7 +2,6 @@ package cassandra
 
 import (
 	"context"
-	"slices"
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
@@ -12,16 +11,12 @@ import (
 // A snapshot is in the partition of its id, so that the fence refuses it atomically. The row of a large snapshot has no payload; its columns
 // offset_commit and offset_index have the time and the log of an upload.
 const (
-	saveSnapshotCQL = `UPDATE @history SET provisional = 0, offset_commit = ?, offset_index = ?, epoch = ?, name = ?, time = ?, payload = ?, size = ?, checksum = ?
+	saveSnapshotCQL = `UPDATE @history SET offset_commit = ?, offset_index = ?, epoch = ?, name = ?, time = ?, payload = ?, size = ?, checksum = ?
 		WHERE id = ? AND section = 1 AND seq = ?`
-	saveFencedCQL   = saveSnapshotCQL + ` IF fence <= ?`
-	saveHeadlessCQL = saveSnapshotCQL + ` IF fence = null`
 	loadSnapshotCQL = `SELECT seq, offset_commit, offset_index, epoch, name, time, payload, size, checksum FROM @history
 		WHERE id = ? AND section = 1 AND seq <= ? ORDER BY section DESC, seq DESC LIMIT 1`
 	deleteSnapshotsCQL = `DELETE FROM @history WHERE id = ? AND section = 1 AND seq >= ? AND seq <= ?`
-	// alwaysCQL makes a batch conditional, so that its timestamp follows those of all earlier writes, whatever the clocks say. No
-	// snapshot has the number 0.
-	alwaysCQL = `DELETE FROM @history WHERE id = ? AND section = 1 AND seq = 0 IF settled != -1`
+	advanceHeadCQL     = `UPDATE @history SET settled = ?, provisional = 0 WHERE id = ? IF fence = ? AND settled < ?`
 )
 
 // SaveSnapshot implements [persistence.SnapshotStore].
@@ -57,24 +52,34 @@ type snapshotRow struct {
 }
 
 func (s *Store) writeSnapshot(ctx context.Context, row snapshotRow) error {
-	id, epoch := row.PersistenceID, encodeEpoch(row.Epoch)
-	args := []any{int64(row.upload.time), int64(row.upload.log), epoch, row.Name, encodeTime(row.Time), notNull(row.Payload), row.size, row.checksum, id, int64(row.Seq)}
-	fenced, headless := cql.New(saveFencedCQL, slices.Concat(args, []any{epoch})...), cql.New(saveHeadlessCQL, args...)
-	statement := fenced
+	id := row.PersistenceID
+	save := cql.New(saveSnapshotCQL, int64(row.upload.time), int64(row.upload.log), encodeEpoch(row.Epoch), row.Name, encodeTime(row.Time),
+		notNull(row.Payload), row.size, row.checksum, id, int64(row.Seq))
+	return s.changeSnapshots(ctx, id, func(h tickets.Head) error {
+		_, err := h.Claim(id, row.Epoch)
+		return err
+	}, save)
+}
+
+// changeSnapshots executes statements if permit accepts the head. Like an append, the write raises the head's column settled. So an attempt
+// that arrives late can't undo a later call.
+func (s *Store) changeSnapshots(ctx context.Context, id string, permit func(tickets.Head) error, statements ...cql.Statement) error {
+	read := s.readHead
 	return s.swapUntilApplied(id, func() (cql.Outcome, error) {
-		outcome, err := s.db.Swap(ctx, statement)
-		if outcome == cql.Applied || err != nil {
-			return outcome, err
-		}
-		h, err := s.readHeadSerially(ctx, id)
+		h, err := read(ctx, id)
+		read = s.readHeadSerially
 		if err == nil {
-			_, err = h.Claim(id, row.Epoch)
+			err = permit(h)
 		}
-		statement = headless
+		if err != nil {
+			return 0, err
+		}
+		fence, now := encodeEpoch(h.Fence), int64(s.announcer.now())
+		guard := cql.New(createHeadCQL, fence, now, 0, id)
 		if h.Exists {
-			statement = fenced
+			guard = cql.New(advanceHeadCQL, now, id, fence, now)
 		}
-		return outcome, err
+		return s.db.Swap(ctx, append([]cql.Statement{guard}, statements...)...)
 	})
 }
 
@@ -124,7 +129,8 @@ func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq u
 
 // deleteSnapshots deletes the rows before the uploads, so that no snapshot lacks its payload.
 func (s *Store) deleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
-	if _, err := s.db.Swap(ctx, cql.New(alwaysCQL, id), cql.New(deleteSnapshotsCQL, id, int64(fromSeq), int64(toSeq))); err != nil {
+	anyHead, deletion := func(tickets.Head) error { return nil }, cql.New(deleteSnapshotsCQL, id, int64(fromSeq), int64(toSeq))
+	if err := s.changeSnapshots(ctx, id, anyHead, deletion, cql.New(frontRowCQL, id)); err != nil {
 		return err
 	}
 	return s.deleteUploads(ctx, id, fromSeq, toSeq)
