@@ -8,6 +8,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
+const beatEvery = time.Duration(tickets.BeatEvery) * time.Microsecond
+
 // announcer runs this process's [tickets.Writer]. It is safe for concurrent use.
 type announcer struct {
 	clock   func() tickets.Time
@@ -110,7 +112,7 @@ func (a *announcer) answer(key tickets.Key, e tickets.Effect) {
 
 // beat runs until ctx ends.
 func (a *announcer) beat(ctx context.Context) {
-	for pause(ctx, time.Duration(tickets.BeatEvery)*time.Microsecond) {
+	for pause(ctx, beatEvery) {
 		a.step(tickets.Tick{})
 	}
 }

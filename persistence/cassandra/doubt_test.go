@@ -89,7 +89,8 @@ func TestReadersPassASilentProcessWhichThenGoesOn(t *testing.T) {
 	other := j.open(cassandra.Config{})
 	put(t, other, "y", 1, 1)
 	f := &follower{store: other}
-	require.Equal(t, []string{"x:1", "y:1"}, f.await(t, 2))
+	require.NoError(t, f.read())
+	require.Equal(t, []string{"x:1", "y:1"}, f.names, "a single read")
 
 	n.cut(false)
 	for deadline := time.Now().Add(patient); ; { // each attempt waits for the driver to connect again

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -150,7 +149,7 @@ func (r *register) awaitNoWriters(ctx context.Context) error {
 			}
 			first[row.Log] = row.Beat
 		}
-		if !pause(ctx, time.Duration(tickets.BeatEvery)*time.Microsecond) {
+		if !pause(ctx, beatEvery) {
 			return ctx.Err()
 		}
 	}

@@ -3,6 +3,7 @@ package cassandra
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -11,7 +12,8 @@ import (
 )
 
 // Events implements [persistence.ReadJournal]. The events of other processes appear within a tenth of a second. A process that
-// stops without closing its store delays all readers for five seconds.
+// stops without closing its store delays all readers for five seconds: a store that is being polled yields no new events meanwhile, and
+// any other store waits.
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return func(yield func(persistence.Envelope, error) bool) {
 		r := &reader{Store: s}
@@ -26,11 +28,20 @@ type reader struct {
 }
 
 // horizon returns how far readers may read now, which includes this process's finished appends if no other process holds them back.
+// After a pause, it first finds out which of the other processes are alive.
 func (s *Store) horizon(ctx context.Context) (tickets.Horizon, error) {
 	if err := s.announcer.flush(ctx); err != nil {
 		return tickets.Horizon{}, err
 	}
-	return s.register.look(ctx, tickets.Look{})
+	for {
+		h, err := s.register.look(ctx, tickets.Look{})
+		if err != nil || !slices.ContainsFunc(h.Unheard, func(log tickets.Log) bool { return log != s.journal.log }) {
+			return h, err
+		}
+		if !pause(ctx, beatEvery/2) {
+			return h, ctx.Err()
+		}
+	}
 }
 
 func (r *reader) survey(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (storekit.Range, error) {

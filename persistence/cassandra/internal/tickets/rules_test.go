@@ -110,6 +110,19 @@ func TestARowIsRemovedOnlyAfterItsSealIsStored(t *testing.T) {
 	require.Equal(t, tickets.Withdraw{Row: silent.Rows[0]}, w.Step(tickets.Minute, tickets.Written{}))
 }
 
+func TestAWatchThatHasPausedHasNotHeardTheLogs(t *testing.T) {
+	var w tickets.Watch
+	unheard := func(now, beat tickets.Time) []tickets.Log {
+		w.Step(now, tickets.Look{})
+		return w.Step(now, tickets.RegisterRead{Rows: []tickets.Row{{Log: 1, Beat: beat}}}).(tickets.Seen).Horizon.Unheard
+	}
+	require.Len(t, unheard(tickets.Second, 5), 1)
+	require.Len(t, unheard(2*tickets.Second, 5), 1)
+	require.Empty(t, unheard(3*tickets.Second, 6))
+	require.Empty(t, unheard(4*tickets.Second, 6))
+	require.Len(t, unheard(tickets.Minute, 7), 1, "the beat may be almost a minute old")
+}
+
 func TestAHeadThatMayBeRemovedExcludesNothing(t *testing.T) {
 	h := tickets.Head{Exists: true, Settled: 10, Provisional: 10}
 	require.False(t, h.Excludes(5))

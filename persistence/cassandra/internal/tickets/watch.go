@@ -2,8 +2,12 @@ package tickets
 
 import "slices"
 
-// SealAfter is how long a reader waits for a log without heartbeats.
-const SealAfter = 5 * Second
+const (
+	// SealAfter is how long a reader waits for a log without heartbeats.
+	SealAfter = 5 * Second
+	// pauseMax is the longest time between two looks after which a Watch still knows which logs are alive.
+	pauseMax = 2 * Second
+)
 
 // Horizon is how far readers may read.
 type Horizon struct {
@@ -12,6 +16,9 @@ type Horizon struct {
 	// Top is the highest promise of any log, and Rows has the logs that are open.
 	Top  Time
 	Rows []Row
+	// Unheard has the open logs without a heartbeat since the Watch has started or paused. Their processes may have ended long ago, so
+	// a reader that doesn't poll must look again until the list is empty. Otherwise it would lack all events since then.
+	Unheard []Log
 }
 
 // Strands reports whether no promise is going to cover a page, because its log has ended. The reader must then raise the top.
@@ -37,16 +44,23 @@ type Watch struct {
 	top     Time // of the previous read
 	reached Time // the highest horizon so far
 	heard   map[Log]sighting
-	silent  Row // in the state sealing
+	seenAt  Time // when the register was last read; 0 after a pause
+	silent  Row  // in the state sealing
 }
 
 // sighting is a log's latest beat, and when the Watch first saw that beat.
-type sighting struct{ beat, at Time }
+type sighting struct {
+	beat, at Time
+	unheard  bool // see Horizon
+}
 
 // Step handles an input at a time of the process's clock.
 func (w *Watch) Step(now Time, in Input) Effect {
 	switch in := in.(type) {
 	case Look:
+		if now-w.seenAt > pauseMax {
+			w.seenAt = 0
+		}
 		if in.Raise > 0 {
 			return w.enter(changing, RaiseTop{in.Raise})
 		}
@@ -89,7 +103,13 @@ func (w *Watch) onRegister(now Time, read RegisterRead) Effect {
 	if w.reached < promised && w.state == reading {
 		return w.enter(confirming, ReadRegister{})
 	}
-	return w.enter(idle, Seen{Horizon: Horizon{Time: w.reached, Top: read.Top, Rows: read.Rows}})
+	h := Horizon{Time: w.reached, Top: read.Top, Rows: read.Rows}
+	for _, r := range read.Rows {
+		if w.heard[r.Log].unheard {
+			h.Unheard = append(h.Unheard, r.Log)
+		}
+	}
+	return w.enter(idle, Seen{Horizon: h})
 }
 
 // findSilent notes the beats of the open logs, and returns a row whose beat hasn't changed for SealAfter.
@@ -98,13 +118,14 @@ func (w *Watch) findSilent(now Time, rows []Row) (silent Row, found bool) {
 	for _, r := range rows {
 		s := w.heard[r.Log]
 		if s.beat != r.Beat {
-			s = sighting{r.Beat, now}
+			s = sighting{beat: r.Beat, at: now}
 		}
+		s.unheard = s.unheard || w.seenAt == 0
 		heard[r.Log] = s
 		if now-s.at >= SealAfter {
 			silent, found = r, true
 		}
 	}
-	w.heard = heard
+	w.heard, w.seenAt = heard, now
 	return silent, found
 }
