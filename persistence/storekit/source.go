@@ -40,8 +40,9 @@ type Range struct {
 // Events implements persistence.ReadJournal.Events.
 func (s Source) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return paging.Source{
-		Journal: s.Journal,
-		AtEnd:   s.AtEnd,
+		Journal:       s.Journal,
+		AtEnd:         s.AtEnd,
+		ShrinksWindow: true,
 		Survey: func(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (paging.Range, error) {
 			r, err := s.Survey(ctx, f, after, window)
 			return paging.Range(r), err

@@ -118,3 +118,13 @@ func TestAPageEndsAtACorruptEventAndNamesIt(t *testing.T) {
 	require.ErrorIs(t, errs[1], persistence.ErrCorrupt)
 	require.Equal(t, scan.Event{ID: "x", Seq: 2, Offset: scan.Offset{Commit: 2}}, s.Unreadable)
 }
+
+func TestTheWindowShrinksWhenPagesFillUp(t *testing.T) {
+	j := newListJournal()
+	require.NoError(t, j.Append(t.Context(), "x", actor.Epoch{}, persistencetest.Events("x", actor.Epoch{}, 1, 3)))
+	s := &scan.Scan{Request: scan.Request{Events: 1, Bytes: 1 << 20, Window: 4096}}
+	for _, err := range j.Events(scan.With(t.Context(), s), persistence.Filter{}, persistence.Offset{}) {
+		require.NoError(t, err)
+	}
+	require.Equal(t, 2048, s.NextWindow)
+}

@@ -24,6 +24,8 @@ type Source struct {
 	Journal, Schema string
 	// Notifies is that of scan.Result.
 	Notifies bool
+	// ShrinksWindow is for a store whose Survey costs as much as the window is large, also if the page fills up early.
+	ShrinksWindow bool
 	// Survey returns the range that starts after an offset and has at most window events, selected or not.
 	// With a window of 0 the range ends with the journal. Survey refuses an offset that was never issued.
 	Survey func(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (Range, error)
@@ -183,6 +185,9 @@ func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, 
 	if p.full() {
 		last := p.events[len(p.events)-1].Offset
 		r.End, r.More = last, r.More || last.Before(r.End)
+		if src.ShrinksWindow {
+			window /= 2
+		}
 	} else if r.More { // a selective filter: inspect more events for the next page
 		window = min(4*window, windowMax)
 	}
