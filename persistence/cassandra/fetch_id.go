@@ -7,11 +7,11 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// idPagesMax is the longest range, in pages, that a reader of one id follows by its tickets.
+// idPagesMax is the length of a range, in pages, from which a reader of one id no longer follows the tickets.
 const idPagesMax = 128
 
 // fetchID adds the events of the filter's id. A short range is read by its tickets, which writes nothing. For a long range, it is faster
-// to settle all of the id's tickets at once, and to read its partition.
+// to settle all of the id's tickets at once, and to read its partition. That leaves a head even for an id without events.
 func (x *fetching) fetchID(ctx context.Context) error {
 	id := x.filter.ID
 	untagged := x.filter
@@ -19,15 +19,11 @@ func (x *fetching) fetchID(ctx context.Context) error {
 	if persistence.CheckID(id) != nil || !untagged.Matches(persistence.Event{PersistenceID: id}) {
 		return nil
 	}
-	var short []tickets.Page
-	err := x.pages.scan(ctx, tickets.Time(x.after.Commit), func(p tickets.Page) (bool, error) {
-		short = append(short, p)
-		return p.End().Before(x.end) && len(short) <= idPagesMax, nil
-	})
+	short, err := x.nextPages(ctx)
 	switch {
 	case err != nil:
 		return err
-	case len(short) <= idPagesMax:
+	case len(short) < idPagesMax:
 		return x.fetchTickets(ctx, short)
 	}
 	h, err := x.settle(ctx, id, tickets.Time(x.end.Commit))
@@ -35,6 +31,32 @@ func (x *fetching) fetchID(ctx context.Context) error {
 		return err
 	}
 	return x.fetchPartition(ctx, id, h)
+}
+
+// nextPages returns the first idPagesMax pages of the range.
+func (x *fetching) nextPages(ctx context.Context) (next []tickets.Page, err error) {
+	err = x.pages.scan(ctx, tickets.Time(x.after.Commit), func(p tickets.Page) (bool, error) {
+		if x.after.Before(p.End()) {
+			next = append(next, p)
+		}
+		return p.End().Before(x.end) && len(next) < idPagesMax, nil
+	})
+	return next, err
+}
+
+// fetchByTickets reads the rest of the range by its tickets, which have the offset of an event that is damaged or missing.
+func (x *fetching) fetchByTickets(ctx context.Context) error {
+	for !x.full && x.after.Before(x.end) {
+		next, err := x.nextPages(ctx)
+		if err != nil || len(next) == 0 {
+			return err
+		}
+		if err := x.fetchTickets(ctx, next); err != nil {
+			return err
+		}
+		x.after = next[len(next)-1].End()
+	}
+	return nil
 }
 
 func (x *fetching) fetchPartition(ctx context.Context, id string, h tickets.Head) error {
@@ -49,11 +71,14 @@ func (x *fetching) fetchPartition(ctx context.Context, id string, h tickets.Head
 			break
 		}
 		for _, e := range events {
-			if x.end.Before(e.Offset) {
+			switch {
+			case e.Err != nil:
+				return x.fetchByTickets(ctx)
+			case x.end.Before(e.Offset):
 				return nil
-			}
-			if x.after.Before(e.Offset) || e.Offset.IsZero() { // a missing event has no offset
+			case x.after.Before(e.Offset):
 				x.add(e)
+				x.after = e.Offset
 			}
 			from = e.Seq + 1
 		}

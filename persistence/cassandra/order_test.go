@@ -153,7 +153,8 @@ func TestReadersCrossAnyTimeWithoutEvents(t *testing.T) {
 }
 
 func TestTheEventsOfOneIDInALongRange(t *testing.T) {
-	s := openStore(t)
+	j := newJournal(t)
+	s := j.open(cassandra.Config{})
 	put(t, s, "x", 1, 3)
 	for seq := range uint64(140) {
 		put(t, s, "other", seq+1, seq+1)
@@ -166,6 +167,12 @@ func TestTheEventsOfOneIDInALongRange(t *testing.T) {
 	require.Equal(t, []string{"x:3", "x:6"}, (&follower{store: s, filter: persistence.Filter{ID: "x", Tag: "mod3=0"}, offset: second}).await(t, 2))
 	require.Len(t, (&follower{store: s}).await(t, 145), 145)
 	put(t, s, "x", 7, 7)
+
+	third, err := s.OffsetOf(t.Context(), "x", 3)
+	require.NoError(t, err)
+	require.NoError(t, j.query("DELETE FROM @history WHERE id = 'x' AND section = 0 AND seq = 3 IF EXISTS").Exec())
+	require.ErrorIs(t, (&follower{store: s, filter: persistence.Filter{ID: "x"}}).read(), persistence.ErrCorrupt)
+	require.Equal(t, []string{"x:4", "x:5", "x:6", "x:7"}, (&follower{store: s, filter: persistence.Filter{ID: "x"}, offset: third}).await(t, 4), "past the missing event")
 }
 
 func TestAnOffsetThatARestoreHasLostStaysRefused(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 const trimmedAtOnce = 4096
 
 // Trim removes the tickets of deleted events, and returns their number. Each append leaves a ticket of about 30 bytes and its id, which
-// tells readers where its events are. Trimming frees that space, and speeds up readers that start at the beginning. It changes no offset
+// tells readers where its events are. Trimming frees that space, and spares readers that start at the beginning a query. The row of the ticket's page stays. It changes no offset
 // and no result of a reader, and is safe while nodes run. It reads all tickets and the heads of their ids, so call it rarely, from one process.
 func (s *Store) Trim(ctx context.Context) (removed int, err error) {
 	if err := s.journal.checkOwner(); err != nil {

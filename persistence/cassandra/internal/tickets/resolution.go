@@ -109,6 +109,9 @@ func (r *Resolution) endUnless(unexplained bool, next Query) {
 func (r *Resolution) take(events []Event) {
 	r.found, r.Events = events, nil
 	for _, e := range events {
+		if e.Err != nil { // its offset may be damaged too
+			e.Offset = r.Ticket.OffsetOf(e.Seq)
+		}
 		if e.Offset == r.Ticket.OffsetOf(e.Seq) {
 			r.Events = append(r.Events, e)
 		}
