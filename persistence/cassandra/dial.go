@@ -14,12 +14,13 @@ import (
 
 // dialer opens the driver's connections, with the files for TLS as they are at that moment.
 type dialer struct {
-	tcp      gocql.Dialer
-	timeout  time.Duration
-	tls      tlsParameters
-	base     *tls.Config
-	names    []string // the hosts of the URL that aren't IP addresses
-	failures *failures
+	tcp        gocql.Dialer
+	timeout    time.Duration
+	silenceMax time.Duration
+	tls        tlsParameters
+	base       *tls.Config
+	names      []string // the hosts of the URL that aren't IP addresses
+	failures   *failures
 
 	open context.Context // ends all connections
 	end  context.CancelFunc
@@ -27,6 +28,7 @@ type dialer struct {
 
 func newDialer(at location, cfg Config, cluster *gocql.ClusterConfig, failures *failures) *dialer {
 	d := &dialer{tcp: cluster.Dialer, timeout: cluster.ConnectTimeout, tls: at.tls, base: cfg.TLS, failures: failures}
+	d.silenceMax = max(cfg.timeout(), silenceMin)
 	if d.tcp == nil {
 		d.tcp = &net.Dialer{KeepAlive: cluster.SocketKeepalive}
 	}
@@ -109,16 +111,5 @@ func (d *dialer) dialTCP(ctx context.Context, address string) (net.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	return trackedConn{conn, context.AfterFunc(d.open, func() { _ = conn.Close() })}, nil
-}
-
-// trackedConn is a connection that Disconnect ends.
-type trackedConn struct {
-	net.Conn
-	forget func() bool
-}
-
-func (c trackedConn) Close() error {
-	c.forget()
-	return c.Conn.Close()
+	return watchConn(d.open, conn, d.silenceMax), nil
 }

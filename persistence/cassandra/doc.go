@@ -29,7 +29,7 @@ package cassandra
 // Reading order:
 //
 //   - opening: config.go, url.go, driver.go, store.go, tables.go, schema.go, servers.go, journal.go, health.go, diagnose.go;
-//   - connections: connect.go, login.go, tls.go, dial.go, failures.go;
+//   - connections: connect.go, login.go, tls.go, dial.go, conn.go, failures.go;
 //   - one persistence id: head.go, row.go, locks.go, claim.go, append.go, delete.go, replay.go, snapshot.go, upload.go, repair.go;
 //   - the order of all events, whose protocol is in internal/tickets: announcer.go, register.go, pages.go, index.go;
 //   - reading in that order: survey.go, fetch.go, fetch_id.go, resolve.go, trim.go;
