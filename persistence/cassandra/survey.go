@@ -145,7 +145,7 @@ func (v *survey) visitHeld(p tickets.Page) bool {
 	v.stranded = v.stranded || v.horizon.Strands(p)
 	for _, t := range p.Tickets {
 		if v.Held.IsZero() && t.MaySelect(v.filter, time.Time{}) {
-			v.Held = time.Unix(t.Latest, 0)
+			v.Held = t.Since()
 		}
 	}
 	return v.Held.IsZero() && v.beyond < heldPagesMax

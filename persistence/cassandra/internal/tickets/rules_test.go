@@ -157,6 +157,14 @@ func TestATicketSelectsWhatItsEventsMayMatch(t *testing.T) {
 	require.True(t, tickets.For("cart/1", events).MaySelect(persistence.Filter{Tag: "blue"}, time.Time{}), "a tag beyond those that are listed")
 }
 
+func TestEventsWithoutATimeWaitSinceTheirTicket(t *testing.T) {
+	ticket := tickets.For("x", []persistence.Event{{Seq: 1}})
+	ticket.At.Commit = uint64(100 * tickets.Second)
+	require.Equal(t, time.Unix(100, 0), ticket.Since())
+	ticket.Latest = 40
+	require.Equal(t, time.Unix(40, 0), ticket.Since())
+}
+
 func samplePage() tickets.Page {
 	return tickets.Page{Time: 1000, Log: 2, Events: 5, Tickets: []tickets.Ticket{
 		{At: persistence.Offset{Commit: 1000, Index: 2<<24 + 2}, ID: "cart/1", First: 300, Count: 3, Bytes: 70, Latest: -1, Tags: []uint32{9}},

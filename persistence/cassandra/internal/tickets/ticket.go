@@ -62,6 +62,15 @@ func hashOf(tag string) uint32 { return crc32.ChecksumIEEE([]byte(tag)) }
 // Time returns the time of the ticket's page.
 func (t Ticket) Time() Time { return Time(t.At.Commit) }
 
+// Since returns when the ticket's events began to wait for readers: the time of the events, if they have one, or else the ticket's time.
+func (t Ticket) Since() time.Time {
+	announced := time.UnixMicro(int64(t.Time()))
+	if t.Latest > 0 && t.Latest < announced.Unix() { // the journal's time may be ahead
+		return time.Unix(t.Latest, 0)
+	}
+	return announced
+}
+
 // Last returns the sequence number of the last event.
 func (t Ticket) Last() uint64 { return t.First + uint64(t.Count) - 1 }
 
