@@ -111,7 +111,7 @@ func (e *entity) checkWithJournal(w *write) error {
 		reserved.Payload = outcomeFiller
 		defer func() { reserved.Payload = nil }()
 	}
-	return e.store.checker.CheckAppend(e.store.cfg.ID, w.batch.events)
+	return e.store.checker.CheckAppendLimits(e.store.cfg.ID, w.batch.events)
 }
 
 // noteExtent stores where the append ends; see outbox.AppendExtent.

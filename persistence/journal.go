@@ -91,9 +91,9 @@ type Submitter interface {
 // refuses a command whose events fail the check, and goes on without a recovery. The replies of a remembered command
 // (see [Config].RememberCommands) count as about 13 KiB. A type that wraps such a journal must have the method too; [WithBreaker] needn't.
 type AppendChecker interface {
-	// CheckAppend returns an error that wraps [ErrInvalid] if Append would refuse these events whatever is stored.
+	// CheckAppendLimits returns an error that wraps [ErrInvalid] if Append would refuse these events whatever is stored.
 	// It does no I/O, and neither keeps nor changes the events.
-	CheckAppend(id string, events []Event) error
+	CheckAppendLimits(id string, events []Event) error
 }
 
 // Journal stores the events of many persistence ids. Its methods block until they are done or

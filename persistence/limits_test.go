@@ -19,7 +19,7 @@ type narrow struct {
 	bytesMax int
 }
 
-func (j narrow) CheckAppend(id string, events []persistence.Event) error {
+func (j narrow) CheckAppendLimits(id string, events []persistence.Event) error {
 	bytes := 0
 	for _, e := range events {
 		bytes += len(e.Payload)
@@ -31,7 +31,7 @@ func (j narrow) CheckAppend(id string, events []persistence.Event) error {
 }
 
 func (j narrow) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	if err := j.CheckAppend(id, events); err != nil {
+	if err := j.CheckAppendLimits(id, events); err != nil {
 		return err
 	}
 	return j.Journal.Append(ctx, id, epoch, events)

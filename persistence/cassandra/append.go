@@ -23,8 +23,8 @@ const (
 // permitBytes is the size for which an append takes one more permit.
 const permitBytes = 128 << 10
 
-// CheckAppend implements [persistence.AppendChecker]: it refuses an append beyond [Config].AppendBytesMax.
-func (s *Store) CheckAppend(id string, events []persistence.Event) error {
+// CheckAppendLimits implements [persistence.AppendChecker]: it refuses an append beyond [Config].AppendBytesMax.
+func (s *Store) CheckAppendLimits(id string, events []persistence.Event) error {
 	if size := appendSize(id, events); size > s.cfg.appendBytesMax() {
 		return fmt.Errorf("%w: the append of %d events to %q takes %d bytes, and Cassandra gets at most %d at once; store fewer or smaller events with one "+
 			"command, or raise cassandra.Config.AppendBytesMax and the servers' limits", persistence.ErrInvalid, len(events), id, size, s.cfg.appendBytesMax())
@@ -44,7 +44,7 @@ func appendSize(id string, events []persistence.Event) (size int) {
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	err := persistence.CheckAppend(id, events)
 	if err == nil {
-		err = s.CheckAppend(id, events)
+		err = s.CheckAppendLimits(id, events)
 	}
 	if err != nil {
 		return annotate("append", err)

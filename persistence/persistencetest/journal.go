@@ -34,7 +34,7 @@ var journalChecks = []check[persistence.Journal]{
 	{"ids that look alike are different ids", independentIDs},
 	{"arguments outside the contract are refused", invalidArguments},
 	{"the largest arguments of the contract are accepted", largest},
-	{"Append agrees with the journal's own CheckAppend", ownLimits},
+	{"Append agrees with the journal's own CheckAppendLimits", ownLimits},
 	{"an ended context ends the call and stores nothing", endedContext},
 	{"the journal keeps no slice of the caller", ownSlices},
 	{"a replay is independent of what happens meanwhile", interleavedReplay},
@@ -259,14 +259,14 @@ func largest(t testing.TB, j persistence.Journal) {
 		wantSeqs(t, j, "many", 1, persistence.SeqMax, 1, persistence.AppendMax)
 	}
 	if len(refusals) > 0 {
-		skip(t, "the journal's CheckAppend refuses "+strings.Join(refusals, " and "))
+		skip(t, "the journal's CheckAppendLimits refuses "+strings.Join(refusals, " and "))
 	}
 }
 
 // ownCheck applies the limits of a [persistence.AppendChecker]. Other journals have none.
 func ownCheck(j persistence.Journal, id string, events []persistence.Event) error {
 	if checker, ok := j.(persistence.AppendChecker); ok {
-		return checker.CheckAppend(id, events)
+		return checker.CheckAppendLimits(id, events)
 	}
 	return nil
 }
@@ -286,12 +286,12 @@ func ownLimits(t testing.TB, j persistence.Journal) {
 		most := sort.Search(len(events), func(n int) bool { return ownCheck(j, id, events[:n+1]) != nil })
 		if most < len(events) {
 			what := fmt.Sprintf("%d events of %d bytes", most+1, size)
-			wantError(t, "CheckAppend of "+what, ownCheck(j, id, events[:most+1]), persistence.ErrInvalid)
-			wantError(t, "append of "+what+", which CheckAppend refuses", j.Append(context.Background(), id, epoch(1), events[:most+1]), persistence.ErrInvalid)
+			wantError(t, "CheckAppendLimits of "+what, ownCheck(j, id, events[:most+1]), persistence.ErrInvalid)
+			wantError(t, "append of "+what+", which CheckAppendLimits refuses", j.Append(context.Background(), id, epoch(1), events[:most+1]), persistence.ErrInvalid)
 			wantHighest(t, j, id, 0)
 		}
 		if err := j.Append(context.Background(), id, epoch(1), events[:most]); err != nil {
-			t.Fatalf("append of %d events of %d bytes, which CheckAppend accepts: %v", most, size, err)
+			t.Fatalf("append of %d events of %d bytes, which CheckAppendLimits accepts: %v", most, size, err)
 		}
 		wantStored(t, j, id, events[:most])
 	}

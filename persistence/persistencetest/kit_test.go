@@ -83,7 +83,7 @@ func TestKitSkipsOnlyTheSubtestsThatDoNotApply(t *testing.T) {
 	require.Len(t, slices.DeleteFunc(subtests, func(t testing.TB) bool { return !t.Skipped() }), 4)
 }
 
-// limited is a journal whose CheckAppend and Append each accept some number of bytes.
+// limited is a journal whose CheckAppendLimits and Append each accept some number of bytes.
 type limited struct {
 	persistence.Journal
 	checked, stored int
@@ -99,7 +99,7 @@ func atMost(limit int, events []persistence.Event) error {
 	return nil
 }
 
-func (j limited) CheckAppend(_ string, events []persistence.Event) error {
+func (j limited) CheckAppendLimits(_ string, events []persistence.Event) error {
 	return atMost(j.checked, events)
 }
 
@@ -117,8 +117,8 @@ func TestKitHoldsAJournalToItsOwnLimits(t *testing.T) {
 		}), "\n")
 	}
 	require.Empty(t, failures(256<<10, 256<<10))
-	require.Contains(t, failures(256<<10, 512<<10), "which CheckAppend refuses")
-	require.Contains(t, failures(512<<10, 256<<10), "which CheckAppend accepts")
+	require.Contains(t, failures(256<<10, 512<<10), "which CheckAppendLimits refuses")
+	require.Contains(t, failures(512<<10, 256<<10), "which CheckAppendLimits accepts")
 }
 
 // recorder is a testing.TB that notes failures instead of failing.

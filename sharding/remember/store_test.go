@@ -29,7 +29,7 @@ func TestOverAJournalInMemory(t *testing.T) {
 // single is a journal that takes one event in an append.
 type single struct{ persistence.Journal }
 
-func (single) CheckAppend(_ string, events []persistence.Event) error {
+func (single) CheckAppendLimits(_ string, events []persistence.Event) error {
 	if len(events) > 1 {
 		return persistence.ErrInvalid
 	}
@@ -37,7 +37,7 @@ func (single) CheckAppend(_ string, events []persistence.Event) error {
 }
 
 func (j single) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	if err := j.CheckAppend(id, events); err != nil {
+	if err := j.CheckAppendLimits(id, events); err != nil {
 		return err
 	}
 	return j.Journal.Append(ctx, id, epoch, events)

@@ -19,7 +19,7 @@ type short struct {
 	failsAt uint64
 }
 
-func (*short) CheckAppend(_ string, events []persistence.Event) error {
+func (*short) CheckAppendLimits(_ string, events []persistence.Event) error {
 	if len(events) > 3 {
 		return fmt.Errorf("%w: too many", persistence.ErrInvalid)
 	}
@@ -30,7 +30,7 @@ func (j *short) Append(ctx context.Context, id string, epoch actor.Epoch, events
 	if len(events) > 0 && events[0].Seq <= j.failsAt && j.failsAt <= events[len(events)-1].Seq {
 		return persistence.ErrUnavailable
 	}
-	if err := j.CheckAppend(id, events); err != nil {
+	if err := j.CheckAppendLimits(id, events); err != nil {
 		return err
 	}
 	return j.Journal.Append(ctx, id, epoch, events)

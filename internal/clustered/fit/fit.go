@@ -9,7 +9,7 @@ import (
 // other journals it returns all events. The first event is always included, so that Append reports an event that is too large.
 func Prefix(journal persistence.Journal, id string, events []persistence.Event) []persistence.Event {
 	checker, limited := behind.Breakers(journal).(persistence.AppendChecker)
-	for limited && len(events) > 1 && checker.CheckAppend(id, events) != nil {
+	for limited && len(events) > 1 && checker.CheckAppendLimits(id, events) != nil {
 		events = events[:len(events)/2]
 	}
 	return events
