@@ -225,6 +225,14 @@ func TestTheSQLDatabaseComesFromAFileAVariableOrAFlag(t *testing.T) {
 	require.Equal(t, "variable.db", read("-sql", ""))
 	require.Equal(t, "flag.db", read("-sql", " flag.db "))
 
+	var own struct {
+		troupe.Settings
+		StoreSQL string
+	}
+	require.ErrorIs(t, load(t, troupe.Options{Settings: &own}), errSeen)
+	require.Equal(t, "variable.db", own.StoreSQL, "a program's own setting keeps its variable")
+	require.Empty(t, own.Store.SQL)
+
 	_, err := troupe.Check("bank", troupe.Options{Args: []string{"-data", memoryURL, "-sql", "postgres://db/shop", "-data-connections", "3"}})
 	require.ErrorContains(t, err, "PostgreSQL needs at least 4")
 }

@@ -111,6 +111,11 @@ func (f field) verbatim() bool {
 	return !f.builtIn || f.name == "persistence/postgres.Database.URL" || strings.HasPrefix(f.name, "cluster/membership.Setting.")
 }
 
+// yieldsVariable reports whether a program's own setting gets a variable that names this field too. Programs had such settings before Troupe had the field.
+func (f field) yieldsVariable() bool {
+	return f.name == "github.com/troupe-go/troupe.StoreSettings.SQL"
+}
+
 // branch is a key below a type, and what is written there.
 type branch struct {
 	key   string

@@ -94,7 +94,7 @@ func (d *decoder) override(root *value) {
 		if !strings.HasPrefix(strings.ToUpper(name), prefix) || trimLine(content) == "" {
 			continue
 		}
-		at, found := d.forms.locate(d.all(), name[len(prefix):])
+		at, found := d.settingOf(name[len(prefix):])
 		if !found || !strings.HasPrefix(name, prefix) {
 			if !foreign.MatchString(v) {
 				d.unknownVariable(name, strings.HasPrefix(v, name+"=") && strings.HasPrefix(name, prefix))
@@ -108,6 +108,15 @@ func (d *decoder) override(root *value) {
 			root.put(at.steps, given)
 		}
 	}
+}
+
+// settingOf returns the setting that a variable is about; its name is without the prefix.
+func (d *decoder) settingOf(name string) (place, bool) {
+	preferred := slices.DeleteFunc(slices.Clone(d.all()), func(s place) bool { return s.field.yieldsVariable() })
+	if at, found := d.forms.locate(preferred, name); found {
+		return at, true
+	}
+	return d.forms.locate(d.all(), name)
 }
 
 // typosMax is how many letters may be wrong in the name of a variable that is meant for us.
