@@ -42,7 +42,7 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 	}
 	copier, ok := driver.(backupDriver)
 	if !ok {
-		return fmt.Errorf("-backup: the driver %T makes no backups; use the database's own tool, such as pg_dump for PostgreSQL", driver)
+		return fmt.Errorf("-backup: the driver %T makes no backups; use the database's own tool, such as pg_dump for PostgreSQL or nodetool snapshot for Cassandra", driver)
 	}
 	if url := setting.Trim(asked.settings.Store.SQL); url != "" && url != None && !asked.backupIncomplete {
 		return errors.New("-backup doesn't copy the database of -sql; use that database's own tool, and pass -backup-incomplete")

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -106,9 +107,12 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
 }
 
+// mayHavePassword matches a URL with credentials or parameters, and a list of keywords with a password.
+var mayHavePassword = regexp.MustCompile(`(?i):.*@|://.*=|(password|pwd)\s*=`)
+
 // withoutPassword returns a path or a URL as it is, unless it may contain a password.
 func withoutPassword(url string) string {
-	if strings.ContainsAny(url, "=@") {
+	if mayHavePassword.MatchString(url) {
 		return describeStore(url)
 	}
 	return url
@@ -190,7 +194,7 @@ func checkFlags(flags *flag.FlagSet, args []string) (given map[string]string, er
 	case err != nil:
 		return nil, fmt.Errorf("%w; %w", err, errUsage)
 	case dry.NArg() > 0:
-		return nil, fmt.Errorf("unexpected argument %q: there are only flags; %w", dry.Arg(0), errUsage)
+		return nil, fmt.Errorf("unexpected argument %q: there are only flags; %w", withoutPassword(dry.Arg(0)), errUsage)
 	}
 	given = map[string]string{}
 	dry.Visit(func(f *flag.Flag) { given[f.Name] = f.Value.String() })

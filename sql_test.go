@@ -192,13 +192,15 @@ func TestMistakesWithSQLAreExplained(t *testing.T) {
 		o      troupe.Options
 		closes int
 	}{
-		"leave -sql out":                    {withDriver(poolDriver{memory, idlePool, idlePool}, "-sql", memoryURL), 1},
-		"has no SQL; name a SQL":            {withDriver(memory, "-sql", memoryURL), 1},
-		`scheme "postgres": correct -sql`:   {withDriver(memory, "-sql", "postgres://user:hunter2@db/shop"), 0},
-		`"cassandra": correct -data`:        {withDriver(memory, "-data", "cassandra://user:hunter2@host1,host2:9042/keyspace?x=y"), 0},
-		"chmod x":                           {withDriver(poolDriver{memory, noPool(chmod), idlePool}), 1},
-		"makes no backups":                  {withDriver(memory, "-backup", filepath.Join(t.TempDir(), "copy")), 0},
-		"doesn't copy the database of -sql": {withDriver(copyingDriver{memory}, "-sql", "postgres://user:hunter2@db/shop", "-backup", "copy"), 0},
+		"leave -sql out":                           {withDriver(poolDriver{memory, idlePool, idlePool}, "-sql", memoryURL), 1},
+		"has no SQL; name a SQL":                   {withDriver(memory, "-sql", memoryURL), 1},
+		`scheme "postgres": correct -sql`:          {withDriver(memory, "-sql", "postgres://user:hunter2@db/shop"), 0},
+		`"cassandra": correct -data`:               {withDriver(memory, "-data", "cassandra://user:hunter2@host1,host2:9042/keyspace?x=y"), 0},
+		`unexpected argument "postgres://db/shop"`: {withDriver(memory, "-data", "-sql", "postgres://user:hunter2@db/shop"), 0},
+		"name the database with -data":             {troupe.Options{Drivers: []persistence.Driver{memory}, Args: []string{}}, 0},
+		"chmod x":                                  {withDriver(poolDriver{memory, noPool(chmod), idlePool}), 1},
+		"makes no backups":                         {withDriver(memory, "-backup", filepath.Join(t.TempDir(), "copy")), 0},
+		"doesn't copy the database of -sql":        {withDriver(copyingDriver{memory}, "-sql", "postgres://user:hunter2@db/shop", "-backup", "copy"), 0},
 	} {
 		store.Closes.Store(0)
 		err := troupe.Run(t.Context(), "bank", c.o, func(*troupe.Node) error { return errors.New("the node has started") })

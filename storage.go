@@ -50,6 +50,9 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 		ConnectionsMax: s.Store.ConnectionsMax,
 	}
 	driver, err := driverFor(at.URL, "-data", drivers)
+	if err != nil && url == "" {
+		err = fmt.Errorf("name the database with -data, which has no default here: %w", err)
+	}
 	return driver, at, err
 }
 

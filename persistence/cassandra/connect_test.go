@@ -133,3 +133,8 @@ func TestTLSToAPlainServerIsExplained(t *testing.T) {
 	_, err := cassandra.Open(t.Context(), newJournal(t).url()+"&tls=true", cassandra.Config{Timeout: patient})
 	require.ErrorContains(t, err, "doesn't use TLS")
 }
+
+func TestTheDriverRefusesASchema(t *testing.T) {
+	_, err := cassandra.Driver{}.OpenStore(t.Context(), persistence.Location{URL: "cassandra://" + silentServer(t, func() {}) + "/shop", Schema: "shop"})
+	require.ErrorContains(t, err, "name a keyspace")
+}

@@ -3,6 +3,7 @@ package cassandra
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -23,6 +24,9 @@ func (Driver) Accepts(url string) bool {
 
 // OpenStore implements [persistence.Driver].
 func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persistence.DurableStore, error) {
+	if at.Schema != "" {
+		return nil, fmt.Errorf("%w: the schema is %q, but Cassandra has no schemas; leave it out, and name a keyspace for each service in the URL", persistence.ErrInvalid, at.Schema)
+	}
 	cfg := d.Config
 	cfg.Owner, cfg.TakeOverFrom = cmp.Or(at.Owner, cfg.Owner), cmp.Or(at.TakeOverFrom, cfg.TakeOverFrom)
 	if at.OnChange != nil {

@@ -52,7 +52,7 @@ func evidentlyPath(path string) bool {
 }
 
 var (
-	connectionKeyword = regexp.MustCompile(`(?i)(password|pwd|source|filename|database)\s*=|^(jdbc|postgres|postgresql|mysql):`)
+	connectionKeyword = regexp.MustCompile(`(?i)(password|pwd|source|filename|database)\s*=|^(jdbc|postgres|postgresql|mysql|cassandra):`)
 	databaseName      = regexp.MustCompile(`(?i)^[^ ;&${%]+\.(db|sqlite3?)$`)
 )
 
@@ -60,7 +60,7 @@ var (
 var noFileName = regexp.MustCompile(`(?i)` +
 	`^[\w ]+=|(password|pwd)\s*=` + // a list of keywords, as for libpq, .NET or ODBC
 	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql):` + // an address without "://"
-	`|//[^/]*:.*@|^(postgres|postgresql|mysql)//` + // a URL without its colon or its scheme
+	`|//[^/]*:.*@|^(postgres|postgresql|mysql|cassandra)//` + // a URL without its colon or its scheme
 	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`) // a placeholder, or what a template makes of a missing value
 
 func pathOf(url string) string {
