@@ -59,9 +59,10 @@ var tables = []table{
 }
 
 // create returns the statement that creates the table. Readers rely on blocking read repair: what one quorum has read, every later
-// quorum reads too.
+// quorum reads too. A coordinator asks a further replica after 50 ms. With the default, a percentile of the table's recent reads, it can wait
+// seconds for a replica that has just died.
 func (t table) create(keyspace string) string {
-	options := []string{"ID = " + t.id(keyspace), "comment = '" + t.purpose + "'", "read_repair = 'BLOCKING'"}
+	options := []string{"ID = " + t.id(keyspace), "comment = '" + t.purpose + "'", "read_repair = 'BLOCKING'", "speculative_retry = '50ms'", "additional_write_policy = '50ms'"}
 	if t.option != "" {
 		options = append(options, t.option)
 	}
