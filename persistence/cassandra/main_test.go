@@ -54,7 +54,10 @@ func (all allTests) Run() int {
 	return code
 }
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(allTests{m}) }
+func TestMain(m *testing.M) {
+	// Version 2.1 of the driver leaves this goroutine behind if a session is closed just as its control connection has reconnected.
+	goleak.VerifyTestMain(allTests{m}, goleak.IgnoreTopFunction("github.com/apache/cassandra-gocql-driver/v2.(*Session).refreshRing"))
+}
 
 // needServer skips a test unless the flags ask for a server.
 func needServer(t testing.TB) {

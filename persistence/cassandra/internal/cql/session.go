@@ -70,6 +70,7 @@ func (s *Session) Driver() *gocql.Session { return s.driver }
 func (s *Session) Close() {
 	s.coordinators.close()
 	if s.dialer != nil {
+		defer s.dialer.Disconnect() // the driver may be reconnecting
 		defer time.AfterFunc(closeMax, s.dialer.Disconnect).Stop()
 	}
 	s.driver.Close()
