@@ -19,7 +19,8 @@ const probeEvery = time.Second
 // never gives up on a server that is cut off from its peers.
 type coordinators struct {
 	gocql.HostSelectionPolicy
-	probe func(ctx context.Context, hostID string) error
+	inTurn gocql.HostSelectionPolicy // the embedded policy tells it of the servers
+	probe  func(ctx context.Context, hostID string) error
 
 	avoided sync.Map // of host ids
 	count   atomic.Int32
@@ -31,17 +32,18 @@ type coordinators struct {
 }
 
 func newCoordinators(probe func(ctx context.Context, hostID string) error) *coordinators {
-	c := &coordinators{HostSelectionPolicy: gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy()), probe: probe}
+	inTurn := gocql.RoundRobinHostPolicy()
+	c := &coordinators{HostSelectionPolicy: gocql.TokenAwareHostPolicy(inTurn), inTurn: inTurn, probe: probe}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
 
 // Pick implements gocql.HostSelectionPolicy.
 func (c *coordinators) Pick(st gocql.ExecutableStatement) gocql.NextHost {
-	next := c.HostSelectionPolicy.Pick(st)
 	if c.count.Load() == 0 {
-		return next
+		return c.HostSelectionPolicy.Pick(st)
 	}
+	next := c.inTurn.Pick(st) // to find the replicas of a new statement, the driver asks any server, which may be silent
 	var preferred, avoided []gocql.SelectedHost
 	for host := next(); host != nil; host = next() {
 		if _, avoid := c.avoided.Load(host.Info().HostID()); avoid {
