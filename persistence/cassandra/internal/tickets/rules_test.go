@@ -3,6 +3,7 @@ package tickets_test
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -62,6 +63,18 @@ func TestASealedWriterJoinsAgainForItsCallers(t *testing.T) {
 	require.Equal(t, page.Tickets[0].ID, again.Tickets[0].ID)
 	w.Step(1000, tickets.PageWritten{})
 	require.Equal(t, []tickets.Effect{tickets.Grant{Key: 1, At: again.End()}}, w.Step(1000, tickets.SealRead{Seal: 1000}), "the old seal no longer counts")
+}
+
+func TestABusyLogCollectsTicketsUntilItsNextTick(t *testing.T) {
+	ticket := tickets.Ticket{ID: "a", First: 1, Count: 1}
+	w, _ := openWriter(t, slices.Repeat([]tickets.Ticket{ticket}, 9)...)
+	grant(t, w)
+	require.Empty(t, w.Step(2000, tickets.Request{Key: 10, Ticket: ticket}))
+	require.Empty(t, w.Step(2000, tickets.Request{Key: 11, Ticket: ticket}))
+	require.Len(t, w.Step(2000, tickets.Request{Key: 12, Ticket: ticket})[0].(tickets.WritePage).Page.Tickets, 3)
+	grant(t, w)
+	require.Empty(t, w.Step(3000, tickets.Request{Key: 13, Ticket: ticket}))
+	require.IsType(t, tickets.WritePage{}, w.Step(4000, tickets.Tick{})[1])
 }
 
 func TestAPageIsBounded(t *testing.T) {

@@ -7,6 +7,8 @@ const (
 	BeatEvery = 100 * Millisecond
 	// restAfter is how long a log without appends stays open.
 	restAfter = 10 * Second
+	// A page waits, until the next tick at most, for one ticket for each pageShare appends that are under way. So a busy log writes few pages.
+	pageShare = 3
 )
 
 // logState is what a [Writer] is doing with its log.
@@ -71,21 +73,22 @@ func (w *Writer) Step(now Time, in Input) []Effect {
 	case SealRead:
 		w.onSeal(now, in)
 	}
-	w.advance(now)
+	_, isTick := in.(Tick)
+	w.advance(now, isTick)
 	return w.effects
 }
 
 func (w *Writer) emit(e Effect) { w.effects = append(w.effects, e) }
 
 // advance begins what the callers are waiting for.
-func (w *Writer) advance(now Time) {
+func (w *Writer) advance(now Time, isTick bool) {
 	switch {
 	case len(w.waiting) == 0:
 	case w.state == resting:
 		row := w.row(now)
 		w.state, w.joined = joining, row.Beat
 		w.emit(Publish{row})
-	case w.state == open:
+	case w.state == open && (isTick || pageShare*len(w.waiting) >= len(w.held)):
 		w.writePage(now)
 	}
 	switch {
