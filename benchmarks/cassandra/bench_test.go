@@ -3,6 +3,7 @@
 package cassandra_test
 
 import (
+	"flag"
 	"testing"
 	"time"
 
@@ -21,6 +22,8 @@ const (
 	projected = "projected" // stored commands that a projection follows
 )
 
+var warmUp = flag.Duration("cassandra.warm", 150*time.Second, "how long the server runs the commands before they are measured")
+
 const (
 	callers = 64
 	rounds  = 5
@@ -33,7 +36,7 @@ func BenchmarkCassandra(b *testing.B) {
 		c := contest{serverPID: s.pid, writers: map[string]writer{
 			bare: newBareWriter(b, s), entities: newEntityWriter(b, s.newJournal(b), false), projected: newEntityWriter(b, s.newJournal(b), true),
 		}}
-		c.run(b, rounds, callers, scaled(3*time.Second), bare, entities, projected) // warms up
+		c.run(b, rounds, 2, scaled(*warmUp/(3*rounds)), bare, entities, projected) // few callers leave time for Java's compilers
 		b.Run("callers=64", func(b *testing.B) {
 			got := c.run(b, rounds, callers, scaled(2*time.Second), bare, entities, projected)
 			for _, name := range []string{bare, entities, projected} {
