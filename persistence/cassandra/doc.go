@@ -5,7 +5,8 @@
 // # Guarantees
 //
 //   - An append is atomic and fenced. When it has succeeded, a quorum of replicas has it. An append whose outcome can't be
-//     established within [Config].Timeout fails with persistence.ErrInDoubt, and is settled when the next claim of its id returns.
+//     established within [Config].Timeout fails with persistence.ErrInDoubt, and is settled when the next claim of its id returns: by the same
+//     store, by a store that was opened later, or under a newer epoch.
 //   - Readers get all events in one order, and never miss one, whatever the clocks say and whichever processes stop. Each id's
 //     events are in the order of their numbers. An append comes after every event that its store has written or read before.
 //     Otherwise, the order of different ids' events may differ from real time by the skew of the clocks.

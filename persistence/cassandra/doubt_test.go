@@ -62,12 +62,16 @@ func TestAClaimSettlesAnAppendInDoubt(t *testing.T) {
 	j := newJournal(t)
 	s, n := j.openOnNetwork()
 	put(t, s, "x", 1, 1)
-	request := leaveInDoubt(t, s, n)
-	highest, err := s.Claim(t.Context(), "x", epochOf(1))
-	require.NoError(t, err)
-	require.EqualValues(t, 1, highest)
-	request.deliver()
-	requireHighest(t, s, 1)
+	same := func() *cassandra.Store { return s }
+	successor := func() *cassandra.Store { return j.open(skewed(-time.Hour)) }
+	for _, claimant := range []func() *cassandra.Store{same, successor} {
+		request := leaveInDoubt(t, s, n)
+		highest, err := claimant().Claim(t.Context(), "x", epochOf(1))
+		require.NoError(t, err)
+		require.EqualValues(t, 1, highest)
+		request.deliver()
+		requireHighest(t, s, 1)
+	}
 }
 
 func TestNoAppendIsStoredBehindAReader(t *testing.T) {

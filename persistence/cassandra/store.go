@@ -106,6 +106,11 @@ func (s *Store) prepare(ctx context.Context, at location) (err error) {
 	now := processClock(s.cfg.now())
 	s.register = newRegister(s.db, now)
 	s.announcer = newAnnouncer(s.journal.log, now, s.execute)
+	_, newest, err := s.pages.last(ctx, tickets.TimeMax)
+	if err != nil && !errors.Is(err, persistence.ErrCorrupt) { // only readers need intact pages
+		return err
+	}
+	s.announcer.observe(newest.Time) // so that a claim voids the tickets of a predecessor with the same epoch
 	switch {
 	case s.cfg.Repair:
 		return s.register.awaitNoWriters(ctx)
