@@ -57,10 +57,10 @@ func raiseDeleted(id string, h tickets.Head, next persistence.Head, newest persi
 	return cql.New(raiseDeletedCQL, to, int64(newest.Commit), int64(newest.Index), fence, id, fence, to, nullIfZero(h.DeletedTo))
 }
 
-// nullIfZero returns the value of the column deleted, which is null before the first deletion.
-func nullIfZero(deletedTo uint64) any {
-	if deletedTo == 0 {
+// nullIfZero returns the value of a counter, whose column is null before its first change.
+func nullIfZero(count uint64) any {
+	if count == 0 {
 		return nil
 	}
-	return int64(deletedTo)
+	return int64(count)
 }

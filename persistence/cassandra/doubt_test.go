@@ -135,3 +135,23 @@ func TestALateAttemptUndoesNoLaterChangeOfSnapshots(t *testing.T) {
 		require.EqualValues(t, 1, overtake("12345678", erase, save), id)
 	}
 }
+
+func TestASaveInDoubtDoesNotUndoTheErasureOfASlowerClock(t *testing.T) {
+	j := newJournal(t)
+	slow := j.open(skewed(-time.Hour))
+	s, n := j.openOnNetwork()
+	require.NoError(t, slow.DeleteSnapshots(t.Context(), "x", 0, 9))
+	ctx, cancel := context.WithCancel(t.Context())
+	held, result := n.hold("personal"), make(chan error, 1)
+	go func() {
+		result <- s.SaveSnapshot(ctx, persistence.Snapshot{PersistenceID: "x", Seq: 1, Name: "personal"})
+	}()
+	request := <-held
+	cancel()
+	require.ErrorIs(t, <-result, persistence.ErrInDoubt)
+	require.NoError(t, slow.DeleteSnapshots(t.Context(), "x", 0, 9))
+	request.deliver()
+	loaded, err := slow.LoadSnapshot(t.Context(), "x", 9)
+	require.NoError(t, err)
+	require.Zero(t, loaded.Seq)
+}

@@ -14,7 +14,7 @@ import (
 // An id has a head if its fence isn't null. A comparison with null is false, so each write has one form for an id with a head, and one for
 // an id without.
 const (
-	readHeadCQL   = `SELECT DISTINCT highest, deleted, fence, settled, provisional, deleted_commit, deleted_index, large FROM @history WHERE id = ?`
+	readHeadCQL   = `SELECT DISTINCT highest, deleted, fence, settled, provisional, deleted_commit, deleted_index, large, revision FROM @history WHERE id = ?`
 	createHeadCQL = `UPDATE @history SET highest = 0, fence = ?, settled = ?, provisional = ? WHERE id = ? IF fence = null`
 	voidCQL       = `UPDATE @history SET settled = ?, provisional = 0 WHERE id = ? IF settled < ?`
 	// To find the head, a server reads the partition up to its first live row. frontRowCQL puts a row before all others, so that the
@@ -39,7 +39,7 @@ func (s *Store) readHeadSerially(ctx context.Context, id string) (tickets.Head, 
 func (s *Store) getHead(ctx context.Context, id string, get getter) (h tickets.Head, err error) {
 	var fence []byte
 	var settled, provisional int64
-	_, err = get(ctx, cql.New(readHeadCQL, id), &h.Highest, &h.DeletedTo, &fence, &settled, &provisional, &h.DeletedAt.Commit, &h.DeletedAt.Index, &h.Large)
+	_, err = get(ctx, cql.New(readHeadCQL, id), &h.Highest, &h.DeletedTo, &fence, &settled, &provisional, &h.DeletedAt.Commit, &h.DeletedAt.Index, &h.Large, &h.Revision)
 	if err != nil || len(fence) == 0 {
 		return tickets.Head{}, err
 	}

@@ -16,10 +16,12 @@ const (
 	loadSnapshotCQL = `SELECT seq, offset_commit, offset_index, epoch, name, time, payload, size, checksum FROM @history
 		WHERE id = ? AND section = 1 AND seq <= ? ORDER BY section DESC, seq DESC LIMIT 1`
 	deleteSnapshotsCQL = `DELETE FROM @history WHERE id = ? AND section = 1 AND seq >= ? AND seq <= ?`
-	advanceHeadCQL     = `UPDATE @history SET settled = ?, provisional = 0 WHERE id = ? IF fence = ? AND settled < ?`
+	reviseCQL          = `UPDATE @history SET revision = ?, provisional = 0 WHERE id = ? IF fence = ? AND revision = ?`
+	reviseNewCQL       = `UPDATE @history SET revision = 1, highest = 0, fence = ?, settled = 0 WHERE id = ? IF fence = null`
 )
 
-// SaveSnapshot implements [persistence.SnapshotStore].
+// SaveSnapshot implements [persistence.SnapshotStore]. If a snapshot of more than 256 KiB is deleted while it is being saved, its row may stay
+// without its payload; a load skips that row.
 func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
 	return annotate("save snapshot", s.saveSnapshot(ctx, snap))
 }
@@ -61,8 +63,8 @@ func (s *Store) writeSnapshot(ctx context.Context, row snapshotRow) error {
 	}, save)
 }
 
-// changeSnapshots executes statements if permit accepts the head. Like an append, the write raises the head's column settled. So an attempt
-// that arrives late can't undo a later call.
+// changeSnapshots executes statements if permit accepts the head. The write raises the head's revision, so an attempt that arrives late
+// can't undo a later call.
 func (s *Store) changeSnapshots(ctx context.Context, id string, permit func(tickets.Head) error, statements ...cql.Statement) error {
 	read := s.readHead
 	return s.swapUntilApplied(id, func() (cql.Outcome, error) {
@@ -74,10 +76,10 @@ func (s *Store) changeSnapshots(ctx context.Context, id string, permit func(tick
 		if err != nil {
 			return 0, err
 		}
-		fence, now := encodeEpoch(h.Fence), int64(s.announcer.now())
-		guard := cql.New(createHeadCQL, fence, now, 0, id)
+		fence := encodeEpoch(h.Fence)
+		guard := cql.New(reviseNewCQL, fence, id)
 		if h.Exists {
-			guard = cql.New(advanceHeadCQL, now, id, fence, now)
+			guard = cql.New(reviseCQL, int64(h.Revision+1), id, fence, nullIfZero(h.Revision))
 		}
 		return s.db.Swap(ctx, append([]cql.Statement{guard}, statements...)...)
 	})

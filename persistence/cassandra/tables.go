@@ -29,7 +29,7 @@ var tables = []table{
 		columns: []string{
 			"id text, section tinyint, seq bigint",
 			"highest bigint STATIC, deleted bigint STATIC, fence blob STATIC, settled bigint STATIC, provisional bigint STATIC",
-			"deleted_commit bigint STATIC, deleted_index bigint STATIC, large boolean STATIC",
+			"deleted_commit bigint STATIC, deleted_index bigint STATIC, large boolean STATIC, revision bigint STATIC",
 			"offset_commit bigint, offset_index bigint, epoch blob, name text, time bigint, tags frozen<list<text>>, payload blob, size int, checksum int",
 			"PRIMARY KEY (id, section, seq)",
 		},

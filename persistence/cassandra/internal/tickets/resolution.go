@@ -15,6 +15,8 @@ type Head struct {
 	DeletedAt persistence.Offset
 	// Large says that the id has had an event that is too large for reading many events at once.
 	Large bool
+	// Revision counts the changes of the id's snapshots.
+	Revision uint64
 }
 
 // Excludes reports whether no append with a ticket up to a time can happen any more.
