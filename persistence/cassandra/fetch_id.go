@@ -86,7 +86,8 @@ func (x *fetching) fetchPartition(ctx context.Context, id string, h tickets.Head
 	return err
 }
 
-// firstAfter searches for the first event of an id after the reader's offset. If events are missing, it may return an earlier event.
+// firstAfter searches for the first event of an id after the reader's offset. It returns an earlier event, whose checksum shows
+// whether a damaged offset has misled the search.
 func (x *fetching) firstAfter(ctx context.Context, id string, h tickets.Head) (uint64, error) {
 	low, high := h.DeletedTo+1, h.Highest+1
 	for low < high && !x.after.IsZero() {
@@ -101,5 +102,5 @@ func (x *fetching) firstAfter(ctx context.Context, id string, h tickets.Head) (u
 			low = middle + 1
 		}
 	}
-	return low, nil
+	return max(low-1, h.DeletedTo+1), nil
 }

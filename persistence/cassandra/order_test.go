@@ -170,6 +170,11 @@ func TestTheEventsOfOneIDInALongRange(t *testing.T) {
 
 	third, err := s.OffsetOf(t.Context(), "x", 3)
 	require.NoError(t, err)
+	require.NoError(t, j.query("UPDATE @history SET offset_commit = 7 WHERE id = 'x' AND section = 0 AND seq = 5 IF EXISTS").Exec())
+	misled := &follower{store: s, filter: persistence.Filter{ID: "x"}, offset: second}
+	require.ErrorIs(t, misled.read(), persistence.ErrCorrupt)
+	require.Equal(t, []string{"x:3", "x:4"}, misled.names)
+	require.NoError(t, j.query("UPDATE @history SET offset_commit = ? WHERE id = 'x' AND section = 0 AND seq = 5 IF EXISTS", int64(misled.offset.Commit)).Exec())
 	require.NoError(t, j.query("DELETE FROM @history WHERE id = 'x' AND section = 0 AND seq = 3 IF EXISTS").Exec())
 	require.ErrorIs(t, (&follower{store: s, filter: persistence.Filter{ID: "x"}}).read(), persistence.ErrCorrupt)
 	require.Equal(t, []string{"x:4", "x:5", "x:6", "x:7"}, (&follower{store: s, filter: persistence.Filter{ID: "x"}, offset: third}).await(t, 4), "past the missing event")

@@ -2,7 +2,9 @@ package cassandra
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"time"
 
@@ -45,9 +47,15 @@ func eventArgs(e persistence.Event, at persistence.Offset) []any {
 		tags = e.Tags
 	}
 	return []any{
-		int64(at.Commit), int64(at.Index), encodeEpoch(e.Epoch), e.Name, encodeTime(e.Time), tags, notNull(e.Payload), sizeOf(&e), int32(e.Checksum()),
+		int64(at.Commit), int64(at.Index), encodeEpoch(e.Epoch), e.Name, encodeTime(e.Time), tags, notNull(e.Payload), sizeOf(&e), checksumOf(e, at),
 		e.PersistenceID, int64(e.Seq),
 	}
+}
+
+// checksumOf covers the offset too, because readers recognize the events of a ticket by their offsets.
+func checksumOf(e persistence.Event, at persistence.Offset) int32 {
+	offset := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, 16), at.Commit), at.Index)
+	return int32(crc32.Update(e.Checksum(), crc32.IEEETable, offset))
 }
 
 // notNull avoids the tombstone that nil would write.
@@ -102,7 +110,7 @@ func scanEvent(rows cql.Rows, id string) (e tickets.Event, ok bool) {
 	}
 	e.PersistenceID, e.Time, e.Tags, e.Payload = id, decodeTime(nanoseconds), nilIfEmpty(e.Tags), nilIfEmpty(e.Payload)
 	e.Epoch, _ = decodeEpoch(epoch) // the checksum covers the epoch
-	if e.Checksum() != uint32(checksum) {
+	if checksumOf(e.Event, e.Offset) != checksum {
 		e.Err = fmt.Errorf("%w: event %d of %q doesn't match its checksum; restore the journal from a backup", persistence.ErrCorrupt, e.Seq, id)
 	}
 	return e, true

@@ -61,7 +61,7 @@ func TestTheLargestAppendIsStoredAndALargerAppendIsNotSent(t *testing.T) {
 func TestDamagedAndMissingEventsAreReported(t *testing.T) {
 	for name, damage := range map[string]string{
 		"damaged":   "UPDATE @history SET payload = 0x00 WHERE id = 'x' AND section = 0 AND seq = 2 IF EXISTS",
-		"misplaced": "UPDATE @history SET payload = 0x00, offset_commit = 7 WHERE id = 'x' AND section = 0 AND seq = 2 IF EXISTS",
+		"misplaced": "UPDATE @history SET offset_commit = 7 WHERE id = 'x' AND section = 0 AND seq = 2 IF EXISTS",
 		"missing":   "DELETE FROM @history WHERE id = 'x' AND section = 0 AND seq = 2 IF EXISTS",
 	} {
 		t.Run(name, func(t *testing.T) {
