@@ -36,7 +36,9 @@ func runTests(m *testing.M) int {
 	}
 	flag.Parse()
 	database := false // only the tests behind this package's flags use one
-	flag.Visit(func(f *flag.Flag) { database = database || !strings.HasPrefix(f.Name, "test.") && f.Name != "cassandra.real" })
+	flag.Visit(func(f *flag.Flag) {
+		database = database || !strings.HasPrefix(f.Name, "test.") && f.Name != "cassandra.real"
+	})
 	if !database {
 		return m.Run()
 	}
