@@ -52,14 +52,14 @@ func evidentlyPath(path string) bool {
 }
 
 var (
-	connectionKeyword = regexp.MustCompile(`(?i)(password|pwd|source|filename|database)\s*=|^(jdbc|postgres|postgresql|mysql|cassandra):`)
+	connectionKeyword = regexp.MustCompile(`(?i)(password|pwd|source|filename|database)\s*=|^(jdbc|postgres|postgresql|mysql):`)
 	databaseName      = regexp.MustCompile(`(?i)^[^ ;&${%]+\.(db|sqlite3?)$`)
 )
 
 // noFileName matches what is more likely a mistake than the name of a new file.
 var noFileName = regexp.MustCompile(`(?i)` +
 	`^[\w ]+=|(password|pwd)\s*=` + // a list of keywords, as for libpq, .NET or ODBC
-	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql):` + // an address without "://"
+	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql|cassandra):` + // an address without "://"
 	`|//[^/]*:.*@|^(postgres|postgresql|mysql|cassandra)//` + // a URL without its colon or its scheme
 	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`) // a placeholder, or what a template makes of a missing value
 
