@@ -11,11 +11,11 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261231063226-0c3c202e0de4
-	github.com/troupe-go/troupe/kafka v0.0.0-20261231063227-56ebc4d9e6fc
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261231063227-56ebc4d9e6fc
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261231063227-56ebc4d9e6fc
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261231063227-56ebc4d9e6fc
+	github.com/troupe-go/troupe v0.0.0-20261231090643-f238a33cc792
+	github.com/troupe-go/troupe/kafka v0.0.0-20261231100616-60ba3f2f8c99
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261231100616-60ba3f2f8c99
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261231100616-60ba3f2f8c99
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261231100616-60ba3f2f8c99
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
@@ -27,6 +27,11 @@ require (
 	go.yaml.in/yaml/v3 v3.0.6
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
+)
+
+require (
+	github.com/apache/cassandra-gocql-driver/v2 v2.1.2 // indirect
+	gopkg.in/inf.v0 v0.9.1 // indirect
 )
 
 require (
@@ -63,7 +68,7 @@ require (
 	github.com/prometheus/otlptranslator v1.0.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
-	github.com/troupe-go/troupe/persistence/cassandra v0.0.0
+	github.com/troupe-go/troupe/persistence/cassandra v0.0.0-20261231100616-60ba3f2f8c99
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.3.6 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
