@@ -20,7 +20,8 @@
 //     wrote.
 //   - Messages from one sender to one receiver keep their order and are delivered at most once. No
 //     message is lost silently: a message is handled, still queued, or counted as a dead letter
-//     with a reason.
+//     with a reason. docs/concepts/delivery.md lists the exceptions to the order, such as a [Mailbox]
+//     with priorities.
 //   - With [ShedAsks], an ask that hasn't expired is refused only under a lasting overload, and only
 //     before its handler has had the request.
 //   - A panic, an error given to [Context.Fail] and even runtime.Goexit in a handler go to

@@ -5,7 +5,8 @@
 // # Guarantees
 //
 //   - A message reaches each subscriber at most once, and the messages of one publisher stay in
-//     order. In each subscriber group, one subscriber gets the message.
+//     order, with the exceptions that docs/concepts/delivery.md lists. In each subscriber group,
+//     one subscriber gets the message.
 //   - A message without subscribers doesn't count as lost: it has its own metric, and isn't counted
 //     as a dead letter. The message is still published as an actor.DeadLetter event.
 //   - Topics are typed: a subscriber only gets messages of its own type. Between nodes, the

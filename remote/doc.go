@@ -4,8 +4,9 @@
 // # Guarantees
 //
 //   - A message to an actor of another node arrives at most once. Messages between one sender and
-//     one receiver keep their order, whatever their sizes and [Config.Connections]. Only control messages
-//     overtake others.
+//     one receiver keep their order, whatever their sizes and [Config.Connections]. On the connections,
+//     only control messages overtake others. docs/concepts/delivery.md lists the exceptions that arise
+//     elsewhere, such as with selections.
 //   - No message is lost silently, and none is lost while a connection lasts. When a connection
 //     ends, [ConnectionLost] reports how many of its messages were not read, or may not have been
 //     read. Messages that never leave become dead letters with a reason. Tell applies backpressure:

@@ -13,7 +13,7 @@
 //   - Messages from one sender to one entity are delivered in order and at most once. No message is
 //     lost when shards are handed off or rebalanced, entities are passivated, nodes leave
 //     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
-//     are lost.
+//     are lost. Some moves and failovers can change the order; docs/concepts/delivery.md lists them.
 //   - Messages for a host whose connection has broken, or that has been silent for about a second, wait on the sender's node, and
 //     reach that host or its successor in order. They have at least the room of the connection's buffer, outside [Config].BufferMax.
 //     They become dead letters if the connection is still stalled when the host answers, and are left to the connection after
