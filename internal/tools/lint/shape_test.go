@@ -72,6 +72,11 @@ func functionName(f *ast.FuncDecl) string {
 // vague are names that say nothing about a package's contents.
 var vague = []string{"util", "utils", "common", "helper", "helpers", "types", "misc", "base", "shared"}
 
+// vagueAllowed lists the folders that may have a vague name, each with its reason.
+var vagueAllowed = map[string]string{
+	"internal/base": "a group of packages; the folder itself holds only their tests, and nothing imports it",
+}
+
 // checkPackages checks that each package has its comment in doc.go, and that each public one
 // has an example that runs.
 func checkPackages(all []*source) []finding {
@@ -92,7 +97,7 @@ func checkPackages(all []*source) []finding {
 
 func checkPackage(dir string, files []*source) []finding {
 	var out []finding
-	if slices.Contains(vague, path.Base(dir)) {
+	if slices.Contains(vague, path.Base(dir)) && vagueAllowed[dir] == "" {
 		out = append(out, finding{dir, 0, "the package name is too vague: name what is inside"})
 	}
 	code, current, documented, example := false, false, "", false

@@ -1,4 +1,4 @@
-package systemevent_test
+package base_test
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/systemevent"
 )
 
-func ExampleIs() {
+func Example_systemeventIs() {
 	fmt.Println(systemevent.Is(systemevent.SagaProgress, nil), systemevent.Is("shop.Sold.v1", []string{"sales"}))
 	// Output: true false
 }

@@ -1,4 +1,4 @@
-package ending_test
+package base_test
 
 import (
 	"context"

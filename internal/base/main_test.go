@@ -1,4 +1,4 @@
-package budget
+package base_test
 
 import (
 	"testing"

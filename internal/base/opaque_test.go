@@ -1,4 +1,4 @@
-package opaque
+package base_test
 
 import (
 	"maps"
@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 func TestConcurrentFirstUsesShareOneMap(t *testing.T) {
 	for range 200 {
-		var m Map
+		var m opaque.Map
 		var writers sync.WaitGroup
 		for key := range 3 {
 			writers.Go(func() { m.Store(key, -key) })
@@ -22,7 +24,7 @@ func TestConcurrentFirstUsesShareOneMap(t *testing.T) {
 }
 
 func TestLoadDoesNotAllocateItsKey(t *testing.T) {
-	var m Map
+	var m opaque.Map
 	key := [2]int{1000, 1000}
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		key[0]++
@@ -31,10 +33,10 @@ func TestLoadDoesNotAllocateItsKey(t *testing.T) {
 }
 
 func TestCompareAndSwapNeedsTheCurrentValue(t *testing.T) {
-	var p Pointer[int]
+	var p opaque.Pointer[int]
 	first, second := new(1), new(2)
-	Store(&p, first)
-	require.False(t, CompareAndSwap(&p, nil, second))
-	require.True(t, CompareAndSwap(&p, first, second))
-	require.Same(t, second, Load(&p))
+	opaque.Store(&p, first)
+	require.False(t, opaque.CompareAndSwap(&p, nil, second))
+	require.True(t, opaque.CompareAndSwap(&p, first, second))
+	require.Same(t, second, opaque.Load(&p))
 }

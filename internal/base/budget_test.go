@@ -1,10 +1,12 @@
-package budget
+package base_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/base/budget"
 )
 
 func at(seconds float64) time.Time {
@@ -12,15 +14,15 @@ func at(seconds float64) time.Time {
 }
 
 // inStage returns a budget whose stop has begun with a stage of 10 s. The reserves add up to 10 s.
-func inStage(total time.Duration) *Budget {
-	b := &Budget{}
+func inStage(total time.Duration) *budget.Budget {
+	b := &budget.Budget{}
 	b.Begin(at(0), total, 10*time.Second)
-	b.Enter(Stage{Timeout: 10 * time.Second, Reserve: 4 * time.Second, Later: 6 * time.Second})
+	b.Enter(budget.Stage{Timeout: 10 * time.Second, Reserve: 4 * time.Second, Later: 6 * time.Second})
 	return b
 }
 
 func TestWithoutAStatedTimeOnlyTheWaitsOwnLimitApplies(t *testing.T) {
-	require.False(t, (&Budget{}).IsExhausted(at(1000), at(0), time.Minute), "the system runs")
+	require.False(t, (&budget.Budget{}).IsExhausted(at(1000), at(0), time.Minute), "the system runs")
 	b := inStage(0)
 	require.Equal(t, time.Hour, b.Allow(at(1000), time.Hour))
 	require.False(t, b.IsExhausted(at(69), at(10), time.Minute))

@@ -1,17 +1,16 @@
-package askstats
+package base_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
+
+	"github.com/troupe-go/troupe/internal/base/askstats"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
 func TestOneAskInEachIntervalIsMeasured(t *testing.T) {
-	s, now := New("cart"), time.Unix(1000, 0)
+	s, now := askstats.New("cart"), time.Unix(1000, 0)
 	measured := 0
 	for i := range 1000 {
 		if s.Sample(now.Add(time.Duration(i) * 10 * time.Microsecond)) {
@@ -23,12 +22,12 @@ func TestOneAskInEachIntervalIsMeasured(t *testing.T) {
 }
 
 func TestALatencyCountsInTheFirstBucketThatHoldsIt(t *testing.T) {
-	s := New("cart")
+	s := askstats.New("cart")
 	for _, d := range []time.Duration{0, 10 * time.Microsecond, 11 * time.Microsecond, time.Minute} {
 		s.Observe(d)
 	}
 	s.Fail()
-	want := Snapshot{Name: "cart", Failed: 1, Buckets: make([]uint64, len(Bounds())+1), Sum: time.Minute + 21*time.Microsecond}
-	want.Buckets[0], want.Buckets[1], want.Buckets[len(Bounds())] = 2, 1, 1
+	want := askstats.Snapshot{Name: "cart", Failed: 1, Buckets: make([]uint64, len(askstats.Bounds())+1), Sum: time.Minute + 21*time.Microsecond}
+	want.Buckets[0], want.Buckets[1], want.Buckets[len(askstats.Bounds())] = 2, 1, 1
 	require.Equal(t, want, s.Snapshot())
 }

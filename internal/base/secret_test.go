@@ -1,16 +1,15 @@
-package secret
+package base_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
+
+	"github.com/troupe-go/troupe/internal/base/secret"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
 func TestNumbersRepeatOnlyForTheSameSeedAndPurpose(t *testing.T) {
-	first := func(seed uint64, purpose string) uint64 { return Numbers(seed, purpose).Uint64() }
+	first := func(seed uint64, purpose string) uint64 { return secret.Numbers(seed, purpose).Uint64() }
 	require.Equal(t, first(1, "a"), first(1, "a"))
 	require.NotEqual(t, first(1, "a"), first(2, "a"))
 	require.NotEqual(t, first(1, "a"), first(1, "b"))

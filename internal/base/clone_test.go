@@ -1,4 +1,4 @@
-package clone_test
+package base_test
 
 import (
 	"container/list"
