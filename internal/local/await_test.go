@@ -1,4 +1,4 @@
-package await_test
+package local_test
 
 import (
 	"context"
@@ -7,13 +7,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/await"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestAWaitEndsAtTheFirstOfItsEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

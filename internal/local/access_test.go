@@ -1,4 +1,4 @@
-package access_test
+package local_test
 
 import (
 	"context"
@@ -21,7 +21,7 @@ func newSystem(t *testing.T) *actor.System {
 	return sys
 }
 
-func spawn(t *testing.T, sys *actor.System, f actor.Func) actor.PID {
+func spawnFunc(t *testing.T, sys *actor.System, f actor.Func) actor.PID {
 	pid, err := sys.Spawn("", func() actor.Actor { return f })
 	require.NoError(t, err)
 	return pid
@@ -40,7 +40,7 @@ func TestASystemHasOneCompleteHandleEvenAfterItsStop(t *testing.T) {
 
 func TestTheHandlesAllocateNothing(t *testing.T) {
 	sys, allocations := newSystem(t), make(chan float64)
-	spawn(t, sys, func(ctx *actor.Context) {
+	spawnFunc(t, sys, func(ctx *actor.Context) {
 		allocations <- testing.AllocsPerRun(1000, func() {
 			access.System(sys).Refs.IsReady(access.AskerOf(ctx))
 			access.CallerOf(ctx)
@@ -92,10 +92,10 @@ func TestTheContextOfAnAskNamesItsOrigin(t *testing.T) {
 		"in work":                {func(ctx *actor.Context) { actor.Go(ctx, ask, ignore) }, 0},
 	} {
 		t.Run(title, func(t *testing.T) {
-			asker := spawn(t, sys, c.receive)
+			asker := spawnFunc(t, sys, c.receive)
 			asker.Tell("told")
 			require.Equal(t, origin{asker, 0}, <-origins)
-			spawn(t, sys, func(ctx *actor.Context) { actor.AskThen(ctx, asker, question{}, ignore) }).Tell("begin")
+			spawnFunc(t, sys, func(ctx *actor.Context) { actor.AskThen(ctx, asker, question{}, ignore) }).Tell("begin")
 			require.Equal(t, origin{asker, c.caller}, <-origins)
 		})
 	}

@@ -1,4 +1,4 @@
-package clusterclass_test
+package local_test
 
 import (
 	"errors"
@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/breaker"
@@ -34,8 +33,6 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/stream"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // classified has the exported errors whose class isn't the default.
 var classified = map[errclass.Class]map[string]error{
@@ -124,7 +121,7 @@ func TestEveryExportedErrorHasAClass(t *testing.T) {
 			decided = append(decided, name)
 		}
 	}
-	files, err := filepath.Glob("../../../../api/*.txt")
+	files, err := filepath.Glob("../../api/*.txt")
 	require.NoError(t, err)
 	declaration := regexp.MustCompile(`(?m)^(?:var (Err\w+) |method \(\*?(\w+)\) Error\(\) string)`)
 	var exported []string

@@ -1,4 +1,4 @@
-package clusterclass_test
+package local_test
 
 import (
 	"context"

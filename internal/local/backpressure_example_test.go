@@ -1,4 +1,4 @@
-package backpressure_test
+package local_test
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
-func Example() {
+func Example_backpressure() {
 	var mu sync.Mutex
 	var senders backpressure.Waiters
 	timeout := func(f func()) actor.Timer { return time.AfterFunc(time.Hour, f) }

@@ -1,17 +1,14 @@
-package contain_test
+package local_test
 
 import (
 	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestAPanicBecomesAnErrorWithItsStack(t *testing.T) {
 	for title, call := range map[string]func(func() error) error{

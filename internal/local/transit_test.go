@@ -1,4 +1,4 @@
-package transit
+package local_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 const phase = actor.PhaseClusterShardingRegion
@@ -21,8 +22,8 @@ func stopWith(t *testing.T, cfg actor.Config, task func(*actor.System)) (took ti
 		cfg.Logger = &quiet
 		sys, failure := actor.NewSystem("test", cfg)
 		require.NoError(t, failure)
-		SetSilence(sys, 4*time.Second)
-		_, failure = AddStopTask(sys, phase, "the task", func(context.Context) error {
+		transit.SetSilence(sys, 4*time.Second)
+		_, failure = transit.AddStopTask(sys, phase, "the task", func(context.Context) error {
 			began := time.Now()
 			task(sys)
 			took = time.Since(began)
@@ -39,34 +40,34 @@ func TestAwait(t *testing.T) {
 	shortPhase := actor.Config{Shutdown: map[actor.Phase]actor.PhaseConfig{phase: {Timeout: 4 * time.Second}}}
 	for name, c := range map[string]struct {
 		cfg            actor.Config
-		transfer       Transfer
+		transfer       transit.Transfer
 		moves, ends    time.Duration
-		want           Outcome
+		want           transit.Outcome
 		wantedDuration time.Duration
 	}{
-		"done between two checks":    {ends: 30 * time.Millisecond, want: Done, wantedDuration: 30 * time.Millisecond},
-		"done long after the phase":  {moves: never, ends: 100 * time.Second, want: Done, wantedDuration: 100 * time.Second},
-		"stalled after progress":     {moves: 20 * time.Second, ends: never, want: Stalled, wantedDuration: 25 * time.Second},
-		"the silence raises a limit": {transfer: Transfer{Stall: time.Second}, ends: never, want: Stalled, wantedDuration: 4 * time.Second},
-		"a setting isn't raised":     {transfer: Transfer{Stall: time.Second, StallIsSetting: true}, ends: never, want: Stalled, wantedDuration: time.Second},
-		"a phase's timeout is kept":  {cfg: shortPhase, ends: never, want: Stalled, wantedDuration: 2 * time.Second},
-		"endless without a budget":   {moves: never, ends: never, want: OutOfTime, wantedDuration: Max + 10*time.Second},
-		"finite without a budget":    {transfer: Transfer{Finite: true}, moves: never, ends: 2 * Max, want: Done, wantedDuration: 2 * Max},
-		"a budget ends the wait":     {cfg: actor.Config{StopBudget: 30 * time.Second}, moves: never, ends: never, want: OutOfTime, wantedDuration: 27 * time.Second},
-		"a budget lifts the maximum": {cfg: actor.Config{StopBudget: 3 * Max}, moves: never, ends: 2 * Max, want: Done, wantedDuration: 2 * Max},
+		"done between two checks":    {ends: 30 * time.Millisecond, want: transit.Done, wantedDuration: 30 * time.Millisecond},
+		"done long after the phase":  {moves: never, ends: 100 * time.Second, want: transit.Done, wantedDuration: 100 * time.Second},
+		"stalled after progress":     {moves: 20 * time.Second, ends: never, want: transit.Stalled, wantedDuration: 25 * time.Second},
+		"the silence raises a limit": {transfer: transit.Transfer{Stall: time.Second}, ends: never, want: transit.Stalled, wantedDuration: 4 * time.Second},
+		"a setting isn't raised":     {transfer: transit.Transfer{Stall: time.Second, StallIsSetting: true}, ends: never, want: transit.Stalled, wantedDuration: time.Second},
+		"a phase's timeout is kept":  {cfg: shortPhase, ends: never, want: transit.Stalled, wantedDuration: 2 * time.Second},
+		"endless without a budget":   {moves: never, ends: never, want: transit.OutOfTime, wantedDuration: transit.Max + 10*time.Second},
+		"finite without a budget":    {transfer: transit.Transfer{Finite: true}, moves: never, ends: 2 * transit.Max, want: transit.Done, wantedDuration: 2 * transit.Max},
+		"a budget ends the wait":     {cfg: actor.Config{StopBudget: 30 * time.Second}, moves: never, ends: never, want: transit.OutOfTime, wantedDuration: 27 * time.Second},
+		"a budget lifts the maximum": {cfg: actor.Config{StopBudget: 3 * transit.Max}, moves: never, ends: 2 * transit.Max, want: transit.Done, wantedDuration: 2 * transit.Max},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var got Outcome
+			var got transit.Outcome
 			took, err := stopWith(t, c.cfg, func(sys *actor.System) {
 				began, transfer := time.Now(), c.transfer
 				transfer.What, transfer.Done = "the parcels", &actor.Latch{}
 				transfer.Progress = func() uint64 { return uint64(min(time.Since(began), c.moves)) }
 				defer time.AfterFunc(c.ends, func() { transfer.Done.Open() }).Stop()
-				got = Await(context.Background(), sys, transfer)
+				got = transit.Await(context.Background(), sys, transfer)
 			})
 			require.Equal(t, c.want, got)
 			require.Equal(t, c.wantedDuration, took)
-			if c.want == OutOfTime {
+			if c.want == transit.OutOfTime {
 				require.ErrorIs(t, err, actor.ErrTimeout)
 				require.ErrorContains(t, err, "the parcels")
 			} else {
@@ -77,23 +78,23 @@ func TestAwait(t *testing.T) {
 }
 
 func TestAwaitCallEndsItsCallWithTheWait(t *testing.T) {
-	var got Outcome
+	var got transit.Outcome
 	var returned bool
 	took, err := stopWith(t, actor.Config{}, func(sys *actor.System) {
-		got = AwaitCall(sys, Transfer{Progress: func() uint64 { return 0 }}, func(ctx context.Context) {
+		got = transit.AwaitCall(sys, transit.Transfer{Progress: func() uint64 { return 0 }}, func(ctx context.Context) {
 			<-ctx.Done()
 			returned = true
 		})
 	})
 	require.NoError(t, err)
-	require.Equal(t, Stalled, got)
+	require.Equal(t, transit.Stalled, got)
 	require.True(t, returned)
 	require.Equal(t, 5*time.Second, took)
 }
 
 func TestWithinIsReportedOnlyIfTheBudgetHasShortenedIt(t *testing.T) {
 	step := func(sys *actor.System) {
-		_ = Within(sys, "the step", time.Minute, func(ctx context.Context) error { return sys.Wait(ctx, &actor.Latch{}) })
+		_ = transit.Within(sys, "the step", time.Minute, func(ctx context.Context) error { return sys.Wait(ctx, &actor.Latch{}) })
 	}
 	took, err := stopWith(t, actor.Config{}, step)
 	require.NoError(t, err)

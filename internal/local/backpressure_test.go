@@ -1,4 +1,4 @@
-package backpressure
+package local_test
 
 import (
 	"sync"
@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
 type timeClock struct{}
@@ -20,10 +21,10 @@ func (timeClock) AfterFunc(d time.Duration, f func()) actor.Timer { return time.
 func TestSendersWaitWhileTheQueueMovesAndAgainAfterItHasRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		var w Waiters
+		var w backpressure.Waiters
 		var moved atomic.Uint64
-		timeout := Idle(timeClock{}, time.Second, moved.Load)
-		wait := func(timeout After) *actor.Latch {
+		timeout := backpressure.Idle(timeClock{}, time.Second, moved.Load)
+		wait := func(timeout backpressure.After) *actor.Latch {
 			mu.Lock()
 			defer mu.Unlock()
 			return w.Wait(&mu, timeout)

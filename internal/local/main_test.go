@@ -1,4 +1,4 @@
-package transit
+package local_test
 
 import (
 	"testing"
