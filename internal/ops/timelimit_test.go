@@ -1,4 +1,4 @@
-package timelimit_test
+package ops_test
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
-func Example() {
+func Example_timelimit() {
 	var virtual time.Time
 	now := func() time.Time { return virtual }
 	fmt.Println(timelimit.Left(context.Background(), time.Now()))

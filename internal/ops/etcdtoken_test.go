@@ -1,4 +1,4 @@
-package etcdtoken_test
+package ops_test
 
 import (
 	"context"
@@ -13,14 +13,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-func ExampleIsRefusal() {
+func Example_etcdtokenIsRefusal() {
 	fmt.Println(etcdtoken.IsRefusal(errors.New("etcdserver: invalid auth token")))
 	// Output: true
 }

@@ -1,4 +1,4 @@
-package cgroup
+package ops_test
 
 import (
 	"errors"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/ops/cgroup"
 )
 
 // files are the files of a machine, by path.
@@ -18,23 +20,23 @@ func (f files) read(path string) ([]byte, error) {
 	return nil, errors.New("no such file")
 }
 
-func Example() {
+func Example_cgroup() {
 	machine := files{"/proc/self/cgroup": "0::/shop\n", "/sys/fs/cgroup/shop/cpu.max": "150000 100000\n"}
-	fmt.Println(Processors(Text(machine.read, "cpu.max")))
+	fmt.Println(cgroup.Processors(cgroup.Text(machine.read, "cpu.max")))
 	// Output: 1.5
 }
 
 func TestText(t *testing.T) {
 	service := files{"/proc/self/cgroup": "9:name=systemd:/x\n0::/app.slice/shop.service\n", "/sys/fs/cgroup/app.slice/shop.service/memory.max": "7\n"}
-	require.Equal(t, "7\n", Text(service.read, "memory.max"))
+	require.Equal(t, "7\n", cgroup.Text(service.read, "memory.max"))
 	inside := files{"/proc/self/cgroup": "0::/outside/shop\n", "/sys/fs/cgroup/cpu.max": "max 100000\n"}
-	require.Equal(t, "max 100000\n", Text(inside.read, "cpu.max"), "a container sees its own group at the mount point")
-	require.Empty(t, Text(inside.read, "memory.max"))
+	require.Equal(t, "max 100000\n", cgroup.Text(inside.read, "cpu.max"), "a container sees its own group at the mount point")
+	require.Empty(t, cgroup.Text(inside.read, "memory.max"))
 }
 
 func TestProcessors(t *testing.T) {
 	for text, want := range map[string]float64{"20000 100000\n": 0.2, "max 100000\n": 0, "": 0, "-1 0": 0} {
-		require.InDelta(t, want, Processors(text), 0, text)
+		require.InDelta(t, want, cgroup.Processors(text), 0, text)
 	}
 }
 
@@ -64,7 +66,7 @@ func TestLimitsOfVersion1(t *testing.T) {
 		for name, text := range c.files {
 			machine["/sys/fs/cgroup/"+name] = text
 		}
-		got := []string{Text(machine.read, "memory.max"), Text(machine.read, "cpu.max"), Text(machine.read, "cpu.stat")}
+		got := []string{cgroup.Text(machine.read, "memory.max"), cgroup.Text(machine.read, "cpu.max"), cgroup.Text(machine.read, "cpu.stat")}
 		require.Equal(t, []string{c.memory, c.cpu, c.usage}, got, title)
 	}
 }

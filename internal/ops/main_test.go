@@ -1,4 +1,4 @@
-package cgroup
+package ops_test
 
 import (
 	"testing"
