@@ -1,4 +1,4 @@
-package bound_test
+package testing_test
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
-func Example() {
+func Example_bound() {
 	decode := func(b []byte) string { return string(b) }
 	t := &recorder{TB: &testing.T{}}
 	bound.Allocation(t, 5, func() { fmt.Println(decode([]byte("hello"))) })

@@ -1,4 +1,4 @@
-package rawpeer_test
+package testing_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 )
 
 // The example connects to a node with the right secret and with a wrong one.
-func Example() {
+func Example_rawpeer() {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("town", actor.Config{Logger: &quiet})
 	if err != nil {

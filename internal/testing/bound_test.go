@@ -1,4 +1,4 @@
-package bound_test
+package testing_test
 
 import (
 	"testing"

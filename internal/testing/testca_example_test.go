@@ -1,4 +1,4 @@
-package testca_test
+package testing_test
 
 import (
 	"crypto/x509"
@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-func Example() {
+func Example_testca() {
 	path, err := os.MkdirTemp("", "node")
 	if err != nil {
 		fmt.Println(err)

@@ -1,4 +1,4 @@
-package rawpeer_test
+package testing_test
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package testca_test
+package testing_test
 
 import (
 	"crypto/x509"
