@@ -1,4 +1,4 @@
-package codec_test
+package compat_test
 
 import (
 	"encoding/hex"
