@@ -122,7 +122,7 @@ func (a attempt) deliver(ctx context.Context, messages []*outbox.Posted) (core.S
 // storeDeadLetters logs refusals, and keeps the latest [ListMax].
 func (a attempt) storeDeadLetters(ctx context.Context, refusals []*outbox.Posted) error {
 	queue := a.store.queue(outbox.RefusedID(a.store.cfg.Senders))
-	extent, err := queue.append(ctx, refusals)
+	extent, err := queue.Append(ctx, refusals)
 	if err != nil {
 		return err
 	}

@@ -168,7 +168,7 @@ func (d *dispatcher) carryOut(ctx *actor.Context, effect core.Effect) {
 
 func (d *dispatcher) park(ctx *actor.Context, p core.Park) {
 	queue := d.store.queue(outbox.ParkedID(d.store.cfg.Senders, p.To))
-	work := timed(d.store, func(c context.Context) (core.Extent, error) { return queue.append(c, p.Messages) })
+	work := timed(d.store, func(c context.Context) (core.Extent, error) { return queue.Append(c, p.Messages) })
 	actor.Go(ctx, work, func(extent core.Extent, err error) {
 		d.stopIfReplaced(ctx, err)
 		d.step(ctx, core.Parked{To: p.To, Through: latest(p.Messages), Extent: extent, Err: err})

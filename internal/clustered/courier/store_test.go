@@ -1,4 +1,4 @@
-package courier
+package courier_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit"
@@ -38,21 +39,21 @@ func (j *short) Append(ctx context.Context, id string, epoch actor.Epoch, events
 
 func TestParkingKeepsToTheJournalsOwnLimits(t *testing.T) {
 	journal := &short{persistence.NewMemory(), 12}
-	queue := store{sys: testkit.New(t), cfg: Config{Journal: journal}}.queue("parked")
+	queue := courier.NewStoredQueue(testkit.New(t), courier.Config{Journal: journal}, actor.Epoch{}, "parked")
 	var messages []*outbox.Posted
 	for i := range uint64(20) {
 		m := &outbox.Posted{}
 		m.Offset.Commit = i + 1
 		messages = append(messages, m)
 	}
-	_, err := queue.append(t.Context(), messages)
+	_, err := queue.Append(t.Context(), messages)
 	require.ErrorIs(t, err, persistence.ErrUnavailable)
 	journal.failsAt = 0
-	extent, err := queue.append(t.Context(), messages)
+	extent, err := queue.Append(t.Context(), messages)
 	require.NoError(t, err)
 	require.EqualValues(t, 20, extent.Last)
-	for stored, err := range queue.messages(t.Context(), 1, 20) {
+	for stored, err := range queue.Messages(t.Context(), 1, 20) {
 		require.NoError(t, err)
-		require.Equal(t, stored.seq, stored.message.Offset.Commit)
+		require.Equal(t, stored.Seq, stored.Message.Offset.Commit)
 	}
 }
