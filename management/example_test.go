@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/management"
 )
 
@@ -60,4 +62,29 @@ func ExampleConfig_metrics() {
 	orders.Add(3)
 	fmt.Println(cfg.Validate(), cfg.Metrics()[0].Samples[0].Value)
 	// Output: <nil> 3
+}
+
+// In Kubernetes, the pods with a label are the contact points for forming the cluster. They answer
+// on their management port.
+func Example_kubernetes() {
+	sys, err := actor.NewSystem("shop", actor.Config{})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	cl, err := cluster.Open(sys, cluster.Config{
+		Listen: os.Getenv("POD_IP") + ":2551",
+		Bootstrap: bootstrap.Config{
+			Discovery: bootstrap.Kubernetes{Selector: "app=shop"},
+			Required:  2, // of 3 replicas
+		},
+	})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	_, err = management.Start(cl, management.Config{Listen: ":8558"})
+	if err != nil {
+		fmt.Println(err)
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -13,7 +12,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
-	"github.com/troupe-go/troupe/management"
 )
 
 // A program that has an HTTP server already serves the Bootstrap itself.
@@ -55,31 +53,6 @@ func Example() {
 	}
 	fmt.Println("members:", len(cl.Members()))
 	// Output: members: 1
-}
-
-// In Kubernetes, the pods with a label are the contact points. They answer on the port of
-// their management.
-func Example_kubernetes() {
-	sys, err := actor.NewSystem("shop", actor.Config{})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	cl, err := cluster.Open(sys, cluster.Config{
-		Listen: os.Getenv("POD_IP") + ":2551",
-		Bootstrap: bootstrap.Config{
-			Discovery: bootstrap.Kubernetes{Selector: "app=shop"},
-			Required:  2, // of 3 replicas
-		},
-	})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	_, err = management.Start(cl, management.Config{Listen: ":8558"})
-	if err != nil {
-		fmt.Println(err)
-	}
 }
 
 // Where there is etcd, nodes register with it, and find the others there.
