@@ -23,7 +23,6 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
-	"github.com/troupe-go/troupe/testkit/multinode"
 	"github.com/troupe-go/troupe/testkit/netfault"
 )
 
@@ -83,7 +82,7 @@ func TestMonitoredProcess(t *testing.T) {
 // monitor is a node with a lifeline to a child process.
 type monitor struct {
 	*node
-	child  *multinode.Process
+	child  *childProcess
 	peer   lifeline.Peer
 	ended  *inbox
 	logged chan struct{}
@@ -107,9 +106,9 @@ func withMonitor(t *testing.T, proxied bool, test func(t *testing.T, m *monitor,
 			if proxied {
 				env = append(env, advertiseEnv+"="+proxy.Addr())
 			}
-			m.child = multinode.New(t, multinode.Config{}).Start("child", multinode.Program{Path: os.Args[0], Args: []string{"-test.run=^TestMonitoredProcess$"}, Env: env})
-			m.peer.Addr = m.child.Line(`bound to (\S+)`)
-			m.peer.UID, err = strconv.ParseUint(m.child.Line(`uid (\d+)`), 10, 64)
+			m.child = startChild(t, "TestMonitoredProcess", env...)
+			m.peer.Addr = m.child.line(`bound to (\S+)`)
+			m.peer.UID, err = strconv.ParseUint(m.child.line(`uid (\d+)`), 10, 64)
 			require.NoError(t, err)
 			if proxied {
 				proxy.SetTarget(m.peer.Addr)
@@ -151,9 +150,9 @@ func (m *monitor) awaitState(want lifeline.State) {
 }
 
 func (m *monitor) command(line string) {
-	_, err := fmt.Fprintln(m.child.Stdin(), line)
+	_, err := fmt.Fprintln(m.child.stdin, line)
 	require.NoError(m.t, err)
-	m.child.Line(`done \((` + line + `)\)`)
+	m.child.line(`done \((` + line + `)\)`)
 }
 
 // survives requires that event ends the lifeline, without proof.
@@ -169,7 +168,7 @@ func (m *monitor) survives(what string, event func()) {
 func TestKillIsProof(t *testing.T) {
 	withMonitor(t, false, func(t *testing.T, m *monitor, _ *netfault.Proxy) {
 		m.awaitState(lifeline.Direct)
-		m.child.Kill()
+		m.child.kill()
 		m.ended.expect(lifeline.Ended{Peer: m.peer})
 	})
 }
@@ -177,14 +176,14 @@ func TestKillIsProof(t *testing.T) {
 func TestFreezeIsNoProof(t *testing.T) {
 	withMonitor(t, false, func(t *testing.T, m *monitor, _ *netfault.Proxy) {
 		m.awaitState(lifeline.Direct)
-		m.child.Signal(syscall.SIGSTOP)
+		require.NoError(t, m.child.cmd.Process.Signal(syscall.SIGSTOP))
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := m.rem.Spawn(ctx, m.peer.Addr, remote.SpawnRequest{Kind: "any"})
 		require.Error(t, err)
 		require.Equal(t, lifeline.Direct, keeperOf(m.node).Reports()[0].State)
 		require.Empty(t, m.ended.ch)
-		m.child.Kill()
+		m.child.kill()
 		m.ended.expect(lifeline.Ended{Peer: m.peer})
 	})
 }
@@ -205,7 +204,7 @@ func TestRotationIsNoProof(t *testing.T) {
 			m.survives("the monitor's certificate is revoked", func() { m.command("revoke") })
 		}
 		m.awaitState(lifeline.Direct)
-		m.child.Kill()
+		m.child.kill()
 		m.ended.expect(lifeline.Ended{Peer: m.peer})
 	})
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/remote"
-	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
 const childEnv = "TROUPE_TEST_FEW_DESCRIPTORS"
@@ -28,10 +27,8 @@ func TestOutOfDescriptors(t *testing.T) {
 		fewDescriptors(t)
 		return
 	}
-	child := multinode.New(t, multinode.Config{}).Start("child", multinode.Program{
-		Path: os.Args[0], Args: []string{"-test.run=^TestOutOfDescriptors$", "-test.v"}, Env: []string{childEnv + "=1"},
-	})
-	addr := child.Line(`listens at (\S+)`)
+	child := startChild(t, "TestOutOfDescriptors", childEnv+"=1")
+	addr := child.line(`listens at (\S+)`)
 
 	var all []net.Conn
 	for range 100 {
@@ -39,9 +36,9 @@ func TestOutOfDescriptors(t *testing.T) {
 		require.NoError(t, err)
 		all = append(all, c)
 	}
-	_, err := io.WriteString(child.Stdin(), "full\n")
+	_, err := io.WriteString(child.stdin, "full\n")
 	require.NoError(t, err)
-	cpu, err := time.ParseDuration(child.Line(`half a second took (\S+)`))
+	cpu, err := time.ParseDuration(child.line(`half a second took (\S+)`))
 	require.NoError(t, err)
 	measured.AtMost(t, cpu, 250*time.Millisecond, "processor time; the node must wait, not spin")
 	for _, c := range all {
@@ -51,8 +48,8 @@ func TestOutOfDescriptors(t *testing.T) {
 	there := guest.inbox("there")
 	there.pid.Tell(tellIt{guest.sys.RefAt(addr, "/user/answers"), ping{7}})
 	there.expect(pong{7})
-	require.NoError(t, child.Stdin().Close())
-	require.Zero(t, child.Wait())
+	require.NoError(t, child.stdin.Close())
+	require.Zero(t, child.wait())
 }
 
 // fewDescriptors is the child: a node that answers, in a process with few
