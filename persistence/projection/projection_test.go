@@ -16,7 +16,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -289,10 +288,6 @@ func TestWhatCannotBeWaitedFor(t *testing.T) {
 	p := s.start(t, nil)
 	_, err := actor.Ask(context.Background(), p, projection.WaitFor{At: persistence.Position{ID: "pen/1", Seq: 7}})
 	require.ErrorIs(t, err, persistence.ErrInvalid)
-}
-
-func TestMemory(t *testing.T) {
-	persistencetest.Offsets(t, func(testing.TB) projection.Offsets { return &projection.Memory{} })
 }
 
 func TestRunning(t *testing.T) {

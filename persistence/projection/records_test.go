@@ -1,60 +1,19 @@
 package projection_test
 
 import (
-	"context"
-	"maps"
-	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/persistence/internal/recordtest"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// records is a RecordStore in memory.
-type records struct {
-	mu  sync.Mutex
-	all map[string]projection.Record
-}
-
-func newRecordOffsets() projection.Offsets {
-	return projection.NewOffsets(&records{all: map[string]projection.Record{}})
-}
-
-func (r *records) Get(ctx context.Context, name string) (projection.Record, error) {
-	all, err := r.List(ctx, name)
-	return all[name], err
-}
-
-func (r *records) List(_ context.Context, prefix string) (map[string]projection.Record, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := maps.Clone(r.all)
-	maps.DeleteFunc(all, func(name string, _ projection.Record) bool { return !strings.HasPrefix(name, prefix) })
-	return all, nil
-}
-
-func (r *records) Swap(_ context.Context, name string, next projection.Record) (bool, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.all[name].Version+1 != next.Version {
-		return false, nil
-	}
-	r.all[name] = next
-	return true, nil
-}
-
-func TestOffsetsInARecordStorePassTheKit(t *testing.T) {
-	persistencetest.Offsets(t, func(testing.TB) projection.Offsets { return newRecordOffsets() })
-}
-
 func TestARecordStoreKeepsTheFilterAndTheDecision(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
-		target := projection.AtLeastOnce(newRecordOffsets(), s.handle)
+		target := projection.AtLeastOnce(recordtest.NewOffsets(), s.handle)
 		all := func(cfg *projection.Config) { cfg.Target = target }
 		s.sell(t, "ink/1", 1, 1)
 		s.sell(t, "pen/1", 1, 1)
@@ -71,7 +30,7 @@ func TestARecordStoreKeepsTheFilterAndTheDecision(t *testing.T) {
 
 func TestARecordStoreRefusesAnotherNumberOfParts(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
-		cfg := projection.Config{Name: "sales", Journal: s.journal, Target: projection.AtLeastOnce(newRecordOffsets(), s.handle)}
+		cfg := projection.Config{Name: "sales", Journal: s.journal, Target: projection.AtLeastOnce(recordtest.NewOffsets(), s.handle)}
 		share := func(parts int) actor.Ref[projection.Command] {
 			ref, err := actor.SpawnTyped(s.sys, "", func() actor.Receiver[projection.Command] {
 				return projection.NewShare(cfg, projection.Share{Parts: parts, Count: 1})
