@@ -13,7 +13,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/overload"
-	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
 type upload struct{ Body []byte }
@@ -86,7 +85,7 @@ func TestAFullMailboxTakesTheMessagesOfTheRuntime(t *testing.T) {
 				sys := configured(t, actor.Config{MailboxBytes: 20_000})
 				pid, handled := stalled(t, sys, opts...)
 				flood(pid)
-				require.NoError(t, pid.TryTell(relay.Result{Confirmed: 1}))
+				require.NoError(t, pid.TryTell(actor.ProtocolResult{Confirmed: 1}))
 				require.NoError(t, pid.Offer(overload.Notice{Msg: "event"}, nil))
 				for i := range 100 {
 					require.NoError(t, pid.Offer(overload.Notice{Msg: i, Key: "state"}, nil))
@@ -98,7 +97,7 @@ func TestAFullMailboxTakesTheMessagesOfTheRuntime(t *testing.T) {
 						own = append(own, msg)
 					}
 				}
-				require.Equal(t, []any{relay.Result{Confirmed: 1}, "event", 99}, own)
+				require.Equal(t, []any{actor.ProtocolResult{Confirmed: 1}, "event", 99}, own)
 				require.Zero(t, sys.MailboxBytes())
 			})
 		})
@@ -384,7 +383,7 @@ func TestAFloodOfMapsIsStoppedByTheHeap(t *testing.T) {
 				}
 			}
 			require.InDelta(t, 48<<20, m.held.Load(), 6<<20)
-			require.NoError(t, hot.TryTell(relay.Result{}), "a message of the runtime")
+			require.NoError(t, hot.TryTell(actor.ProtocolResult{}), "a message of the runtime")
 			for range 100 {
 				require.NoError(t, quiet.TryTell(map[int]string{}))
 			}
