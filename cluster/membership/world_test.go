@@ -182,12 +182,21 @@ func (w *world) tickAt(n *simNode, at time.Time) {
 	})
 }
 
+// noError is require.NoError for code that runs for every message. It doesn't walk the stack
+// unless there is an error.
+func (w *world) noError(err error) {
+	if err != nil {
+		w.t.Helper()
+		require.NoError(w.t, err)
+	}
+}
+
 func (w *world) post(from *simNode, e Send) {
 	w.sent[fmt.Sprintf("%T", e.Message)]++
 	typ, err := w.reg.Of(e.Message)
-	require.NoError(w.t, err)
+	w.noError(err)
 	body, err := typ.Append(codec.Scope{}, nil, e.Message)
-	require.NoError(w.t, err)
+	w.noError(err)
 	w.bytes[from.node] += envelopeSize(typ.Name()) + len(body)
 	if w.rand.IntN(100) < w.lost {
 		return
@@ -205,7 +214,7 @@ func (w *world) post(from *simNode, e Send) {
 			return
 		}
 		msg, err := typ.Decode(codec.Scope{}, body)
-		require.NoError(w.t, err)
+		w.noError(err)
 		switch m := msg.(type) {
 		case ZoneQuestion:
 			w.stepZones(to, to.table.Asked(w.now, m))
@@ -283,7 +292,9 @@ func (w *world) until(what string, limit time.Duration, holds func() bool) {
 	w.t.Helper()
 	deadline := w.now.Add(limit)
 	for !holds() {
-		require.False(w.t, w.now.After(deadline), "seed %d: no %s within %v:\n%s", w.seed, what, limit, w)
+		if w.now.After(deadline) {
+			w.t.Fatalf("seed %d: no %s within %v:\n%s", w.seed, what, limit, w)
+		}
 		w.next()
 	}
 }
@@ -340,24 +351,34 @@ func (w *world) check(n *simNode, v View) {
 	if w.removed[n.node] == nil {
 		w.removed[n.node] = map[Node]bool{}
 	}
+	// Each condition is tested before require is called, because require walks the stack even on
+	// success, and this loop runs after every step.
 	for _, m := range v.Members() {
 		key := [2]Node{n.node, m.Node}
 		// MB-1: per node, a status only ever moves on.
-		require.GreaterOrEqual(w.t, m.Status, w.status[key], "seed %d: %v went back at %v", w.seed, m, n.node)
+		if m.Status < w.status[key] {
+			require.GreaterOrEqual(w.t, m.Status, w.status[key], "seed %d: %v went back at %v", w.seed, m, n.node)
+		}
 		w.status[key] = m.Status
 		// MB-4: a removed member stays away.
-		require.False(w.t, w.removed[n.node][m.Node], "seed %d: %v is back at %v", w.seed, m, n.node)
+		if w.removed[n.node][m.Node] {
+			w.t.Fatalf("seed %d: %v is back at %v", w.seed, m, n.node)
+		}
 		// MB-3: the up-number is the same everywhere.
 		if m.UpNumber > 0 {
 			if w.upOf[m.Node] == 0 {
 				w.upOf[m.Node] = m.UpNumber
 			}
-			require.Equal(w.t, w.upOf[m.Node], m.UpNumber, "seed %d: %v at %v", w.seed, m, n.node)
+			if w.upOf[m.Node] != m.UpNumber {
+				require.Equal(w.t, w.upOf[m.Node], m.UpNumber, "seed %d: %v at %v", w.seed, m, n.node)
+			}
 			key := upKey{v.Created, m.UpNumber}
 			if w.owners[key].IsZero() {
 				w.owners[key] = m.Node
 			}
-			require.Equal(w.t, w.owners[key], m.Node, "seed %d: up-number %d given twice, seen by %v", w.seed, m.UpNumber, n.node)
+			if w.owners[key] != m.Node {
+				require.Equal(w.t, w.owners[key], m.Node, "seed %d: up-number %d given twice, seen by %v", w.seed, m.UpNumber, n.node)
+			}
 		}
 	}
 	for key := range w.status {
@@ -368,27 +389,51 @@ func (w *world) check(n *simNode, v View) {
 }
 
 // checkInvariants is MB-6: a state has information about members only.
+// It runs after every step, so it avoids require and t.Helper, which walk the stack even on success.
 func checkInvariants(t testing.TB, s State) {
-	t.Helper()
+	if err := brokenInvariant(s); err != nil {
+		t.Helper()
+		t.Fatal(err)
+	}
+}
+
+func brokenInvariant(s State) error {
 	for i, m := range s.members {
-		require.True(t, i == 0 || s.members[i-1].Compare(m.Node) < 0, "members out of order: %v", s.members)
-		require.NotEqual(t, Removed, m.Status)
-		require.LessOrEqual(t, m.UpNumber, s.LastUp)
-		require.False(t, s.Buried(m.Node), "%v is a member and buried", m)
+		switch {
+		case i > 0 && s.members[i-1].Compare(m.Node) >= 0:
+			return fmt.Errorf("members out of order: %v", s.members)
+		case m.Status == Removed:
+			return fmt.Errorf("%v is a member and removed", m)
+		case m.UpNumber > s.LastUp:
+			return fmt.Errorf("%v has the up-number %d, but the last one given is %d", m, m.UpNumber, s.LastUp)
+		case s.Buried(m.Node):
+			return fmt.Errorf("%v is a member and buried", m)
+		}
 	}
 	for _, n := range s.seen {
-		require.True(t, s.has(n), "%v in seen is no member", n)
+		if !s.has(n) {
+			return fmt.Errorf("%v in seen is no member", n)
+		}
 	}
 	for _, e := range s.clock.entries {
-		require.True(t, s.has(e.node), "%v in the clock is no member", e.node)
+		if !s.has(e.node) {
+			return fmt.Errorf("%v in the clock is no member", e.node)
+		}
 	}
 	for _, r := range s.reach.records {
-		require.True(t, s.has(r.Observer) && s.has(r.Subject), "record %v of no members", r)
-		require.NotEqual(t, Reachable, r.Status)
+		if !s.has(r.Observer) || !s.has(r.Subject) {
+			return fmt.Errorf("record %v of no members", r)
+		}
+		if r.Status == Reachable {
+			return fmt.Errorf("record %v is kept although its subject is reachable", r)
+		}
 	}
 	for _, v := range s.reach.versions {
-		require.True(t, s.has(v.observer), "%v in the versions is no member", v.observer)
+		if !s.has(v.observer) {
+			return fmt.Errorf("%v in the versions is no member", v.observer)
+		}
 	}
+	return nil
 }
 
 // String describes the state of every node, for failures.
