@@ -83,7 +83,10 @@ func (m *mesh) peers() {
 }
 
 func (m *mesh) take(from membership.Node, out core.Output) {
-	require.Empty(m.t, out.Problems)
+	// This runs for every message, and require walks the stack even on success, so test first.
+	if len(out.Problems) > 0 {
+		require.Empty(m.t, out.Problems)
+	}
 	for _, s := range out.Sends {
 		m.wire = append(m.wire, flight{from, s.To, s.Msg, m.twins.content(from, s.Msg)})
 	}

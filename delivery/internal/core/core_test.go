@@ -69,8 +69,11 @@ func (m *mesh) end(number int) {
 }
 
 func (m *mesh) take(number int, out core.Result) {
-	m.t.Helper()
-	require.Empty(m.t, out.Refused)
+	// This runs for every message, and require walks the stack even on success, so test first.
+	if len(out.Refused) > 0 {
+		m.t.Helper()
+		require.Empty(m.t, out.Refused)
+	}
 	for _, msg := range out.Sends {
 		m.wire = append(m.wire, flight{number, false, msg})
 	}
@@ -78,7 +81,10 @@ func (m *mesh) take(number int, out core.Result) {
 	if out.Next != nil {
 		w.todo = append(w.todo, *out.Next)
 	}
-	require.LessOrEqual(m.t, len(w.todo), 1, "one delivery at a time")
+	if len(w.todo) > 1 {
+		m.t.Helper()
+		require.LessOrEqual(m.t, len(w.todo), 1, "one delivery at a time")
+	}
 }
 
 func (m *mesh) collect() {
