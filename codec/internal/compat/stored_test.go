@@ -97,7 +97,11 @@ func TestTheLegacyDialectIsTheEncodingOfRelease01(t *testing.T) {
 // Equal bytes also prove that all releases since 0.2 read what is written today.
 func TestPayloadsSinceRelease02AreReadAndWrittenUnchanged(t *testing.T) {
 	sys := sampleSystem(t)
-	for _, s := range slices.Concat(storedBy(t, sys, "4eae7729"), storedBy(t, sys, "f84e88ae"), storedBy(t, sys, "d0304d9a"), storedBy(t, sys, "80b18fb0")) {
+	var all []stored
+	for _, release := range []string{"4eae7729", "f84e88ae", "d0304d9a", "80b18fb0", "106eff7b"} {
+		all = append(all, storedBy(t, sys, release)...)
+	}
+	for _, s := range all {
 		t.Run(s.name, func(t *testing.T) {
 			for _, opts := range [][]codec.Option{nil, {codec.DialectCurrent}} {
 				reg := codec.NewRegistry()
