@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -11,10 +12,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 func main() {
-	if !summarize(os.Stdin, os.Stdout) {
+	packages := flag.Int("packages", 0, "the number of packages that will be tested, for the lines of progress")
+	flag.Parse()
+	if !summarize(os.Stdin, os.Stdout, progress{packages: *packages, began: time.Now(), ticks: time.Tick(progressEvery)}) {
 		os.Exit(1)
 	}
 }
@@ -29,23 +33,40 @@ type report struct {
 	out                     io.Writer
 	running                 map[string]map[string][]string // package → test → output so far
 	passed, failed, skipped int
+	finished                int            // packages whose tests have ended
 	broken                  bool           // something other than a test has failed
 	installs                map[string]int // command → tests that were skipped for want of what it installs
 }
 
-// summarize writes the report of a run, and reports whether the run has succeeded.
-func summarize(in io.Reader, out io.Writer) bool {
+// summarize writes the report of a run, and reports whether the run has succeeded. It also writes a
+// line of progress at each tick.
+func summarize(in io.Reader, out io.Writer, p progress) bool {
 	r := &report{out: out, running: map[string]map[string][]string{}, installs: map[string]int{}}
-	lines := bufio.NewReader(in)
-	for {
-		line, err := lines.ReadString('\n')
-		r.read(line)
-		if errors.Is(err, io.EOF) {
-			return r.finish()
+	// Reading blocks while the compiler works, which is when the reader most needs a sign of life.
+	lines := make(chan string)
+	var readErr error
+	go func() {
+		defer close(lines)
+		for reader := bufio.NewReader(in); readErr == nil; {
+			var line string
+			line, readErr = reader.ReadString('\n')
+			lines <- line
 		}
-		if err != nil {
-			r.print("read the results: ", err, "\n")
-			return false
+	}()
+	for {
+		select {
+		case now := <-p.ticks:
+			r.print(p.line(now, r))
+		case line, more := <-lines:
+			switch {
+			case more:
+				r.read(line)
+			case errors.Is(readErr, io.EOF):
+				return r.finish()
+			default:
+				r.print("read the results: ", readErr, "\n")
+				return false
+			}
 		}
 	}
 }
@@ -103,6 +124,7 @@ func (r *report) endTest(e event) {
 func (r *report) endPackage(e event) {
 	tests := r.running[e.Package]
 	delete(r.running, e.Package)
+	r.finished++
 	own := tests[""]
 	switch {
 	case e.Action == "pass" && len(own) > 0:

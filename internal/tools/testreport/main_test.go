@@ -3,8 +3,12 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -43,7 +47,7 @@ func TestTheReportSaysWhatToInstall(t *testing.T) {
 	input := result("TestA", "pass", "=== RUN   TestA", "noise") + result("TestB", "skip", e.skipped) + result("TestC", "skip", e.skipped) +
 		result("TestD", "skip", "needs -long") + result("", "pass", "PASS", "ok  p 1s")
 	var out strings.Builder
-	require.True(t, summarize(strings.NewReader(input), &out))
+	require.True(t, summarize(strings.NewReader(input), &out, progress{}))
 	require.Equal(t, `ok  p 1s
 
 1 tests passed, 0 failed, 3 were skipped.
@@ -73,8 +77,43 @@ func TestNoFailureIsHidden(t *testing.T) {
 	} {
 		t.Run(title, func(t *testing.T) {
 			var out strings.Builder
-			require.False(t, summarize(strings.NewReader(c.input), &out))
+			require.False(t, summarize(strings.NewReader(c.input), &out, progress{}))
 			require.Contains(t, out.String(), c.shown)
 		})
 	}
+}
+
+func TestAnInputThatCannotBeReadIsAFailure(t *testing.T) {
+	var out strings.Builder
+	in := io.MultiReader(strings.NewReader(result("TestA", "pass")), iotest.ErrReader(io.ErrClosedPipe))
+	require.False(t, summarize(in, &out, progress{}))
+	require.Contains(t, out.String(), io.ErrClosedPipe.Error())
+}
+
+func TestProgressIsShownWhileNoResultArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, goTest := io.Pipe()
+		go func() {
+			defer goTest.Close()
+			time.Sleep(time.Second)
+			for _, events := range []string{
+				"", result("TestA", "", "=== RUN   TestA"), result("TestA", "pass") + result("", "pass", "ok  p 1s"), "FAIL: go test\n",
+			} {
+				_, _ = io.WriteString(goTest, events)
+				time.Sleep(progressEvery)
+			}
+		}()
+		var out strings.Builder
+		require.False(t, summarize(in, &out, progress{packages: 2, began: time.Now(), ticks: time.Tick(progressEvery)}))
+		require.Equal(t, `... 10s: 0 of 2 packages are done. Compiling.
+... 20s: 0 of 2 packages are done. Running p.
+ok  p 1s
+... 30s: 1 of 2 packages are done. Compiling.
+FAIL: go test
+... 40s: 1 of 2 packages are done. THERE ARE FAILURES ABOVE. Compiling.
+
+1 tests passed, 0 failed, 0 were skipped.
+FAIL
+`, out.String())
+	})
 }
