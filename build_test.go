@@ -88,7 +88,9 @@ func compile(t *testing.T, source string, flags ...string) (result, output []byt
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "service.go"), filepath.Join(dir, "service")
 	require.NoError(t, os.WriteFile(in, []byte(source), 0o600))
-	output, err := exec.Command("go", slices.Concat([]string{"build", "-o", out}, flags, []string{in})...).CombinedOutput()
+	// The Makefile compiles without debug information, but users don't. The empty -gcflags restores the
+	// compiler's defaults for this file only, so the sizes are those that a user gets.
+	output, err := exec.Command("go", slices.Concat([]string{"build", "-o", out, "-gcflags="}, flags, []string{in})...).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	result, err = os.ReadFile(out)
 	require.NoError(t, err)
