@@ -1,36 +1,31 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills transfers failover mutants stops refs overload scaling matrix connections drill flaws drills kafka cassandra bench cluster docs
+.PHONY: soak api pins dist compare help ci full test integration smoke race fresh fuzz lint storms campaign kills transfers failover mutants stops refs overload scaling matrix connections drill flaws drills kafka cassandra bench cluster docs
+
+# All targets compile with the flags of .ci/run, so they share its compiled packages. Only the released
+# binaries are built with the caller's flags, which keeps their debug information.
+CALLERS_GOFLAGS := $(shell go env GOFLAGS)
+export GOFLAGS := $(shell . .ci/env && echo "$$GOFLAGS")
+export CGO_ENABLED := $(shell . .ci/env && echo "$$CGO_ENABLED")
+dist: export GOFLAGS := $(CALLERS_GOFLAGS)
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-ci: ## everything that must hold before a change lands
+ci: ## the quick gate, which every change must pass
 	.ci/run
 
-# Many tests wait for servers and timeouts, so more packages run at once than there are processors.
-# The compiler and the linker collect garbage less often, which saves processor time. make lint runs vet.
-GOTEST = go test -json -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -toolexec 'env GOGC=400 GOMEMLIMIT=2GiB' -vet=off -timeout 15m $(TESTFLAGS)
-# A pipeline hides the exit code of go test, so a failure is passed on as a line.
-OR_FAIL = || echo 'FAIL: go test'
-REPORT = go run ./internal/tools/testreport
-
-# The packages of make test, and three groups of the others. The groups run one after the other, because the tests of
-# COMPILING run the compiler or an analyzer, which would starve real servers and processes.
-LIBRARY = go list -e ./... ./persistence/sqlite/... | grep -Ev '$(COMPILING)'
-COMPILING = /(cmd|internal/tools)/
-END_TO_END = /(benchmarks|e2e)(/|$$)
-OTHERS = go list -e work | grep -vxF "$$($(LIBRARY))" | grep -Ev -e '$(COMPILING)' -e '$(END_TO_END)'
-test_matching = $(GOTEST) $$(go list -e work | grep -E '$(1)') $(OR_FAIL)
+full: ## the quick gate and all slow checks; an interrupted run continues where it stopped
+	.ci/run --full
 
 test: ## the library, the SQLite journal, and the five-process service (TESTFLAGS=-count=1)
-	@{ $(GOTEST) $$($(LIBRARY)) $(OR_FAIL); $(GOTEST) ./e2e/artifactstate -run '^TestStopAndStartAll$$' $(OR_FAIL); } | $(REPORT)
+	@.ci/test library service
 
 integration: ## all other tests: PostgreSQL, Kafka, etcd, the command, the examples, the rules for the source, and make smoke
-	@{ $(GOTEST) $$($(OTHERS)) $(OR_FAIL); $(call test_matching,$(COMPILING)); $(call test_matching,$(END_TO_END)); } | $(REPORT)
+	@.ci/test rules records modules external tools smoke
 
-smoke: ## the short end-to-end tests, and the tests of the benchmarks and of the release tool
-	@{ $(call test_matching,$(END_TO_END)); $(call test_matching,/internal/tools/release$$); } | $(REPORT)
+smoke: ## the short end-to-end tests, and the tests of the benchmarks
+	@.ci/test smoke
 
 race: ## the tests of the library and the simulator under the race detector
 	.ci/run --only fullrace
@@ -42,12 +37,12 @@ fuzz: ## every fuzz target for a while (FUZZTIME=60s)
 	.ci/fuzz $(or $(FUZZTIME),60s)
 
 lint: ## vet, gofmt, staticcheck, and the rules of internal/tools/lint
-	.ci/run --only vet,gofmt,staticcheck && go test ./internal/tools/lint
+	.ci/run --only gofmt,rules,vet,staticcheck
 
 api: ## record the Go API, configuration keys, commands, routes and metrics in api/; what a release has can't be removed
 	go test . ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
-pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.6.0 prepares tags
+pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.7.0 prepares tags
 	GOWORK=off go -C internal/tools/release run . pin $(if $(ALL),-all) $(VERSION)
 
 dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums

@@ -19,10 +19,11 @@ jobs:
       matrix:
         include:
           - { name: build, sections: "build" }
-          - { name: lint, sections: "vet,troupevet,gofmt,staticcheck,workflows" }
+          - { name: lint, sections: "gofmt,rules,records,vet,troupevet,staticcheck,workflows" }
           - { name: compatibility, sections: "api,msgpack,install,upgrade,runbooks" }
           - { name: test, sections: "test,integration,limits" }
-          - { name: race, sections: "race" }
+          - { name: quick, sections: "modules,tools,quickrace" }
+          - { name: race, sections: "racebuild,race" }
           - { name: simulation, sections: "simulation,matrix,kills" }
           - { name: drill, sections: "drill,multinode,overload" }
           - { name: scaling, sections: "scaling" }

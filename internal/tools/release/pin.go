@@ -147,7 +147,7 @@ func (r *repository) printTags(modules []*member, version string, out io.Writer)
 		return err
 	}
 	var tags []string
-	text := "Create these tags, run .ci/run, and push:\n\n"
+	text := "Create these tags, run .ci/run --full, and push:\n\n"
 	for _, m := range modules {
 		tags = append(tags, m.tag(version))
 		text += fmt.Sprintf("git tag %s %s\n", m.tag(version), head)

@@ -1,0 +1,348 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # shares variables with .ci/run
+# The sections of .ci/run. The section NAME is the function section_NAME. Each section installs what it
+# needs and relies on no other section, because --only and a resumed --full may run it alone.
+
+# shellcheck source=.ci/needs.sh
+. .ci/needs.sh
+
+# The quick gate. The checks that fail soonest come first.
+quick_sections='gofmt rules records build vet staticcheck test modules tools quickrace'
+# --full continues with these sections, which run alone ...
+first_sections='integration'
+# ... then with those that mostly wait for real processes, and beside them those that only compute ...
+waiting_sections='install upgrade runbooks deploy kills drill scaling kafka cassandra'
+computing_sections='troupevet workflows api msgpack racebuild simulation matrix'
+# ... and ends with those that need an idle machine.
+last_sections='race limits multinode overload manual'
+# These run only if --only names them.
+named_sections='flaws cassandradrill fullrace cycles rollout tutorial platforms vulnerabilities seeds'
+
+staticcheck_version=v0.8.2 # 2026.2.2
+govulncheck_version=v1.11.0
+actionlint_version=v1.7.12
+chaos_seeds=${CHAOS_SEEDS:-200} # worlds of TestClustersSurviveChaos; World.Sometimes needs 200
+sim_times=${SIM_TIMES:-8}       # multiplies the seeds that every other scenario runs in go test
+kills=${KILLS:-5}               # processes of the bank, on each store
+
+# inputs_of SECTION prints what decides the result of a section, apart from the files. A recorded pass
+# counts only for the same inputs, so list here each variable that you add to a section.
+inputs_of() {
+	go env GOVERSION GOOS GOARCH GOFLAGS
+	echo "${TESTFLAGS:-}|$chaos_seeds|$sim_times|$kills|${DRILL:-}|${DRILL_SEED:-}|${RELEASE:-}|${KAFKA_RECORDS:-}|${KAFKA_KILLS:-}"
+	if [ "$1" = install ]; then git rev-parse HEAD; fi # it installs the commit, not the working tree
+}
+
+# simulated lists the packages whose tests use the simulator; only they know
+# its flags.
+simulated() {
+	go list -f '{{$p := .ImportPath}}{{range .TestImports}}{{if eq . "github.com/troupe-go/troupe/testkit/simtest"}}{{$p}}{{"\n"}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "github.com/troupe-go/troupe/testkit/simtest"}}{{$p}}{{"\n"}}{{end}}{{end}}' work | sort -u
+	go list -f '{{if .TestGoFiles}}{{.ImportPath}}{{end}}' ./testkit/simtest
+}
+
+# batch runs a compiler or an analyzer with less garbage collection, in more memory.
+batch() { GOGC=400 GOMEMLIMIT=3GiB "$@"; }
+
+# with_cgo runs a command that uses the race detector.
+with_cgo() { CGO_ENABLED=1 "$@"; }
+
+# compile_tests ARGUMENT... compiles tests without running them, as a batch.
+compile_tests() { batch go list -test -export -f '{{/* no output */}}' "$@"; }
+
+# concurrent lists the packages in which the race detector can find something. It leaves out the
+# pure packages, which have no goroutines, and the checks of the source tree.
+concurrent() {
+	racing | grep -Ev -e '/internal/(core|proto|assoc|crdt|treap|phi|wire|tools/[a-z]+)$' -e '/cluster/(membership|downing)$'
+}
+
+# racing lists the library and the command, without the simulator.
+racing() {
+	go list ./... ./persistence/sqlite/... ./persistence/postgres/... ./persistence/cassandra/... ./telemetry/otel/... ./cluster/lease/etcdv3/... ./kafka/... | grep -v '/testkit/simtest$'
+}
+
+section_gofmt() {
+	local unformatted
+	unformatted="$(gofmt -l .)"
+	if [ -n "$unformatted" ]; then
+		echo "run gofmt -w on these:" >&2
+		echo "$unformatted" >&2
+		false
+	fi
+}
+
+section_rules() { .ci/test rules; }
+
+section_records() { .ci/test records; }
+
+# The programs are discarded, so they need no debug information.
+section_build() { batch go build -ldflags='-s -w' work; }
+
+section_vet() {
+	batch go vet work
+	batch go vet -tags protoactor ./benchmarks/local ./benchmarks/remote
+}
+
+# troupe vet finds nothing in the examples, and also works as a tool of go vet.
+section_troupevet() {
+	local reports
+	batch go build -o "$scratch/troupe" ./cmd/troupe
+	batch "$scratch/troupe" vet ./examples/...
+	reports="$(go vet -vettool="$scratch/troupe" ./cmd/troupe/internal/vet/testdata/mistakes 2>&1 || true)"
+	if ! grep -q 'is a request of an earlier turn' <<<"$reports"; then
+		echo "go vet -vettool misses a planted mistake, and prints: $reports" >&2
+		false
+	fi
+}
+
+section_staticcheck() {
+	local staticcheck
+	staticcheck="$(batch tool honnef.co/go/tools cmd/staticcheck "$staticcheck_version")"
+	batch "$staticcheck" work
+}
+
+section_workflows() {
+	local actionlint
+	actionlint="$(batch tool github.com/rhysd/actionlint cmd/actionlint "$actionlint_version")"
+	"$actionlint"
+}
+
+# All tests are compiled first, so that no test with a deadline runs beside a compiler.
+section_test() {
+	need_make
+	need_sqlite
+	need_etcd
+	compile_tests work
+	make test
+}
+
+section_modules() {
+	need_postgres
+	need_etcd
+	.ci/test modules
+}
+
+section_tools() {
+	need_postgres
+	need_tmux
+	.ci/test tools
+}
+
+# The race detector on the three packages with the most shared state. The section race covers the others.
+section_quickrace() {
+	need_c_compiler
+	with_cgo compile_tests -race ./actor ./remote ./sharding
+	with_cgo go test -race -vet=off -p 4 -timeout 40m ./actor ./remote ./sharding
+}
+
+section_integration() {
+	need_make
+	need_postgres
+	need_etcd
+	need_kubernetes
+	need_prometheus
+	need_chromium
+	need_tmux
+	make integration
+}
+
+# The tests that compare a measured time or heap with a limit, one package at a time. The section kills
+# covers the processes of artifactstate.
+section_limits() {
+	local tests=(
+		StoppedSystemsLeaveNothing ManySubscribers AContactPointIsKilledUnderLoad 'HostilePort.*' 'OutOfDescriptors.*'
+		AnEndpointThatDiesIsAvoided NeededIsWhatIsAlive AFrozenProcessIsNamed '.*ComesBack.*' StartAndStopLeaveNothing
+		ASubscriptionIsHeardFromAllNodesAtOnce TheCostOfAChangeDoesNotGrowWithTheShard
+	) packages
+	packages="$(git grep -l 'measured\.AtMost' -- '*_test.go' | sed 's|/[^/]*$||; s|^|./|' | sort -u | grep -v '/artifactstate$')"
+	# shellcheck disable=SC2086
+	TROUPE_TEST_LIMITS=1 go test -vet=off -p 1 $packages -run "^Test($(IFS='|' && echo "${tests[*]}"))\$"
+}
+
+section_api() { batch .ci/api; }
+
+section_msgpack() { .ci/msgpack; }
+
+section_install() {
+	command -v curl >/dev/null || packages curl
+	batch .ci/install
+}
+
+# A cluster rolls from the newest release to this tree and back, under load: the main job, then a service with every component.
+# RELEASE names the commit of an earlier release to start from.
+section_upgrade() {
+	local from=(-baseline -baseline.commit "${RELEASE:-}")
+	need_postgres
+	go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+	go test -vet=off -timeout 20m ./e2e/upgrade -v "${from[@]}" | grep -Ev ' (DBG|INF) '
+}
+
+# The procedures of docs/operate/databases.md and faults of the server, against real servers; and the slower
+# variants of the conformance kit.
+section_runbooks() {
+	need_postgres
+	go test -vet=off -timeout 20m ./persistence/postgres -run '^TestRunbook' -v -runbooks
+	go test -vet=off -timeout 20m ./persistence/postgres -skip '^TestRunbook' -runbooks -variants
+}
+
+# The files in deploy/, with Podman, Compose, Nomad and systemd.
+section_deploy() {
+	need_postgres
+	need_prometheus
+	need_containers
+	if ! can_run_containers; then
+		echo "this machine can't run containers: the files in deploy/ aren't tried"
+	else
+		go test -vet=off -timeout 30m ./e2e/artifactstate -run '^Test(Image|ComposeRuns|Nomad|SystemdRuns)$' -v -platforms
+	fi
+}
+
+# Processes that are killed and updated under load.
+section_kills() {
+	need_postgres
+	need_prometheus
+	go test -vet=off -timeout 2h ./e2e/bank -run '^TestKills' -v -drill.kills "$kills" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^(TestKilledProcesses|TestRollingUpdate)$' -kill.all -updates 1
+	TROUPE_TEST_LIMITS=1 go test -vet=off -timeout 20m ./e2e/artifactstate -run '^Test(FrozenProcess|StopAndStartAll|ScarceResources|DashboardsAndAlerts)$' -long
+}
+
+# The shop on real processes, under every kind of fault. The seed is fixed, as for the simulator.
+section_drill() {
+	need_make
+	need_postgres
+	make drill DRILL="${DRILL:-3m}" SEED="${DRILL_SEED:-1}"
+}
+
+# A busy service on real processes grows, is updated, rolled back and shrinks.
+section_scaling() {
+	need_postgres
+	go test -vet=off -count=1 -timeout 20m ./e2e/scaling -v -scaling short | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+}
+
+# The simulator and the drill find each flaw that can be planted in the shop.
+section_flaws() {
+	need_postgres
+	go test -vet=off -count=1 -timeout 1h ./examples/shop -run '^TestTheSimulatorExplainsEachFlaw$' -flaws
+	go test -vet=off -count=1 -timeout 3h ./e2e/shop -run '^TestEachFlawFailsTheDrill$' -v -flaws
+}
+
+# The tests of module kafka against a real broker, and the example under kills of its nodes and of the broker.
+section_kafka() {
+	need_java
+	need_postgres
+	go test -vet=off -timeout 20m ./kafka -kafka.real -v | grep -Ev '^=== | (DBG|INF|WRN|ERR) '
+	go test -vet=off -timeout 0 ./e2e/kafka -run '^TestDrill$' -v -drill "${KAFKA_RECORDS:-100000}" -drill.kills "${KAFKA_KILLS:-10}"
+}
+
+# The tests of module cassandra and the sample service, each on one real server.
+section_cassandra() {
+	need_java
+	go test -vet=off -timeout 20m ./persistence/cassandra -cassandra.real -v | grep -Ev '^=== | (DBG|INF|WRN|ERR) '
+	go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestStopAndStartAllOnCassandra$' -v -cassandra.real
+}
+
+# Three Cassandra servers and three nodes under faults; and the proof that the audit of this drill can fail.
+section_cassandradrill() {
+	need_make
+	need_java
+	{ command -v nft && command -v ip; } >/dev/null || packages nftables iproute2 || true
+	make cassandra DRILL="${DRILL:-1s}" SEED="${DRILL_SEED:-1}"
+	go test -vet=off -count=1 -timeout 20m ./e2e/cassandra -run '^TestTheAuditFindsPlantedFlaws$' -v -flaws
+}
+
+# Three real processes under overload. Their load arrives in real time, so no other section runs meanwhile.
+section_overload() { go test -vet=off -count=1 ./e2e/overload -v -overload short; }
+
+# Workloads under events, in virtual time and with one seed.
+section_matrix() { go test -vet=off ./e2e/matrix -run '^TestMatrix$' -v -matrix short | grep -Ev '^=== |--- PASS'; }
+
+# The slow tests of testkit/multinode. One of them times a start, so no other section runs meanwhile.
+section_multinode() {
+	go test -vet=off -count=1 ./testkit/multinode -run 'WithinTwoSeconds|SurvivesAPartition' -v -multinode.slow
+}
+
+# More seeds of every simulated scenario. The seeds are the same each time, so that a change isn't
+# blocked by a bug that it didn't cause. --seeds tries new ones.
+section_simulation() {
+	local chaos='^TestClustersSurviveChaos$'
+	if ! grep -q "$chaos" <<<"$(go test -vet=off -list "$chaos" ./testkit/simtest)"; then
+		echo "testkit/simtest has no $chaos any more: name its successor here" >&2
+		false
+	fi
+	go test -vet=off -timeout 400m -v ./testkit/simtest -run "$chaos" -sim.seeds="$chaos_seeds" | grep -Ev '^=== '
+	# shellcheck disable=SC2046
+	go test -vet=off -timeout 400m -v $(simulated | sort -u) -skip "$chaos" -sim.times="$sim_times" | grep -Ev '^=== |^ *--- PASS.*/lane'
+	go test -vet=off -timeout 60m -v ./cluster/membership -run '^(TestBytesOfGossip|TestStorm)$' -gossip.thousand -storms=$((20 * sim_times)) | grep -Ev '^=== '
+	go test -vet=off -timeout 60m ./sharding/internal/core -run 'Histories|NoMessageIsLost|LeasesAlone|ARollbackRuns' -histories=$((25 * sim_times))
+}
+
+# Compiles for the section race, while other sections wait.
+section_racebuild() {
+	need_c_compiler
+	# shellcheck disable=SC2046
+	with_cgo compile_tests -race $(concurrent) ./testkit/simtest
+}
+
+section_race() {
+	need_race
+	# TestANewServiceWorks runs the go command, without the race detector.
+	# shellcheck disable=SC2046
+	with_cgo go test -race -vet=off -p 4 -timeout 40m -skip '^TestANewServiceWorks$' $(concurrent)
+	# A world runs on one thread; two worlds at once show whether they share anything.
+	with_cgo go test -race -vet=off ./testkit/simtest -run '^Test(ShardedPersistentEntities|ServicesAndTopics)SurviveChaos$' -sim.seeds=2
+}
+
+# The race detector on the pure packages and on all simulated scenarios too.
+section_fullrace() {
+	need_race
+	# shellcheck disable=SC2046
+	with_cgo go test -race -timeout 40m $(racing)
+	with_cgo go test -race -timeout 40m ./testkit/simtest -sim.seeds=3
+}
+
+# Starts and stops nodes a thousand times.
+section_cycles() { go test -timeout 60m ./remote -run '^TestStartAndStopLeaveNothing$' -cycles=1000; }
+
+# Kubernetes updates a deployment under load, and undoes the update. It needs root.
+section_rollout() {
+	need_kubernetes
+	go test -count=1 ./e2e/artifactstate -run '^TestRolloutByKubernetes$' -v -rollout | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
+}
+
+# The programs of the manual, built from the pages' own text, and the commands that run them.
+section_manual() {
+	command -v curl >/dev/null || packages curl
+	go test -vet=off -count=1 -timeout 30m ./e2e/manual -run '^TestProgramsPrintWhatTheirPagesShow$' -programs .
+}
+
+# The commands of docs/start, from an empty folder.
+section_tutorial() {
+	command -v curl >/dev/null || packages curl
+	go test -vet=off -count=1 -timeout 20m ./e2e/manual -run '^TestTutorials$' -v -tutorial
+}
+
+section_platforms() {
+	local modules
+	# Without the benchmarks and the end-to-end tests, which need the processor times and signals of Unix.
+	modules="$(go list -m | grep -Ev '/(benchmarks|e2e)$' | sed 's|$|/...|')"
+	# shellcheck disable=SC2086
+	{
+		GOOS=darwin go build $modules
+		GOOS=windows go vet $modules
+	}
+}
+
+section_vulnerabilities() {
+	local govulncheck
+	govulncheck="$(tool golang.org/x/vuln cmd/govulncheck "$govulncheck_version")"
+	go list -f '{{.Dir}}' -m | while read -r module; do
+		(cd "$module" && "$govulncheck" ./...)
+	done
+}
+
+section_seeds() {
+	local first seeds=$((seeds > 0 ? seeds : 2000))
+	first="$(date +%s)000000" # the clock gives a million new seeds each second
+	echo "$seeds seeds for each simulated scenario, the first is $first"
+	# shellcheck disable=SC2046
+	go test -timeout 10h -v $(simulated | sort -u) -sim.seeds="$seeds" -sim.first="$first" | grep -Ev '^=== '
+	go test -timeout 1h -v ./cluster/bootstrap/internal/core -run '^TestOneCluster$' -mesh.seeds="$seeds" -mesh.first="$first"
+}
