@@ -33,12 +33,14 @@ type (
 		Text string
 	}
 	count struct {
+		actor.MessageOf[any]
 		actor.Returns[total]
 		N int
 	}
 	total   struct{ N int }
 	ball    struct{ Left int }
 	deposit struct {
+		actor.MessageOf[deposit]
 		actor.Returns[total]
 		Amount int
 		Text   string
@@ -198,15 +200,17 @@ func (n *node) operations(g group, host string) func(id string, operations int) 
 
 // call makes the ask number i of a workload.
 func (n *node) call(id string, i int) (err error) {
+	ctx, cancel := limited()
+	defer cancel()
 	switch id {
 	case "L5":
-		_, err = actor.Ask(limited(), n.counter, count{N: i})
+		_, err = actor.Call(ctx, n.counter, count{N: i})
 	case "C2", "C2o":
-		_, err = actor.Ask(limited(), n.counters.Ref("e"+strconv.Itoa(i%entities)), count{N: i})
+		_, err = actor.Call(ctx, n.counters.Ref("e"+strconv.Itoa(i%entities)), count{N: i})
 	case "Pc":
-		_, err = actor.Ask(limited(), n.accounts.Ref("n"+strconv.FormatInt(n.started.Add(1), 10)), deposit{Amount: 1, Text: n.memo})
+		_, err = actor.Call(ctx, n.accounts.Ref("n"+strconv.FormatInt(n.started.Add(1), 10)), deposit{Amount: 1, Text: n.memo})
 	default:
-		_, err = actor.Ask(limited(), n.accounts.Ref("e"+strconv.Itoa(i%entities)), deposit{Amount: 1, Text: n.memo})
+		_, err = actor.Call(ctx, n.accounts.Ref("e"+strconv.Itoa(i%entities)), deposit{Amount: 1, Text: n.memo})
 	}
 	return err
 }
@@ -227,7 +231,7 @@ func (n *node) rollCall(entities int) (compare.Figures, error) {
 
 // firstAnswer begins an ask at each interval, until one of the asks is answered.
 func firstAnswer(entity actor.Ref[any]) total {
-	ctx, cancel := context.WithCancel(limited())
+	ctx, cancel := limited()
 	defer cancel()
 	answers := make(chan total)
 	for again := time.Tick(askEvery); ; {
@@ -247,8 +251,11 @@ func firstAnswer(entity actor.Ref[any]) total {
 	}
 }
 
-// limited returns the context of one ask.
-func limited() context.Context { return actor.WithAskTimeout(context.Background(), time.Minute) }
+// limited returns the context of one ask. It is an ordinary context with a timer, which the caller cancels
+// afterwards, because most programs ask that way. actor.WithAskTimeout would be cheaper.
+func limited() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), time.Minute)
+}
 
 func (n *node) spawn(receive actor.Func) (actor.PID, error) {
 	return n.System().Spawn("", func() actor.Actor { return receive })
@@ -264,7 +271,9 @@ func (n *node) tells(counter actor.PID, message func(i int) any) func(string, in
 	})
 	told := 0
 	return func(_ string, operations int) error {
-		got, err := actor.Ask(limited(), sender, count{N: operations})
+		ctx, cancel := limited()
+		defer cancel()
+		got, err := actor.Ask(ctx, sender, count{N: operations})
 		told += operations
 		if err == nil && got.N != told {
 			err = fmt.Errorf("%d of %d messages have arrived", got.N, told)
