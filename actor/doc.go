@@ -76,4 +76,4 @@ package actor
 // actor's life and its turns), mailbox, mailbox_* (its queue), watch, watch_*, intercept, adapter (how
 // actors relate), ask, ask_*, wait, work, work_handle, timer, timer_* (what an actor waits for), selection,
 // trace, metadata, tracer, system, system_*, events, deadletter, deadletter_*, log, log_*, inspect_*, sched_*,
-// clock, memory (what runs actors), remote_*, wire_*, epoch (other nodes).
+// clock, clock_*, memory (what runs actors), remote_*, wire_*, epoch (other nodes).
