@@ -13,7 +13,8 @@ const (
 	modulePath    = "github.com/troupe-go/troupe"
 )
 
-// progress has what the lines of progress need. Its zero value prints none.
+// progress configures the status line that the report prints at each tick. The zero value has no
+// ticks, so it prints no status lines.
 type progress struct {
 	packages int // the number of packages in the whole run, or 0 if it is unknown
 	began    time.Time
