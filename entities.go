@@ -41,7 +41,7 @@ type EntityConfig[S, C any] struct {
 	// fails before the answer. The ask then succeeds if its deadline outlasts the failover. It needs Persistence.RememberCommands,
 	// which must exceed the number of commands that an entity gets from all nodes during a failover. A command that leads to no events
 	// may reach Decide twice. Nothing is sent again while some host lacks RememberCommands, or runs release 0.5. The setting may
-	// differ between nodes. Default false: such an ask fails, and its outcome is unknown.
+	// differ between nodes. If the second host fails too, the ask fails. Default false: such an ask fails, and its outcome is unknown.
 	ResendCommands bool
 }
 

@@ -11,6 +11,8 @@
 //     no error of the ask is "not done".
 //   - A request is repeated only if its host was suspected, or is gone. A command is repeated only if that host was known
 //     to deduplicate; the component checks the next host with [Peers.Deduplicates].
+//   - A request is sent again at most once after a host has failed without answering it. If the next host fails too,
+//     the ask ends, because the request may be what crashes them.
 //   - A keeper retains nothing of an ask that has ended.
 package failover
 

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -93,6 +94,9 @@ func (r *Kept[T]) repeatsAfter(failure error, lost bool) bool {
 		return false
 	}
 	refused := errclass.Of(failure) == errclass.NotDone
+	if lost && !refused && !r.survivesLoss() {
+		return false
+	}
 	r.peer.peers.noteFailure()
 	r.keeper.mu.Lock()
 	defer r.keeper.mu.Unlock()
@@ -101,6 +105,19 @@ func (r *Kept[T]) repeatsAfter(failure error, lost bool) bool {
 		r.keeper.failed++
 	}
 	return r.listed
+}
+
+// survivesLoss records that the host of this attempt may have received the request and never
+// answered, and reports whether the request may be sent again. That is allowed only once, because
+// the request itself may crash its hosts. The second time, survivesLoss ends the ask, so the caller
+// must not hold the keeper's lock.
+func (r *Kept[T]) survivesLoss() bool {
+	first, again := r.peer.peers.noteLoss(r.ask, r.peer)
+	if again {
+		r.ask.Tell(actor.Failure{Err: fmt.Errorf("%w: the hosts %s and %s failed one after the other before they answered, and the request may have caused both crashes, "+
+			"so it isn't sent again: check the logs of those hosts before you retry", actor.ErrTimeout, first.Node.Addr, r.peer.Node.Addr)})
+	}
+	return !again
 }
 
 // mayComeFromFailover reports whether a host that loses its entities or its singleton answers with such an error. A
@@ -135,7 +152,13 @@ func (k *Keeper[T]) IsWaiting() bool {
 
 // TakeDue removes the requests that the caller has to send again, and returns them in their order: those that have failed
 // and, if their receiver has been replaced, those that its former host may have lost. Late answers to them are dead letters.
-func (k *Keeper[T]) TakeDue(replaced bool) (due []*Kept[T]) {
+// A request that has now lost its second host isn't returned, and its ask fails.
+func (k *Keeper[T]) TakeDue(replaced bool) []*Kept[T] {
+	// repeatsAfter has already judged the attempts that have failed.
+	return slices.DeleteFunc(k.removeDue(replaced), func(r *Kept[T]) bool { return !r.failed && !r.survivesLoss() })
+}
+
+func (k *Keeper[T]) removeDue(replaced bool) (due []*Kept[T]) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !replaced && k.failed == 0 {

@@ -57,3 +57,45 @@ func TestWhatTheFirstAttemptOnASuspectedHostMeansForTheAsk(t *testing.T) {
 		})
 	}
 }
+
+func TestARequestIsSentAgainOnlyOnceAfterItsHostHasDied(t *testing.T) {
+	for _, tc := range []struct {
+		title   string
+		hosts   []string // that fail in turn
+		refuses string   // this host refuses the request before it fails
+		fails   bool
+	}{
+		{title: "two hosts die", hosts: []string{"b:1", "c:1"}, fails: true},
+		{title: "the same dead host is tried twice", hosts: []string{"b:1", "b:1"}},
+		{title: "a refusal doesn't count", hosts: []string{"b:1", "c:1"}, refuses: "b:1"},
+		{title: "a refusal doesn't reset the count", hosts: []string{"b:1", "c:1", "d:1"}, refuses: "c:1", fails: true},
+	} {
+		for name, kind := range map[string]failover.Kind{"read": failover.Read, "command": failover.Command} {
+			t.Run(name+"/"+tc.title, func(t *testing.T) {
+				sys, ended := testkit.New(t), make(chan error, 1)
+				peers := failover.NewPeers(sys, remote.Config{})
+				ask := sys.Promise(time.Hour, func(_ any, err error) { ended <- err }).PID()
+				var keeper failover.Keeper[string]
+				var due []*failover.Kept[string]
+				for _, addr := range tc.hosts {
+					require.Empty(t, ended)
+					host := peers.Of(membership.Node{Addr: addr, UID: 1})
+					host.SetDeduplicates(true)
+					attempt := keeper.Keep("request", kind, ask, host)
+					peers.Suspect(suspicion.Set{host.Node})
+					if addr == tc.refuses {
+						attempt.Sender().Tell(actor.Failure{Err: &actor.DeadLetterError{Reason: actor.DropStopped}})
+					}
+					due = keeper.TakeDue(true)
+				}
+				require.Equal(t, tc.fails, len(due) == 0)
+				if tc.fails {
+					err := <-ended
+					require.ErrorIs(t, err, actor.ErrTimeout)
+					require.ErrorContains(t, err, "may have caused both crashes")
+					require.False(t, troupe.NotDone(err))
+				}
+			})
+		}
+	}
+}

@@ -37,8 +37,9 @@ type Peers struct {
 	mu       sync.Mutex
 	all      []*Peer
 	suspects suspicion.Set
-	stopped  bool      // no peer is held any more
-	calmAt   time.Time // until then, requests may be due or in doubt
+	stopped  bool                // no peer is held any more
+	calmAt   time.Time           // until then, requests may be due or in doubt
+	lostAt   map[actor.PID]*Peer // for each open ask that has lost a host, that host
 }
 
 // Peer is one incarnation of a host.
@@ -58,7 +59,7 @@ type Peer struct {
 
 // NewPeers returns an empty set. connection has the settings of remoting that are in force.
 func NewPeers(sys *actor.System, connection remote.Config) *Peers {
-	return &Peers{sys: sys, handle: access.System(sys), connection: connection}
+	return &Peers{sys: sys, handle: access.System(sys), connection: connection, lostAt: map[actor.PID]*Peer{}}
 }
 
 // IsHeld reports whether the messages for the peer should wait. p may be nil.
@@ -163,6 +164,28 @@ func (ps *Peers) noteFailure() {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	ps.calmAt = ps.sys.Clock().Now().Add(doubtFor)
+}
+
+// noteLoss records that a peer has lost the request of an ask. If an earlier attempt was lost in
+// another failure, it returns the peer of that attempt and true.
+func (ps *Peers) noteLoss(ask actor.PID, p *Peer) (first *Peer, again bool) {
+	ps.mu.Lock()
+	first, again = ps.lostAt[ask]
+	// A route may still lead to the dead host for a moment, which is no second failure. A healthy
+	// peer loses requests only by forwarding them, each time to another host.
+	sameFailure := again && first.Node == p.Node && (p.suspected || p.gone || first.gone)
+	if !again {
+		ps.lostAt[ask] = p
+	}
+	ps.mu.Unlock()
+	if !again {
+		ps.handle.Asks.OnEnd(ask, func() {
+			ps.mu.Lock()
+			defer ps.mu.Unlock()
+			delete(ps.lostAt, ask)
+		})
+	}
+	return first, again && !sameFailure
 }
 
 // doubts reports whether the peer may have lost a request that was sent at some time.
