@@ -32,6 +32,9 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("Heartbeat.%s %v: want a positive time, or 0 for the default", d.name, d.value))
 		}
 	}
+	if c.CrashLoopDelay > time.Hour {
+		errs = append(errs, fmt.Errorf("CrashLoopDelay %v: want at most 1h, 0 for the default, or a negative time for no delays", c.CrashLoopDelay))
+	}
 	if h.MonitoredBy < 0 {
 		errs = append(errs, fmt.Errorf("Heartbeat.MonitoredBy %d: want 1 or more, or 0 for the default", h.MonitoredBy))
 	}
@@ -133,6 +136,7 @@ func (c Config) remote(name string) remote.Config {
 func (c Config) inForce(name string, wire *remote.Remote, core *membership.Core) Config {
 	c.Name, c.Downing, c.Heartbeat = name, c.downing(), c.Heartbeat.withDefaults()
 	c.Remote, c.Membership = wire.Config(), core.Config()
+	c.CrashLoopDelay = cmp.Or(c.CrashLoopDelay, 20*time.Second)
 	c.Listen, c.Advertise, c.Seeds = wire.Bound(), wire.Addr(), c.Membership.Seeds
 	return c
 }

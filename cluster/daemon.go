@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 	"github.com/troupe-go/troupe/internal/base/opaque"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/ended"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -374,6 +375,7 @@ func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 	if d.changedAt.IsZero() {
 		d.changedAt = ctx.Now()
 	}
+	crashloop.Of(d.c.sys).MembersChanged(e.View, e.Events)
 	d.zones.SetView(ctx.Now(), e.View)
 	d.stepZones(ctx, d.zones.Tick(ctx.Now())) // the node may end before its timer
 	e.View = d.withZones(e.View)

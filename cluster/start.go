@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/directory"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/remote"
@@ -102,6 +103,9 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 		return err
 	}
 	if c.audit, err = audit.Start(c.sys, c.self, c.State); err != nil {
+		return err
+	}
+	if err := crashloop.Of(c.sys).Start(c.cfg.CrashLoopDelay); err != nil {
 		return err
 	}
 	if err := c.startPresence(); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -23,12 +24,13 @@ type suspector struct {
 	c     *Cluster
 	state *suspicionState
 	board *suspicion.Board
+	guard *crashloop.Guard
 }
 
 func newSuspector(c *Cluster, cfg Heartbeat, heartbeats actor.PID) suspector {
 	actor.Subscribe[remote.ConnectionLost](c.sys, heartbeats)
 	actor.Subscribe[remote.NotConnected](c.sys, heartbeats)
-	return suspector{c: c, state: newSuspicionState(cfg), board: suspicion.Of(c.sys)}
+	return suspector{c: c, state: newSuspicionState(cfg), board: suspicion.Of(c.sys), guard: crashloop.Of(c.sys)}
 }
 
 // receive sees every message of the heartbeat actor, and reports whether the message concerns only suspicion.
@@ -54,7 +56,9 @@ func (s suspector) receive(now time.Time, msg any, heartbeats *heartbeatState) (
 	case reapDue:
 		s.state.reap(now)
 	}
-	s.board.Publish(s.state.suspects())
+	suspects := s.state.suspects()
+	s.guard.SetSuspects(suspects)
+	s.board.Publish(suspects)
 	for _, check := range s.state.takeChecks() {
 		s.c.refTo(check.to, heartbeatPath).Tell(heartbeat{s.c.self, check.seq})
 	}

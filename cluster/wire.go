@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -40,6 +41,7 @@ func register(reg *codec.Registry, zones bool) error {
 		removal.Register(reg),
 		proof.Register(reg),
 		audit.Register(reg),
+		crashloop.Register(reg),
 		registerCommands(reg),
 		codec.Register[profile](reg, "troupe.cluster.Profile.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[heartbeat](reg, "troupe.cluster.Heartbeat.v1", codec.PermissionMember, codec.Control),

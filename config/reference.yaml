@@ -389,6 +389,13 @@ cluster:
   # like the end of the node. The setting takes effect among the nodes that have it, so it can be
   # changed node by node. Default false.
   proofOfDeath: false
+  # crashLoopDelay keeps one item of work, such as a durable message or a saga's step, from crashing
+  # one host after another. If a host crashes while it repeats an item after an earlier crash, the
+  # next attempt waits this long, plus up to half. The delay doubles with each further crash, up to
+  # 16 times this value. Default 20 s; at most 1 h. Raise it if crashed nodes take longer to come
+  # back. A lower value lets harmless work that was in progress at such a crash continue sooner.
+  # With a negative value, this node delays nothing.
+  crashLoopDelay: 20s
   # logGossip logs every message of the membership protocol that this node sends or receives, at the
   # level info. Default false. It writes several lines a second.
   logGossip: false

@@ -1,0 +1,33 @@
+// Package crashloop keeps one item of work from crashing one host after another.
+//
+// Several components repeat work after a crash and must never give up: durable messages, feeds,
+// reminders, sagas, projections, remembered entities and reliable delivery. If an item ends the
+// process that handles it, for example by exhausting the memory, each successor would die too.
+//
+// # Design
+//
+// A dead process can't say what it was doing, so it has to say that in advance. That costs a round
+// trip, so a node does it only while it is on alert: while a member is silent, and for two minutes
+// after a member has crashed. Before the node begins work that it may have taken over, it announces
+// the attempt to the other members of its zone. If the node crashes before it has reported the end
+// of the attempt, those members blame the item, and delay its next attempt. The delay doubles with
+// each further crash.
+//
+// # Guarantees
+//
+//   - A single crash in a healthy cluster delays no item, because nothing was announced before it.
+//   - An item is only ever delayed. It is never dropped, and the log names it.
+//   - An announcement holds up its attempt for at most half a second. A member that is silent or
+//     slow is not waited for again until it has caught up.
+//   - While no member has crashed, nothing is sent, and a component pays for one atomic load.
+//
+// All items that were in progress at a crash are blamed, including harmless ones. They get different
+// delays, and a blamed batch is repeated item by item, so the next crash singles out the cause.
+// Nothing is stored: if all members stop, the delays are forgotten.
+package crashloop
+
+// Reading order: item.go has the types with which components describe their work to the Guard in
+// guard.go, and gate.go adapts the guard to a stream of items.
+// ledger.go holds the state and makes the decisions, without a clock or a lock.
+// members.go receives the news of the cluster, and reporter.go is the actor that exchanges the
+// messages of wire.go.

@@ -1,0 +1,218 @@
+package crashloop
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+const (
+	// alertFor is how long after a crash a node announces its attempts. It outlasts the slowest
+	// takeover, which is a broker's reassignment of a feed's partitions.
+	alertFor = 2 * time.Minute
+	// crashesMax is how many crashes a node remembers: enough to tell one crash from a series.
+	crashesMax = 2
+	// doublingsMax limits the delay to 16 times the first one, so that a fix takes effect soon.
+	doublingsMax = 4
+	// blameFor is how long an item stays blamed after its delay. It outlasts the backoffs of the
+	// components, so that the next attempt is still announced.
+	blameFor = 15 * time.Minute
+	// itemsMax limits the blamed items, and the announced attempts of each node.
+	itemsMax = 1 << 14
+)
+
+// ledger is what a node knows about crashes, the attempts of other members, and blamed items.
+type ledger struct {
+	firstDelay time.Duration
+
+	silent    []membership.Node // the members that don't answer at the moment
+	lastFault time.Time         // when a healthy member last fell silent or crashed
+	crashes   []crash           // the latest crashesMax crashes, newest first
+
+	members map[membership.Node]*announcements
+	blamed  map[string]*blame // by source
+}
+
+// crash records when a member was found to have crashed.
+type crash struct {
+	uid uint64
+	at  time.Time
+}
+
+// announcements holds the attempts that another member has in progress.
+type announcements struct {
+	seq  uint64            // of the member's latest report
+	open map[string]change // by source
+}
+
+// blame records that an item was in progress at a crash.
+type blame struct {
+	Delay
+	strikes int
+	logged  bool
+}
+
+func newLedger(firstDelay time.Duration) ledger {
+	return ledger{firstDelay: firstDelay, members: map[membership.Node]*announcements{}, blamed: map[string]*blame{}}
+}
+
+// onAlert reports whether work that starts now may have been taken over from a crashed member.
+// Silence counts too, because work can move before its host is downed, as with LeaseFailover.
+func (l *ledger) onAlert(now time.Time) bool {
+	return len(l.silent) > 0 || len(l.crashes) > 0 && now.Sub(l.crashes[0].at) < alertFor
+}
+
+// recentCrashes returns the crashes that keep the node on alert.
+func (l *ledger) recentCrashes(now time.Time) (recent []recentCrash) {
+	for _, c := range l.crashes {
+		if ago := now.Sub(c.at); ago < alertFor {
+			recent = append(recent, recentCrash{c.uid, ago})
+		}
+	}
+	return recent
+}
+
+func (l *ledger) addCrash(c crash) {
+	if slices.ContainsFunc(l.crashes, func(known crash) bool { return known.uid == c.uid }) {
+		return
+	}
+	// If more than crashesMax members crash together, the nodes remember different ones. Each report
+	// makes a crash look younger by its own latency, so without a margin they would prolong each
+	// other's alert for ever.
+	if len(l.crashes) == crashesMax && c.at.Sub(l.crashes[crashesMax-1].at) < time.Second {
+		return
+	}
+	l.crashes = append(l.crashes, c)
+	slices.SortStableFunc(l.crashes, func(a, b crash) int { return b.at.Compare(a.at) })
+	l.crashes = l.crashes[:min(len(l.crashes), crashesMax)]
+}
+
+func (l *ledger) setSilent(now time.Time, silent []membership.Node) {
+	if slices.ContainsFunc(silent, func(n membership.Node) bool { return !slices.Contains(l.silent, n) }) {
+		l.lastFault = now
+	}
+	l.silent = silent
+}
+
+// crashed begins or prolongs the alert, and returns the items that it has blamed.
+func (l *ledger) crashed(now time.Time, n membership.Node) []change {
+	l.addCrash(crash{n.UID, now})
+	if !slices.Contains(l.silent, n) {
+		l.lastFault = now
+	}
+	var news []change
+	if m := l.members[n]; m != nil {
+		for _, source := range slices.Sorted(maps.Keys(m.open)) {
+			news = append(news, l.strike(now, m.open[source]))
+		}
+	}
+	delete(l.members, n)
+	return news
+}
+
+// takeOver blames the attempts that silent members have in progress for a source. This node is
+// about to repeat that work, so it can't wait until those members are downed.
+func (l *ledger) takeOver(now time.Time, source string) (news []change) {
+	for _, n := range l.silent {
+		if m := l.members[n]; m != nil {
+			if attempt, open := m.open[source]; open {
+				delete(m.open, source)
+				news = append(news, l.strike(now, attempt))
+			}
+		}
+	}
+	return news
+}
+
+// strike blames an attempt for one more crash. The count comes from the announcement, so a crash
+// counts once even if this node also hears of it from other members.
+func (l *ledger) strike(now time.Time, attempt change) change {
+	c := change{Kind: itemBlamed, Item: attempt.Item, Strikes: max(attempt.Strikes, 0) + 1}
+	c.Wait = l.delay(c.Item.Source, c.Strikes)
+	l.record(now, c)
+	return c
+}
+
+// delay adds up to half to the doubled delay, so that items which were blamed together are
+// attempted at different times. A hash takes the place of a random number, so all nodes agree.
+func (l *ledger) delay(source string, strikes int) time.Duration {
+	d := l.firstDelay << min(max(strikes-1, 0), doublingsMax)
+	hash := sha256.Sum256(fmt.Append(nil, source, strikes))
+	return d + time.Duration(binary.BigEndian.Uint64(hash[:])%uint64(d/2+1))
+}
+
+// record notes a blamed item, unless the ledger knows of that crash or of a later one.
+func (l *ledger) record(now time.Time, c change) {
+	next := &blame{Delay: Delay{Blamed: c.Item, Until: now.Add(c.Wait)}, strikes: c.Strikes}
+	switch old := l.blamed[c.Item.Source]; {
+	case old == nil:
+		if len(l.blamed) >= itemsMax {
+			return
+		}
+	case !old.Blamed.overlaps(c.Item):
+		if next.Until.Before(old.Until) && c.Wait <= 0 {
+			return
+		}
+	case c.Strikes <= old.strikes:
+		// This is an echo of a known crash, unless a new delay begins after the old one has passed.
+		// That happens if the crashed node hadn't heard of the earlier strikes.
+		if c.Wait <= 0 || now.Before(old.Until) {
+			return
+		}
+		next.strikes = old.strikes
+	}
+	l.blamed[c.Item.Source] = next
+}
+
+// blameOf returns the record that covers an item, or nil.
+func (l *ledger) blameOf(item Item) *blame {
+	if b := l.blamed[item.Source]; b != nil && b.Blamed.overlaps(item) {
+		return b
+	}
+	return nil
+}
+
+// received applies the report of another member.
+func (l *ledger) received(now time.Time, from membership.Node, r report) {
+	m := l.members[from]
+	// A lost report may have ended attempts. Forgetting all of them never blames a finished item.
+	if m == nil || r.Previous != m.seq {
+		m = &announcements{open: map[string]change{}}
+		l.members[from] = m
+	}
+	m.seq = r.Seq
+	for _, c := range r.Crashes {
+		l.addCrash(crash{c.UID, now.Add(-max(c.Ago, 0))})
+	}
+	for _, c := range r.Changes {
+		switch c.Kind {
+		case attemptBegun:
+			if len(m.open) < 2*itemsMax { // a report may list the new attempts before the ended ones
+				m.open[c.Item.Source] = c
+			}
+		case attemptEnded:
+			delete(m.open, c.Item.Source)
+		case itemBlamed:
+			l.record(now, c)
+		}
+	}
+}
+
+// allBlamed returns the blamed items in the form in which they are reported.
+func (l *ledger) allBlamed(now time.Time) (all []change) {
+	for _, source := range slices.Sorted(maps.Keys(l.blamed)) {
+		b := l.blamed[source]
+		all = append(all, change{Kind: itemBlamed, Item: b.Blamed, Strikes: b.strikes, Wait: b.Until.Sub(now)})
+	}
+	return all
+}
+
+// expire forgets the items that have caused no further crash.
+func (l *ledger) expire(now time.Time) {
+	maps.DeleteFunc(l.blamed, func(_ string, b *blame) bool { return now.Sub(b.Until) >= blameFor })
+}

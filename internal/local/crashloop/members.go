@@ -1,0 +1,80 @@
+package crashloop
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// MembersChanged blames the attempts of the members that have crashed. The cluster calls it before
+// it tells its subscribers, because those begin to take over the work at once.
+func (g *Guard) MembersChanged(v membership.View, events []membership.Event) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.reporter.IsZero() {
+		return
+	}
+	for _, e := range events {
+		n, crashed := crashedMember(e, g.view)
+		if !crashed || n == v.Self {
+			continue
+		}
+		news := g.ledger.crashed(g.sys.Clock().Now(), n)
+		// A member that has just joined may have missed the announcements. A few nodes suffice to tell it.
+		if slices.Contains(v.Observers(""), v.Self) {
+			g.shareBlame(news)
+		}
+	}
+	maps.DeleteFunc(g.ledger.members, func(n membership.Node, _ *announcements) bool {
+		_, isMember := v.Member(n)
+		return !isMember
+	})
+	g.view = v
+	g.updateSilent()
+}
+
+// crashedMember returns the member that an event reports as gone without an orderly exit.
+func crashedMember(e membership.Event, before membership.View) (_ membership.Node, crashed bool) {
+	switch e := e.(type) {
+	case membership.MemberDowned:
+		m, _ := before.Member(e.Member.Node)
+		return e.Member.Node, m.Status != membership.Exiting // a quick restart downs a member that has exited
+	case membership.MemberRemoved: // gossip may skip the status Down
+		return e.Member.Node, e.Before < membership.Leaving
+	}
+	return membership.Node{}, false
+}
+
+// SetSuspects records which nodes don't answer at the moment. The caller must not change the slice.
+func (g *Guard) SetSuspects(suspects []membership.Node) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.reporter.IsZero() && !slices.Equal(suspects, g.suspects) {
+		g.suspects = suspects
+		g.updateSilent()
+	}
+}
+
+// updateSilent passes the suspects on to the ledger. It omits leaving members, whose connections
+// close too: otherwise each rolling update would count as a crash. The caller holds the lock.
+func (g *Guard) updateSilent() {
+	g.ledger.setSilent(g.sys.Clock().Now(), slices.DeleteFunc(slices.Clone(g.suspects), func(n membership.Node) bool {
+		m, isMember := g.view.Member(n)
+		return !isMember || m.Status >= membership.Leaving
+	}))
+	if wasActive := g.Active(); g.updateActive() || wasActive {
+		g.notify(reportNow{})
+	}
+}
+
+// updateActive recomputes and returns [Guard.Active]. The caller holds the lock.
+func (g *Guard) updateActive() bool {
+	active := g.ledger.onAlert(g.sys.Clock().Now()) || len(g.ledger.blamed) > 0
+	g.active.Store(active)
+	// What is still in progress after the alert mustn't be blamed for some later, single crash.
+	for !active && g.byAge.Len() > 0 {
+		g.end(g.byAge.Front().Value.(*Attempt))
+	}
+	return active
+}

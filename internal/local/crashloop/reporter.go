@@ -1,0 +1,215 @@
+package crashloop
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+const (
+	reporterName = "crash-loops"
+	// receiptWithin is how long attempts wait until a member has received their announcement.
+	receiptWithin = 250 * time.Millisecond
+	// gatherFor is how long the ends of attempts wait for further changes to share a report.
+	gatherFor = 10 * time.Millisecond
+	// expireEvery is how often an active guard checks whether it is still needed.
+	expireEvery = 30 * time.Second
+)
+
+// Start connects the guard to the other members. The cluster calls it once, and
+// then reports each change with [Guard.MembersChanged] and [Guard.SetSuspects]. With a negative
+// firstDelay, the guard stays off and discards the reports of other members.
+func (g *Guard) Start(firstDelay time.Duration) error {
+	pid, err := g.sys.Internal().Spawn(reporterName, func() actor.Actor {
+		return &reporter{guard: g, links: map[membership.Node]*link{}}
+	})
+	if err != nil || firstDelay < 0 {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.reporter, g.ledger, g.open = pid, newLedger(firstDelay), map[string]*Attempt{}
+	return nil
+}
+
+// reporter is the actor that sends the guard's changes to the other members, and receives theirs.
+// Only one round of announcements is in flight, so a busy node sends larger reports, not more.
+type reporter struct {
+	guard *Guard
+	links map[membership.Node]*link
+
+	round   *actor.Latch   // releases the attempts of the round in flight; nil if there is none
+	awaited []*actor.Latch // the receipts of that round
+}
+
+// link is the state of the reports to one member.
+type link struct {
+	seq     uint64       // of the latest report
+	current bool         // the member has been sent all changes
+	receipt *actor.Latch // opens when the latest awaited report has arrived; may be nil
+}
+
+// Further messages of the reporter. The last two are also the keys of their timers.
+type (
+	receiptArrived struct{}
+	roundOverdue   struct{}
+	expiryDue      struct{}
+)
+
+func (r *reporter) Receive(ctx *actor.Context) {
+	g := r.guard
+	switch m := ctx.Message().(type) {
+	case report:
+		r.received(ctx, m)
+	case reportSoon:
+		ctx.After(gatherFor, reportNow{})
+	case reportNow:
+		r.send(ctx)
+	case receiptArrived:
+		if !slices.ContainsFunc(r.awaited, isPending) {
+			r.endRound(ctx)
+		}
+	case roundOverdue:
+		r.endRound(ctx)
+	case expiryDue:
+		g.mu.Lock()
+		g.ledger.expire(ctx.Now())
+		g.mu.Unlock()
+	default:
+		ctx.Unhandled()
+	}
+	g.mu.Lock()
+	active := g.updateActive()
+	g.mu.Unlock()
+	if active && !ctx.HasTimer(expiryDue{}) {
+		ctx.AfterKey(expiryDue{}, expireEvery, expiryDue{})
+	}
+}
+
+// PostStop turns the guard off, so that no attempt waits for an announcement that is never sent.
+func (r *reporter) PostStop(*actor.Context) {
+	g := r.guard
+	g.mu.Lock()
+	waiting := g.announced
+	g.reporter, g.ledger, g.announced = actor.PID{}, newLedger(0), nil
+	g.updateActive()
+	g.mu.Unlock()
+	for _, latch := range []*actor.Latch{r.round, waiting} {
+		if latch != nil {
+			latch.Open()
+		}
+	}
+}
+
+func (r *reporter) received(ctx *actor.Context, m report) {
+	from, g := ctx.Sender().Location(), r.guard
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.reporter.IsZero() {
+		g.ledger.received(ctx.Now(), membership.Node{Addr: from.Addr, UID: from.UID}, m)
+	}
+}
+
+func isPending(receipt *actor.Latch) bool { return receipt != nil && !receipt.IsOpen() }
+
+// send reports the unsent changes, unless a round is in flight; the end of that round calls send again.
+func (r *reporter) send(ctx *actor.Context) {
+	if r.round != nil {
+		return
+	}
+	g := r.guard
+	g.mu.Lock()
+	v := g.view
+	members := r.reachable(v, g.suspects)
+	changes, header := g.unsent, report{Crashes: g.ledger.recentCrashes(ctx.Now())}
+	r.round, g.unsent, g.announced = g.announced, nil, nil
+	var everything []change
+	if slices.ContainsFunc(members, func(m membership.Member) bool { return !r.links[m.Node].current }) {
+		everything = g.ledger.allBlamed(ctx.Now())
+		for e := g.byAge.Front(); e != nil; e = e.Next() {
+			everything = append(everything, e.Value.(*Attempt).begun)
+		}
+	}
+	g.mu.Unlock()
+
+	// Only a few nodes pass on a bare alert, so that a crash doesn't connect all pairs of members.
+	passesAlert := len(header.Crashes) > 0 && slices.Contains(v.Observers(""), v.Self)
+	for _, m := range members {
+		switch l := r.links[m.Node]; {
+		case l.current && len(changes) > 0:
+			r.sendTo(ctx, m.Node, header, changes)
+		case !l.current && (l.seq > 0 || len(everything) > 0 || passesAlert && !m.Status.IsUp()):
+			r.sendTo(ctx, m.Node, header, everything)
+		}
+	}
+	if len(r.awaited) > 0 {
+		ctx.AfterKey(roundOverdue{}, receiptWithin, roundOverdue{})
+	} else {
+		r.endRound(ctx)
+	}
+}
+
+// reachable updates the links, and returns the members that get reports now.
+func (r *reporter) reachable(v membership.View, silent []membership.Node) (members []membership.Member) {
+	maps.DeleteFunc(r.links, func(n membership.Node, _ *link) bool {
+		_, isMember := v.Member(n)
+		return !isMember
+	})
+	for _, m := range v.Members() {
+		if m.Node == v.Self || m.Status >= membership.Exiting {
+			continue
+		}
+		if r.links[m.Node] == nil {
+			r.links[m.Node] = &link{}
+		}
+		if slices.Contains(silent, m.Node) {
+			r.links[m.Node].current = false // it may have lost reports, so it gets everything when it answers again
+		} else {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// sendTo sends changes to one member, and makes the round wait until they have arrived.
+func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, changes []change) {
+	g, l := r.guard, r.links[n]
+	to := g.sys.RefOf(actor.Location{System: g.sys.Name(), Addr: n.Addr, UID: n.UID, Path: ctx.Self().Path()})
+	for _, part := range split(changes) {
+		if l.current {
+			m.Previous = l.seq
+		}
+		l.seq++
+		m.Seq, m.Changes = l.seq, part
+		l.current = to.Offer(m, ctx.Self()) == nil
+		if !l.current {
+			return
+		}
+	}
+	// A member that still owes an earlier receipt is slow, and would hold up every round.
+	if r.round == nil || isPending(l.receipt) {
+		return
+	}
+	// The receipt comes from remoting, so a member whose release doesn't know the report sends it too.
+	l.receipt = actor.Receipt(to)
+	r.awaited = append(r.awaited, l.receipt)
+	l.receipt.Notify(func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.notify(receiptArrived{})
+	})
+}
+
+// endRound lets the announced attempts begin, and sends what has changed meanwhile.
+func (r *reporter) endRound(ctx *actor.Context) {
+	if r.round == nil {
+		return
+	}
+	ctx.CancelKey(roundOverdue{})
+	r.round.Open()
+	r.round, r.awaited = nil, nil
+	ctx.Tell(ctx.Self(), reportNow{})
+}

@@ -1,0 +1,62 @@
+package crashloop
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/codec"
+)
+
+// report tells another member what has changed on the sender's node. Times travel as durations,
+// so the nodes' clocks needn't agree.
+type report struct {
+	// Previous is the Seq of the report that this one continues, or 0 if it starts from scratch.
+	Seq, Previous uint64
+	// Crashes passes the alert on to a member that has joined after those crashes.
+	Crashes []recentCrash
+	Changes []change
+}
+
+// recentCrash names a crashed member by its UID.
+type recentCrash struct {
+	UID uint64
+	Ago time.Duration
+}
+
+// change is the news about one source.
+type change struct {
+	Kind changeKind
+	Item Item
+	// Strikes is how many crashes the item has been blamed for.
+	Strikes int
+	// Wait is the remaining delay of a blamed item. It is negative once the delay has passed.
+	Wait time.Duration
+}
+
+type changeKind uint8
+
+const (
+	attemptBegun changeKind = iota + 1
+	attemptEnded            // only Item.Source is set
+	itemBlamed
+)
+
+// reportBytes is about the largest size of a report. Longer lists of changes are split.
+const reportBytes = 32 << 10
+
+// split divides changes among reports. It returns at least one part, which may be empty.
+func split(changes []change) (parts [][]change) {
+	const overhead = 128 // the numbers and the field names of one change
+	first, size := 0, 0
+	for i, c := range changes {
+		if size >= reportBytes {
+			parts, first, size = append(parts, changes[first:i]), i, 0
+		}
+		size += overhead + len(c.Item.Source) + len(c.Item.Name)
+	}
+	return append(parts, changes[first:])
+}
+
+// Register registers the message of the package.
+func Register(reg *codec.Registry) error {
+	return codec.Register[report](reg, "troupe.cluster.Attempts.v1", codec.PermissionMember, codec.HighPriority)
+}
