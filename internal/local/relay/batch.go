@@ -47,6 +47,8 @@ type Batch struct {
 	// Log identifies one partition as read by one feed.
 	Log   string
 	Items []Item
+
+	endAttempt func() // set once [Inlet.Screen] has announced the batch; it stays on this node
 }
 
 // Result answers a Batch.

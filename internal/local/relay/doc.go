@@ -12,4 +12,4 @@
 //     slow entity reports its progress.
 package relay
 
-// Reading order: batch.go, durable.go, send.go, failure.go, inlet.go, hold.go.
+// Reading order: batch.go, durable.go, send.go, failure.go, inlet.go, hold.go, screen.go.

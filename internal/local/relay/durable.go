@@ -16,6 +16,8 @@ type DurableBatch struct {
 
 	Log   string
 	Items []Item // made by DurableItem
+
+	endAttempt func() // see Batch
 }
 
 // NoCommand reaches the entity in place of a command that it must not decide.
@@ -36,6 +38,12 @@ func DurableItem(s codec.Scope, m *outbox.Posted, rejected bool) Item {
 	return Item{Msg: command, Durable: m}
 }
 
+// isRejected reports whether an operator has rejected the message of an item.
+func isRejected(item Item) bool {
+	absent, isAbsent := item.Msg.(NoCommand)
+	return isAbsent && absent.Err == nil
+}
+
 // BatchOf returns the batch that a message is.
 func BatchOf(msg any) (Batch, bool) {
 	switch m := msg.(type) {
@@ -52,9 +60,8 @@ func (m DurableBatch) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(wire.AppendString(b, m.Log), uint64(len(m.Items)))
 	var posted []byte
 	for _, item := range m.Items {
-		absent, isAbsent := item.Msg.(NoCommand)
 		posted = item.Durable.Append(posted[:0])
-		b = wire.AppendBytes(wire.AppendBool(b, isAbsent && absent.Err == nil), posted)
+		b = wire.AppendBytes(wire.AppendBool(b, isRejected(item)), posted)
 	}
 	return b, nil
 }

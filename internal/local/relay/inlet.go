@@ -50,6 +50,7 @@ type Inlet struct {
 // cursor is the progress of the entity in one log.
 type cursor struct {
 	log       string
+	opened    time.Time // when the first batch arrived
 	confirmed Position
 	begun     bool // confirmed is set
 	current   *run // nil between batches; an earlier run ends after its present record
@@ -61,6 +62,7 @@ type run struct {
 	cursor     *cursor
 	from       actor.PID
 	items      []Item
+	endAttempt func() // see Batch; may be nil
 	step       *Step  // of the item that the entity has
 	spare      []Step // for the next items
 	next       int    // the item that the entity has
@@ -87,7 +89,7 @@ func NewInlet(sys *actor.System, entity Entity) *Inlet { return &Inlet{sys: sys,
 // returns nil if it has answered the batch.
 func (in *Inlet) Accept(b Batch, from actor.PID) *Step {
 	in.mu.Lock()
-	r := &run{inlet: in, cursor: in.cursor(b.Log), from: from, items: b.Items}
+	r := &run{inlet: in, cursor: in.cursor(b.Log), from: from, items: b.Items, endAttempt: b.endAttempt}
 	step := r.advance()
 	if step != nil {
 		r.cursor.current = r
@@ -105,7 +107,7 @@ func (in *Inlet) Accept(b Batch, from actor.PID) *Step {
 func (in *Inlet) cursor(log string) *cursor {
 	i := slices.IndexFunc(in.cursors, func(c *cursor) bool { return c.log == log })
 	if i < 0 {
-		i, in.cursors = len(in.cursors), append(in.cursors, &cursor{log: log})
+		i, in.cursors = len(in.cursors), append(in.cursors, &cursor{log: log, opened: in.sys.Clock().Now()})
 	}
 	return in.cursors[i]
 }
@@ -158,6 +160,9 @@ func (r *run) end() {
 func (r *run) answer(err error, refused bool) {
 	if r.timer != nil {
 		r.timer.Stop()
+	}
+	if r.endAttempt != nil {
+		r.endAttempt()
 	}
 	r.from.Tell(Result{Confirmed: r.next, Duplicates: r.duplicates, Err: err, Refused: refused})
 }

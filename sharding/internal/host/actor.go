@@ -26,6 +26,9 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.ended.Store(true)
 	sh.counters.running.Add(-int64(sh.counted))
 	sh.endFetch()
+	for _, t := range sh.trials {
+		t.attempt.End()
+	}
 	sh.endServingDependents(ctx)
 	if sh.handOff == lingering {
 		sh.table.endRemnant(sh.entitySet)
@@ -69,6 +72,12 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 		sh.remembered.write(ctx)
 	case restoreNext:
 		sh.restore(ctx)
+	case restoreDelayed:
+		sh.restoreGuarded(ctx, []string{m.id})
+	case restoreAnnounced:
+		sh.beginTrials(ctx, m.trials)
+	case checkTrials:
+		sh.checkTrials(ctx)
 	case replaced:
 		ctx.Stop(ctx.Self())
 	case retryRelocate:
@@ -104,6 +113,7 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 		sh.drain(ctx, m)
 	case resumeShard:
 		sh.resume(ctx)
+		sh.resumeRestoring(ctx)
 	case allStopped:
 		sh.stopIfDrained(ctx)
 	case forceStop:

@@ -13,6 +13,12 @@ func (s *entitySet) deliverBatch(m Message, at **record) error {
 	if inlet == nil {
 		inlet = s.newInlet(m.ID)
 	}
+	if s.guard.Active() {
+		var ok bool
+		if batch, ok = inlet.Screen(s.guard, batch, m.From, s.tookOver); !ok {
+			return nil
+		}
+	}
 	step := inlet.Accept(batch, m.From)
 	if step == nil {
 		return nil

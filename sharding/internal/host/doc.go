@@ -23,5 +23,5 @@ package host
 
 // Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, stopping, wait, buffer, shares, store; the senders' path: remnant, entity, mover,
 // admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, forfeit, bridge, table, relief, remnant_route, delay, ref; hold, route, inbox, report, restless; the shard's actor:
-// remembered, shard, dependents, holder_ask, handoff, backoff, work, idle, relocate, restore, verify, inherit, lease, holder_news, remnant_store, linger, actor;
+// remembered, shard, dependents, holder_ask, handoff, backoff, work, idle, relocate, restore_guard, restore, verify, inherit, lease, holder_news, remnant_store, linger, actor;
 // host, transfer, collect.

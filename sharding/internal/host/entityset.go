@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -40,6 +41,8 @@ type entitySet struct {
 	daemon   bool         // the successors of the entities begin their own loops
 
 	newInlet func(id string) *relay.Inlet
+	guard    *crashloop.Guard
+	tookOver bool // the shard has started soon after a crash, so it may come from the crashed host
 
 	mu         *sync.Mutex
 	admitted   bool // messages that have waited for the shard were delivered

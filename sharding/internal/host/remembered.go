@@ -5,8 +5,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 )
 
 // remembered keeps the store up to date about the entities of one shard. It is owned by the
@@ -143,4 +145,13 @@ func (m *remembered) write(ctx *actor.Context) {
 		}
 		m.write(ctx)
 	})
+}
+
+// trial is the announced start of a remembered entity. It ends when the entity is idle.
+type trial struct {
+	id       string
+	attempt  *crashloop.Attempt
+	begun    bool      // the announcement is over, and the shard has started the entity
+	earliest time.Time // the trial lasts until then even if the entity is idle
+	latest   time.Time // the trial ends then even if the entity is busy
 }

@@ -73,6 +73,7 @@ func (sh *shard) restoreBatch(ctx *actor.Context) {
 	size := min(len(sh.toRestore), max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load()))))
 	batch := sh.toRestore[:size]
 	sh.toRestore = sh.toRestore[size:]
+	var own []string
 	for _, id := range batch {
 		if !sh.remembered.stored[id] {
 			continue // passivated in the meantime
@@ -80,21 +81,18 @@ func (sh *shard) restoreBatch(ctx *actor.Context) {
 		switch shard, err := sh.table.IsolatedShardOf(id); {
 		case err != nil:
 			_ = sh.table.deliverTo(0, err, Message{ID: id, Msg: Wake{}}, nil) // as a dead letter; the store keeps the entity
-			continue
 		case shard != sh.number:
 			sh.toRelocate = append(sh.toRelocate, id)
-			continue
-		}
-		r := sh.newRecord(id)
-		sh.mu.Lock()
-		fresh := sh.records.get(id) == nil && !sh.stopping && !sh.isHeld(id)
-		if fresh {
-			sh.records.add(id, r)
-		}
-		sh.mu.Unlock()
-		if fresh {
-			sh.lastRestored = r
-			sh.start(ctx, r)
+		default:
+			own = append(own, id)
 		}
 	}
+	sh.restoreGuarded(ctx, own)
+}
+
+// resumeRestoring starts the entities that were left out during a hand-off that has been called off.
+func (sh *shard) resumeRestoring(ctx *actor.Context) {
+	ids := sh.unrestored
+	sh.unrestored = nil
+	sh.restoreGuarded(ctx, ids)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
@@ -119,7 +120,8 @@ func (t *Table) Exclude(why error) {
 func (t *Table) newEntitySet(h home) *entitySet {
 	h.reads, h.gate = &t.reads, t.gate
 	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, starts: &t.starts, pacer: t.pacer, capacity: t.capacity, mu: &t.routes[h.number].mu}
-	s.visitor = t.visitor
+	s.visitor, s.guard = t.visitor, crashloop.Of(t.sys)
+	s.tookOver = s.guard.OnAlert()
 	s.observer, s.idle = s, idleClock{next: 2}
 	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(h.number, s.pid, id) }
 	return s

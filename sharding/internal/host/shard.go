@@ -31,6 +31,8 @@ type shard struct {
 	remembered   *remembered // nil: nothing is remembered
 	toRestore    []string    // remembered entities that are still to be started
 	lastRestored *record
+	trials       []*trial // announced starts of remembered entities
+	unrestored   []string // remembered entities whose start was due during the current hand-off
 	toRelocate   []string // remembered entities that now belong to other shards
 
 	asksForIDs bool // it waits for the first answers of its holders

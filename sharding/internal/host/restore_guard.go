@@ -1,0 +1,125 @@
+package host
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
+)
+
+// A remembered entity starts by itself on each new host. If its start, or the work that it resumes,
+// crashes the process, package crashloop delays the next such start. A message still starts the
+// entity at once, so an entity that is blamed by mistake keeps answering.
+
+const (
+	checkTrialsEvery = 20 * time.Millisecond
+	// trialMax keeps an entity that is always busy from being blamed for a much later crash.
+	trialMax = 30 * time.Second
+	// timerTrial is the shortest trial after several crashes. It catches an entity that looks idle
+	// because it resumes its work on a timer. After a single crash, it would blame too many entities.
+	timerTrial = 5 * time.Second
+)
+
+// Messages of a shard to itself.
+type (
+	restoreDelayed   struct{ id string }
+	restoreAnnounced struct{ trials []*trial }
+	checkTrials      struct{} // also the key of its timer
+)
+
+// restoreGuarded starts remembered entities now, after their announcement, or after their delay.
+func (sh *shard) restoreGuarded(ctx *actor.Context, ids []string) {
+	var trials []*trial
+	for _, id := range ids {
+		var attempt *crashloop.Attempt
+		if sh.guard.Active() {
+			name := "the start of remembered entity " + sh.settings.Name + "/" + id
+			item := crashloop.Item{Source: name, Name: name}
+			if delay := sh.guard.Check(item); delay != nil {
+				ctx.After(max(0, delay.Until.Sub(ctx.Now())), restoreDelayed{id})
+				continue
+			}
+			attempt = sh.guard.Begin(item, true)
+		}
+		if attempt == nil {
+			sh.restoreNow(ctx, id)
+			continue
+		}
+		t := &trial{id: id, attempt: attempt, latest: ctx.Now().Add(trialMax)}
+		if attempt.WasBlamed() || sh.guard.SeveralCrashes() {
+			t.earliest = ctx.Now().Add(timerTrial)
+		}
+		trials = append(trials, t)
+	}
+	if len(trials) == 0 {
+		return
+	}
+	// Attempts are announced in order, so the last one stands for all.
+	self := ctx.Self()
+	sh.trials = append(sh.trials, trials...)
+	trials[len(trials)-1].attempt.Announced().Notify(func() {
+		if !sh.ended.Load() {
+			_ = self.Offer(overload.Notice{Msg: restoreAnnounced{trials}}, nil) // it fails only if the shard has stopped
+		}
+	})
+}
+
+// beginTrials starts entities whose start the other members now know of.
+func (sh *shard) beginTrials(ctx *actor.Context, trials []*trial) {
+	for _, t := range trials {
+		t.begun = true
+		sh.restoreNow(ctx, t.id)
+	}
+	if !ctx.HasTimer(checkTrials{}) {
+		ctx.EveryKey(checkTrials{}, checkTrialsEvery, checkTrials{})
+	}
+}
+
+// restoreNow starts a remembered entity, unless it runs or has passivated itself meanwhile.
+func (sh *shard) restoreNow(ctx *actor.Context, id string) {
+	if !sh.remembered.stored[id] {
+		return
+	}
+	r := sh.newRecord(id)
+	sh.mu.Lock()
+	missing, stopping := sh.records.get(id) == nil && !sh.isHeld(id), sh.stopping
+	if missing && !stopping {
+		sh.records.add(id, r)
+	}
+	sh.mu.Unlock()
+	switch {
+	case !missing:
+	case stopping: // the hand-off may be called off, and then nobody else starts the entity
+		sh.unrestored = append(sh.unrestored, id)
+	default:
+		sh.lastRestored = r
+		sh.start(ctx, r)
+	}
+}
+
+// checkTrials ends the trials of the entities that have become idle.
+func (sh *shard) checkTrials(ctx *actor.Context) {
+	now := ctx.Now()
+	sh.trials = slices.DeleteFunc(sh.trials, func(t *trial) bool {
+		if !t.begun || now.Before(t.earliest) || now.Before(t.latest) && sh.isBusy(t.id) {
+			return false
+		}
+		t.attempt.End()
+		return true
+	})
+	if len(sh.trials) == 0 {
+		sh.trials = nil
+		ctx.CancelKey(checkTrials{})
+	}
+}
+
+// isBusy reports whether an entity is starting, has messages, or has work in the background.
+func (sh *shard) isBusy(id string) (busy bool) {
+	sh.with(id, func(r *record) {
+		waiting, inTurn, _ := r.pid.Pending()
+		busy = r.state == starting || r.recovering || waiting > 0 || inTurn || sh.visitor.IsWorking(r.pid)
+	})
+	return busy
+}
