@@ -48,6 +48,8 @@ func (p *partition) obstacle() error {
 		return p.storing.cause
 	case l != nil:
 		return fmt.Errorf("entity %q hasn't confirmed it", l.id)
+	case p.gate.Delay() != nil:
+		return p.gate.Delay()
 	case p.decoding.cause != nil:
 		return p.decoding.cause
 	}

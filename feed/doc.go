@@ -19,6 +19,8 @@
 //   - A partition holds a bounded number of records and bytes. A slow or stopped partition is paused, and the
 //     other partitions continue. Records go to their entities as they are decoded, and a stop ends the decoding.
 //   - Outages of the broker, stopped partitions and lag are health conditions of the node.
+//   - A record that crashes two hosts in a row is retried with a growing delay, and the
+//     log names it; see CrashLoopDelay in cluster.Config.
 //
 // # Duties
 //

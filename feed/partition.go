@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -69,6 +70,9 @@ type partition struct {
 	deadLettersAtOnce int
 	confirmations     uint64 // records that the entities have handled
 
+	gate       crashloop.Gate // keeps a record from crashing one node after another as it is decoded
+	firstFetch time.Time
+
 	decoding, storing attempts // of the next undecoded record, and of dead letters
 	oldest            int64    // the seq of the oldest record at the last check
 	oldestSince       time.Time
@@ -87,6 +91,8 @@ func (p *partition) PreStart(ctx *actor.Context) error {
 	p.window, p.oldest = newWindow(p.parallelism, p.deadLetter == nil), -1
 	p.deadLettersAtOnce = deadLettersMax
 	p.random = p.sys.Rand("feed/" + ctx.Name())
+	self := ctx.Self()
+	p.gate = crashloop.Of(p.sys).NewGate(p.describeUndecoded, func() { p.post(self, decodeMore{}) })
 	ctx.Every(checkEvery, check{})
 	return nil
 }
@@ -96,6 +102,7 @@ func (p *partition) PostStop(*actor.Context) {
 	if !p.draining {
 		p.setCondition(fmt.Errorf("partition %v: its actor has ended; restart the node", p.id), nil, -1)
 	}
+	p.gate.Reset()
 	p.drained.Open()
 }
 
@@ -167,6 +174,8 @@ func (p *partition) add(ctx *actor.Context, f Fetch) {
 		p.reportCondition(ctx)
 	}
 	if p.log == "" {
+		p.gate.Reset()
+		p.firstFetch = ctx.Now()
 		p.log, p.unread = logID(p.name, p.id, f.TopicID), f.Unread && f.TopicID == ""
 	}
 	p.topicID = cmp.Or(f.TopicID, p.topicID)
@@ -183,12 +192,15 @@ func logID(feed string, p Partition, topicID string) string {
 // decodeSlice routes records until all are decoded, a record has to be tried again, or the time of the turn is
 // used up. It reports the last case.
 func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
-	for until := p.sys.Clock().Now().Add(decodeSlice); !p.decoding.busy && p.window.undecoded() != nil; {
+	for until := p.sys.Clock().Now().Add(decodeSlice); !p.decoding.busy && p.window.undecoded() != nil && p.gate.Pass(); {
 		if !p.sys.Clock().Now().Before(until) {
 			return true
 		}
 		var temporary error
 		panicked, returned := callback.Isolate(func() { temporary = p.decodeSome(until) })
+		if !returned || temporary != nil || p.window.undecoded() == nil {
+			p.gate.Reset() // the rest of the announced records isn't being decoded
+		}
 		switch {
 		case panicked != nil:
 			p.window.rejectUndecoded(fmt.Errorf("can't be decoded: panic: %v", panicked))
@@ -201,10 +213,27 @@ func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
 	return false
 }
 
+// describeUndecoded returns the records that wait to be decoded, and whether a former owner of the
+// partition may have tried them.
+func (p *partition) describeUndecoded() (_ crashloop.Batch, repeated bool) {
+	const recordsMax = 4096 // after a crash, all of them are decoded one by one
+	var offsets []int64
+	for w, seq := p.window, p.window.decoded; seq < w.end && len(offsets) < recordsMax; seq++ {
+		if e := w.at(seq); !e.done {
+			offsets = append(offsets, e.at.Offset)
+		}
+	}
+	return crashloop.Batch{
+		Source: fmt.Sprintf("decoder of log %x", p.log), Title: fmt.Sprintf("the decoder of feed %s, partition %v", p.name, p.id), Len: len(offsets),
+		Position: func(i int) crashloop.Position { return crashloop.Position{Minor: uint64(offsets[i])} },
+		Name:     func(i int) string { return fmt.Sprint("offset ", offsets[i]) },
+	}, p.sys.Clock().Now().Sub(p.firstFetch) < crashloop.ReplayFor
+}
+
 // decodeSome returns a temporary error of the user's functions. If they panic, the record stays undecoded.
 func (p *partition) decodeSome(until time.Time) error {
 	w := p.window
-	for r := w.undecoded(); r != nil; r = w.undecoded() {
+	for r := w.undecoded(); r != nil && p.gate.Pass(); r = w.undecoded() {
 		msg, id, err := p.to.decode(r)
 		var l *lane
 		switch {
@@ -217,6 +246,7 @@ func (p *partition) decodeSome(until time.Time) error {
 			err = fmt.Errorf("can't be decoded: %w", err)
 		}
 		p.decoding = attempts{}
+		p.gate.Done()
 		switch {
 		case l != nil:
 			w.route(l, msg)
