@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 )
 
@@ -49,10 +50,36 @@ func (e *entity) call() Call {
 	return call
 }
 
-// begin runs a task outside of the entity's turns.
+// guarded returns a task that is announced to the other members if a crashed host may have run it
+// before, so that a step can't crash one host after another. It returns a delay if the task must wait.
+func (e *entity) guarded(t task) (task, *crashloop.Delay) {
+	key := e.call().Key
+	item := crashloop.Item{Source: "saga step " + key, Name: "saga step " + key}
+	run, repeated := t.run, e.doubt && !e.attempted
+	t.run = func(c context.Context, now time.Time) result {
+		if attempt := e.guard.Begin(item, repeated); attempt != nil {
+			defer attempt.End()
+			if e.sys.Wait(c, attempt.Announced()) != nil {
+				return result{err: context.Cause(c)}
+			}
+		}
+		return run(c, now)
+	}
+	return t, e.guard.Check(item)
+}
+
+// begin runs a task outside of the entity's turns, or sets repeatAt if the task is delayed.
 func (e *entity) begin(ctx *actor.Context, t task) {
+	if e.guard.Active() {
+		var delay *crashloop.Delay
+		t, delay = e.guarded(t)
+		if delay != nil {
+			e.repeatAt = delay.Until
+			return
+		}
+	}
 	a, step, number := &attempt{retry: t.retry}, e.step().Name, e.failures+1
-	e.attempt, e.repeatAt = a, time.Time{}
+	e.attempt, e.attempted, e.repeatAt = a, true, time.Time{}
 	if e.overtime {
 		a.cause = ErrDeadline
 	}

@@ -20,6 +20,8 @@
 //   - A saga keeps the list of steps with which it began. If a release lacks a step that a saga
 //     needs, or can't read its state, the saga is parked until a release that can continue it runs.
 //   - A step that panics has failed one attempt. Other sagas aren't affected.
+//   - A step that crashes two hosts in a row is retried with a growing delay, and the
+//     log names it; see CrashLoopDelay in cluster.Config.
 //   - Failures are logged with their cause. Sagas that fail at one step for one cause share a line each minute.
 //   - With [Config].MaxConcurrentSteps, an attempt holds its permit until its function has returned, and no longer.
 //

@@ -25,7 +25,8 @@ type entity struct {
 	attempt     *attempt  // nil: none is running
 	ending      ending    // of the attempt whose result is being stored
 	doubt       bool      // the action of the current step may have had an effect
-	repeatAt    time.Time // when an interrupted attempt is repeated; zero: none was interrupted
+	attempted   bool      // this incarnation has begun an attempt
+	repeatAt    time.Time // when an interrupted or delayed attempt is repeated; zero if there is none
 	overtime    bool      // the deadline has passed, but the last step is repeated to learn its result
 	expirer     actor.PID // has delivered the reminder that is the only record of the expiry, and waits for the confirmation
 	waiters     []waiter  // oldest first

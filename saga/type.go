@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/started"
@@ -35,6 +36,7 @@ type Type struct {
 	timeLimit, keepFor time.Duration
 
 	sys       *actor.System
+	guard     *crashloop.Guard
 	cluster   *cluster.Cluster
 	journal   persistence.Journal
 	permits   *persistence.Permits
@@ -83,7 +85,8 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 		return nil, err
 	}
 	t := &Type{
-		name: cfg.Name, release: releaseOf(cfg), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
+		guard: crashloop.Of(cl.System()),
+		name:  cfg.Name, release: releaseOf(cfg), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
 		journal: cfg.Journal, permits: persistence.NewPermits(recoveriesMax), index: index{kind, cfg.Reminders},
 		limiter: limiter{most: cfg.MaxConcurrentSteps},
 	}
