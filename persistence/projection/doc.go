@@ -29,6 +29,8 @@
 //     marked with [Permanent], never counts towards SkipAfter or StopAfter.
 //   - The projections of a system that have caught up with one journal share their reads. A projection that
 //     lags or fails reads on its own, and holds up no other.
+//   - In a cluster, an event that crashes two hosts in a row is retried with a growing delay, and the
+//     log names it; see CrashLoopDelay in cluster.Config.
 //
 // # Duties
 //
@@ -77,5 +79,5 @@
 //     projection's commits. The database of troupe.Node.DB is set up in that way.
 package projection
 
-// Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, outage.go, change.go, wait.go, hold.go, notice.go,
+// Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, outage.go, crashes.go, change.go, wait.go, hold.go, notice.go,
 // claim.go, source.go, second.go, witness.go, config.go, target.go, records.go, sql.go, sql_table.go, command.go, running.go, share.go.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -45,6 +46,10 @@ type projection struct {
 	since  time.Time // the time of the oldest event that isn't handled; zero: there is none
 	unsure bool      // since is the time when that could no longer be read
 
+	guard        *crashloop.Guard
+	firstHandled time.Time // when this instance handled its first event; zero before that
+	caughtUp     bool      // this instance has reached the end of the journal
+
 	failures  failures
 	halt      halt
 	notices   notices
@@ -61,6 +66,7 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 	p.random = ctx.System().Rand("projection " + p.cfg.Name)
 	p.mayHaveEvents, p.since, p.unsure = true, ctx.Now(), true
 	p.self, p.running = ctx.Self(), instancesOn(ctx.System())
+	p.guard = crashloop.Of(ctx.System())
 	journal := p.cfg.Journal
 	if two, ok := journal.(twoJournals); ok {
 		journal, p.node = two.EntityAndNodeJournal()
@@ -218,8 +224,14 @@ func (p *projection) handle(ctx *actor.Context) {
 	}
 	r, cfg, from := p.sharingReader(ctx, most), p.cfg, p.status.Progress
 	due := len(p.waiting) > 0 || ctx.Now().Sub(p.savedAt) >= saveEvery
+	guarded, repeated := p.isGuarded(), p.isReplaying(ctx.Now())
 	p.run(ctx, func(c context.Context, t *task) error {
 		b, err := r.read(c)
+		if guarded && err == nil && len(b.events) > 0 {
+			var announced *crashloop.Attempt
+			announced, err = r.announce(c, b, repeated)
+			defer announced.End()
+		}
 		if t.call.schema != "" && len(b.events) > 0 {
 			t.call.witnesses = witnessed(t.call.witnesses, b.events)
 		}
@@ -249,6 +261,7 @@ func (p *projection) handle(ctx *actor.Context) {
 			}
 		case t.entered():
 			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load()})
+		case p.postponed(ctx, b, err):
 		default:
 			p.readFailed(ctx, b, err)
 		}
@@ -260,6 +273,10 @@ func (p *projection) handled(ctx *actor.Context, b batch) {
 	p.recovered(ctx)
 	p.failures.singles = max(0, p.failures.singles-b.stored)
 	p.status.Handled += uint64(b.stored)
+	if b.stored > 0 && p.firstHandled.IsZero() {
+		p.firstHandled = ctx.Now()
+	}
+	p.caughtUp = p.caughtUp || !b.more && b.held.IsZero()
 	if b.store {
 		p.status.Offset, p.savedAt = b.reached, ctx.Now()
 	}

@@ -22,6 +22,8 @@
 //   - Deliveries of one reminder are sequential, even if the reminder is set again. Two deliveries
 //     can overlap only while the work moves to another node.
 //   - A row that another transaction has locked delays no other reminder.
+//   - A reminder that crashes two hosts in a row is retried with a growing delay, and the
+//     log names it; see CrashLoopDelay in cluster.Config.
 //
 // # Duties
 //

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
@@ -34,6 +38,10 @@ type worker struct {
 	writeDown bool // a write has failed since the store went down
 	requested int  // how many reminders the latest read has asked for
 	failing   failing
+
+	guard    *crashloop.Guard
+	started  time.Time
+	attempts map[string]*crashloop.Attempt // the announced deliveries in flight, by Delivery.ID
 
 	logged   time.Time // when failed deliveries were logged last
 	unlogged int       // failed deliveries since then
@@ -60,6 +68,7 @@ type (
 
 // PreStart takes the first look at the store.
 func (w *worker) PreStart(ctx *actor.Context) error {
+	w.guard, w.started, w.attempts = crashloop.Of(ctx.System()), ctx.Now(), map[string]*crashloop.Attempt{}
 	random := ctx.System().Rand("reminders " + w.kind)
 	w.scheduler = core.New(core.Config{
 		Slots: w.inFlightMax, Bytes: inFlightBytesMax, ReadEvery: w.readInterval(), Lead: lead,
@@ -78,6 +87,9 @@ func (w *worker) readInterval() time.Duration {
 func (w *worker) PostStop(*actor.Context) {
 	w.health.set(w.slices, nil)
 	w.health.setFailing(w.slices, failingSummary{})
+	for _, id := range slices.Sorted(maps.Keys(w.attempts)) {
+		w.attempts[id].End()
+	}
 }
 
 func (w *worker) Receive(ctx *actor.Context, msg signal) {
@@ -221,7 +233,11 @@ func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) 
 		if err != nil {
 			w.failed(ctx, Failed{Kind: w.kind, Entity: due.Entity, Delivery: d, Err: err})
 			w.failing.failed(due.Record, err)
-			w.step(ctx, core.Failed{Delivery: due})
+			failed := core.Failed{Delivery: due}
+			if delay, ok := errors.AsType[*crashloop.Delay](err); ok {
+				failed.NotBefore = delay.Until
+			}
+			w.step(ctx, failed)
 			return
 		}
 		w.step(ctx, core.Delivered{Delivery: due})
@@ -232,7 +248,40 @@ func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) 
 		return
 	}
 	d.Value = value
+	if w.guard.Active() {
+		w.sendGuarded(ctx, due.Entity, d, then)
+		return
+	}
 	w.send(ctx, due.Entity, d, then)
+}
+
+// sendGuarded is send that keeps a reminder from crashing one host after another. The entity's node
+// can't recognise a reminder, because the program chooses the message, so the worker does it here.
+func (w *worker) sendGuarded(ctx *actor.Context, entity string, d Delivery, then func(error)) {
+	item := crashloop.Item{Source: "reminder " + d.ID, Name: fmt.Sprintf("reminder %q of entity %s/%s", d.Name, w.kind, entity)}
+	if delay := w.guard.Check(item); delay != nil {
+		then(delay)
+		return
+	}
+	// A former worker that crashed together with the entity couldn't count its try.
+	attempt := w.guard.Begin(item, d.Tries > 0 || d.Due.Before(w.started.Add(lead)))
+	if attempt == nil {
+		w.send(ctx, entity, d, then)
+		return
+	}
+	w.attempts[d.ID] = attempt
+	sys := ctx.System()
+	actor.Go(ctx, func(c context.Context) (struct{}, error) { return struct{}{}, sys.Wait(c, attempt.Announced()) }, func(struct{}, error) {
+		w.send(ctx, entity, d, func(err error) {
+			delete(w.attempts, d.ID)
+			if errors.Is(err, actor.ErrTimeout) && errclass.Of(err) != errclass.NotDone {
+				attempt.EndUnanswered()
+			} else {
+				attempt.End()
+			}
+			then(err)
+		})
+	})
 }
 
 // failed publishes that a delivery has failed, and logs it, but not each one.

@@ -78,7 +78,11 @@ type (
 	// Delivered says that an entity has confirmed a delivery.
 	Delivered struct{ Delivery }
 	// Failed says that a delivery wasn't confirmed.
-	Failed struct{ Delivery }
+	Failed struct {
+		Delivery
+		// NotBefore is the earliest time for the next attempt, or zero if only the backoff counts.
+		NotBefore time.Time
+	}
 )
 
 // Actions is what the caller of [Scheduler.Step] must do.
@@ -120,7 +124,7 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 		s.changes = append(s.changes, pending{Change: e.done(), reminder: e.Reminder})
 		s.recent.add(now, e.Delivery, Occurrence{})
 	case Failed:
-		again := e.again(now.Add(s.cfg.Delay(e.Tries)))
+		again := e.again(now.Add(max(s.cfg.Delay(e.Tries), e.NotBefore.Sub(now))))
 		s.changes = append(s.changes, pending{Change: again, reminder: e.Reminder})
 		s.recent.add(now, e.Delivery, again.Next)
 	}
