@@ -10,7 +10,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -105,6 +107,7 @@ type wrapFunc func(d *core.Delivery, c *consumer) (any, error)
 // Messages to the consumer from its own node.
 type (
 	tick         struct{}
+	gateOpen     struct{} // the waiting delivery may pass now
 	afterConfirm struct{} // there is something to do after a confirmation
 )
 
@@ -125,15 +128,19 @@ type consumer struct {
 	delivered uint64 // the number of the last delivery
 	stream    core.Stream
 	seq       uint64 // in the stream
-	waiting   any    // a delivery that the parent's mailbox had no room for
-	reports   []any  // for the producer
-	failure   error  // why the consumer must end
-	ending    bool   // the producer has ended, or has nothing more
+	waiting   any    // a delivery that waits for the gate, or for space in the parent's mailbox
+	replay    replay
+	gate      crashloop.Gate
+	reports   []any // for the producer
+	failure   error // why the consumer must end
+	ending    bool  // the producer has ended, or has nothing more
 	stopped   bool
 }
 
 func (c *consumer) PreStart(ctx *actor.Context) error {
 	c.pid, c.parent = ctx.Self(), ctx.Parent()
+	c.replay = replay{guard: crashloop.Of(ctx.System()), clock: ctx.System().Clock()}
+	c.gate = c.replay.guard.NewGate(c.describeWaiting, func() { _ = c.pid.Offer(overload.Notice{Msg: gateOpen{}}, nil) })
 	if c.producer.Location().ID != 0 {
 		ctx.Watch(c.producer)
 	}
@@ -151,6 +158,8 @@ func (c *consumer) Receive(ctx *actor.Context) {
 		c.update(ctx, func() { c.take(c.core.Step(m)) })
 	case afterConfirm:
 		c.update(ctx, func() {})
+	case gateOpen:
+		c.update(ctx, func() { c.deliver(c.waiting) })
 	case tick:
 		c.update(ctx, func() {
 			c.deliver(c.waiting)
@@ -213,6 +222,7 @@ func (c *consumer) confirm(number uint64) bool {
 	if c.stopped || number != c.delivered {
 		return false
 	}
+	c.gate.Done()
 	c.take(c.core.Confirm(c.stream, c.seq))
 	if !c.ending {
 		c.reports = slices.DeleteFunc(c.reports, func(msg any) bool { return c.producer.Offer(msg, c.pid) == nil })
@@ -230,6 +240,11 @@ func (c *consumer) take(out core.Result) {
 		c.refused(out.Refused)
 	case next == nil:
 	default:
+		if next.Stream != c.stream {
+			c.gate.Reset()
+			c.replay.streamBegins()
+		}
+		c.replay.highestID = max(c.replay.highestID, next.ID)
 		c.delivered, c.stream, c.seq = c.delivered+1, next.Stream, next.Seq
 		d, err := c.wrap(next, c)
 		if err != nil {
@@ -259,11 +274,31 @@ func (c *consumer) refused(problem string) {
 	c.failure = fmt.Errorf("%w: %s", ErrRefused, problem)
 }
 
+// describeWaiting returns the current delivery and those behind it, for the gate. The caller must hold mu.
+func (c *consumer) describeWaiting() (_ crashloop.Batch, repeated bool) {
+	current, shared := c.core.Current()
+	source, title := producerKey(current.Source, current.Stream.Producer), "producer "+c.producer.Path()
+	ids := []uint64{current.ID}
+	if shared {
+		source, repeated = sharedItem(source, current.ID).Source, c.replay.mayBeReassigned(current.ID)
+	} else {
+		ids, repeated = c.core.AppendWaitingIDs(ids), c.replay.isStreamNew()
+	}
+	if c.entity {
+		source, title = source+" for "+c.parent.Name(), title+", for entity "+c.parent.Name()
+	}
+	return crashloop.Batch{
+		Source: source, Title: title, Len: len(ids),
+		Position: func(i int) crashloop.Position { return crashloop.Position{Minor: ids[i]} },
+		Name:     func(i int) string { return fmt.Sprint("message ", ids[i]) },
+	}, repeated
+}
+
 // deliver sends the parent a delivery. If its mailbox is full, the next tick tries again. The
 // caller must hold mu.
 func (c *consumer) deliver(delivery any) {
 	c.waiting = nil
-	if delivery != nil && c.parent.Offer(delivery, c.pid) != nil {
+	if delivery != nil && (!c.gate.Pass() || c.parent.Offer(delivery, c.pid) != nil) {
 		c.waiting = delivery
 	}
 }
@@ -272,6 +307,7 @@ func (c *consumer) deliver(delivery any) {
 func (c *consumer) PostStop(ctx *actor.Context) {
 	c.report(ctx, func() {
 		c.stopped = true
+		c.gate.Reset()
 		c.take(c.core.Report())
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -19,6 +20,7 @@ import (
 type (
 	wakeUp       struct{} // carry out the core's output
 	producerTick struct{}
+	delayOver    struct{ id uint64 } // a postponed message may be sent again
 )
 
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
@@ -96,10 +98,28 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 			return
 		}
 		delete(c.resends, m.Ref)
-		c.update(ctx, func() { c.core.Ended(m.Ref) })
+		c.update(ctx, func() { c.consumerEnded(ctx, m.Ref) })
+	case delayOver:
+		c.update(ctx, func() { c.core.Resume(m.id) })
 	default:
 		ctx.Unhandled()
 	}
+}
+
+// consumerEnded gives a consumer's messages to the others. A message that is blamed for a crash waits
+// here if it can, because at a consumer it would hold up the messages behind it. The caller must hold mu.
+func (c controllerActor) consumerEnded(ctx *actor.Context, consumer actor.PID) {
+	guard, settings := crashloop.Of(c.sys), c.core.Settings()
+	c.core.EndedPostponing(consumer, func(id uint64) bool {
+		if !guard.Active() {
+			return false
+		}
+		delay := guard.Check(sharedItem(producerKey(settings.Source, settings.ID), id))
+		if delay != nil {
+			ctx.After(max(0, delay.Until.Sub(ctx.Now())), delayOver{id})
+		}
+		return delay != nil
+	})
 }
 
 func (c controllerActor) tick(ctx *actor.Context) {

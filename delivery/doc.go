@@ -26,6 +26,8 @@
 //   - A stopping system waits for accepted messages while they are being confirmed or stored.
 //   - When a producer that isn't durable ends before all messages are confirmed, the remaining
 //     messages become dead letters. Senders that wait for a confirmation get an error.
+//   - In a cluster, a message that crashes two hosts in a row is retried with a growing delay, and the
+//     log names it; see CrashLoopDelay in cluster.Config.
 //
 // # Duties
 //
@@ -56,5 +58,5 @@
 // wants to send to them, so the producer invites them.
 package delivery
 
-// Read config.go, producer.go, entities.go, controller.go, memory.go, resend.go, controller_actor.go, queue.go, numbers.go,
+// Read config.go, producer.go, entities.go, controller.go, memory.go, resend.go, replay.go, controller_actor.go, queue.go, numbers.go,
 // shutdown.go, stall.go, types.go, consumer.go.

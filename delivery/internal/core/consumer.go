@@ -99,6 +99,22 @@ func (c *Consumer) JoinAs(typ string) (out Result, ok bool) {
 // Busy reports whether a delivery waits for its confirmation.
 func (c *Consumer) Busy() bool { return c.busy }
 
+// Current returns the delivery that waits for its confirmation, and whether other consumers share
+// the producer's messages. The consumer must be busy.
+func (c *Consumer) Current() (_ Delivery, shared bool) { return c.delivered, c.shared }
+
+// AppendWaitingIDs appends the IDs of the messages that have arrived and will follow the current one.
+func (c *Consumer) AppendWaitingIDs(ids []uint64) []uint64 {
+	for _, items := range c.ready {
+		for _, i := range items {
+			if !i.Skip {
+				ids = append(ids, i.ID)
+			}
+		}
+	}
+	return ids
+}
+
 // Tick must be called at the start, and then regularly. It repeats what may have been lost.
 func (c *Consumer) Tick() (out Result) {
 	switch {

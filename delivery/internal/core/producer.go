@@ -42,6 +42,7 @@ type Producer[P comparable] struct {
 	stored     uint64 // messages up to this one may be sent
 	ready      bool
 	due        []*stream[P] // have messages that aren't in the output yet
+	postponed  []Item       // messages that no consumer gets until Resume
 	out        Output[P]
 }
 
@@ -157,7 +158,7 @@ func (p *Producer[P]) Full() bool {
 
 // Unconfirmed returns the messages that aren't confirmed, by ID.
 func (p *Producer[P]) Unconfirmed() []Item {
-	var all []Item
+	all := slices.Clone(p.postponed)
 	for _, f := range p.flows {
 		all = append(all, f.queue...)
 		for _, s := range f.streams {
@@ -311,6 +312,37 @@ func (p *Producer[P]) Ended(peer P) {
 	}
 	p.assign(f)
 }
+
+// EndedPostponing is [Producer.Ended] that sets some of the consumer's messages aside until
+// [Producer.Resume]. Without work pulling it postpones nothing, because the order must be kept.
+func (p *Producer[P]) EndedPostponing(peer P, postpones func(id uint64) bool) {
+	if s := p.find(peer); s != nil && p.cfg.WorkPulling {
+		s.items = slices.DeleteFunc(s.items, func(i Item) bool {
+			if !postpones(i.ID) {
+				return false
+			}
+			p.postponed = append(p.postponed, i)
+			return true
+		})
+	}
+	p.Ended(peer)
+}
+
+// Resume lets the consumers have a postponed message.
+func (p *Producer[P]) Resume(id uint64) {
+	at := slices.IndexFunc(p.postponed, func(i Item) bool { return i.ID == id })
+	if at < 0 {
+		return
+	}
+	f := p.byName[""]
+	f.queue = append(f.queue, p.postponed[at])
+	slices.SortFunc(f.queue, byID)
+	p.postponed = slices.Delete(p.postponed, at, at+1)
+	p.assign(f)
+}
+
+// Settings returns the settings with which the producer was created.
+func (p *Producer[P]) Settings() Settings { return p.cfg }
 
 // Skip gives up a message that was assigned to a consumer and can't be sent.
 func (p *Producer[P]) Skip(peer P, id uint64) {
