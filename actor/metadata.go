@@ -28,7 +28,7 @@ func WithMetadata(parent context.Context, key, value string) (context.Context, e
 	if err != nil {
 		return parent, err
 	}
-	carried.Metadata, carried.Timers = metadata, 0 // the new value has passed through no timer
+	carried.Metadata, carried.Timers = metadata, wire.TimerCounts{} // a new value marks a new request
 	return &carry.Context{Context: parent, Carried: carried}, nil
 }
 

@@ -3,6 +3,7 @@ package actor_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -153,4 +154,63 @@ func TestMetadataPassesThroughEightTimersInARow(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A poller gives each job a trace of its own. The loop's timers must not count against that trace,
+// and the new traces must not keep the first caller's metadata alive.
+func TestANewTraceStartsItsOwnCountOfTimers(t *testing.T) {
+	const jobs = 30
+	for name, begin := range map[string]func(*actor.Context, actor.Trace){
+		"SetTrace": func(ctx *actor.Context, trace actor.Trace) {
+			ctx.SetTrace(trace)
+			ctx.Tell(ctx.Self(), "job")
+		},
+		"SetTrace and a derived context": func(ctx *actor.Context, trace actor.Trace) {
+			ctx.SetTrace(trace)
+			ctx.Self().TellContext(actor.WithAskTimeout(ctx, time.Second), "job")
+		},
+		"WithTrace": func(ctx *actor.Context, trace actor.Trace) { ctx.Tell(ctx.Self(), actor.WithTrace("job", trace)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCallWorld(t, actor.Config{}, func(w callWorld) {
+				var begun, traced, withTenant int
+				done := make(chan struct{})
+				pid := w.spawn(func(ctx *actor.Context) {
+					if ctx.Message() == "job" {
+						ctx.After(0, "tick")
+						return
+					}
+					if ctx.Trace() == actor.Trace(fmt.Sprint(begun)) {
+						traced++
+					}
+					if actor.MetadataOf(ctx).Get("tenant") == "acme" {
+						withTenant = begun
+					}
+					if begun == jobs {
+						close(done)
+						return
+					}
+					begun++
+					begin(ctx, actor.Trace(fmt.Sprint(begun)))
+				})
+				pid.TellContext(withMetadata(t, w.Context(), "tenant", "acme"), "start")
+				<-done
+				require.Equal(w, []int{jobs, 8}, []int{traced, withTenant})
+			})
+		})
+	}
+}
+
+func TestTheSpansOfATracerDontRestartTheCountOfTimers(t *testing.T) {
+	sys, _ := tracedSystem(t)
+	firstUntraced := make(chan int)
+	spawn(t, sys, "loop", func(ctx *actor.Context) {
+		tick := ctx.Message().(int)
+		if ctx.Trace() == "" || tick == 20 {
+			firstUntraced <- tick
+			return
+		}
+		ctx.After(0, tick+1)
+	}).Tell(actor.WithTrace(0, "request"))
+	require.Equal(t, 9, <-firstUntraced)
 }

@@ -37,6 +37,7 @@ type Schedule struct {
 // A single tick carries the [Trace] and the [Metadata] of the message that is being handled now.
 // A loop outlives the request that has started it, so both pass through at most eight timers in a row on a node, whatever
 // messages lie between those timers. Later ticks, and repeated ticks, carry only what [Schedule].Propagate or [WithTrace] gives them.
+// [Context.SetTrace] and [WithTrace] restart the count for the trace, and [WithMetadata] for both.
 func (c *Context) Schedule(s Schedule, msg any) TimerHandle {
 	c.onTurn()
 	if s.Every > 0 {
@@ -198,10 +199,19 @@ func (s Schedule) inherit(c wire.Carried) wire.Carried {
 	switch {
 	case s.Propagate:
 		return c
-	case s.Every != 0 || c.Timers >= timersInARowMax:
+	case s.Every != 0 || c.IsZero():
 		return wire.Carried{}
 	}
-	c.Timers++
+	if c.Timers.Trace < timersInARowMax {
+		c.Timers.Trace++
+	} else {
+		c.Trace = ""
+	}
+	if c.Timers.Metadata < timersInARowMax {
+		c.Timers.Metadata++
+	} else {
+		c.Metadata = ""
+	}
 	return c
 }
 

@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/troupe-go/troupe/internal/base/carry"
@@ -28,7 +27,7 @@ type traced = wire.Traced
 // trace removes the existing one.
 func WithTrace(msg any, t Trace) any {
 	plain, carried := wire.Split(msg)
-	carried.Trace = t.bounded()
+	carried.Trace, carried.Timers.Trace = t.bounded(), 0
 	return carried.On(plain)
 }
 
@@ -58,16 +57,14 @@ func (c *Context) Trace() Trace {
 
 // SetTrace replaces the trace of messages that the actor sends until it has handled the
 // current message, for example with the trace of a new span. Empty means no trace.
+// The trace starts its own count of timers; see [Context.Schedule].
 func (c *Context) SetTrace(t Trace) {
 	c.onTurn()
 	if t == "" && c.cell.x == nil {
 		return
 	}
 	carried := &c.cell.extras().carried
-	carried.Trace = t.bounded()
-	if carried.IsZero() {
-		carried.Timers = 0
-	}
+	carried.Trace, carried.Timers.Trace = t.bounded(), 0
 }
 
 // carry adds the current trace and metadata to a message that the actor sends.
@@ -116,7 +113,9 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 		return carried
 	}
 	if derived := carry.In(ctx); derived.Metadata != "" {
-		carried.Metadata, carried.Timers = derived.Metadata, derived.Timers
+		carried.Metadata, carried.Timers.Metadata = derived.Metadata, derived.Timers.Metadata
+		// SetTrace restarts the trace's count in the actor, and WithMetadata restarts it in the context.
+		carried.Timers.Trace = min(carried.Timers.Trace, derived.Timers.Trace)
 	}
 	return carried
 }
@@ -125,7 +124,11 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 func (s *System) carriedIn(ctx context.Context) wire.Carried {
 	carried := carry.In(ctx)
 	if tracer, ok := s.tracer.(contextTracer); ok {
-		s.contain("Tracer.TraceOf", func() { carried.Trace = cmp.Or(tracer.TraceOf(ctx).bounded(), carried.Trace) })
+		s.contain("Tracer.TraceOf", func() {
+			if t := tracer.TraceOf(ctx).bounded(); t != "" && t != carried.Trace { // the program has started a span
+				carried.Trace, carried.Timers.Trace = t, 0
+			}
+		})
 	}
 	return carried
 }

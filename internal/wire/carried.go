@@ -6,9 +6,13 @@ import "cmp"
 type Carried struct {
 	Trace    string
 	Metadata Metadata
-	// Timers counts the timers that have passed the trace and the metadata on. It isn't sent to other nodes.
-	Timers uint8
+	Timers   TimerCounts
 }
+
+// TimerCounts holds how many timers in a row have passed on the trace, and how many the metadata.
+// The counts are separate, so that a loop which sets a new trace for each job still loses its first
+// caller's metadata. They aren't sent to other nodes.
+type TimerCounts struct{ Trace, Metadata uint8 }
 
 // IsZero reports whether there is nothing to pass on.
 func (c Carried) IsZero() bool { return c.Trace == "" && c.Metadata == "" }
@@ -31,8 +35,11 @@ func (c Carried) wrap(msg any) any {
 		return msg
 	}
 	merged.Timers = own.Timers
-	if own.Metadata == "" { // the count belongs to the metadata, if there is any
-		merged.Timers = max(own.Timers, c.Timers)
+	if own.Metadata == "" {
+		merged.Timers.Metadata = c.Timers.Metadata
+	}
+	if own.Trace == "" { // the message has metadata, and new metadata restarts both counts
+		merged.Timers.Trace = min(own.Timers.Trace, c.Timers.Trace)
 	}
 	return new(merged)
 }

@@ -9,7 +9,7 @@ type Traced struct {
 	Msg      any
 	Trace    string
 	Metadata Metadata
-	Timers   uint8 // see [Carried]
+	Timers   TimerCounts
 }
 
 // Untrace returns a message without its trace, and the trace, which is empty if the
