@@ -48,6 +48,10 @@ type State[S comparable, D any] struct {
 	// Timeout is how long the machine can be in the state without a message before it
 	// receives a [StateTimeout]. Zero means no timeout.
 	Timeout time.Duration
+	// Propagate makes the [StateTimeout] of this state, including one set with [Machine.For], carry
+	// the trace and the metadata of the last message even beyond the limit of eight timers in a row;
+	// see [actor.Schedule]. Set it for a state that retries or polls for one request. Default false.
+	Propagate bool
 }
 
 // StateTimeout is received when the timeout of a state has passed without a message.
@@ -299,7 +303,7 @@ func (m *Machine[S, D]) arm(d time.Duration) {
 	m.timeout.Cancel()
 	m.timeout = actor.TimerHandle{}
 	if d > 0 {
-		m.timeout = m.After(d, StateTimeout{})
+		m.timeout = m.Schedule(actor.Schedule{First: d, Propagate: m.def.States[m.state].Propagate}, StateTimeout{})
 	}
 }
 

@@ -224,3 +224,35 @@ func TestAStateSeesTheAskersDeadline(t *testing.T) {
 		require.Equal(t, 5*time.Second, left)
 	})
 }
+
+func TestAStateTimeoutCanPropagateItsTrace(t *testing.T) {
+	for propagate, want := range map[bool]int{false: 8, true: 20} {
+		synctest.Test(t, func(t *testing.T) {
+			traced := make(chan int)
+			timeouts := 0
+			retry := func(m *fsm.Machine[string, int], msg any) {
+				if msg == "start" {
+					m.Goto("retrying")
+					return
+				}
+				timeouts++
+				if m.Trace() == "request" {
+					m.Data++
+				}
+				if timeouts%2 == 0 {
+					m.For(time.Minute)
+				}
+				if timeouts == 20 {
+					traced <- m.Data
+					m.End(nil)
+				}
+			}
+			pid, err := actortest.NewSystem(t).Spawn("x", fsm.Definition[string, int]{Start: "idle", States: map[string]fsm.State[string, int]{
+				"idle": {Handle: retry}, "retrying": {Handle: retry, Timeout: time.Second, Propagate: propagate},
+			}}.New)
+			require.NoError(t, err)
+			pid.Tell(actor.WithTrace("start", "request"))
+			require.Equal(t, want, <-traced)
+		})
+	}
+}
