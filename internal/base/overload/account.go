@@ -88,7 +88,11 @@ type Queue struct {
 	opaque atomic.Int64 // the part of held that is in Account.opaque
 	// heapBefore is the least live heap since the queue's backlog began; 0: unknown.
 	heapBefore atomic.Int64
-	flooded    atomic.Bool // the queue has reserved headroom
+	// floodEndsBelow is the value of held below which the queue releases its headroom. It is 0 unless
+	// the queue has reserved headroom.
+	floodEndsBelow atomic.Int64
+	// heapAfterFlood is the least live heap since a flood has ended within the current backlog, or 0.
+	heapAfterFlood atomic.Int64
 }
 
 // Held returns how many bytes the queue holds.
@@ -205,11 +209,12 @@ func (a *Account) Release(q *Queue, n int64) {
 	}
 	if left == 0 && q.heapBefore.Load() != 0 {
 		q.heapBefore.Store(0)
-	}
-	if left == 0 {
-		a.Heap.endFlood(q)
+		q.heapAfterFlood.Store(0)
 	}
 	used := a.used.Add(shared - n)
+	if q.floodEndsBelow.Load() != 0 {
+		a.Heap.endFloodIfSmall(q, used)
+	}
 	a.Heap.shrunk(used)
 	if used <= a.limit/32 && a.fanouts.inUse.Load() {
 		a.fanouts.forget()

@@ -235,19 +235,21 @@ func TestAFloodLeavesASmallProcessRoomForItsExecutable(t *testing.T) {
 	require.Less(t, p.held, percent(55))
 }
 
-func TestAFloodReservesHeadroomUntilItsQueueIsEmpty(t *testing.T) {
+func TestAFloodReservesHeadroomUntilItsBacklogIsSmall(t *testing.T) {
 	for _, size := range []int64{200, 10 << 10, 1 << 20} {
 		for title, msg := range map[string]any{"a slice": lookup{make([]byte, size)}, "a map": keyed{}, "a pointer": private{&lookup{}}} {
 			a, p := processWith(8)
 			charges := fill(a, &p.fakeMemory, msg, size+overload.MessageOverhead, 1e6)
 			require.Less(t, p.held, percent(78), "%s of %d bytes", title, size)
 			require.Len(t, fill(a, &p.fakeMemory, sized{10_000}, 10_000, 100), 100, "a neighbour")
-			for _, c := range charges[1:] {
+			for _, c := range charges[len(charges)/4:] {
 				c.Release()
 			}
 			require.Equal(t, 1, p.reserved, "%s of %d bytes", title, size)
-			charges[0].Release()
-			require.Zero(t, p.reserved)
+			for _, c := range charges[1:] {
+				c.Release()
+			}
+			require.Zero(t, p.reserved, "%s of %d bytes", title, size)
 		}
 	}
 }
@@ -263,5 +265,54 @@ func TestAChosenLimitLeavesTheLimitOfTheRuntimeAlone(t *testing.T) {
 func TestASmallBacklogInASteadyHeapReservesNoHeadroom(t *testing.T) {
 	a, p := processWith(70)
 	require.Len(t, fill(a, &p.fakeMemory, keyed{}, 100, 5000), 5000)
+	require.Zero(t, p.reserved)
+}
+
+func TestASmallStandingBacklogKeepsNoHeadroomBetweenFloods(t *testing.T) {
+	const size = 10 << 10
+	for title, msg := range map[string]any{"a slice": lookup{make([]byte, size)}, "a map": keyed{}} {
+		for _, keepsData := range []bool{false, true} {
+			a, p := processWith(8)
+			var queue []*overload.Charge
+			var last *overload.Charge
+			push := func(msg any, grows int64) {
+				last, _ = a.Charge(last, msg, true)
+				queue, p.held = append(queue, last), p.held+grows
+				p.Collect()
+				p.collected()
+			}
+			pop := func() {
+				queue[0].Release()
+				queue = queue[1:]
+			}
+			for range 2 {
+				for range percent(15) / size {
+					push(msg, size)
+				}
+				require.Equal(t, 1, p.reserved, title)
+				for len(queue) > 100 {
+					pop()
+				}
+				if !keepsData {
+					p.held -= percent(15)
+				}
+				for range 500 {
+					push(keyed{}, 0)
+					require.Zero(t, p.reserved, "%s, the consumer keeps the data: %v", title, keepsData)
+					pop()
+				}
+			}
+		}
+	}
+}
+
+func TestASmallBacklogOfKnownSizeKeepsNoHeadroomBesideAGrowingCache(t *testing.T) {
+	a, p := processWith(8)
+	charges := fill(a, &p.fakeMemory, lookup{}, 0, 100)
+	p.held += percent(20)
+	p.Collect()
+	p.collected()
+	a.Charge(charges[99], lookup{}, false)
+	charges[0].Release()
 	require.Zero(t, p.reserved)
 }
