@@ -44,7 +44,8 @@ var (
 	ErrDeathPact = errors.New("unhandled end of a watched actor")
 	// ErrCallCycle: actors that block in asks are waiting for each other.
 	ErrCallCycle = errors.New("asks wait for each other")
-	// ErrBackpressure: the connection to the actor's node is full.
+	// ErrBackpressure: the connection to the actor's node is full. If the buffer for an entity's
+	// silent host is full, the error matches both ErrBackpressure and [ErrMailboxFull].
 	ErrBackpressure = errors.New("outbound buffer is full")
 	// ErrOverloaded: the actor has more work than it can do in time, or its node is short of
 	// memory. The message was not handled. A handler may pass the error on as its own answer, so

@@ -309,3 +309,29 @@ func TestHeldMessagesTakeNoRoomFromMailboxes(t *testing.T) {
 		require.Less(t, used, int64(limit/10))
 	})
 }
+
+func TestAFullAllowanceIsBothBackpressureAndAFullMailbox(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.Configure = func(c *clustertest.Config) {
+			c.Remote.BufferMax, c.Remote.FrameMax, c.Remote.CompressFrom = 64<<10, 8<<10, -1
+		}
+		w.start()
+		host, m := w.hosts[1], request{Padding: make([]byte, 4<<10)}
+		refs := []actor.Ref[request]{w.entityOn(w.sender.rooms, host), w.entityOn(w.sender.accounts, host)}
+		w.fail(host, freeze)
+		defer w.Heal(host.Cluster)
+		for _, ref := range refs {
+			for range 50 {
+				ask(ref, m, time.Second)
+			}
+			refused := (<-ask(ref, m, time.Second)).err
+			require.ErrorIs(t, refused, actor.ErrDeadLetter)
+			require.True(t, troupe.NotDone(refused), refused)
+			for _, err := range []error{ref.TryTell(m), ref.Offer(m, nil), ref.TellFrom(m, actor.PID{})} {
+				require.ErrorIs(t, err, actor.ErrBackpressure)
+				require.ErrorIs(t, err, actor.ErrMailboxFull)
+				require.True(t, troupe.NotDone(err), err)
+			}
+		}
+	})
+}

@@ -411,10 +411,15 @@ func (t *Table) forwardPaced(shard uint32, m Message) error {
 	if fits && !r.queue.IsPaced() {
 		r.queue.Flush()
 	}
+	exceedsAllowance := !fits && room.allowance != nil
 	r.mu.Unlock()
 	switch {
 	case retry != nil:
 		return retryAfter(retry)
+	case exceedsAllowance:
+		// The allowance stands in for the connection's buffer, so a sender that pauses for a full
+		// connection has to recognise this error too.
+		return fmt.Errorf("%w; the entity's host has been silent, and its %w", t.drop(m, reason), actor.ErrBackpressure)
 	case !fits:
 		return t.drop(m, reason)
 	}
