@@ -30,7 +30,9 @@
 //     10 s for the cluster's subscriptions.
 //   - A topic costs one small entry per node with subscribers, so a cluster can have many thousands of topics.
 //   - A topic whose name, including the group, exceeds 4,096 bytes works only locally.
-//   - A group prefers its subscribers in the publisher's zone.
+//   - A group prefers its subscribers in the publisher's zone. A node of that zone whose connection
+//     has broken, or that has been silent for about a second, is chosen only if no other subscriber
+//     accepts the message.
 //   - A [Stream] doesn't detect messages that are lost in a crash or a brief disconnection.
 //   - In the simulator, end a stream with [Stream.Close], because cancelling a standard context starts a
 //     goroutine outside the simulation.

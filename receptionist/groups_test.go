@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/testkit"
@@ -145,4 +146,47 @@ func TestRestartedNode(t *testing.T) {
 		settled()
 		require.Equal(t, 10, heard())
 	})
+}
+
+func TestOneOfManyIsChosenOnANodeThatAnswers(t *testing.T) {
+	for name, send := range map[string]func(*actor.System, string) error{"a group": news.Publish, "a service": printers.Send} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, w *clustertest.World, nodes []*cluster.Cluster) {
+				var refs [3]actor.Ref[string]
+				var heard [3]func() int
+				for i := 1; i < 3; i++ {
+					refs[i], heard[i] = counter(t, nodes[i])
+					require.NoError(t, printers.Register(nodes[i].System(), refs[i]))
+					require.NoError(t, news.SubscribeGroup(nodes[i].System(), "mail", refs[i]))
+				}
+				time.Sleep(5 * time.Second)
+				sendWhen := func(suspected bool) {
+					w.Until("the suspicion has changed", 3*time.Second, func() bool {
+						return suspicion.Of(nodes[0].System()).Current().Has(nodes[2].Self()) == suspected
+					})
+					settled()
+					for range 50 {
+						require.NoError(t, send(nodes[0].System(), "hello"))
+					}
+					settled()
+				}
+				w.Stall(nodes[2])
+				sendWhen(true)
+				w.Heal(nodes[2])
+				require.Equal(t, 50, heard[1]())
+
+				sendWhen(false)
+				before := heard[2]()
+				require.NotZero(t, before, "a node that answers again gets its share")
+
+				nodes[1].System().StopActor(refs[1].PID())
+				time.Sleep(5 * time.Second)
+				w.Stall(nodes[2])
+				sendWhen(true)
+				w.Heal(nodes[2])
+				settled()
+				require.Equal(t, before+50, heard[2](), "a suspected node is better than none")
+			})
+		})
+	}
 }

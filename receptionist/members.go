@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
@@ -71,4 +72,14 @@ func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	if removed {
 		r.cleanUp(ctx)
 	}
+}
+
+// setSuspects makes subscriber groups and services avoid the nodes that don't answer, seconds before
+// the failure detector reports those nodes as unreachable.
+func (r *replicator) setSuspects(set suspicion.Set) {
+	var nodes []directory.Node
+	for _, n := range set {
+		nodes = append(nodes, directory.Node{Addr: n.Addr, UID: n.UID})
+	}
+	r.dir.SetSuspects(nodes)
 }

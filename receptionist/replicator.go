@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/clustered/suspicion"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
@@ -92,6 +93,7 @@ func (r *replicator) PreStart(ctx *actor.Context) error {
 	}
 	all.SubscribePrefix(ctx.Self())
 	r.cluster.Subscribe(ctx.Self())
+	suspicion.Of(r.sys).Subscribe(ctx.Self())
 	ctx.Every(maintainEvery, maintainDue{})
 	r.checking, r.legacy.timerSet = false, false // a restart ends the timers
 	for _, uid := range slices.Sorted(maps.Keys(r.probes)) {
@@ -120,6 +122,8 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	case cluster.Change:
 		r.setMembers(ctx, m.View)
 		r.checkReady(ctx, readyCheckMin)
+	case suspicion.Set:
+		r.setSuspects(m)
 	case readyCheck:
 		r.checking = false
 		r.checkReady(ctx, min(2*m.after, readyCheckMax))

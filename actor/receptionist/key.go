@@ -123,8 +123,8 @@ func (k ServiceKey[M]) Unsubscribe(s *actor.System, who actor.Addressable) error
 }
 
 // Send sends msg to a random one of the registered actors: to one on this node, if there is any, and
-// otherwise to one on another node. If there is none at all, msg becomes a dead letter.
-// For other ways to choose, use a router.Service.
+// otherwise to one on another node, preferably a node that answers at the moment. If there is none
+// at all, msg becomes a dead letter. For other ways to choose, use a router.Service.
 func (k ServiceKey[M]) Send(s *actor.System, msg M) error {
 	d, custom, err := directory.Open(s, Ref)
 	if d == nil {

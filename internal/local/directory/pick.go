@@ -90,16 +90,22 @@ func (m *delivery) spill(full *actor.Latch, chosen target, key Key, r reach) (re
 
 // tiers returns the recipients under a key by preference, without empty tiers: for a service this
 // node, this zone, and the other zones. For a group, this node is one of the nodes of its zone, and
-// all nodes have the same weight.
+// all nodes have the same weight. Suspected nodes come last, because their messages are lost if they
+// have crashed.
 func (d *Directory) tiers(key Key, r reach) [][]pool {
-	const node, zone, otherZones = 0, 1, 2
+	const node, zone, otherZones, lastResort = 0, 1, 2, 3
 	members, tiers := d.replication.members, make([][]pool, 3)
+	var suspected []pool
 	add := func(tier int, p pool) {
 		if key.Kind == Group {
 			tier = max(tier, zone)
 			if p.durable == nil {
 				p.weight = 1
 			}
+		}
+		if tier == lastResort {
+			suspected = append(suspected, p)
+			return
 		}
 		tiers[tier] = append(tiers[tier], p)
 	}
@@ -118,7 +124,11 @@ func (d *Directory) tiers(key Key, r reach) [][]pool {
 		}
 		for _, in := range e.remote {
 			if member := members.Nodes[in.node.UID]; member.Reachable {
-				add(tierOf(member.Zone), pool{weight: in.refs.size, refs: &in.refs, relayKey: in.relayKey})
+				tier := tierOf(member.Zone)
+				if slices.Contains(d.replication.suspects, member.Node) {
+					tier = lastResort
+				}
+				add(tier, pool{weight: in.refs.size, refs: &in.refs, relayKey: in.relayKey})
 			}
 		}
 		for _, in := range e.durable {
@@ -126,6 +136,9 @@ func (d *Directory) tiers(key Key, r reach) [][]pool {
 				add(tierOf(in.zone), pool{weight: in.paths.size, durable: in})
 			}
 		}
+	}
+	if len(suspected) > 0 { // this tier is rare, so other messages don't pay for its allocation
+		tiers = append(tiers, suspected)
 	}
 	return slices.DeleteFunc(tiers, func(tier []pool) bool { return len(tier) == 0 })
 }

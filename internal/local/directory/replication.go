@@ -93,6 +93,7 @@ type durableEntry struct {
 type replication struct {
 	replicator Replicator // nil: there is none
 	members    Members
+	suspects   []Node // the members that don't answer at the moment
 	changes    []Change
 	unshared   map[durableEntry]bool // those in changes
 	woken      bool                  // the replicator knows that there are changes
@@ -161,6 +162,14 @@ func (d *Directory) SetMembers(members Members) {
 	defer d.unlock()
 	d.replication.members = members
 	d.reachabilityChanged()
+}
+
+// SetSuspects replaces the members that don't answer at the moment. It affects only the choice of one
+// recipient among several. Listings and broadcasts still include those members, which may be alive.
+func (d *Directory) SetSuspects(nodes []Node) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.replication.suspects = nodes
 }
 
 // SetRemote adds or removes an actor of another node.

@@ -47,7 +47,7 @@ func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
 }
 
 // Send sends msg to one actor under the key: on this node, or else in this zone, if there is any.
-// If there is none at all, msg becomes a dead letter.
+// A suspected node is the last choice. If there is no actor at all, msg becomes a dead letter.
 func (d *Directory) Send(key Key, msg any, sender actor.PID) {
 	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, patient: true})
 }
