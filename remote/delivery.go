@@ -134,6 +134,9 @@ func (d *delivery) deliver(m *proto.Message) error {
 		return d.reject(m, &rejection{reason: actor.DropOverloaded, cause: errMemory})
 	}
 	d.delivered++
+	if last := &d.node.lastMessages; last.active.Load() && last.noteArrival(d.who.Addr, to.path, msg) {
+		return nil
+	}
 	if m.Timeout > 0 {
 		d.port.SetAskTimes(from, d.arrival(), m.Timeout)
 	}

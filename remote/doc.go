@@ -76,7 +76,7 @@ package remote
 //	sending    header, link, peers, lifeline_conn, lifelines
 //	peer       outbox, announcer, unwritten, introduction, outbound, peer_class, route, outbox_drop, postponed, peer, receipt
 //	node       gate, undecodable, instruments, secret_table, node, names, admission
-//	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, spawner
+//	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, last_messages, spawner
 //
 // Below them are the packages internal/queue (messages that wait to be sent, and when to write them) and
 // internal/assoc (decisions about one address), both on internal/proto (bytes), and transport, which

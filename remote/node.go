@@ -40,6 +40,7 @@ type node struct {
 	secrets   atomic.Pointer[secretTable]
 
 	acceptsLifelines atomic.Bool
+	lastMessages     lastMessages
 
 	alive   liveCount // of connections
 	closing atomic.Bool

@@ -25,7 +25,7 @@ func (r *endpoint) Offer(kind string, construct Constructor, opts ...actor.Spawn
 			return fmt.Errorf("offer %q: %w", kind, err)
 		}
 		_, _ = transit.AddStopTask(r.sys, actor.PhaseClusterExiting, "finish the work of spawned actors", func(ctx context.Context) error {
-			return drainOwned(ctx, r.sys, parent)
+			return drainOwned(ctx, r.sys, parent, &r.lastMessages)
 		}) // fails only if the phase has begun
 		r.offers.kinds = map[string]offer{}
 	}

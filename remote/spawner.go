@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -175,8 +176,8 @@ const (
 	// workWaitMax is how long an actor whose owner has ended may take for its stash and for the work
 	// that it has started with actor.Go, once it has handled its mailbox.
 	workWaitMax = 30 * time.Second
-	// lastMessagesWait is how long nothing must arrive from the owners' nodes until a stopping node assumes that
-	// it has the messages which they have sent before they learned of the stop.
+	// lastMessagesWait is how long a stopping node waits before it probes an owner. An owner that
+	// doesn't know of the stop, or has only just learned of it, may still send during that time.
 	lastMessagesWait = 200 * time.Millisecond
 )
 
@@ -197,7 +198,7 @@ func (s *spawner) listOwned() (owned []ownedActor) {
 
 // drainOwned stops the actors that have an owner when they have finished their work. Owners such as
 // the pools of a cluster stop sending when the node begins to leave, so no accepted message is lost.
-func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
+func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID, last *lastMessages) error {
 	owned, err := actor.Ask(ctx, spawner, listOwned{})
 	if err != nil || len(owned) == 0 {
 		return err
@@ -209,9 +210,8 @@ func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error
 		return n
 	}
 	const what = "the messages of actors that other nodes have started"
-	pauses := int(transit.Patience(sys, actor.PhaseClusterExiting) / lastMessagesWait)
 	transit.AwaitCall(sys, transit.Transfer{What: what, Progress: arrivals}, func(ctx context.Context) {
-		awaitLastMessages(ctx, sys, spawner, pauses, arrivals)
+		awaitLastMessages(ctx, sys, spawner, last, arrivals)
 	})
 	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
 		return stopOwned(ctx, sys, spawner)
@@ -235,28 +235,64 @@ func stopOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error 
 	return nil
 }
 
-// awaitLastMessages waits while data arrives from the nodes of the owners. A pool stops its routees behind its last
-// message, which ends the wait. For other owners, the wait ends after so many pauses.
-func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID, pauses int, arrivals func() uint64) {
-	for ; pauses > 0; pauses-- {
+// awaitLastMessages waits until each actor with an owner has stopped, or the owner's node has
+// acknowledged the actor's last messages; see [lastMessages]. The number of rounds is limited,
+// because an owner may never stop sending. The caller ends ctx if the owners' nodes fall silent.
+func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID, last *lastMessages, arrivals func() uint64) {
+	for round := range int(transit.Patience(sys, actor.PhaseClusterExiting) / lastMessagesWait) {
 		owned, err := actor.Ask(ctx, spawner, listOwned{})
 		if err != nil || len(owned) == 0 {
 			return
 		}
-		began, asked := sys.Clock().Now(), map[string]bool{}
-		for _, o := range owned {
-			if addr := o.owner.Location().Addr; !asked[addr] {
-				asked[addr] = true
-				_, _ = actor.AskAs[actor.ActorIdentity](ctx, o.owner, any(actor.Identify{})) // any answer comes behind the data in transit
-			}
-		}
-		congested := sys.Clock().Now().Sub(began) >= lastMessagesWait
-		var due actor.Latch
-		before, timer := arrivals(), sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() })
-		err = sys.Wait(ctx, &due)
-		timer.Stop()
-		if err != nil || !congested && arrivals() == before {
+		congested := pingOwners(ctx, sys, owned) >= lastMessagesWait
+		probes := neededProbes(last, owned)
+		if round > 0 && len(probes) == 0 { // owners on this node get the first pause too
 			return
 		}
+		before := arrivals()
+		if await.Sleep(ctx, sys, lastMessagesWait) != nil {
+			return
+		}
+		// Idle connections need no probes. This also ends the wait for an owner that can't answer them,
+		// because it has stopped or lacks the permission.
+		if !congested && arrivals() == before {
+			return
+		}
+		for _, p := range probes {
+			_ = p.owner.Offer(p.msg, p.pid) // the next round replaces a lost probe
+		}
 	}
+}
+
+// ownerProbe is a probe that is about to be sent to the owner of an actor.
+type ownerProbe struct {
+	ownedActor
+	msg actor.Identify
+}
+
+// neededProbes returns a probe for each actor whose last messages haven't been acknowledged.
+func neededProbes(last *lastMessages, owned []ownedActor) (probes []ownerProbe) {
+	for _, o := range owned {
+		// The answer of a local owner would pass through no connection, so the actor would see it.
+		if o.owner.IsLocal() {
+			continue
+		}
+		if msg, needed := last.nextProbe(o.pid, o.owner); needed {
+			probes = append(probes, ownerProbe{o, msg})
+		}
+	}
+	return probes
+}
+
+// pingOwners waits for a round trip to one owner on each node, and returns the time taken. On a slow
+// connection, this keeps the rounds from running out while data is still in transit.
+func pingOwners(ctx context.Context, sys *actor.System, owned []ownedActor) time.Duration {
+	began, asked := sys.Clock().Now(), map[string]bool{}
+	for _, o := range owned {
+		if addr := o.owner.Location().Addr; !asked[addr] {
+			asked[addr] = true
+			_, _ = actor.AskAs[actor.ActorIdentity](ctx, o.owner, any(actor.Identify{})) // an error ends the round trip too
+		}
+	}
+	return sys.Clock().Now().Sub(began)
 }

@@ -1,0 +1,86 @@
+package remote
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// probeIDBase separates the IDs of probes from the IDs that programs give to an actor.Identify.
+const probeIDBase = 0xf3a9_6c1d << 32
+
+// lastMessages tells a stopping node whether its spawned actors have received everything that the
+// nodes of their owners have sent to them. It is safe for concurrent use.
+//
+// A probe is an actor.Identify that is sent to the owner, with the spawned actor as its sender.
+// The answer is therefore addressed to the spawned actor, and can't overtake earlier messages for
+// that actor, whichever connections they use. The answer to an ordinary ask could overtake them.
+// Every release answers an Identify, so the owner's node needs no knowledge of probes.
+type lastMessages struct {
+	active atomic.Bool // set once the node stops, so that deliveries take no lock before then
+
+	mu     sync.Mutex
+	byName map[string]*ownerTraffic // has at most one entry for each spawned actor
+}
+
+// ownerTraffic records what has arrived for one spawned actor from its owner's node.
+type ownerTraffic struct {
+	ownerAddr    string
+	received     uint64 // the number of messages since the first probe was created
+	acknowledged bool   // a probe was answered, and no message has arrived since it was created
+}
+
+// spawnedNameOf returns the name of the spawned actor at or above a path, or "" if there is none.
+func spawnedNameOf(path string) string {
+	below, ok := strings.CutPrefix(path, spawnedPath+"/")
+	if !ok {
+		return ""
+	}
+	name, _, _ := strings.Cut(below, "/")
+	return name
+}
+
+// nextProbe creates a probe for a spawned actor. needed is false if the actor's last messages have
+// been acknowledged. The probe's ID includes the current count of messages, so its answer is
+// recognised as outdated if another message arrives first.
+func (l *lastMessages) nextProbe(spawned, owner actor.PID) (probe actor.Identify, needed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.active.Swap(true) {
+		l.byName = map[string]*ownerTraffic{}
+	}
+	name := spawnedNameOf(spawned.Location().Path)
+	t := l.byName[name]
+	if t == nil {
+		t = &ownerTraffic{ownerAddr: owner.Location().Addr}
+		l.byName[name] = t
+	}
+	return actor.Identify{ID: probeIDBase + t.received}, !t.acknowledged
+}
+
+// noteArrival records a message from the node at addr to the actor at path. It reports whether the
+// message answers a probe, in which case the actor must not see it.
+func (l *lastMessages) noteArrival(addr, path string, msg any) (answersProbe bool) {
+	name := spawnedNameOf(path)
+	if name == "" {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.byName[name]
+	if t == nil {
+		return false
+	}
+	current := probeIDBase + t.received
+	if answer, ok := msg.(actor.ActorIdentity); ok && probeIDBase <= answer.ID && answer.ID <= current {
+		t.acknowledged = t.acknowledged || answer.ID == current
+		return true
+	}
+	if addr == t.ownerAddr {
+		t.received++
+		t.acknowledged = false
+	}
+	return false
+}
