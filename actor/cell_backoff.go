@@ -83,3 +83,14 @@ func (runtimeOf) PanicOf(failure error) restart.Panic { return panicOf(failure) 
 func (runtimeOf) DefaultSupervision(b restart.Backoff) any {
 	return Supervise{Backoff: Backoff(b), isDefault: true}
 }
+
+// SuperviseIn implements handle.Supervision.
+func (runtimeOf) SuperviseIn(spawnOptions any) any {
+	var all options
+	for _, o := range spawnOptions.([]SpawnOption) {
+		if !isNil(o) { // the spawn reports a nil option
+			o.applySpawn(&all)
+		}
+	}
+	return all.supervise
+}

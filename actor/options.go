@@ -91,7 +91,12 @@ type UniqueName struct{}
 
 func (UniqueName) applySpawn(o *options) { o.unique = true }
 
-func (s Supervise) applySpawn(o *options) { o.supervise = s }
+func (s Supervise) applySpawn(o *options) {
+	if o.supervise.isDefault {
+		s = s.withDefaultBackoff(o.supervise.Backoff)
+	}
+	o.supervise = s
+}
 
 // newSpec combines the factory and the options of a spawn, and returns an error if they
 // are invalid.

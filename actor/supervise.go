@@ -68,6 +68,9 @@ type Supervise struct {
 	AllForOne bool
 	// MinBackoffForAsks keeps a panic in the handling of an ask from doubling the Backoff: the restart follows after
 	// Backoff.Min. So no series of bad requests delays other requests for long, but an outage fails all waiting asks. Default false.
+	//
+	// It also applies in the options of entities, singletons and troupe.Workers. With their default
+	// backoff, the restart then follows after 10 ms.
 	MinBackoffForAsks bool
 
 	// Revive is the former name of RestartOnStop.
@@ -85,7 +88,8 @@ type Supervise struct {
 // Backoff is a supervisor's exponential backoff: a delay that doubles with every restart, from Min
 // up to Max, plus a random jitter of up to a fifth. The delay starts again at Min after the actor
 // has run for Max without a failure. The zero value means no delay; if Max is 0, the delay stays
-// at Min. A Max below Min or a negative number makes the spawn fail.
+// at Min. A Max below Min or a negative number makes the spawn fail. So does a Max without a Min,
+// except for entities, singletons and troupe.Workers, which have a default Min.
 type Backoff struct {
 	// Min and Max are the first and the longest delay.
 	Min, Max time.Duration
@@ -109,6 +113,18 @@ func (b Backoff) Delay(n int, random *rand.Rand) time.Duration {
 		return d
 	}
 	return d + time.Duration(random.Int64N(int64(d)/5+1))
+}
+
+// withDefaultBackoff completes a supervision that only adjusts a component's default backoff: one
+// with a Max but no Min, or with MinBackoffForAsks but no Backoff. Neither has a meaning by itself.
+func (s Supervise) withDefaultBackoff(defaults Backoff) Supervise {
+	switch {
+	case s.Backoff.Min == 0 && s.Backoff.Max > 0:
+		s.Backoff = Backoff(restart.Backoff(s.Backoff).WithDefaults(restart.Backoff(defaults)))
+	case s.Backoff == Backoff{} && s.MinBackoffForAsks:
+		s.Backoff, s.isDefault = defaults, true
+	}
+	return s
 }
 
 // history is what a supervisor remembers about one actor.
@@ -162,12 +178,12 @@ func decide(s Supervise, h history, now time.Time, err error, random *rand.Rand)
 	if !h.last.IsZero() && now.Sub(h.last) > max(s.Backoff.Max, s.Backoff.Min) {
 		h.streak = restart.Streak{}
 	}
-	if s.MinBackoffForAsks && panicOf(err).InAsk {
-		return Restart, s.Backoff.Delay(0, random), h
-	}
-	backoff, attempt := h.streak.Add(panicOf(err), restart.Backoff(s.Backoff), s.isDefault)
+	policy := restart.Policy{Backoff: restart.Backoff(s.Backoff), IsDefault: s.isDefault, MinForAsks: s.MinBackoffForAsks}
+	backoff, attempt := h.streak.Add(panicOf(err), policy)
 	delay := Backoff(backoff).Delay(attempt, random)
-	h.last = now.Add(delay)
+	if policy.Counts(panicOf(err)) {
+		h.last = now.Add(delay)
+	}
 	return Restart, delay, h
 }
 

@@ -10,6 +10,8 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -190,4 +192,13 @@ func (r *reference) checkComment(t *testing.T, f field) {
 	if stated*cmp.Or(unitsInComments[found[2]], 1) != actual {
 		t.Errorf("the comment of %s says %q, but its default is %v; a default of 0 may mean that no call of cmp.Or was found", f.name, found[0], actual)
 	}
+}
+
+// Package sharding derives Min from a low Max, so the file must neither refuse nor fill in a missing min.
+func TestAFileMaySetOnlyTheMaxOfTheBackoff(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "troupe.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("sharding: {backoff: {max: 10ms}}"), 0o600))
+	var c Config
+	require.NoError(t, Load(file, &c))
+	require.Equal(t, actor.Backoff{Max: 10 * time.Millisecond}, c.Sharding.Backoff)
 }

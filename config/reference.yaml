@@ -857,7 +857,7 @@ sharding:
   # backoff is how long an entity stays stopped after a failure; its messages wait, including those
   # that were in its mailbox and stash. The pause doubles with every failure. An answered ask resets
   # the default for panics in asks. Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic
-  # in the handling of an ask.
+  # in the handling of an ask. A Max below 200 ms also lowers the default Min.
   backoff:
     # min and max are the first and the longest delay.
     min:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/passivation"
@@ -111,10 +112,11 @@ type Config[M any] struct {
 	// including those that were in its mailbox and stash. The pause
 	// doubles with every failure. An answered ask resets the default for panics in asks.
 	// Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask.
+	// A Max below 200 ms also lowers the default Min.
 	Backoff actor.Backoff
-	// Options are the spawn options of entities, such as [actor.Bounded]. An
-	// [actor.Supervise] among them is ignored: an entity that fails is stopped, and the
-	// next message after Backoff starts it again.
+	// Options are the spawn options of entities, such as [actor.Bounded]. Of an
+	// [actor.Supervise] among them, only MinBackoffForAsks applies: an entity that fails is stopped,
+	// and the next message after Backoff starts it again.
 	Options []actor.SpawnOption
 
 	// Placement decides which hosts have which shards. Default [LeastShards]. It should
@@ -230,10 +232,8 @@ func (c settings) options() (actor.SpawnOption, error) {
 }
 
 func (c settings) backoff() actor.Backoff {
-	b := c.Backoff
-	b.Min = cmp.Or(b.Min, 200*time.Millisecond)
-	b.Max = max(cmp.Or(b.Max, 10*time.Second), b.Min)
-	return b
+	defaults := restart.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}
+	return actor.Backoff(restart.Backoff(c.Backoff).WithDefaults(defaults))
 }
 
 func (c settings) lingerTimeout() time.Duration {

@@ -5,6 +5,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
@@ -33,6 +34,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
 		WorkMax: c.WorkMax, Daemon: daemon, BackoffChosen: cfg.Backoff != actor.Backoff{},
 		Self: n.self, Connection: cl.Remote().Config(), Commands: failover.CommandsOf(n.sys, c.Name),
+		MinBackoffForAsks: access.System(n.sys).Supervision.SuperviseIn(cfg.Options).(actor.Supervise).MinBackoffForAsks,
 	}
 	if byLoad, measures := n.placement().(LeastLoad); measures {
 		s.MeasuresBusyTime = !byLoad.Memory

@@ -464,7 +464,7 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		m.proxy.requeue(ctx, l.unhandled...)
 		p := access.System(ctx.System()).Supervision.PanicOf(failure)
 		delay := m.core.StoppedBy(ctx.Now(), p)
-		if p.InAsk { // the delay may be much shorter than a tick
+		if p.InAsk || delay > 0 && m.core.Backoff.Max < m.core.Retry { // the delay may be much shorter than a tick
 			ctx.After(delay, restartDue{})
 		}
 		return

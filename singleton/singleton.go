@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	readiness "github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
@@ -44,7 +45,8 @@ type Config[M any] struct {
 	NewWithEpoch func(epoch actor.Epoch) actor.Receiver[M]
 	// Options are the spawn options of the instance, such as [actor.Bounded]. An
 	// [actor.Supervise] among them decides about failures; without one, an instance that
-	// fails is stopped, and another is started after Backoff.
+	// fails is stopped, and another is started after Backoff. A Supervise that sets nothing but
+	// MinBackoffForAsks keeps that default, and applies to Backoff.
 	Options []actor.SpawnOption
 
 	// BufferMax is how many messages wait on this node while the location of the instance
@@ -63,6 +65,7 @@ type Config[M any] struct {
 	// Backoff is the pause before an instance that has stopped by itself is replaced. It
 	// doubles each time. An answered ask resets the default for panics in asks.
 	// Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask.
+	// A Max below 200 ms also lowers the default Min.
 	Backoff actor.Backoff
 	// RemovalMargin is the minimum delay between declaring a node dead and starting the instance
 	// on another node. By then, a node that was wrongly declared dead has stopped its instance. Default
@@ -242,16 +245,31 @@ func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
 	}
 }
 
-func (c Config[M]) setup(cl *cluster.Cluster) *setup {
-	backoff := actor.Backoff{Min: cmp.Or(c.Backoff.Min, 200*time.Millisecond)}
-	backoff.Max = max(backoff.Min, cmp.Or(c.Backoff.Max, 10*time.Second))
-	retry := cmp.Or(c.RetryEvery, time.Second)
+// instanceOptions adds the defaults to the program's spawn options. By default an instance that fails
+// is stopped, and the manager starts the next one after the backoff.
+func instanceOptions(sys *actor.System, chosen []actor.SpawnOption, backoff restart.Backoff) (_ []actor.SpawnOption, minBackoffForAsks bool) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, c.Options...)
+	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, chosen...)
+	s := access.System(sys).Supervision.SuperviseIn(options).(actor.Supervise)
+	switch {
+	case reflect.DeepEqual(s, actor.Supervise{MinBackoffForAsks: true}):
+		options = append(options, stop) // s itself would restart the instance without any delay
+	case s.Backoff.Min == 0 && s.Backoff.Max > 0:
+		s.Backoff = actor.Backoff(restart.Backoff(s.Backoff).WithDefaults(backoff))
+		options = append(options, s)
+	}
+	return options, s.MinBackoffForAsks
+}
+
+func (c Config[M]) setup(cl *cluster.Cluster) *setup {
+	backoff := restart.Backoff(c.Backoff).WithDefaults(restart.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second})
+	retry := cmp.Or(c.RetryEvery, time.Second)
+	options, minBackoffForAsks := instanceOptions(cl.System(), c.Options, backoff)
 	return &setup{
 		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
 		core: core.New(core.Settings{
-			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin, Backoff: backoff, BackoffChosen: c.Backoff != actor.Backoff{},
+			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin,
+			Backoff: actor.Backoff(backoff), BackoffChosen: c.Backoff != actor.Backoff{}, MinBackoffForAsks: minBackoffForAsks,
 		}),
 		connection: cl.Remote().Config(),
 		options:    options,

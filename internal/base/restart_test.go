@@ -16,9 +16,9 @@ func TestAnAnswerResetsOnlyTheDefaultBackoffForAsks(t *testing.T) {
 		longest          time.Duration
 	}{{true, true, 0, time.Second}, {false, true, 1, time.Minute}, {true, false, 1, time.Minute}} {
 		var s restart.Streak
-		configured := restart.Backoff{Min: time.Second, Max: time.Minute}
-		s.Add(restart.Panic{InAsk: c.inAsk}, configured, c.isDefault)
-		b, attempt := s.Add(restart.Panic{InAsk: c.inAsk, AfterAnswer: true, Remaining: time.Hour}, configured, c.isDefault)
+		policy := restart.Policy{Backoff: restart.Backoff{Min: time.Second, Max: time.Minute}, IsDefault: c.isDefault}
+		s.Add(restart.Panic{InAsk: c.inAsk}, policy)
+		b, attempt := s.Add(restart.Panic{InAsk: c.inAsk, AfterAnswer: true, Remaining: time.Hour}, policy)
 		require.Equal(t, c.attempt, attempt, "%+v", c)
 		require.Equal(t, c.longest, b.Max, "%+v", c)
 	}

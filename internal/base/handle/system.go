@@ -97,7 +97,11 @@ type Supervision interface {
 	// PanicOf returns the circumstances of an actor's failure, or the zero value if the failure is no panic.
 	PanicOf(failure error) restart.Panic
 	// DefaultSupervision returns the actor.SpawnOption for restarts with a backoff that the program hasn't chosen.
+	// A later actor.Supervise with only a Max, or with MinBackoffForAsks and no Backoff, is completed from b.
 	DefaultSupervision(b restart.Backoff) any
+	// SuperviseIn returns the actor.Supervise that applies with a []actor.SpawnOption, even if
+	// actor.Options has wrapped it. The result is the zero Supervise if there is none.
+	SuperviseIn(spawnOptions any) any
 	// ConsumerOption returns the actor.SpawnOption that makes one actor report to c.
 	ConsumerOption(c contract.Consumer) any
 }

@@ -9,5 +9,6 @@
 //     so a caller that repeats a bad request doesn't lock out other callers. In the last quarter of the ask's timeout, the delay is 10 ms.
 //   - An ask that waits at the time of the panic, with less time than the failed ask, shortens that delay, down to 10 ms. A delay that is
 //     already running isn't shortened, so an ask with a timeout of about a second or less can expire during that delay.
+//   - With [Policy].MinForAsks, every panic in an ask has the shortest delay.
 //   - No waiting ask shortens the backoff for tells.
 package restart

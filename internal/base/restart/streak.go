@@ -56,6 +56,26 @@ func (p *Panic) NoteWaiting(remaining time.Duration, behind int) {
 // Backoff converts to and from actor.Backoff.
 type Backoff struct{ Min, Max time.Duration }
 
+// WithDefaults fills in the fields that the program has left at zero. A default never overrides a
+// chosen field: a low Max lowers the default Min, and a high Min raises Max.
+func (b Backoff) WithDefaults(defaults Backoff) Backoff {
+	b.Max = max(cmp.Or(b.Max, defaults.Max), b.Min)
+	b.Min = cmp.Or(b.Min, min(defaults.Min, b.Max))
+	return b
+}
+
+// Policy holds the settings that determine the delay of a restart.
+type Policy struct {
+	Backoff Backoff
+	// IsDefault is set if the program hasn't chosen the Backoff. Panics in asks then have shorter delays.
+	IsDefault bool
+	// MinForAsks is actor.Supervise.MinBackoffForAsks.
+	MinForAsks bool
+}
+
+// Counts reports whether a failure extends a [Streak], and so doubles the next delay.
+func (policy Policy) Counts(p Panic) bool { return !policy.MinForAsks || !p.InAsk }
+
 // Streak counts consecutive failures. The zero value has none.
 type Streak struct {
 	// Failures counts the failures to which the configured backoff has applied.
@@ -63,15 +83,20 @@ type Streak struct {
 	askPanics int
 }
 
-// Add counts a failure. It returns the backoff that applies, and the number of the attempt, counted from 0. isDefault
-// says that the program hasn't chosen the configured backoff.
-func (s *Streak) Add(p Panic, configured Backoff, isDefault bool) (b Backoff, attempt int) {
+// Add counts a failure. It returns the backoff that applies, and the number of the attempt, counted from 0.
+func (s *Streak) Add(p Panic, policy Policy) (b Backoff, attempt int) {
+	if !policy.Counts(p) {
+		if policy.IsDefault {
+			return Backoff{Min: askDelayMin, Max: askDelayMin}, 0
+		}
+		return policy.Backoff, 0
+	}
 	if p.AfterAnswer {
 		s.askPanics = 0
 	}
-	if !p.InAsk || !isDefault {
+	if !p.InAsk || !policy.IsDefault {
 		s.Failures++
-		return configured, s.Failures - 1
+		return policy.Backoff, s.Failures - 1
 	}
 	s.askPanics++
 	spare := p.Remaining - p.Timeout/reserveDivisor

@@ -13,6 +13,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/router"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit/simtest"
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
@@ -23,6 +25,9 @@ type fragile struct {
 	outage bool
 	style  string
 	panics int
+
+	backoff actor.Backoff // Config.Backoff of an entity or a singleton
+	options []actor.SpawnOption
 }
 
 type ChoreDone struct{}
@@ -62,16 +67,17 @@ func (*fragile) Evolve(count int, _ ChoreDone) int { return count + 1 }
 
 func (f *fragile) start(n *troupe.Node) (ref actor.Ref[Chore], err error) {
 	byDefault := access.System(n.System()).Supervision.DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}).(actor.Supervise)
+	entities := sharding.Config[Chore]{Backoff: f.backoff, Options: f.options}
 	var all *troupe.Entities[Chore]
 	switch f.style {
 	case "an entity":
-		all, err = troupe.Sharded(n, "fragile", func(*troupe.Entity) actor.Receiver[Chore] { return f })
+		all, err = troupe.Sharded(n, "fragile", func(*troupe.Entity) actor.Receiver[Chore] { return f }, entities)
 	case "a persistent entity":
-		all, err = troupe.EventSourced(n, "fragile", f)
+		all, err = troupe.EventSourced(n, "fragile", f, troupe.EntityConfig[int, Chore]{Sharding: entities})
 	case "a singleton":
-		return troupe.Singleton(n, "fragile", f.actor)
+		return troupe.Singleton(n, "fragile", f.actor, singleton.Config[Chore]{Backoff: f.backoff, Options: f.options})
 	case "a worker":
-		return troupe.Workers(n, "fragile", "", f.actor, troupe.WorkersConfig{PerNode: 1})
+		return troupe.Workers(n, "fragile", "", f.actor, troupe.WorkersConfig{PerNode: 1, Options: []router.Option{router.RouteeOptions(f.options)}})
 	case "a routee":
 		return router.PoolTyped(n.System(), "fragile", 1, f.actor, router.RoundRobin{}, router.RouteeOptions{byDefault})
 	default:
@@ -101,11 +107,17 @@ func (s *fragileService) ask(m Chore, timeout time.Duration) {
 }
 
 func forEachFragile(t *testing.T, styles []string, test func(*fragileService)) {
+	forEachLike(t, fragile{}, styles, test)
+}
+
+// forEachLike runs a test for each style, with the settings of template.
+func forEachLike(t *testing.T, template fragile, styles []string, test func(*fragileService)) {
 	for _, style := range styles {
 		t.Run(style, func(t *testing.T) {
 			simtest.Run(t, 1, func(w *simtest.World) {
 				w.SetSwarm(simtest.Swarm{LatencyBase: 200 * time.Microsecond})
-				s := &fragileService{World: w, fragile: fragile{style: style}}
+				s := &fragileService{World: w, fragile: template}
+				s.style = style
 				s.node = troupetest.Simulate(w, func(n *troupe.Node) (err error) {
 					if err := n.Register(troupe.Named[Chore]("test.Chore.v1"), troupe.Named[ChoreDone]("test.ChoreDone.v1")); err != nil {
 						return err
@@ -265,6 +277,44 @@ func TestABriefOutageDoesNotEndLoadShedding(t *testing.T) {
 				w.Run(20 * time.Millisecond)
 			}
 			require.Greater(w.T(), left, 3500*time.Millisecond, "%d hosts", len(hosts))
+		})
+	}
+}
+
+func TestDeclarationsKeepTheBackoffForAsksShort(t *testing.T) {
+	low, flat := actor.Backoff{Max: 10 * time.Millisecond}, actor.Supervise{MinBackoffForAsks: true}
+	combined, err := actor.Options(flat, actor.StashMax(10))
+	require.NoError(t, err)
+	for name, c := range map[string]struct {
+		fragile
+		styles       []string
+		tellsBackOff bool
+	}{
+		"MinBackoffForAsks":            {fragile{options: []actor.SpawnOption{flat}}, withDefaultBackoff, true},
+		"MinBackoffForAsks in Options": {fragile{options: []actor.SpawnOption{combined}}, withDefaultBackoff, true},
+		"MinBackoffForAsks and a Min":  {fragile{options: []actor.SpawnOption{flat}, backoff: actor.Backoff{Min: low.Max}}, withDefaultBackoff[:3], true},
+		"a low Max in the config":      {fragile{backoff: low}, withDefaultBackoff[:3], false},
+		"a low Max in Supervise":       {fragile{options: []actor.SpawnOption{actor.Supervise{Backoff: low}}}, withDefaultBackoff[2:], false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachLike(t, c.fragile, c.styles, func(s *fragileService) {
+				for range 50 {
+					s.ask(Chore{Fails: true}, time.Minute)
+				}
+				s.Run(200 * time.Millisecond)
+				require.Less(s.T(), s.panics, 25, "each restart still waits")
+				s.ask(Chore{}, time.Minute)
+				s.Run(time.Second)
+				require.Equal(s.T(), []int{50, 1}, []int{s.panics, s.answered})
+
+				s.panics = 0
+				for range 12 {
+					s.node.Go(func() { s.ref.Tell(Chore{Fails: true}) })
+				}
+				s.Run(time.Second)
+				require.Equal(s.T(), c.tellsBackOff, s.panics < 12, "%d tells have panicked", s.panics)
+				s.Run(2 * time.Minute)
+			})
 		})
 	}
 }

@@ -105,7 +105,8 @@ func (sh *shard) backoff(now time.Time, r *record, p restart.Panic) time.Duratio
 	if time.Duration(now.UnixNano()-r.since) > b.Max {
 		rare.failures = restart.Streak{}
 	}
-	backoff, attempt := rare.failures.Add(p, restart.Backoff(b), !sh.settings.BackoffChosen)
+	policy := restart.Policy{Backoff: restart.Backoff(b), IsDefault: !sh.settings.BackoffChosen, MinForAsks: sh.settings.MinBackoffForAsks}
+	backoff, attempt := rare.failures.Add(p, policy)
 	return actor.Backoff(backoff).Delay(attempt, nil)
 }
 

@@ -23,21 +23,23 @@ type Settings struct {
 	ShardOf   func(id string) int // nil: a hash of the id
 	BufferMax int
 
-	Options          []actor.SpawnOption
-	Backoff          actor.Backoff
-	BackoffChosen    bool // by the program
-	WorkMax          time.Duration
-	PassivateAfter   time.Duration // not positive: never
-	EntitiesMax      int
-	Passivation      passivation.Strategy // nil: any number of entities may run
-	HandOffTimeout   time.Duration
-	LingerTimeout    time.Duration // 0: no limit
-	WholeShards      bool          // also with LeasePerShard
-	SplitShards      bool
-	Daemon           bool // the entities are the workers of a daemon
-	MeasuresBusyTime bool
-	RetryEvery       time.Duration
-	Store            Store // nil: entities aren't remembered
+	Options       []actor.SpawnOption
+	Backoff       actor.Backoff
+	BackoffChosen bool // by the program
+	// MinBackoffForAsks is taken from the actor.Supervise among the program's options.
+	MinBackoffForAsks bool
+	WorkMax           time.Duration
+	PassivateAfter    time.Duration // not positive: never
+	EntitiesMax       int
+	Passivation       passivation.Strategy // nil: any number of entities may run
+	HandOffTimeout    time.Duration
+	LingerTimeout     time.Duration // 0: no limit
+	WholeShards       bool          // also with LeasePerShard
+	SplitShards       bool
+	Daemon            bool // the entities are the workers of a daemon
+	MeasuresBusyTime  bool
+	RetryEvery        time.Duration
+	Store             Store // nil: entities aren't remembered
 	// ShardCounts has, as the entities of its shard 0, the numbers of shards for which Store may have entities.
 	// It is nil if Store is that of a daemon, which needs no time limits either.
 	ShardCounts Store

@@ -20,6 +20,8 @@ type Settings struct {
 	PauseMax      time.Duration // how long a hand-over waits for proxies to pause
 	Backoff       actor.Backoff // before the next instance after a failure
 	BackoffChosen bool          // by the program
+	// MinBackoffForAsks is taken from the actor.Supervise among the program's options.
+	MinBackoffForAsks bool
 	// PauseLimit is how long a hand-over waits at most for proxies whose messages still arrive, if that is
 	// longer than pauseExtensions times PauseMax.
 	PauseLimit time.Duration
@@ -233,7 +235,8 @@ func (c *Core) StoppedBy(now time.Time, p restart.Panic) (delay time.Duration) {
 		if now.Sub(c.startedAt) > c.Backoff.Max {
 			c.failures = restart.Streak{}
 		}
-		backoff, attempt := c.failures.Add(p, restart.Backoff(c.Backoff), !c.BackoffChosen)
+		policy := restart.Policy{Backoff: restart.Backoff(c.Backoff), IsDefault: !c.BackoffChosen, MinForAsks: c.MinBackoffForAsks}
+		backoff, attempt := c.failures.Add(p, policy)
 		delay = actor.Backoff(backoff).Delay(attempt, nil)
 		c.restartAt = now.Add(delay)
 	}
