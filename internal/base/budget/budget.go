@@ -28,6 +28,7 @@ type Budget struct {
 	selfLimited map[Task]bool
 
 	begun     bool
+	began     time.Time
 	total     time.Duration // 0: not stated
 	end       time.Time     // of total
 	reserves  time.Duration // of all stages
@@ -74,12 +75,12 @@ func (b *Budget) IsSelfLimited(t Task) bool {
 func (b *Budget) Begin(now time.Time, total, reserves time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.begun, b.reserves = true, reserves
+	b.begun, b.began, b.reserves = true, now, reserves
 	b.total, b.end = total, now.Add(total)
 }
 
 // AddDeadline adds the deadline of a caller that waits for the stop, until the caller withdraws the deadline. A deadline
-// only prolongs waits: it bounds a call, and the process may go on running afterwards.
+// shortens no timeout: it bounds a call, and the process may go on running afterwards.
 func (b *Budget) AddDeadline(deadline time.Time) (withdraw func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -143,6 +144,19 @@ func (b *Budget) untilDeadline(now time.Time) (longest time.Duration) {
 		longest = max(longest, d.Sub(now))
 	}
 	return longest
+}
+
+// Span returns when the stop began, and how long it may take from then: the total or the time until
+// the latest deadline, whichever is shorter. limit is 0 if neither is stated. Tasks use it to decide
+// how much optional work they do.
+func (b *Budget) Span(now time.Time) (began time.Time, limit time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	left := b.untilDeadline(now)
+	if left == 0 || b.total > 0 && b.end.Sub(now) < left {
+		return b.began, b.total
+	}
+	return b.began, now.Sub(b.began) + left
 }
 
 // End returns when only a reserve remains of the total that was given to [Budget.Begin]. stated is false without a total.

@@ -5,5 +5,5 @@
 //
 //   - No stage uses the time that is reserved for later stages.
 //   - Without a stated time, no timeout is shortened.
-//   - A caller's deadline shortens no timeout and ends no wait.
+//   - A caller's deadline shortens no timeout and ends no wait for messages in transit.
 package budget
