@@ -49,4 +49,4 @@ package router
 
 // Reading order: logic, weighted, hash, router, pool, group, ref, buffer, backpressure, actor, publish,
 // outlet, drain, callback, message, session, balancing, queue, resizer, adaptiveresizer, random, service.
-// For troupe.Workers: reporter (a pool's side), hosts (a group's side), shedder, dispatcher, linger, handover.
+// For troupe.Workers: reporter (a pool's side), hosts (a group's side), shedder, dispatcher, handover.

@@ -16,6 +16,9 @@ func (a *routerActor) publish(ctx *actor.Context) {
 	if a.ref.hosts != nil {
 		a.preferFit(ctx, t)
 	}
+	if a.ref.reporter != nil {
+		t.members = slices.Clone(a.members)
+	}
 	t.inOrder = t.dispatch == queued && dispatchOf(a.cfg.logic) != queued
 	if a.cfg.resizer != nil {
 		t.resizeEvery, _ = a.cfg.resizer.due()

@@ -53,6 +53,7 @@ type routingRef struct {
 	unanswered     atomic.Int64 // sessions whose askers still wait
 	drainRequested atomic.Bool
 	stopped        atomic.Bool
+	dropsLogged    atomic.Bool // see logStopDrops
 	routeFailed    atomic.Bool // the current failure of the router actor concerns one message only
 	starter        byRouter
 
@@ -78,6 +79,7 @@ func (r *routingRef) refuse(e ref.Envelope, reason actor.DropReason) error {
 // table is the data for routing. It is immutable.
 type table struct {
 	routees    []actor.PID
+	members    []routee    // set only in a pool of troupe.Workers
 	candidates []actor.PID // the ones to pick from
 	picker     Picker      // nil without routees, and for logics that pick none
 	dispatch   dispatch
@@ -298,6 +300,9 @@ func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
 
 // noRoutee drops a message that no routee can take.
 func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
+	if len(t.routees) == 0 {
+		r.logStopDrops("no node with workers is left")
+	}
 	if cause := r.vacancy(); cause != nil && len(t.routees) == 0 {
 		asker.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})
 		return ErrNoRoutee // callers of TryTell may compare it with ==

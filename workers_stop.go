@@ -1,0 +1,228 @@
+package troupe
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/local/workpool"
+	"github.com/troupe-go/troupe/router"
+)
+
+const (
+	// workersCheckEvery is how often a stopping node inspects its pool, or asks a router again.
+	workersCheckEvery = 100 * time.Millisecond
+	// handOverTime is the time that a stopping node reserves for sending its queue to other nodes.
+	handOverTime = 500 * time.Millisecond
+)
+
+// workersStop holds the two stop tasks of a node's pool; see "When a node stops" at [Workers]. Its
+// methods express points in time as durations since the beginning of the stop.
+type workersStop struct {
+	cluster *cluster.Cluster
+	sys     *actor.System
+	name    string
+	pool    workpool.Pool
+}
+
+func (s *workersStop) addTasks(pool actor.PID) error {
+	_, err := transit.AddStopTask(s.sys, actor.PhaseServiceRequestsDone, "work off the jobs of workers "+s.name, s.workOff)
+	if err != nil {
+		return err
+	}
+	finish := func(context.Context) error { return s.finish(pool) }
+	_, err = transit.AddStopTask(s.sys, actor.PhaseClusterExiting, "finish the work of workers "+s.name, finish)
+	return err
+}
+
+// workOff diverts new jobs to other nodes, and delays the stop of this node's services and entities
+// while the workers finish the jobs that they have.
+func (s *workersStop) workOff(context.Context) error {
+	if s.workOffEnd() <= 0 || s.isOutOfCluster() {
+		return nil
+	}
+	confirmed := s.pool.AnnounceStop()
+	if s.cluster.Status() < membership.Leaving { // routers have already dropped a leaving node
+		// Even if earlier phases have used up the time, the routers need a moment to react.
+		wait := min(workpool.StopWindow, max(s.workOffEnd()-s.elapsed(), workersCheckEvery))
+		await.Within(context.Background(), s.sys, confirmed, wait)
+	}
+	var busy map[actor.PID]int
+	lastWaiting := s.elapsed()
+	for !s.isOutOfCluster() {
+		// The end can change, because Stop may be called with a deadline during the stop.
+		backlog, end := s.pool.Backlog(), s.workOffEnd()
+		// If this step ends before the hand-over is due, finish hands the queue over.
+		if backlog.Failing || end >= s.timeout() && s.elapsed() >= min(s.timeout(), latestStart(backlog, end)) {
+			s.handOver(false)
+		}
+		var waiting int
+		busy, waiting = stillBusy(busy, backlog)
+		if waiting > 0 {
+			lastWaiting = s.elapsed()
+		}
+		// A running job may last until a service is closed, so it can't have all the time.
+		end = min(end, lastWaiting+s.sys.PhaseTimeout(actor.PhaseServiceRequestsDone))
+		if waiting+len(busy) == 0 || backlog.Failing || s.elapsed() >= end {
+			break
+		}
+		s.pause(end)
+	}
+	return nil
+}
+
+// stillBusy returns the workers that have been busy at every check since the shared queue became
+// empty, and the number of jobs that wait for them. before is the previous result, or nil. A worker
+// that was idle once has finished its backlog. Waiting until all are idle at the same moment could
+// take forever, because jobs with keys keep arriving.
+func stillBusy(before map[actor.PID]int, b workpool.Backlog) (busy map[actor.PID]int, waiting int) {
+	if b.Queued > 0 {
+		return nil, b.Queued
+	}
+	busy = map[actor.PID]int{}
+	for worker, jobs := range b.Busy { //det:ok the results are a set and a sum
+		if _, was := before[worker]; was || before == nil {
+			busy[worker] = jobs
+			waiting += jobs
+		}
+	}
+	return busy, waiting
+}
+
+// workOffEnd returns when workOff has to end. Together with finish, it uses half of a stated limit
+// and leaves the other half to the rest of the program. Without a limit, both tasks together fit
+// into the 30 s that Kubernetes allows by default.
+func (s *workersStop) workOffEnd() time.Duration {
+	if limit := s.limit(); limit > 0 {
+		return limit/2 - s.timeout()
+	}
+	return s.timeout()
+}
+
+// latestStart returns the last moment at which a worker should start a job that must be done by end.
+func latestStart(b workpool.Backlog, end time.Duration) time.Duration {
+	return end - handOverTime - b.Service
+}
+
+// finish stops the pool once it has handled or handed over the last jobs that routers have sent.
+func (s *workersStop) finish(pool actor.PID) error {
+	s.awaitRouters()
+	began := s.elapsed()
+	s.emptyQueue()
+	// A slow hand-over may have used up the time, and even an idle pool needs a moment to stop.
+	rest := max(began+s.timeout()-s.elapsed(), workersCheckEvery)
+	return transit.Within(s.sys, s.transferName(), rest, func(ctx context.Context) error {
+		pool.Tell(actor.PoisonPill{})
+		if err := transit.AwaitTermination(ctx, s.sys, pool); err != nil {
+			return fmt.Errorf("the workers haven't finished their messages: %w; %s, and keep the timeout of phase %s above the longest job",
+				err, workpool.StopAdvice, actor.PhaseClusterExiting)
+		}
+		return nil
+	})
+}
+
+// emptyQueue waits until the workers or other nodes have taken the jobs in the shared queue, or the
+// time for starting jobs is over. It doesn't hand jobs over early in the stop, because the other
+// nodes may be about to stop too, and the last of them would be left with all the jobs.
+func (s *workersStop) emptyQueue() {
+	end := s.elapsed() + access.System(s.sys).Budget.Allow(s.sys.Clock().Now(), s.timeout())
+	if limit := s.limit(); limit > 0 {
+		end = min(end, limit)
+	}
+	for !s.isOutOfCluster() {
+		backlog := s.pool.Backlog()
+		lastChance := backlog.Failing || s.elapsed() >= latestStart(backlog, end)
+		if lastChance || s.elapsed() >= s.timeout() {
+			s.handOver(lastChance)
+		}
+		if lastChance || backlog.Queued == 0 {
+			return
+		}
+		s.pause(end)
+	}
+}
+
+func (s *workersStop) handOver(lastChance bool) {
+	done, sent := s.pool.HandOver(s.routerPath(), lastChance)
+	transit.Await(context.Background(), s.sys, transit.Transfer{What: s.transferName(), Done: done, Progress: sent, Finite: true})
+}
+
+// awaitRouters waits until the routers of all reachable members have sent their last jobs here.
+func (s *workersStop) awaitRouters() {
+	sys, view := s.sys, s.cluster.State()
+	var routers []actor.PID
+	for _, m := range view.Members() {
+		if view.SelfMember().Status == membership.Exiting && m.Status != membership.Down && isReachable(view, m) {
+			routers = append(routers, sys.RefOf(actor.Location{System: sys.Name(), Addr: m.Addr, UID: m.UID, Path: s.routerPath()}))
+		}
+	}
+	var done atomic.Int64 // the number of routers that are no longer waited for
+	arrivals := func() uint64 {
+		if i := int(done.Load()); i < len(routers) {
+			return actor.Arrivals(routers[i])
+		}
+		return 0
+	}
+	transit.AwaitCall(sys, transit.Transfer{What: s.transferName(), Progress: arrivals}, func(ctx context.Context) {
+		// Only the pauses are limited, because an answer that arrives behind many jobs takes long.
+		pauses := transit.Patience(sys, actor.PhaseClusterExiting) / workersCheckEvery
+		for _, at := range routers {
+			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
+				_ = await.Sleep(ctx, sys, workersCheckEvery) // if ctx has ended, the next ask fails too
+			}
+			done.Add(1)
+		}
+	})
+}
+
+func isReachable(view membership.View, m membership.Member) bool {
+	return !slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
+}
+
+// sendsHere reports whether a router says that it has a routee on this node.
+func sendsHere(ctx context.Context, at actor.PID) bool {
+	if _, err := actor.AskAs[actor.ActorIdentity](ctx, at, any(actor.Identify{})); err != nil {
+		return false // a member without the router wouldn't know the next message
+	}
+	routees, err := actor.Ask(ctx, at, router.GetRoutees{})
+	return err == nil && slices.ContainsFunc(routees.Refs, actor.PID.IsLocal)
+}
+
+// isOutOfCluster reports whether the node is downed or isn't a member. Such a node must stop its
+// entities without delay, because other nodes are about to start them.
+func (s *workersStop) isOutOfCluster() bool {
+	status := s.cluster.Status()
+	return status == membership.Down || status == membership.Removed
+}
+
+// pause sleeps until the next check, but not beyond end.
+func (s *workersStop) pause(end time.Duration) {
+	_ = await.Sleep(context.Background(), s.sys, min(workersCheckEvery, end-s.elapsed())) // the context never ends
+}
+
+func (s *workersStop) elapsed() time.Duration {
+	now := s.sys.Clock().Now()
+	began, _ := access.System(s.sys).Budget.Span(now)
+	return now.Sub(began)
+}
+
+// limit returns the time that the whole stop may take, or 0 if none is stated.
+func (s *workersStop) limit() time.Duration {
+	_, limit := access.System(s.sys).Budget.Span(s.sys.Clock().Now())
+	return limit
+}
+
+// timeout returns the time from which the others are derived, 10 s by default.
+func (s *workersStop) timeout() time.Duration { return s.sys.PhaseTimeout(actor.PhaseClusterExiting) }
+
+func (s *workersStop) routerPath() string { return "/user/" + routerName(s.name) }
+
+func (s *workersStop) transferName() string { return "the messages of workers " + s.name }
