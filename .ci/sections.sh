@@ -166,13 +166,15 @@ section_install() {
 	batch .ci/install
 }
 
-# A cluster rolls from the newest release to this tree and back, under load: the main job, then a service with every component.
+# A cluster rolls from the newest release to this tree and back, under load: the main job, a service with every component,
+# and Workers with a backlog.
 # RELEASE names the commit of an earlier release to start from.
 section_upgrade() {
 	local from=(-baseline -baseline.commit "${RELEASE:-}")
 	need_postgres
 	go test -vet=off -timeout 20m ./e2e/artifactstate -run '^TestUpdateFromTheBaselineAndBack$' -v "${from[@]}" | grep -Ev ' (DBG|INF) |level=(DEBUG|INFO)'
 	go test -vet=off -timeout 20m ./e2e/upgrade -v "${from[@]}" | grep -Ev ' (DBG|INF) '
+	go test -vet=off -timeout 20m -parallel 4 ./e2e/upgrade/workers -v "${from[@]}" | grep -Ev ' (DBG|INF) '
 }
 
 # The procedures of docs/operate/databases.md and faults of the server, against real servers; and the slower
