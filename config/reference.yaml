@@ -14,7 +14,8 @@ system:
   # stopBudget is the time that the process has for a stop, such as its grace period. Phases and
   # transfers of messages end early enough for the node to leave its cluster and close its stores
   # within that time, and System.Stop reports the work that was cut off. Default 0: each phase has
-  # its full timeout, and a transfer extends its phase by about two minutes at most.
+  # its full timeout, and a transfer extends its phase by about two minutes at most. The workers of
+  # troupe.Workers may spend half of the budget on a backlog, or about 20 s without a budget.
   stopBudget: 0s
   # shutdown changes phases of the coordinated shutdown or adds new ones.
   shutdown:
