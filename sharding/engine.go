@@ -3,6 +3,7 @@ package sharding
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/local/access"
@@ -32,10 +33,11 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,
 		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
 		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
-		WorkMax: c.WorkMax, Daemon: daemon, BackoffChosen: cfg.Backoff != actor.Backoff{},
+		WorkMax: c.WorkMax, Daemon: daemon,
 		Self: n.self, Connection: cl.Remote().Config(), Commands: failover.CommandsOf(n.sys, c.Name),
 		MinBackoffForAsks: access.System(n.sys).Supervision.SuperviseIn(cfg.Options).(actor.Supervise).MinBackoffForAsks,
 	}
+	s.BackoffChosen = restart.Backoff(cfg.Backoff).IsChosen(s.MinBackoffForAsks)
 	if byLoad, measures := n.placement().(LeastLoad); measures {
 		s.MeasuresBusyTime = !byLoad.Memory
 	}

@@ -269,7 +269,7 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
 		core: core.New(core.Settings{
 			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin,
-			Backoff: actor.Backoff(backoff), BackoffChosen: c.Backoff != actor.Backoff{}, MinBackoffForAsks: minBackoffForAsks,
+			Backoff: actor.Backoff(backoff), BackoffChosen: restart.Backoff(c.Backoff).IsChosen(minBackoffForAsks), MinBackoffForAsks: minBackoffForAsks,
 		}),
 		connection: cl.Remote().Config(),
 		options:    options,

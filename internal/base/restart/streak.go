@@ -64,6 +64,10 @@ func (b Backoff) WithDefaults(defaults Backoff) Backoff {
 	return b
 }
 
+// IsChosen reports whether a program's settings replace the short default delays for panics in asks.
+// With minForAsks only a Min does, because no such panic reaches Max.
+func (b Backoff) IsChosen(minForAsks bool) bool { return b.Min != 0 || b.Max != 0 && !minForAsks }
+
 // Policy holds the settings that determine the delay of a restart.
 type Policy struct {
 	Backoff Backoff
@@ -87,7 +91,7 @@ type Streak struct {
 func (s *Streak) Add(p Panic, policy Policy) (b Backoff, attempt int) {
 	if !policy.Counts(p) {
 		if policy.IsDefault {
-			return Backoff{Min: askDelayMin, Max: askDelayMin}, 0
+			return Backoff{Min: min(askDelayMin, policy.Backoff.Min), Max: askDelayMin}, 0
 		}
 		return policy.Backoff, 0
 	}

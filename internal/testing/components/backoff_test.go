@@ -293,6 +293,7 @@ func TestDeclarationsKeepTheBackoffForAsksShort(t *testing.T) {
 		"MinBackoffForAsks":            {fragile{options: []actor.SpawnOption{flat}}, withDefaultBackoff, true},
 		"MinBackoffForAsks in Options": {fragile{options: []actor.SpawnOption{combined}}, withDefaultBackoff, true},
 		"MinBackoffForAsks and a Min":  {fragile{options: []actor.SpawnOption{flat}, backoff: actor.Backoff{Min: low.Max}}, withDefaultBackoff[:3], true},
+		"MinBackoffForAsks and a Max":  {fragile{options: []actor.SpawnOption{flat}, backoff: actor.Backoff{Max: 2 * time.Second}}, withDefaultBackoff[:3], true},
 		"a low Max in the config":      {fragile{backoff: low}, withDefaultBackoff[:3], false},
 		"a low Max in Supervise":       {fragile{options: []actor.SpawnOption{actor.Supervise{Backoff: low}}}, withDefaultBackoff[2:], false},
 	} {
