@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,13 +32,39 @@ type workersStop struct {
 	sys     *actor.System
 	name    string
 	pool    workpool.Pool
+
+	siblings  *nodePools
+	workedOff atomic.Bool // workOff has found nothing more to wait for in this pool
+}
+
+// nodePools lists the pools of one node. The jobs of one pool may create jobs for another, so an
+// idle pool keeps watching its queue until all pools have finished.
+type nodePools struct {
+	mu  sync.Mutex
+	all []*workersStop
+}
+
+func (p *nodePools) add(s *workersStop) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all = append(p.all, s)
+}
+
+func (p *nodePools) haveWork(except *workersStop) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.all, func(s *workersStop) bool { return s != except && !s.workedOff.Load() })
 }
 
 func (s *workersStop) addTasks(pool actor.PID) error {
-	_, err := transit.AddStopTask(s.sys, actor.PhaseServiceRequestsDone, "work off the jobs of workers "+s.name, s.workOff)
-	if err != nil {
+	var err error
+	if s.siblings, err = actor.Extension(s.sys, func(*actor.System) (*nodePools, error) { return &nodePools{}, nil }); err != nil {
 		return err
 	}
+	if _, err = transit.AddStopTask(s.sys, actor.PhaseServiceRequestsDone, "work off the jobs of workers "+s.name, s.workOff); err != nil {
+		return err
+	}
+	s.siblings.add(s)
 	finish := func(context.Context) error { return s.finish(pool) }
 	_, err = transit.AddStopTask(s.sys, actor.PhaseClusterExiting, "finish the work of workers "+s.name, finish)
 	return err
@@ -46,6 +73,7 @@ func (s *workersStop) addTasks(pool actor.PID) error {
 // workOff diverts new jobs to other nodes, and delays the stop of this node's services and entities
 // while the workers finish the jobs that they have.
 func (s *workersStop) workOff(context.Context) error {
+	defer s.workedOff.Store(true)
 	if s.workOffEnd() <= 0 || s.isOutOfCluster() {
 		return nil
 	}
@@ -55,46 +83,33 @@ func (s *workersStop) workOff(context.Context) error {
 		wait := min(workpool.StopWindow, max(s.workOffEnd()-s.elapsed(), workersCheckEvery))
 		await.Within(context.Background(), s.sys, confirmed, wait)
 	}
-	var busy map[actor.PID]int
+	var progress workpool.WorkOff
 	lastWaiting := s.elapsed()
 	for !s.isOutOfCluster() {
+		// Read this before the backlog: the last job of another pool may pass jobs to this one.
+		othersWork := s.siblings.haveWork(s)
 		// The end can change, because Stop may be called with a deadline during the stop.
 		backlog, end := s.pool.Backlog(), s.workOffEnd()
 		// If this step ends before the hand-over is due, finish hands the queue over.
 		if backlog.Failing || end >= s.timeout() && s.elapsed() >= min(s.timeout(), latestStart(backlog, end)) {
 			s.handOver(false)
 		}
-		var waiting int
-		busy, waiting = stillBusy(busy, backlog)
-		if waiting > 0 {
+		waiting, busy := progress.Observe(backlog, s.pool.OthersStay(s.routerPath()))
+		if waiting || !busy {
 			lastWaiting = s.elapsed()
 		}
 		// A running job may last until a service is closed, so it can't have all the time.
-		end = min(end, lastWaiting+s.sys.PhaseTimeout(actor.PhaseServiceRequestsDone))
-		if waiting+len(busy) == 0 || backlog.Failing || s.elapsed() >= end {
+		busy = busy && s.elapsed() < lastWaiting+s.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)
+		s.workedOff.Store(!busy)
+		if !busy && !othersWork || backlog.Failing || s.elapsed() >= end {
 			break
+		}
+		if len(backlog.Busy) == 0 {
+			progress = workpool.WorkOff{} // whatever another pool sends next is a new backlog
 		}
 		s.pause(end)
 	}
 	return nil
-}
-
-// stillBusy returns the workers that have been busy at every check since the shared queue became
-// empty, and the number of jobs that wait for them. before is the previous result, or nil. A worker
-// that was idle once has finished its backlog. Waiting until all are idle at the same moment could
-// take forever, because jobs with keys keep arriving.
-func stillBusy(before map[actor.PID]int, b workpool.Backlog) (busy map[actor.PID]int, waiting int) {
-	if b.Queued > 0 {
-		return nil, b.Queued
-	}
-	busy = map[actor.PID]int{}
-	for worker, jobs := range b.Busy { //det:ok the results are a set and a sum
-		if _, was := before[worker]; was || before == nil {
-			busy[worker] = jobs
-			waiting += jobs
-		}
-	}
-	return busy, waiting
 }
 
 // workOffEnd returns when workOff has to end. Together with finish, it uses half of a stated limit

@@ -21,6 +21,9 @@ type Pool interface {
 	AnnounceStop() (confirmed *actor.Latch)
 	// Backlog returns the work that the pool hasn't finished.
 	Backlog() Backlog
+	// OthersStay reports whether the router with the given path on this node has working pools on
+	// other nodes that aren't stopping.
+	OthersStay(routerPath string) bool
 	// HandOver makes the router with the given path on this node send the jobs in the shared queue
 	// to other nodes. The jobs stay if [Hosts.CanTakeOver] is false, and so does every job that is
 	// addressed to a particular worker. done opens in either case, and sent counts the jobs.
@@ -31,11 +34,54 @@ type Pool interface {
 type Backlog struct {
 	// Queued is the length of the shared queue, or 0 for a pool without one.
 	Queued int
-	// Busy has an entry for each worker that isn't idle. The value is the number of jobs that wait
-	// for that worker in particular, in its mailbox or its stash.
-	Busy map[actor.PID]int
-	// Service is the time for which recent jobs have occupied a worker, or 0 if that is unknown.
+	// Busy has an entry for each worker that isn't idle.
+	Busy map[actor.PID]WorkerBacklog
+	// Service is the time for which recent or running jobs have occupied a worker, or 0 if that is unknown.
 	Service time.Duration
 	// Failing reports that no worker can start.
 	Failing bool
+}
+
+// WorkerBacklog is a snapshot of one busy worker.
+type WorkerBacklog struct {
+	// Waiting is the number of jobs that wait for this worker in particular, in its mailbox or its stash.
+	Waiting int
+	// Processed counts the messages that the worker has handled. It lags during a long turn.
+	Processed uint64
+}
+
+// WorkOff follows the backlog of a stopping pool from one snapshot to the next. The zero value has
+// seen no snapshot.
+//
+// Waiting until all workers are idle at the same moment could take for ever, because jobs with keys
+// keep arriving until the node leaves. So a worker has finished once it was idle in any snapshot.
+type WorkOff struct {
+	// smallest holds the workers that have been busy in every snapshot since the shared queue became
+	// empty, each with its smallest backlog. It is nil before the first such snapshot.
+	smallest map[actor.PID]WorkerBacklog
+}
+
+// Observe returns whether jobs are waiting that are worth delaying the stop for, and whether any
+// worker still has to finish. othersStay specifies whether other nodes will take over the keys.
+func (w *WorkOff) Observe(b Backlog, othersStay bool) (waiting, busy bool) {
+	if b.Queued > 0 {
+		w.smallest = nil
+		return true, true
+	}
+	next := map[actor.PID]WorkerBacklog{}
+	for worker, now := range b.Busy { //det:ok the results are a set and a disjunction
+		smallest, known := w.smallest[worker]
+		if !known && w.smallest != nil {
+			continue
+		}
+		if !known || now.Waiting < smallest.Waiting {
+			smallest = now
+		}
+		next[worker] = smallest
+		// If a backlog grows, or has been replaced by as many new jobs, only moving the keys helps.
+		grows, replaced := now.Waiting > smallest.Waiting+1, now.Processed > smallest.Processed+uint64(smallest.Waiting)
+		waiting = waiting || now.Waiting > 0 && !(othersStay && (grows || replaced))
+	}
+	w.smallest = next
+	return waiting, len(next) > 0
 }

@@ -248,8 +248,10 @@ func TestKeysKeepTheirOrderWhileTheirHostWorksOffItsQueue(t *testing.T) {
 				}
 				for n := range 60 {
 					s.tellKeyed(front, "ada", Chore{N: n, Takes: 500 * time.Millisecond})
-					w.Run(200 * time.Millisecond)
-					if n == 5 {
+					if n >= 40 { // the backlog shrinks, but jobs still arrive after the hand-over at 10 s
+						w.Run(700 * time.Millisecond)
+					}
+					if n == 40 {
 						s.stopWithin(hosts[owner], time.Hour)
 					}
 				}
@@ -335,6 +337,81 @@ func TestTheTimeLimitOfAStopDecidesHowLongWorkersRun(t *testing.T) {
 				require.NoError(t, sys.Stop(ctx))
 				require.Equal(t, c.services*time.Second, <-services)
 				require.InDelta(t, float64(c.services+10), time.Since(began).Seconds(), 1.5)
+			})
+		})
+	}
+}
+
+func TestAStreamOfKeysDoesNotHoldAHostForItsWholeBudget(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a", "b")
+		var stop *stopRecord
+		for n := range 200 {
+			s.tellKeyed(front, "hot", Chore{Takes: 120 * time.Millisecond})
+			w.Run(100 * time.Millisecond)
+			if n == 20 {
+				owner := hosts[slices.IndexFunc(hosts, func(h *simtest.Node) bool { return s.recordStop(h).finished() > 0 })]
+				stop = s.recordStop(owner)
+				s.stopWithin(owner, time.Hour)
+			}
+		}
+		s.awaitFinished(200, time.Minute)
+		require.Positive(w.T(), stop.servicesAfter)
+		require.Less(w.T(), stop.servicesAfter, 8*time.Second)
+	})
+}
+
+func TestAHostWhoseFirstJobIsLongHandsItsQueueOverInTime(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a")
+		s.tell(front, 1, 3, 8*time.Second)
+		s.service.Add("b", "host")
+		w.Run(3 * time.Second)
+		stop := s.recordStop(hosts[0])
+		s.stopWithin(hosts[0], 9*time.Second)
+		s.awaitFinished(3, time.Minute)
+		require.Equal(w.T(), 1, stop.finished(), "the host has begun a job that outlasts its deadline")
+	})
+}
+
+// stage is a worker that spends a second on each job, and then calls a function.
+type stage func()
+
+func (then stage) Receive(*actor.Context, int) {
+	time.Sleep(time.Second)
+	then()
+}
+
+func TestAStoppingNodeWorksOffTheJobsThatOnePoolGivesAnother(t *testing.T) {
+	for name, logic := range map[string]router.Logic{"shared queue": nil, "mailboxes": router.RoundRobin{}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var finished atomic.Int64
+				var first, second actor.Ref[int]
+				var cfg troupetest.Config
+				cfg.Settings.System.StopBudget = 10 * time.Minute
+				n := troupetest.Start(t, func(n *troupe.Node) (err error) {
+					start := func(name string, then stage) (actor.Ref[int], error) {
+						return troupe.Workers(n, name, "", func() actor.Receiver[int] { return then }, troupe.WorkersConfig{PerNode: 1, Logic: logic})
+					}
+					if second, err = start("second", func() { finished.Add(1) }); err != nil {
+						return err
+					}
+					first, err = start("first", func() {
+						for i := range 20 {
+							second.Tell(i)
+						}
+					})
+					return err
+				}, cfg)
+				time.Sleep(time.Second)
+				for i := range 3 {
+					first.Tell(i)
+				}
+				require.NoError(t, n.Stop(context.Background()))
+				require.EqualValues(t, 60, finished.Load())
 			})
 		})
 	}
