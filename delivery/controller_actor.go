@@ -61,6 +61,9 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 		c.update(ctx, func() {
 			c.core.SetRegisteredType(c.typ.registeredName())
 			c.core.Join(ctx.Sender(), m)
+			if guard := crashloop.Of(c.sys); guard.Active() {
+				guard.Answered(invitationKey(c.core.Settings().ID, m.Flow))
+			}
 		})
 	case core.Refused:
 		c.update(ctx, func() {
@@ -227,9 +230,34 @@ func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
 		ctx.Log().Warn().Str("entity", i.Entity).Str("messages", i.Invite.Type).
 			Msg("an entity doesn't take its messages; it needs delivery.Accept or AcceptAs for their type in the Options of its sharding.Config")
 	}
-	if to, err := c.entities(i.Entity); err == nil { // it was checked when the message was sent
+	if to, err := c.entities(i.Entity); err == nil && c.mayInvite(ctx, i) { // the id was checked when the message was sent
 		ctx.Tell(to, i.Invite)
 	}
+}
+
+// mayInvite reports whether an invitation may be sent now. An invitation starts its entity, so
+// repeated invitations to an entity that crashes as it starts would end one host after another.
+func (c controllerActor) mayInvite(ctx *actor.Context, i core.Invitation) bool {
+	guard := crashloop.Of(c.sys)
+	if !guard.Active() || i.Tries < 2 {
+		return true
+	}
+	c.mu.Lock()
+	joined := c.core.Obstacle(i.Entity) == ""
+	c.mu.Unlock()
+	if joined { // the invitation only keeps the entity from being passivated
+		return true
+	}
+	item := crashloop.Item{
+		Source: invitationKey(i.Invite.Producer, i.Invite.Flow),
+		Name:   fmt.Sprintf("producer %s: the start of entity %s", ctx.Self().Path(), i.Entity),
+	}
+	if guard.Check(item) != nil {
+		return false // the core invites again later
+	}
+	// Only this producer repeats the invitation, so it needn't wait until other members know of it.
+	guard.Begin(item, true).Unanswered()
+	return true
 }
 
 func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {

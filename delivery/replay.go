@@ -17,6 +17,11 @@ func producerKey(durableID string, incarnation uint64) string {
 	return fmt.Sprintf("producer %x", incarnation)
 }
 
+// invitationKey identifies the invitations of one entity for package crashloop.
+func invitationKey(producer, flow uint64) string {
+	return fmt.Sprintf("invitation %d of producer %x", flow, producer)
+}
+
 // sharedItem identifies a message under work pulling. Each message is a source of its own, because
 // a range of IDs would also cover the messages of other consumers.
 func sharedItem(producerKey string, id uint64) crashloop.Item {

@@ -216,7 +216,7 @@ func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
 // describeUndecoded returns the records that wait to be decoded, and whether a former owner of the
 // partition may have tried them.
 func (p *partition) describeUndecoded() (_ crashloop.Batch, repeated bool) {
-	const recordsMax = 4096 // after a crash, all of them are decoded one by one
+	const recordsMax = 4096 // a crash blames all of them
 	var offsets []int64
 	for w, seq := p.window, p.window.decoded; seq < w.end && len(offsets) < recordsMax; seq++ {
 		if e := w.at(seq); !e.done {

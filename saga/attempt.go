@@ -50,15 +50,15 @@ func (e *entity) call() Call {
 	return call
 }
 
-// guarded returns a task that is announced to the other members if a crashed host may have run it
+// guarded returns a task that is announced to the other members if it may have run
 // before, so that a step can't crash one host after another. It returns a delay if the task must wait.
 func (e *entity) guarded(t task) (task, *crashloop.Delay) {
 	key := e.call().Key
 	item := crashloop.Item{Source: "saga step " + key, Name: "saga step " + key}
-	run, repeated := t.run, e.doubt && !e.attempted
-	t.run = func(c context.Context, now time.Time) result {
+	run, repeated := t.run, e.doubt && !e.attempted || e.failures > 0
+	t.run = func(c context.Context, now time.Time) (r result) {
 		if attempt := e.guard.Begin(item, repeated); attempt != nil {
-			defer attempt.End()
+			defer func() { attempt.EndWith(r.err) }()
 			if e.sys.Wait(c, attempt.Announced()) != nil {
 				return result{err: context.Cause(c)}
 			}

@@ -22,8 +22,11 @@ func (p *projection) isGuarded() bool {
 	return p.guard.Active() && !p.claimed.atMostOnce && p.cfg.Filter.Tag != outbox.Tag
 }
 
-// isReplaying reports whether a former instance may have begun to handle the next events.
+// isReplaying reports whether the next events may have been attempted before, here or by a former instance.
 func (p *projection) isReplaying(now time.Time) bool {
+	if p.failures.count > 0 || p.failures.singles > 0 {
+		return true
+	}
 	return !p.caughtUp && (p.firstHandled.IsZero() || now.Sub(p.firstHandled) < crashloop.ReplayFor)
 }
 

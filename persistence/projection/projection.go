@@ -225,12 +225,12 @@ func (p *projection) handle(ctx *actor.Context) {
 	r, cfg, from := p.sharingReader(ctx, most), p.cfg, p.status.Progress
 	due := len(p.waiting) > 0 || ctx.Now().Sub(p.savedAt) >= saveEvery
 	guarded, repeated := p.isGuarded(), p.isReplaying(ctx.Now())
-	p.run(ctx, func(c context.Context, t *task) error {
+	p.run(ctx, func(c context.Context, t *task) (failure error) {
 		b, err := r.read(c)
 		if guarded && err == nil && len(b.events) > 0 {
 			var announced *crashloop.Attempt
 			announced, err = r.announce(c, b, repeated)
-			defer announced.End()
+			defer func() { announced.EndWith(failure) }()
 		}
 		if t.call.schema != "" && len(b.events) > 0 {
 			t.call.witnesses = witnessed(t.call.witnesses, b.events)

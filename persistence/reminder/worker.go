@@ -13,7 +13,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/crashloop"
-	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
@@ -274,11 +273,7 @@ func (w *worker) sendGuarded(ctx *actor.Context, entity string, d Delivery, then
 	actor.Go(ctx, func(c context.Context) (struct{}, error) { return struct{}{}, sys.Wait(c, attempt.Announced()) }, func(struct{}, error) {
 		w.send(ctx, entity, d, func(err error) {
 			delete(w.attempts, d.ID)
-			if errors.Is(err, actor.ErrTimeout) && errclass.Of(err) != errclass.NotDone {
-				attempt.EndUnanswered()
-			} else {
-				attempt.End()
-			}
+			attempt.EndWith(err)
 			then(err)
 		})
 	})

@@ -115,7 +115,7 @@ func (r *Kept[T]) survivesLoss() bool {
 	first, again := r.peer.peers.noteLoss(r.ask, r.peer)
 	if again {
 		r.ask.Tell(actor.Failure{Err: fmt.Errorf("%w: the hosts %s and %s failed one after the other before they answered, and the request may have caused both crashes, "+
-			"so it isn't sent again: check the logs of those hosts before you retry", actor.ErrTimeout, first.Node.Addr, r.peer.Node.Addr)})
+			"so it isn't sent again: check the logs of those hosts before you retry", actor.ErrTimeout, first.Node, r.peer.Node)})
 	}
 	return !again
 }

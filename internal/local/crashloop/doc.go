@@ -7,11 +7,12 @@
 // # Design
 //
 // A dead process can't say what it was doing, so it has to say that in advance. That costs a round
-// trip, so a node does it only while it is on alert: while a member is silent, and for two minutes
+// trip, so a node does it only while it is on alert: while a member is silent, and for a minute
 // after a member has crashed. Before the node begins work that it may have taken over, it announces
 // the attempt to the other members of its zone. If the node crashes before it has reported the end
 // of the attempt, those members blame the item, and delay its next attempt. The delay doubles with
-// each further crash.
+// each further crash. An attempt can also crash another member, by asking an actor there; the node
+// then blames its own attempt, because a member has failed while that ask had no answer.
 //
 // # Guarantees
 //
@@ -22,12 +23,12 @@
 //   - While no member has crashed, nothing is sent, and a component pays for one atomic load.
 //
 // All items that were in progress at a crash are blamed, including harmless ones. They get different
-// delays, and a blamed batch is repeated item by item, so the next crash singles out the cause.
+// delays, and a blamed batch is repeated in small parts, so the next crash narrows down the cause.
 // Nothing is stored: if all members stop, the delays are forgotten.
 package crashloop
 
 // Reading order: item.go has the types with which components describe their work to the Guard in
-// guard.go, and gate.go adapts the guard to a stream of items.
+// guard.go and attempt.go, and gate.go adapts the guard to a stream of items.
 // ledger.go holds the state and makes the decisions, without a clock or a lock.
 // members.go receives the news of the cluster, and reporter.go is the actor that exchanges the
 // messages of wire.go.

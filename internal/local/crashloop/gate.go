@@ -6,12 +6,19 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
+// waitBudget is how long a stream waits for announcements in all after a single crash. On a slow
+// network, that keeps an ordinary recovery fast, and a bad item deep in a backlog costs one more host.
+const waitBudget = 100 * time.Millisecond
+
 // Gate guards a stream whose items are handled one at a time. One announcement covers all items
 // that are waiting, so the stream doesn't pay a round trip for each. A gate isn't safe for concurrent use.
 type Gate struct {
 	guard *Guard
 	next  func() (b Batch, repeated bool)
 	wake  func()
+
+	fault  time.Time     // the guard's last fault, as of the previous batch
+	waited time.Duration // for announcements since that fault
 
 	attempt    *Attempt // nil if the admitted items need no announcement
 	admitted   int      // how many more items may pass without asking the guard
@@ -34,6 +41,7 @@ func (g *Gate) admit() bool {
 	// owner. So the blame may have arrived only during the announcement.
 	if g.announcing && g.attempt.Announced().IsOpen() {
 		g.announcing = false
+		g.waited += g.guard.sys.Clock().Now().Sub(g.attempt.at)
 		if g.guard.Check(g.attempt.begun.Item) != nil {
 			g.Reset()
 		}
@@ -42,7 +50,11 @@ func (g *Gate) admit() bool {
 		return !g.announcing
 	}
 	g.Reset()
-	g.admitted, g.attempt, g.delay = g.guard.Admit(g.next())
+	if fault := g.guard.LastFault(); !fault.Equal(g.fault) {
+		g.fault, g.waited = fault, 0
+	}
+	batch, repeated := g.next()
+	g.admitted, g.attempt, g.delay = g.guard.Admit(batch, repeated && (g.waited < waitBudget || g.guard.SeveralCrashes()))
 	switch {
 	case g.delay != nil:
 		clock := g.guard.sys.Clock()
@@ -73,5 +85,5 @@ func (g *Gate) Reset() {
 	if g.timer != nil {
 		g.timer.Stop()
 	}
-	*g = Gate{guard: g.guard, next: g.next, wake: g.wake}
+	g.attempt, g.admitted, g.announcing, g.delay, g.timer = nil, 0, false, nil, nil
 }

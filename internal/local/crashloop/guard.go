@@ -15,6 +15,13 @@ import (
 // items aren't announced, so they run at full speed, and an unrelated crash doesn't delay them.
 const ReplayFor = 10 * time.Second
 
+const (
+	// unansweredFor is how long a request may still crash its receiver after the ask has timed out.
+	unansweredFor = 30 * time.Second
+	// partsMax is into how many parts a blamed batch is split. Each part costs a round trip.
+	partsMax = 64
+)
+
 // Guard decides when the components of one node may attempt an item. It is safe for concurrent use,
 // and callers may hold their own locks. Without a cluster, it lets everything pass.
 type Guard struct {
@@ -67,7 +74,7 @@ func (g *Guard) SeveralCrashes() bool {
 	return len(g.ledger.recentCrashes(g.sys.Clock().Now())) > 1
 }
 
-// LastFault returns when a healthy member last fell silent or crashed.
+// LastFault returns when a member last fell silent or was found to have crashed.
 func (g *Guard) LastFault() time.Time {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -78,18 +85,19 @@ func (g *Guard) LastFault() time.Time {
 func (g *Guard) Check(item Item) *Delay {
 	now := g.sys.Clock().Now()
 	g.mu.Lock()
-	g.shareBlame(g.ledger.takeOver(now, item.Source))
+	g.judgeEarlierAttempts(now, item.Source)
 	b := g.ledger.blameOf(item)
 	if b == nil || !now.Before(b.Until) {
 		g.mu.Unlock()
 		return nil
 	}
-	found := *b
+	// Another node has logged the delay if only the difference between the nodes' timers remains.
+	found, isRemainder := *b, b.Until.Sub(now) < g.ledger.firstDelay/20
 	b.logged = true
 	g.mu.Unlock()
-	if !found.logged {
+	if !found.logged && !isRemainder {
 		g.sys.Log().Error().Str("item", found.Blamed.Name).Int("strikes", found.strikes).Stringer("delay", found.Until.Sub(now).Round(time.Millisecond)).
-			Msg("a host crashed while it was repeating this item, so the next attempt is delayed (see CrashLoopDelay); " +
+			Msg("another host has crashed while this item was in progress, so the next attempt is delayed (see CrashLoopDelay); " +
 				"if the item is named again, it probably causes the crashes: fix its handler, or remove the item")
 	}
 	return &found.Delay
@@ -124,17 +132,30 @@ func (g *Guard) Begin(item Item, repeated bool) *Attempt {
 	return a
 }
 
+// Answered ends the attempt of a source whose answer has arrived after [Attempt.Unanswered].
+func (g *Guard) Answered(source string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if a := g.open[source]; a != nil {
+		g.end(a)
+	}
+}
+
 // Split returns the first n items of a batch that may be attempted together. Blamed items are
-// attempted alone, so that the next crash shows which of them is the cause.
+// attempted alone, or in small parts if they are many, so that the next crash narrows down the cause.
 func (g *Guard) Split(b Batch) (first Item, n int) {
 	g.mu.Lock()
-	g.shareBlame(g.ledger.takeOver(g.sys.Clock().Now(), b.Source))
+	g.judgeEarlierAttempts(g.sys.Clock().Now(), b.Source)
 	blamed := g.ledger.blamed[b.Source]
 	g.mu.Unlock()
 	n = b.Len
 	for i := 0; blamed != nil && i < n; i++ {
 		if at := b.Position(i); blamed.Blamed.overlaps(Item{First: at, Last: at}) {
-			n = max(i, 1)
+			n = i
+			if i == 0 {
+				n = min(b.Len, max(1, (blamed.Blamed.Count+partsMax-1)/partsMax))
+			}
+			break
 		}
 	}
 	return b.prefix(n), n
@@ -148,6 +169,44 @@ func (g *Guard) Admit(b Batch, repeated bool) (n int, _ *Attempt, _ *Delay) {
 		return 0, nil, delay
 	}
 	return n, g.Begin(item, repeated), nil
+}
+
+// judgeUnanswered blames an attempt without an answer if a member has failed since it began. This
+// node doesn't know which member has received the request. The caller holds the lock.
+func (g *Guard) judgeUnanswered(now time.Time, a *Attempt) {
+	switch {
+	case a == nil || a.unansweredAt.IsZero():
+	case now.Sub(a.unansweredAt) >= unansweredFor:
+		g.end(a)
+	case g.ledger.hasLostMemberSince(a.at):
+		g.end(a)
+		g.shareBlame([]change{g.ledger.strike(now, a.begun)})
+	}
+}
+
+// judgeAllUnanswered can't be left to the next attempts, because those may run on other nodes. The
+// caller holds the lock.
+func (g *Guard) judgeAllUnanswered(now time.Time) {
+	for e := g.byAge.Front(); e != nil; {
+		a := e.Value.(*Attempt)
+		e = e.Next()
+		g.judgeUnanswered(now, a)
+	}
+}
+
+// judgeEarlierAttempts blames the attempts of a source whose host is silent but not yet downed.
+// The caller holds the lock.
+func (g *Guard) judgeEarlierAttempts(now time.Time, source string) {
+	g.shareBlame(g.ledger.takeOver(now, source))
+	g.judgeUnanswered(now, g.open[source])
+}
+
+// expire forgets old blame, and ends the unanswered attempts that nobody has repeated.
+func (g *Guard) expire(now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.ledger.expire(now)
+	g.judgeAllUnanswered(now)
 }
 
 // shareBlame tells the other members about blamed items. The caller holds the lock.
@@ -176,46 +235,5 @@ func (g *Guard) end(a *Attempt) {
 func (g *Guard) notify(msg any) {
 	if !g.reporter.IsZero() {
 		_ = g.reporter.Offer(overload.Notice{Msg: msg}, nil) // it fails only while the system stops
-	}
-}
-
-// Attempt is work in progress that the other members are told about.
-type Attempt struct {
-	guard     *Guard
-	begun     change
-	at        time.Time
-	announced *actor.Latch
-	place     *list.Element // in Guard.byAge
-}
-
-// Announced returns a latch that opens when the work may begin.
-func (a *Attempt) Announced() *actor.Latch { return a.announced }
-
-// WasBlamed reports whether the item was in progress at an earlier crash.
-func (a *Attempt) WasBlamed() bool { return a.begun.Strikes > 0 }
-
-// End reports that the node has survived the attempt, whatever its result. a may be nil, and
-// further calls do nothing.
-func (a *Attempt) End() {
-	if a == nil {
-		return
-	}
-	a.guard.mu.Lock()
-	defer a.guard.mu.Unlock()
-	a.guard.end(a)
-}
-
-// EndUnanswered ends an attempt that this node has passed to some other member, which hasn't
-// answered. It blames the item if a member has fallen silent or crashed meanwhile. a may be nil.
-func (a *Attempt) EndUnanswered() {
-	if a == nil {
-		return
-	}
-	g := a.guard
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.end(a)
-	if g.ledger.lastFault.After(a.at) {
-		g.shareBlame([]change{g.ledger.strike(g.sys.Clock().Now(), a.begun)})
 	}
 }

@@ -23,6 +23,8 @@ type Item struct {
 	Source string
 	// First and Last are the lowest and the highest position. A source with one item leaves them zero.
 	First, Last Position
+	// Count is the number of pieces in a batch, or 0 for an item that is no batch.
+	Count int
 	// Name describes the item to an operator.
 	Name string
 }
@@ -48,7 +50,7 @@ const namesMax = 5
 
 // prefix returns the first n items of the batch as one item.
 func (b Batch) prefix(n int) Item {
-	item := Item{Source: b.Source, First: b.Position(0), Last: b.Position(0)}
+	item := Item{Source: b.Source, Count: n, First: b.Position(0), Last: b.Position(0)}
 	var names []string
 	for i := range n {
 		if at := b.Position(i); at.before(item.First) {
@@ -77,7 +79,7 @@ type Delay struct {
 
 // Error names the blamed work and the end of the delay.
 func (d *Delay) Error() string {
-	return fmt.Sprintf("%s was in progress when its host crashed, and may be the cause; the next attempt waits until %s",
+	return fmt.Sprintf("%s was in progress when a host crashed, and may be the cause; the next attempt waits until %s",
 		d.Blamed.Name, d.Until.UTC().Format(time.RFC3339))
 }
 

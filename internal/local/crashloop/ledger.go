@@ -1,6 +1,7 @@
 package crashloop
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -13,8 +14,8 @@ import (
 
 const (
 	// alertFor is how long after a crash a node announces its attempts. It outlasts the slowest
-	// takeover, which is a broker's reassignment of a feed's partitions.
-	alertFor = 2 * time.Minute
+	// takeover, which is a broker's reassignment of a feed's partitions after 45 s.
+	alertFor = time.Minute
 	// crashesMax is how many crashes a node remembers: enough to tell one crash from a series.
 	crashesMax = 2
 	// doublingsMax limits the delay to 16 times the first one, so that a fix takes effect soon.
@@ -30,9 +31,11 @@ const (
 type ledger struct {
 	firstDelay time.Duration
 
-	silent    []membership.Node // the members that don't answer at the moment
-	lastFault time.Time         // when a healthy member last fell silent or crashed
-	crashes   []crash           // the latest crashesMax crashes, newest first
+	silent      []membership.Node // the members that don't answer at the moment
+	silentSince map[membership.Node]time.Time
+	lastFault   time.Time // when a member last fell silent or was found to have crashed
+	lastDeath   time.Time // when the latest crashed member stopped answering
+	crashes     []crash   // the latest crashesMax crashes, newest first
 
 	members map[membership.Node]*announcements
 	blamed  map[string]*blame // by source
@@ -93,17 +96,28 @@ func (l *ledger) addCrash(c crash) {
 }
 
 func (l *ledger) setSilent(now time.Time, silent []membership.Node) {
-	if slices.ContainsFunc(silent, func(n membership.Node) bool { return !slices.Contains(l.silent, n) }) {
-		l.lastFault = now
+	since := map[membership.Node]time.Time{}
+	for _, n := range silent {
+		at, known := l.silentSince[n]
+		if !known {
+			at, l.lastFault = now, now
+		}
+		since[n] = at
 	}
-	l.silent = silent
+	l.silent, l.silentSince = silent, since
+}
+
+// hasLostMemberSince reports whether a member that was answering at some time has crashed or is silent now.
+func (l *ledger) hasLostMemberSince(at time.Time) bool {
+	return l.lastDeath.After(at) || slices.ContainsFunc(l.silent, func(n membership.Node) bool { return l.silentSince[n].After(at) })
 }
 
 // crashed begins or prolongs the alert, and returns the items that it has blamed.
 func (l *ledger) crashed(now time.Time, n membership.Node) []change {
 	l.addCrash(crash{n.UID, now})
-	if !slices.Contains(l.silent, n) {
-		l.lastFault = now
+	l.lastFault = now
+	if died := cmp.Or(l.silentSince[n], now); died.After(l.lastDeath) {
+		l.lastDeath = died
 	}
 	var news []change
 	if m := l.members[n]; m != nil {

@@ -7,6 +7,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
+// shortList is the number of blamed items up to which every witness passes them on.
+const shortList = 64
+
 // MembersChanged blames the attempts of the members that have crashed. The cluster calls it before
 // it tells its subscribers, because those begin to take over the work at once.
 func (g *Guard) MembersChanged(v membership.View, events []membership.Event) {
@@ -21,8 +24,10 @@ func (g *Guard) MembersChanged(v membership.View, events []membership.Event) {
 			continue
 		}
 		news := g.ledger.crashed(g.sys.Clock().Now(), n)
-		// A member that has just joined may have missed the announcements. A few nodes suffice to tell it.
-		if slices.Contains(v.Observers(""), v.Self) {
+		g.judgeAllUnanswered(g.sys.Clock().Now())
+		// A member that is distant or has just joined may have missed the announcements. A long list
+		// comes only from the oldest nodes, so that the traffic stays bounded in a large cluster.
+		if len(news) <= shortList || slices.Contains(v.Observers(""), v.Self) {
 			g.shareBlame(news)
 		}
 	}

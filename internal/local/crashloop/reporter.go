@@ -13,6 +13,9 @@ const (
 	reporterName = "crash-loops"
 	// receiptWithin is how long attempts wait until a member has received their announcement.
 	receiptWithin = 250 * time.Millisecond
+	// witnesses is how many members must have received an announcement. The copies for the others
+	// are on their way by then, and waiting for those would let the most distant member set the pace.
+	witnesses = 2
 	// gatherFor is how long the ends of attempts wait for further changes to share a report.
 	gatherFor = 10 * time.Millisecond
 	// expireEvery is how often an active guard checks whether it is still needed.
@@ -69,15 +72,13 @@ func (r *reporter) Receive(ctx *actor.Context) {
 	case reportNow:
 		r.send(ctx)
 	case receiptArrived:
-		if !slices.ContainsFunc(r.awaited, isPending) {
+		if arrived := slices.DeleteFunc(slices.Clone(r.awaited), isPending); len(arrived) >= min(witnesses, len(r.awaited)) {
 			r.endRound(ctx)
 		}
 	case roundOverdue:
 		r.endRound(ctx)
 	case expiryDue:
-		g.mu.Lock()
-		g.ledger.expire(ctx.Now())
-		g.mu.Unlock()
+		g.expire(ctx.Now())
 	default:
 		ctx.Unhandled()
 	}
@@ -189,7 +190,7 @@ func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, chang
 			return
 		}
 	}
-	// A member that still owes an earlier receipt is slow, and would hold up every round.
+	// A member that still owes an earlier receipt is slow, and might hold up every round.
 	if r.round == nil || isPending(l.receipt) {
 		return
 	}

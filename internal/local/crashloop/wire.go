@@ -45,7 +45,7 @@ const reportBytes = 32 << 10
 
 // split divides changes among reports. It returns at least one part, which may be empty.
 func split(changes []change) (parts [][]change) {
-	const overhead = 128 // the numbers and the field names of one change
+	const overhead = 144 // the numbers and the field names of one change
 	first, size := 0, 0
 	for i, c := range changes {
 		if size >= reportBytes {

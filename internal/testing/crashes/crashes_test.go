@@ -3,7 +3,10 @@ package crashes_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -91,7 +94,7 @@ func TestTheNextCrashSinglesOutAnEventWhichAnOperatorCanSkip(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		var totals actor.Ref[projection.Command]
 		s := start(w, workload{setup: func(n *node) (submitFunc, error) {
-			submit, ref, err := startProjection(n)
+			submit, ref, err := startProjection(n, n.handleHere)
 			if !n.HasRole(hostRole) {
 				totals = ref
 			}
@@ -175,4 +178,52 @@ func TestCrashLoopDelaySetsTheFirstDelay(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAReminderThatCrashesAfterItsTimeoutIsDelayed(t *testing.T) {
+	withEndlessCrashes(t, reminders, func(s *service) {
+		s.takes = 6 * time.Second
+		s.send(poison)
+		s.Run(time.Minute)
+		require.NotEmpty(s.T(), s.delays)
+		s.requireBackoffAfter(2)
+	})
+}
+
+// onSlowLinks runs a script on a network in which an announcement takes about 40 ms.
+func onSlowLinks(t *testing.T, setup func(*node) (submitFunc, error), script func(s *service)) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: 20 * time.Millisecond})
+		script(start(w, workload{setup: setup}, withProof(true)))
+	})
+}
+
+func TestWorkPullingDoesNotWaitForEachMessageAfterOneCrash(t *testing.T) {
+	onSlowLinks(t, deliveries(true), func(s *service) {
+		s.Crash(s.Nodes()[4])
+		s.Run(time.Second)
+		for i := range 200 {
+			s.send(strconv.Itoa(i))
+		}
+		s.Run(time.Second)
+		require.Equal(s.T(), 200, len(s.done))
+	})
+}
+
+func TestAnnouncedEntitiesStillStartBatchByBatch(t *testing.T) {
+	onSlowLinks(t, rememberedEntities(0), func(s *service) {
+		const entities = 5000 // the crashed host has a fifth, which is several batches for each shard
+		for i := range entities {
+			s.send(strconv.Itoa(i))
+		}
+		s.Run(10 * time.Second)
+		require.Equal(s.T(), entities, len(s.done))
+		clear(s.done)
+		s.takes = 500 * time.Millisecond
+		s.Crash(s.Nodes()[4])
+		s.Run(10 * time.Second)
+		starts := slices.Sorted(maps.Values(s.done))
+		require.Greater(s.T(), len(starts), entities/10)
+		require.Greater(s.T(), starts[len(starts)-1]-starts[0], 2*s.takes)
+	})
 }

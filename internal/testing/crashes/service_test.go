@@ -31,6 +31,7 @@ type service struct {
 	submit submitFunc // of the front node
 	topic  *feedtest.Topic
 
+	takes       time.Duration            // how long the handling of each item takes
 	crashesLeft int                      // the poison is harmless once this is 0
 	crashes     []time.Duration          // when the poison has ended a process
 	done        map[string]time.Duration // when each item was first handled
@@ -103,6 +104,9 @@ func (s *service) requireBackoffAfter(crashes int) {
 
 // handle is the program's code for an item.
 func (n *node) handle(id string) {
+	if n.takes > 0 && await.Sleep(context.Background(), n.System(), n.takes) != nil {
+		return
+	}
 	if id == poison && n.crashesLeft > 0 {
 		n.crashesLeft--
 		n.crashes = append(n.crashes, n.Elapsed())

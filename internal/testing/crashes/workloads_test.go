@@ -34,8 +34,11 @@ func workloads() []workload {
 		{name: "feed decoder", setup: feedRecords(true), logged: "offset 1", ordered: true},
 		{name: "saga", setup: sagas, logged: "trip/poison"},
 		{name: "projection", setup: projections, logged: "account/poison", ordered: true},
-		{name: "delivery to entities", setup: entityDeliveries, logged: "poison"},
+		{name: "delivery to entities", setup: entityDeliveries(false), logged: "poison"},
 		{name: "delivery to standby consumers", setup: deliveries(false), logged: "message 2", ordered: true},
+		{name: "saga that asks an entity", setup: askingSagas, logged: "trip/poison"},
+		{name: "projection that asks an entity", setup: askingProjections, logged: "account/poison", ordered: true},
+		{name: "entity that a producer starts", setup: entityDeliveries(true), logged: "poison"},
 		{name: "work pulling", setup: deliveries(true), logged: "message 2"},
 	}
 }
@@ -171,22 +174,55 @@ func startSagas(n *node, deadline time.Duration, step saga.Step[job]) (submitFun
 }
 
 func projections(n *node) (submitFunc, error) {
-	submit, _, err := startProjection(n)
+	submit, _, err := startProjection(n, n.handleHere)
 	return submit, err
 }
 
-func startProjection(n *node) (_ submitFunc, ref actor.Ref[projection.Command], _ error) {
+func startProjection(n *node, handle submitFunc) (_ submitFunc, ref actor.Ref[projection.Command], _ error) {
 	accounts, err := eventSourced(n, "account", func(do effects, command any) effect { return do.Persist(job{command.(order).ID}) })
 	if err != nil {
 		return nil, ref, err
 	}
-	ref, err = troupe.Projection(n.Node, "totals", accounts, func(_ context.Context, events []projection.Event) error {
+	ref, err = troupe.Projection(n.Node, "totals", accounts, func(ctx context.Context, events []projection.Event) error {
 		for _, e := range events {
-			n.handle(e.Value.(job).ID)
+			if err := handle(ctx, e.Value.(job).ID); err != nil {
+				return err
+			}
 		}
 		return nil
 	}, troupe.ProjectionConfig{Role: hostRole})
 	return ordering(accounts), ref, err
+}
+
+func (n *node) handleHere(_ context.Context, id string) error {
+	n.handle(id)
+	return nil
+}
+
+// handleInEntity returns a function that has an item handled by an entity, which may run on any host.
+func handleInEntity(n *node) (submitFunc, error) {
+	clerks, err := eventSourced(n, "clerk", func(do effects, command any) effect {
+		return persistence.Reply(n.decideJob(do, job{command.(order).ID}), command.(order), struct{}{})
+	})
+	return func(ctx context.Context, id string) error {
+		_, err := actor.Ask(ctx, clerks.Ref(id), order{ID: id})
+		return err
+	}, err
+}
+
+func askingSagas(n *node) (submitFunc, error) {
+	handle, entityErr := handleInEntity(n)
+	submit, err := startSagas(n, 0, saga.Step[job]{
+		Name: "book", Retry: saga.Retry{Attempts: 100},
+		Do: func(ctx context.Context, _ saga.Call, j *job) error { return handle(ctx, j.ID) },
+	})
+	return submit, errors.Join(entityErr, err)
+}
+
+func askingProjections(n *node) (submitFunc, error) {
+	handle, entityErr := handleInEntity(n)
+	submit, _, err := startProjection(n, handle)
+	return submit, errors.Join(entityErr, err)
 }
 
 func (n *node) consume(_ *actor.Context, msg any) {
@@ -196,18 +232,26 @@ func (n *node) consume(_ *actor.Context, msg any) {
 	}
 }
 
-func entityDeliveries(n *node) (submitFunc, error) {
-	accept, err := delivery.Accept[job](n.System(), delivery.ConsumerConfig{})
-	if err != nil {
-		return nil, err
+func entityDeliveries(inPreStart bool) func(n *node) (submitFunc, error) {
+	return func(n *node) (submitFunc, error) {
+		accept, err := delivery.Accept[job](n.System(), delivery.ConsumerConfig{})
+		if err != nil {
+			return nil, err
+		}
+		inboxes, err := troupe.Sharded(n.Node, "inbox", func(e *troupe.Entity) actor.Receiver[any] {
+			return plain{receive: n.consume, start: func(*actor.Context) error {
+				if inPreStart {
+					n.handle(e.ID())
+				}
+				return nil
+			}}
+		}, sharding.Config[any]{Role: hostRole, Shards: 10, Options: []actor.SpawnOption{accept}})
+		if err != nil || n.HasRole(hostRole) {
+			return nil, err
+		}
+		producer, err := delivery.NewEntityProducer[job](n.System(), "jobs", inboxes, delivery.EntityConfig{})
+		return func(ctx context.Context, id string) error { return producer.Send(ctx, id, job{id}) }, err
 	}
-	inboxes, err := troupe.Sharded(n.Node, "inbox", func(*troupe.Entity) actor.Receiver[any] { return plain{receive: n.consume} },
-		sharding.Config[any]{Role: hostRole, Shards: 10, Options: []actor.SpawnOption{accept}})
-	if err != nil || n.HasRole(hostRole) {
-		return nil, err
-	}
-	producer, err := delivery.NewEntityProducer[job](n.System(), "jobs", inboxes, delivery.EntityConfig{})
-	return func(ctx context.Context, id string) error { return producer.Send(ctx, id, job{id}) }, err
 }
 
 func deliveries(workPulling bool) func(n *node) (submitFunc, error) {

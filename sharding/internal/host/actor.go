@@ -26,9 +26,7 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.ended.Store(true)
 	sh.counters.running.Add(-int64(sh.counted))
 	sh.endFetch()
-	for _, t := range sh.trials {
-		t.attempt.End()
-	}
+	sh.endAllTrials()
 	sh.endServingDependents(ctx)
 	if sh.handOff == lingering {
 		sh.table.endRemnant(sh.entitySet)
@@ -75,7 +73,7 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 	case restoreDelayed:
 		sh.restoreGuarded(ctx, []string{m.id})
 	case restoreAnnounced:
-		sh.beginTrials(ctx, m.trials)
+		sh.restoreAnnounced(ctx, m.trials)
 	case checkTrials:
 		sh.checkTrials(ctx)
 	case replaced:

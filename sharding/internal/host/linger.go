@@ -112,10 +112,9 @@ func (sh *shard) receiveLingering(ctx *actor.Context) {
 		sh.reportBusy(ctx, m.turns)
 	case checkStuck:
 		sh.reportStuck(ctx)
-	case restoreAnnounced:
-		sh.beginTrials(ctx, m.trials) // a remnant starts no entity, so the next check ends these trials
-	case checkTrials:
-		sh.checkTrials(ctx)
+	case restoreAnnounced, checkTrials: // the next host restores the remaining entities
+		sh.endAllTrials()
+		ctx.CancelKey(checkTrials{})
 	case verify:
 		m.refuse(ctx)
 	}

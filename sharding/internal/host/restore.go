@@ -46,6 +46,7 @@ func (sh *shard) prepare(ctx *actor.Context) {
 // restore starts the remembered entities in batches.
 func (sh *shard) restore(ctx *actor.Context) {
 	if !sh.isRestoring(ctx.Now()) {
+		sh.beginTrials(ctx)
 		sh.restoreBatch(ctx)
 	}
 	if len(sh.toRestore) > 0 {
@@ -95,4 +96,24 @@ func (sh *shard) resumeRestoring(ctx *actor.Context) {
 	ids := sh.unrestored
 	sh.unrestored = nil
 	sh.restoreGuarded(ctx, ids)
+}
+
+// restoreAnnounced queues a batch whose start the other members now know of. Several batches may
+// be announced in one round trip, and they must still start one after the other.
+func (sh *shard) restoreAnnounced(ctx *actor.Context, batch []*trial) {
+	sh.announced = append(sh.announced, batch)
+	if len(sh.announced) == 1 && !sh.isRestoring(ctx.Now()) {
+		sh.beginTrials(ctx)
+	}
+	if !ctx.HasTimer(checkTrials{}) {
+		ctx.EveryKey(checkTrials{}, restoreEvery, checkTrials{})
+	}
+}
+
+// checkTrials starts the announced batches that remain when restore has finished, and ends trials.
+func (sh *shard) checkTrials(ctx *actor.Context) {
+	if len(sh.toRestore) == 0 && !sh.isRestoring(ctx.Now()) {
+		sh.beginTrials(ctx)
+	}
+	sh.endIdleTrials(ctx)
 }

@@ -14,7 +14,6 @@ import (
 // entity at once, so an entity that is blamed by mistake keeps answering.
 
 const (
-	checkTrialsEvery = 20 * time.Millisecond
 	// trialMax keeps an entity that is always busy from being blamed for a much later crash.
 	trialMax = 30 * time.Second
 	// timerTrial is the shortest trial after several crashes. It catches an entity that looks idle
@@ -47,11 +46,7 @@ func (sh *shard) restoreGuarded(ctx *actor.Context, ids []string) {
 			sh.restoreNow(ctx, id)
 			continue
 		}
-		t := &trial{id: id, attempt: attempt, latest: ctx.Now().Add(trialMax)}
-		if attempt.WasBlamed() || sh.guard.SeveralCrashes() {
-			t.earliest = ctx.Now().Add(timerTrial)
-		}
-		trials = append(trials, t)
+		trials = append(trials, &trial{id: id, attempt: attempt})
 	}
 	if len(trials) == 0 {
 		return
@@ -66,14 +61,19 @@ func (sh *shard) restoreGuarded(ctx *actor.Context, ids []string) {
 	})
 }
 
-// beginTrials starts entities whose start the other members now know of.
-func (sh *shard) beginTrials(ctx *actor.Context, trials []*trial) {
-	for _, t := range trials {
-		t.begun = true
-		sh.restoreNow(ctx, t.id)
+// beginTrials starts the entities of the oldest announced batch, if there is one.
+func (sh *shard) beginTrials(ctx *actor.Context) {
+	if len(sh.announced) == 0 {
+		return
 	}
-	if !ctx.HasTimer(checkTrials{}) {
-		ctx.EveryKey(checkTrials{}, checkTrialsEvery, checkTrials{})
+	batch, several := sh.announced[0], sh.guard.SeveralCrashes()
+	sh.announced = sh.announced[1:]
+	for _, t := range batch {
+		t.begun, t.latest = true, ctx.Now().Add(trialMax)
+		if several || t.attempt.WasBlamed() {
+			t.earliest = ctx.Now().Add(timerTrial)
+		}
+		sh.restoreNow(ctx, t.id)
 	}
 }
 
@@ -99,8 +99,8 @@ func (sh *shard) restoreNow(ctx *actor.Context, id string) {
 	}
 }
 
-// checkTrials ends the trials of the entities that have become idle.
-func (sh *shard) checkTrials(ctx *actor.Context) {
+// endIdleTrials ends the trials of the entities that have become idle.
+func (sh *shard) endIdleTrials(ctx *actor.Context) {
 	now := ctx.Now()
 	sh.trials = slices.DeleteFunc(sh.trials, func(t *trial) bool {
 		if !t.begun || now.Before(t.earliest) || now.Before(t.latest) && sh.isBusy(t.id) {
@@ -110,9 +110,17 @@ func (sh *shard) checkTrials(ctx *actor.Context) {
 		return true
 	})
 	if len(sh.trials) == 0 {
-		sh.trials = nil
+		sh.endAllTrials()
 		ctx.CancelKey(checkTrials{})
 	}
+}
+
+// endAllTrials withdraws all announcements, and frees their memory.
+func (sh *shard) endAllTrials() {
+	for _, t := range sh.trials {
+		t.attempt.End()
+	}
+	sh.trials, sh.announced = nil, nil
 }
 
 // isBusy reports whether an entity is starting, has messages, or has work in the background.

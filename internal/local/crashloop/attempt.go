@@ -1,0 +1,64 @@
+package crashloop
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+)
+
+// Attempt is work in progress that the other members are told about.
+type Attempt struct {
+	guard     *Guard
+	begun     change
+	at        time.Time
+	announced *actor.Latch
+	place     *list.Element // in Guard.byAge
+
+	unansweredAt time.Time // see Unanswered; the guard's lock protects it
+}
+
+// Announced returns a latch that opens when the work may begin.
+func (a *Attempt) Announced() *actor.Latch { return a.announced }
+
+// WasBlamed reports whether the item was in progress at an earlier crash.
+func (a *Attempt) WasBlamed() bool { return a.begun.Strikes > 0 }
+
+// End reports that the node has survived the attempt, whatever its result. a may be nil, and
+// further calls do nothing.
+func (a *Attempt) End() {
+	if a == nil {
+		return
+	}
+	a.guard.mu.Lock()
+	defer a.guard.mu.Unlock()
+	a.guard.end(a)
+}
+
+// Unanswered reports that the attempt has sent a request to some other member, which hasn't answered.
+// If a member fails before the next attempt, the item is blamed. a may be nil.
+func (a *Attempt) Unanswered() {
+	if a == nil {
+		return
+	}
+	a.guard.mu.Lock()
+	defer a.guard.mu.Unlock()
+	if a.guard.open[a.begun.Item.Source] == a {
+		a.unansweredAt = a.guard.sys.Clock().Now()
+		a.guard.judgeUnanswered(a.unansweredAt, a)
+	}
+}
+
+// EndWith ends an attempt that may have asked other members. If err is the error of an ask that was
+// sent and never answered, it calls [Attempt.Unanswered] instead. a may be nil.
+func (a *Attempt) EndWith(err error) {
+	timedOut := errors.Is(err, actor.ErrTimeout) || errors.Is(err, context.DeadlineExceeded)
+	if a != nil && timedOut && errclass.Of(err) != errclass.NotDone {
+		a.Unanswered()
+	} else {
+		a.End()
+	}
+}
