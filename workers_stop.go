@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,27 +32,24 @@ type workersStop struct {
 	name    string
 	pool    workpool.Pool
 
-	siblings  *nodePools
-	workedOff atomic.Bool // workOff has found nothing more to wait for in this pool
+	siblings *nodePools
 }
 
-// nodePools lists the pools of one node. The jobs of one pool may create jobs for another, so an
-// idle pool keeps watching its queue until all pools have finished.
+// nodePools is shared by the pools of one node. The jobs of one pool may create jobs for another, so
+// an idle pool keeps watching its queue until all pools have been idle for a moment.
 type nodePools struct {
-	mu  sync.Mutex
-	all []*workersStop
+	count      atomic.Int64
+	announcing atomic.Int64 // pools that haven't checked their backlog yet
+	lastBusy   atomic.Int64 // when some pool last had work, as a time.Duration
 }
 
-func (p *nodePools) add(s *workersStop) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.all = append(p.all, s)
-}
+// allIdleFor spans two checks of each pool, so a job that passes between pools isn't overlooked.
+const allIdleFor = 2 * workersCheckEvery
 
-func (p *nodePools) haveWork(except *workersStop) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.ContainsFunc(p.all, func(s *workersStop) bool { return s != except && !s.workedOff.Load() })
+func (p *nodePools) noteBusy(now time.Duration) { p.lastBusy.Store(int64(now)) }
+
+func (p *nodePools) mayPassJobs(now time.Duration) bool {
+	return p.count.Load() > 1 && (p.announcing.Load() > 0 || now-time.Duration(p.lastBusy.Load()) < allIdleFor)
 }
 
 func (s *workersStop) addTasks(pool actor.PID) error {
@@ -64,7 +60,7 @@ func (s *workersStop) addTasks(pool actor.PID) error {
 	if _, err = transit.AddStopTask(s.sys, actor.PhaseServiceRequestsDone, "work off the jobs of workers "+s.name, s.workOff); err != nil {
 		return err
 	}
-	s.siblings.add(s)
+	s.siblings.count.Add(1)
 	finish := func(context.Context) error { return s.finish(pool) }
 	_, err = transit.AddStopTask(s.sys, actor.PhaseClusterExiting, "finish the work of workers "+s.name, finish)
 	return err
@@ -73,35 +69,30 @@ func (s *workersStop) addTasks(pool actor.PID) error {
 // workOff diverts new jobs to other nodes, and delays the stop of this node's services and entities
 // while the workers finish the jobs that they have.
 func (s *workersStop) workOff(context.Context) error {
-	defer s.workedOff.Store(true)
 	if s.workOffEnd() <= 0 || s.isOutOfCluster() {
 		return nil
 	}
-	confirmed := s.pool.AnnounceStop()
-	if s.cluster.Status() < membership.Leaving { // routers have already dropped a leaving node
-		// Even if earlier phases have used up the time, the routers need a moment to react.
-		wait := min(workpool.StopWindow, max(s.workOffEnd()-s.elapsed(), workersCheckEvery))
-		await.Within(context.Background(), s.sys, confirmed, wait)
-	}
+	s.announce()
 	var progress workpool.WorkOff
 	lastWaiting := s.elapsed()
 	for !s.isOutOfCluster() {
-		// Read this before the backlog: the last job of another pool may pass jobs to this one.
-		othersWork := s.siblings.haveWork(s)
 		// The end can change, because Stop may be called with a deadline during the stop.
 		backlog, end := s.pool.Backlog(), s.workOffEnd()
 		// If this step ends before the hand-over is due, finish hands the queue over.
 		if backlog.Failing || end >= s.timeout() && s.elapsed() >= min(s.timeout(), latestStart(backlog, end)) {
 			s.handOver(false)
 		}
-		waiting, busy := progress.Observe(backlog, s.pool.OthersStay(s.routerPath()))
+		othersStay := s.pool.OthersStay(s.routerPath())
+		waiting, busy := progress.Observe(backlog, othersStay)
 		if waiting || !busy {
 			lastWaiting = s.elapsed()
 		}
 		// A running job may last until a service is closed, so it can't have all the time.
 		busy = busy && s.elapsed() < lastWaiting+s.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)
-		s.workedOff.Store(!busy)
-		if !busy && !othersWork || backlog.Failing || s.elapsed() >= end {
+		if busy {
+			s.siblings.noteBusy(s.elapsed())
+		}
+		if !busy && (othersStay || !s.siblings.mayPassJobs(s.elapsed())) || backlog.Failing || s.elapsed() >= end {
 			break
 		}
 		if len(backlog.Busy) == 0 {
@@ -110,6 +101,19 @@ func (s *workersStop) workOff(context.Context) error {
 		s.pause(end)
 	}
 	return nil
+}
+
+// announce tells the routers of the stop, and waits briefly until they have sent the jobs that they hold.
+func (s *workersStop) announce() {
+	s.siblings.announcing.Add(1)
+	defer s.siblings.announcing.Add(-1)
+	confirmed := s.pool.AnnounceStop()
+	if s.cluster.Status() < membership.Leaving { // routers have already dropped a leaving node
+		// Even if earlier phases have used up the time, the routers need a moment to react.
+		wait := min(workpool.StopWindow, max(s.workOffEnd()-s.elapsed(), workersCheckEvery))
+		await.Within(context.Background(), s.sys, confirmed, wait)
+	}
+	s.siblings.noteBusy(s.elapsed()) // until the first check shows otherwise
 }
 
 // workOffEnd returns when workOff has to end. Together with finish, it uses half of a stated limit
@@ -132,6 +136,11 @@ func (s *workersStop) finish(pool actor.PID) error {
 	s.awaitRouters()
 	began := s.elapsed()
 	s.emptyQueue()
+	// workOff may have ended early so that the keys move. Their backlog gets the unused time.
+	for s.elapsed() < s.workOffEnd() && !s.isOutOfCluster() && s.hasKeyedBacklog() {
+		s.pause(s.workOffEnd())
+		began = s.elapsed()
+	}
 	// A slow hand-over may have used up the time, and even an idle pool needs a moment to stop.
 	rest := max(began+s.timeout()-s.elapsed(), workersCheckEvery)
 	return transit.Within(s.sys, s.transferName(), rest, func(ctx context.Context) error {
@@ -142,6 +151,13 @@ func (s *workersStop) finish(pool actor.PID) error {
 		}
 		return nil
 	})
+}
+
+// hasKeyedBacklog reports whether several jobs wait for one worker, which is able to run. A single
+// job may be the next step of an endless loop.
+func (s *workersStop) hasKeyedBacklog() bool {
+	backlog := s.pool.Backlog()
+	return !backlog.Failing && backlog.LongestWaiting() > 1
 }
 
 // emptyQueue waits until the workers or other nodes have taken the jobs in the shared queue, or the

@@ -42,6 +42,14 @@ type Backlog struct {
 	Failing bool
 }
 
+// LongestWaiting returns the most jobs that wait for one worker in particular.
+func (b Backlog) LongestWaiting() (most int) {
+	for _, w := range b.Busy { //det:ok the maximum has no order
+		most = max(most, w.Waiting)
+	}
+	return most
+}
+
 // WorkerBacklog is a snapshot of one busy worker.
 type WorkerBacklog struct {
 	// Waiting is the number of jobs that wait for this worker in particular, in its mailbox or its stash.
@@ -54,34 +62,44 @@ type WorkerBacklog struct {
 // seen no snapshot.
 //
 // Waiting until all workers are idle at the same moment could take for ever, because jobs with keys
-// keep arriving until the node leaves. So a worker has finished once it was idle in any snapshot.
+// keep arriving until the node leaves. So a worker has finished once it was idle in any snapshot,
+// unless it receives a new backlog that no other node could handle.
 type WorkOff struct {
-	// smallest holds the workers that have been busy in every snapshot since the shared queue became
-	// empty, each with its smallest backlog. It is nil before the first such snapshot.
-	smallest map[actor.PID]WorkerBacklog
+	// unfinished is nil until the first snapshot in which the shared queue is empty.
+	unfinished map[actor.PID]trend
 }
+
+// trend follows the backlog of one worker.
+type trend struct {
+	low  WorkerBacklog // the latest low point
+	peak int           // the most waiting jobs since then
+}
+
+// burstOver is how far a backlog must fall from its peak to count as shrinking again.
+const burstOver = 4
 
 // Observe returns whether jobs are waiting that are worth delaying the stop for, and whether any
 // worker still has to finish. othersStay specifies whether other nodes will take over the keys.
 func (w *WorkOff) Observe(b Backlog, othersStay bool) (waiting, busy bool) {
 	if b.Queued > 0 {
-		w.smallest = nil
+		w.unfinished = nil
 		return true, true
 	}
-	next := map[actor.PID]WorkerBacklog{}
+	next := map[actor.PID]trend{}
 	for worker, now := range b.Busy { //det:ok the results are a set and a disjunction
-		smallest, known := w.smallest[worker]
-		if !known && w.smallest != nil {
+		t, known := w.unfinished[worker]
+		if finished := !known && w.unfinished != nil; finished && (othersStay || now.Waiting <= 1) {
 			continue
 		}
-		if !known || now.Waiting < smallest.Waiting {
-			smallest = now
+		if !known || now.Waiting < t.low.Waiting || now.Waiting <= t.peak-burstOver {
+			t = trend{low: now}
 		}
-		next[worker] = smallest
+		t.peak = max(t.peak, now.Waiting)
+		next[worker] = t
 		// If a backlog grows, or has been replaced by as many new jobs, only moving the keys helps.
-		grows, replaced := now.Waiting > smallest.Waiting+1, now.Processed > smallest.Processed+uint64(smallest.Waiting)
+		grows, replaced := now.Waiting > t.low.Waiting+1, now.Processed > t.low.Processed+uint64(t.low.Waiting)
 		waiting = waiting || now.Waiting > 0 && !(othersStay && (grows || replaced))
 	}
-	w.smallest = next
+	w.unfinished = next
 	return waiting, len(next) > 0
 }

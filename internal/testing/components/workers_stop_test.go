@@ -416,3 +416,24 @@ func TestAStoppingNodeWorksOffTheJobsThatOnePoolGivesAnother(t *testing.T) {
 		})
 	}
 }
+
+func TestABurstOfKeysDuringAStopIsNotLost(t *testing.T) {
+	for name, pause := range map[string]time.Duration{"at once": 0, "for longer than the host waits": 50 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+				front, hosts := s.open("a", "b")
+				for n := range 150 {
+					s.tellKeyed(front, "hot", Chore{Takes: 300 * time.Millisecond})
+					w.Run(pause)
+					if n == 20 {
+						w.Run(time.Second)
+						s.stopWithin(hosts[slices.IndexFunc(hosts, func(h *simtest.Node) bool { return s.recordStop(h).finished() > 0 })], time.Hour)
+						w.Run(time.Second)
+					}
+				}
+				s.awaitFinished(150, time.Minute)
+			})
+		})
+	}
+}
