@@ -280,7 +280,12 @@ func (c *consumer) describeWaiting() (_ crashloop.Batch, repeated bool) {
 	source, title := producerKey(current.Source, current.Stream.Producer), "producer "+c.producer.Path()
 	ids := []uint64{current.ID}
 	if shared {
-		source, repeated = sharedItem(source, current.ID).Source, c.replay.mayBeReassigned(current.ID)
+		var first bool
+		source = sharedItem(source, current.ID).Source
+		repeated, first = c.replay.mayBeReassigned(current.ID)
+		if first {
+			c.gate.RenewBudget()
+		}
 	} else {
 		ids, repeated = c.core.AppendWaitingIDs(ids), c.replay.isStreamNew()
 	}

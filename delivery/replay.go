@@ -39,6 +39,7 @@ type replay struct {
 	highestID   uint64
 	fault       time.Time // the guard's last fault, as of the previous message
 	sinceFault  int       // messages since that fault
+	reassigned  bool      // one of those messages was certainly reassigned
 }
 
 // announcedAfterFault is how many messages a consumer with work pulling announces after a fault,
@@ -51,10 +52,16 @@ func (r *replay) streamBegins() { r.streamBegan, r.highestID, r.sinceFault = r.c
 func (r *replay) isStreamNew() bool { return r.clock.Now().Sub(r.streamBegan) < crashloop.ReplayFor }
 
 // mayBeReassigned applies to work pulling, where the unconfirmed messages join the running streams.
-func (r *replay) mayBeReassigned(id uint64) bool {
+// first is set for the first message since the fault that is certainly reassigned, because it
+// arrives after a message with a higher ID.
+func (r *replay) mayBeReassigned(id uint64) (maybe, first bool) {
 	if fault := r.guard.LastFault(); !fault.Equal(r.fault) {
-		r.fault, r.sinceFault = fault, 0
+		r.fault, r.sinceFault, r.reassigned = fault, 0, false
 	}
 	r.sinceFault++
-	return id < r.highestID || r.sinceFault <= announcedAfterFault
+	if id < r.highestID {
+		first, r.reassigned = !r.reassigned, true
+		return true, first
+	}
+	return r.sinceFault <= announcedAfterFault, false
 }

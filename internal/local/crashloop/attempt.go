@@ -2,7 +2,6 @@ package crashloop
 
 import (
 	"container/list"
-	"context"
 	"errors"
 	"time"
 
@@ -55,8 +54,7 @@ func (a *Attempt) Unanswered() {
 // EndWith ends an attempt that may have asked other members. If err is the error of an ask that was
 // sent and never answered, it calls [Attempt.Unanswered] instead. a may be nil.
 func (a *Attempt) EndWith(err error) {
-	timedOut := errors.Is(err, actor.ErrTimeout) || errors.Is(err, context.DeadlineExceeded)
-	if a != nil && timedOut && errclass.Of(err) != errclass.NotDone {
+	if a != nil && errors.Is(err, actor.ErrTimeout) && errclass.Of(err) != errclass.NotDone {
 		a.Unanswered()
 	} else {
 		a.End()

@@ -76,6 +76,9 @@ func (g *Gate) Done() {
 	}
 }
 
+// RenewBudget lets the stream wait for announcements again, because the repeated items begin only now.
+func (g *Gate) RenewBudget() { g.waited = 0 }
+
 // Delay returns why the next item is delayed, or nil.
 func (g *Gate) Delay() *Delay { return g.delay }
 

@@ -67,11 +67,11 @@ func (g *Guard) OnAlert() bool {
 	return g.ledger.onAlert(g.sys.Clock().Now())
 }
 
-// SeveralCrashes reports whether more than one member has crashed recently.
+// SeveralCrashes reports whether more than one member has crashed recently or is silent.
 func (g *Guard) SeveralCrashes() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return len(g.ledger.recentCrashes(g.sys.Clock().Now())) > 1
+	return g.ledger.lostMembers(g.sys.Clock().Now()) > 1
 }
 
 // LastFault returns when a member last fell silent or was found to have crashed.

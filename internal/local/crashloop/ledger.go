@@ -80,6 +80,14 @@ func (l *ledger) recentCrashes(now time.Time) (recent []recentCrash) {
 	return recent
 }
 
+// lostMembers counts the recent crashes and the silent members. A report may name the crash of a
+// member that is only silent for this node, and that member counts once.
+func (l *ledger) lostMembers(now time.Time) int {
+	return len(l.silent) + len(slices.DeleteFunc(l.recentCrashes(now), func(c recentCrash) bool {
+		return slices.ContainsFunc(l.silent, func(n membership.Node) bool { return n.UID == c.UID })
+	}))
+}
+
 func (l *ledger) addCrash(c crash) {
 	if slices.ContainsFunc(l.crashes, func(known crash) bool { return known.uid == c.uid }) {
 		return

@@ -227,3 +227,17 @@ func TestAnnouncedEntitiesStillStartBatchByBatch(t *testing.T) {
 		require.Greater(s.T(), starts[len(starts)-1]-starts[0], 2*s.takes)
 	})
 }
+
+func TestAReassignedMessageIsAnnouncedAmidSteadyTraffic(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: 5 * time.Millisecond})
+		s := start(w, workload{setup: deliveries(true)}, withProof(false))
+		s.crashesLeft = math.MaxInt
+		s.send(poison)
+		for i := range 1500 {
+			s.send(strconv.Itoa(i))
+			w.Run(10 * time.Millisecond)
+		}
+		require.Len(w.T(), s.crashes, 2)
+	})
+}

@@ -46,7 +46,7 @@ func (sh *shard) prepare(ctx *actor.Context) {
 // restore starts the remembered entities in batches.
 func (sh *shard) restore(ctx *actor.Context) {
 	if !sh.isRestoring(ctx.Now()) {
-		sh.beginTrials(ctx)
+		sh.beginTrials(ctx, sh.restoreBatchSize())
 		sh.restoreBatch(ctx)
 	}
 	if len(sh.toRestore) > 0 {
@@ -68,10 +68,15 @@ func (sh *shard) isRestoring(now time.Time) bool {
 	return r.state == starting
 }
 
+// restoreBatchSize returns this shard's part of restoreRate for one batch.
+func (sh *shard) restoreBatchSize() int {
+	return max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load())))
+}
+
 // restoreBatch starts the next batch. It leaves the entities that now belong to another shard to
 // relocate.
 func (sh *shard) restoreBatch(ctx *actor.Context) {
-	size := min(len(sh.toRestore), max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load()))))
+	size := min(len(sh.toRestore), sh.restoreBatchSize())
 	batch := sh.toRestore[:size]
 	sh.toRestore = sh.toRestore[size:]
 	var own []string
@@ -101,9 +106,9 @@ func (sh *shard) resumeRestoring(ctx *actor.Context) {
 // restoreAnnounced queues a batch whose start the other members now know of. Several batches may
 // be announced in one round trip, and they must still start one after the other.
 func (sh *shard) restoreAnnounced(ctx *actor.Context, batch []*trial) {
-	sh.announced = append(sh.announced, batch)
-	if len(sh.announced) == 1 && !sh.isRestoring(ctx.Now()) {
-		sh.beginTrials(ctx)
+	sh.announced = append(sh.announced, batch...)
+	if len(sh.announced) == len(batch) && !sh.isRestoring(ctx.Now()) {
+		sh.beginTrials(ctx, sh.restoreBatchSize())
 	}
 	if !ctx.HasTimer(checkTrials{}) {
 		ctx.EveryKey(checkTrials{}, restoreEvery, checkTrials{})
@@ -113,7 +118,7 @@ func (sh *shard) restoreAnnounced(ctx *actor.Context, batch []*trial) {
 // checkTrials starts the announced batches that remain when restore has finished, and ends trials.
 func (sh *shard) checkTrials(ctx *actor.Context) {
 	if len(sh.toRestore) == 0 && !sh.isRestoring(ctx.Now()) {
-		sh.beginTrials(ctx)
+		sh.beginTrials(ctx, sh.restoreBatchSize())
 	}
 	sh.endIdleTrials(ctx)
 }

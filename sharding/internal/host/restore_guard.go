@@ -61,13 +61,13 @@ func (sh *shard) restoreGuarded(ctx *actor.Context, ids []string) {
 	})
 }
 
-// beginTrials starts the entities of the oldest announced batch, if there is one.
-func (sh *shard) beginTrials(ctx *actor.Context) {
+// beginTrials starts a batch of at most size announced entities.
+func (sh *shard) beginTrials(ctx *actor.Context, size int) {
 	if len(sh.announced) == 0 {
 		return
 	}
-	batch, several := sh.announced[0], sh.guard.SeveralCrashes()
-	sh.announced = sh.announced[1:]
+	batch, several := sh.announced[:min(size, len(sh.announced))], sh.guard.SeveralCrashes()
+	sh.announced = sh.announced[len(batch):]
 	for _, t := range batch {
 		t.begun, t.latest = true, ctx.Now().Add(trialMax)
 		if several || t.attempt.WasBlamed() {

@@ -31,10 +31,10 @@ type shard struct {
 	remembered   *remembered // nil: nothing is remembered
 	toRestore    []string    // remembered entities that are still to be started
 	lastRestored *record
-	trials       []*trial   // announced starts of remembered entities
-	announced    [][]*trial // batches of those trials that wait for their turn to start
-	unrestored   []string   // remembered entities whose start was due during the current hand-off
-	toRelocate   []string   // remembered entities that now belong to other shards
+	trials       []*trial // announced starts of remembered entities
+	announced    []*trial // those trials that wait for their turn to start
+	unrestored   []string // remembered entities whose start was due during the current hand-off
+	toRelocate   []string // remembered entities that now belong to other shards
 
 	asksForIDs bool // it waits for the first answers of its holders
 	unflushed  int  // holders that may not have got all its messages yet
