@@ -92,10 +92,10 @@ func (s *workersStop) workOff(context.Context) error {
 		if busy {
 			s.siblings.noteBusy(s.elapsed())
 		}
-		if !busy && (othersStay || !s.siblings.mayPassJobs(s.elapsed())) || backlog.Failing || s.elapsed() >= end {
+		if !busy && !s.siblings.mayPassJobs(s.elapsed()) || backlog.Failing || s.elapsed() >= end {
 			break
 		}
-		if len(backlog.Busy) == 0 {
+		if len(backlog.Busy) == 0 && !othersStay {
 			progress = workpool.WorkOff{} // whatever another pool sends next is a new backlog
 		}
 		s.pause(end)
@@ -136,11 +136,7 @@ func (s *workersStop) finish(pool actor.PID) error {
 	s.awaitRouters()
 	began := s.elapsed()
 	s.emptyQueue()
-	// workOff may have ended early so that the keys move. Their backlog gets the unused time.
-	for s.elapsed() < s.workOffEnd() && !s.isOutOfCluster() && s.hasKeyedBacklog() {
-		s.pause(s.workOffEnd())
-		began = s.elapsed()
-	}
+	began = max(began, s.emptyMailboxes())
 	// A slow hand-over may have used up the time, and even an idle pool needs a moment to stop.
 	rest := max(began+s.timeout()-s.elapsed(), workersCheckEvery)
 	return transit.Within(s.sys, s.transferName(), rest, func(ctx context.Context) error {
@@ -153,11 +149,22 @@ func (s *workersStop) finish(pool actor.PID) error {
 	})
 }
 
-// hasKeyedBacklog reports whether several jobs wait for one worker, which is able to run. A single
-// job may be the next step of an endless loop.
-func (s *workersStop) hasKeyedBacklog() bool {
-	backlog := s.pool.Backlog()
-	return !backlog.Failing && backlog.LongestWaiting() > 1
+// emptyMailboxes gives the jobs that can't be handed over the time that workOff hasn't used; workOff
+// may have ended early so that the keys move. It returns when the backlog last shrank, or 0. A
+// backlog that doesn't shrink, as with workers that tell themselves jobs, gains no time.
+func (s *workersStop) emptyMailboxes() (shrankAt time.Duration) {
+	began, smallest := s.elapsed(), s.pool.Backlog().LongestWaiting()
+	for smallest > 1 && !s.isOutOfCluster() {
+		end := min(s.workOffEnd(), max(began, shrankAt)+s.timeout())
+		if s.elapsed() >= end {
+			break
+		}
+		s.pause(end)
+		if waiting := s.pool.Backlog().LongestWaiting(); waiting < smallest {
+			smallest, shrankAt = waiting, s.elapsed()
+		}
+	}
+	return shrankAt
 }
 
 // emptyQueue waits until the workers or other nodes have taken the jobs in the shared queue, or the

@@ -20,7 +20,7 @@
 //   - An item is only ever delayed. It is never dropped, and the log names it.
 //   - An announcement holds up its attempt for at most half a second. A member that is silent or
 //     slow is not waited for again until it has caught up.
-//   - While no member has crashed, nothing is sent, and a component pays for one atomic load.
+//   - In a healthy cluster, nothing is sent, and a component pays for one atomic load.
 //
 // All items that were in progress at a crash are blamed, including harmless ones. They get different
 // delays, and a blamed batch is repeated in small parts, so the next crash narrows down the cause.

@@ -62,21 +62,25 @@ type WorkerBacklog struct {
 // seen no snapshot.
 //
 // Waiting until all workers are idle at the same moment could take for ever, because jobs with keys
-// keep arriving until the node leaves. So a worker has finished once it was idle in any snapshot,
-// unless it receives a new backlog that no other node could handle.
+// keep arriving until the node leaves. So a worker has finished once it was idle in any snapshot.
+//
+// Each worker may receive one burst of jobs after it was idle, and one on top of its backlog. Further
+// bursts count as an endless stream, which waiting would only make longer.
 type WorkOff struct {
 	// unfinished is nil until the first snapshot in which the shared queue is empty.
 	unfinished map[actor.PID]trend
+	reopened   map[actor.PID]bool // the workers that have received a burst after they were idle
 }
 
 // trend follows the backlog of one worker.
 type trend struct {
-	low  WorkerBacklog // the latest low point
-	peak int           // the most waiting jobs since then
+	low      WorkerBacklog // the latest low point
+	peak     int           // the most waiting jobs since then
+	hadBurst bool          // low has been raised once, after a burst
 }
 
-// burstOver is how far a backlog must fall from its peak to count as shrinking again.
-const burstOver = 4
+// burstJobs is the smallest change of a backlog that marks the beginning or the end of a burst.
+const burstJobs = 4
 
 // Observe returns whether jobs are waiting that are worth delaying the stop for, and whether any
 // worker still has to finish. othersStay specifies whether other nodes will take over the keys.
@@ -85,14 +89,23 @@ func (w *WorkOff) Observe(b Backlog, othersStay bool) (waiting, busy bool) {
 		w.unfinished = nil
 		return true, true
 	}
+	if w.unfinished == nil {
+		w.reopened = map[actor.PID]bool{}
+	}
 	next := map[actor.PID]trend{}
 	for worker, now := range b.Busy { //det:ok the results are a set and a disjunction
 		t, known := w.unfinished[worker]
-		if finished := !known && w.unfinished != nil; finished && (othersStay || now.Waiting <= 1) {
-			continue
+		if finished := !known && w.unfinished != nil; finished {
+			if now.Waiting < burstJobs || w.reopened[worker] {
+				continue
+			}
+			w.reopened[worker] = true
 		}
-		if !known || now.Waiting < t.low.Waiting || now.Waiting <= t.peak-burstOver {
-			t = trend{low: now}
+		switch {
+		case !known || now.Waiting < t.low.Waiting:
+			t.low, t.peak = now, 0
+		case !t.hadBurst && now.Waiting <= t.peak-burstJobs:
+			t = trend{low: now, hadBurst: true}
 		}
 		t.peak = max(t.peak, now.Waiting)
 		next[worker] = t

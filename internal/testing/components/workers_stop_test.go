@@ -342,6 +342,14 @@ func TestTheTimeLimitOfAStopDecidesHowLongWorkersRun(t *testing.T) {
 	}
 }
 
+// stopOwnerOfKey begins to stop the only host that has finished chores, with plenty of time.
+func (s *workshop) stopOwnerOfKey(hosts []*simtest.Node) *stopRecord {
+	owner := hosts[slices.IndexFunc(hosts, func(h *simtest.Node) bool { return (&stopRecord{shop: s, addr: h.Addr()}).finished() > 0 })]
+	stop := s.recordStop(owner)
+	s.stopWithin(owner, time.Hour)
+	return stop
+}
+
 func TestAStreamOfKeysDoesNotHoldAHostForItsWholeBudget(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
@@ -351,9 +359,7 @@ func TestAStreamOfKeysDoesNotHoldAHostForItsWholeBudget(t *testing.T) {
 			s.tellKeyed(front, "hot", Chore{Takes: 120 * time.Millisecond})
 			w.Run(100 * time.Millisecond)
 			if n == 20 {
-				owner := hosts[slices.IndexFunc(hosts, func(h *simtest.Node) bool { return s.recordStop(h).finished() > 0 })]
-				stop = s.recordStop(owner)
-				s.stopWithin(owner, time.Hour)
+				stop = s.stopOwnerOfKey(hosts)
 			}
 		}
 		s.awaitFinished(200, time.Minute)
@@ -428,7 +434,7 @@ func TestABurstOfKeysDuringAStopIsNotLost(t *testing.T) {
 					w.Run(pause)
 					if n == 20 {
 						w.Run(time.Second)
-						s.stopWithin(hosts[slices.IndexFunc(hosts, func(h *simtest.Node) bool { return s.recordStop(h).finished() > 0 })], time.Hour)
+						s.stopOwnerOfKey(hosts)
 						w.Run(time.Second)
 					}
 				}
@@ -436,4 +442,24 @@ func TestABurstOfKeysDuringAStopIsNotLost(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestKeysThatArriveInBatchesMoveOnWhileTheirBacklogIsSmall(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a", "b")
+		var stop *stopRecord
+		for range 20 {
+			for range 13 {
+				s.tellKeyed(front, "hot", Chore{Takes: 100 * time.Millisecond})
+			}
+			w.Run(time.Second)
+			if stop == nil {
+				stop = s.stopOwnerOfKey(hosts)
+			}
+		}
+		s.awaitFinished(20*13, time.Minute)
+		require.Positive(w.T(), stop.servicesAfter)
+		require.Less(w.T(), stop.servicesAfter, 10*time.Second)
+	})
 }
