@@ -225,7 +225,7 @@ func isReachable(view membership.View, m membership.Member) bool {
 	return !slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
 }
 
-// sendsHere reports whether a router says that it has a routee on this node.
+// sendsHere asks a router for its routees, and reports whether one of them is on this node.
 func sendsHere(ctx context.Context, at actor.PID) bool {
 	if _, err := actor.AskAs[actor.ActorIdentity](ctx, at, any(actor.Identify{})); err != nil {
 		return false // a member without the router wouldn't know the next message

@@ -61,7 +61,7 @@ func TestWhatTheFirstAttemptOnASuspectedHostMeansForTheAsk(t *testing.T) {
 func TestARequestIsSentAgainOnlyOnceAfterItsHostHasDied(t *testing.T) {
 	for _, tc := range []struct {
 		title   string
-		hosts   []string // that fail in turn
+		hosts   []string // these hosts fail in turn
 		refuses string   // this host refuses the request before it fails
 		fails   bool
 	}{

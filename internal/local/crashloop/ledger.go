@@ -27,7 +27,7 @@ const (
 	itemsMax = 1 << 14
 )
 
-// ledger is what a node knows about crashes, the attempts of other members, and blamed items.
+// ledger records recent crashes, the attempts of other members, and blamed items.
 type ledger struct {
 	firstDelay time.Duration
 
@@ -49,7 +49,7 @@ type crash struct {
 
 // announcements holds the attempts that another member has in progress.
 type announcements struct {
-	seq  uint64            // of the member's latest report
+	seq  uint64            // the sequence number of the member's latest report
 	open map[string]change // by source
 }
 

@@ -50,7 +50,7 @@ type reporter struct {
 
 // link is the state of the reports to one member.
 type link struct {
-	seq     uint64       // of the latest report
+	seq     uint64       // the sequence number of the latest report sent
 	current bool         // the member has been sent all changes
 	receipt *actor.Latch // opens when the latest awaited report has arrived; may be nil
 }

@@ -28,7 +28,7 @@ const (
 type service struct {
 	*simtest.World
 	front  *simtest.Node
-	submit submitFunc // of the front node
+	submit submitFunc // submits an item from the front node
 	topic  *feedtest.Topic
 
 	takes       time.Duration            // how long the handling of each item takes
