@@ -3,6 +3,7 @@ package persistence
 import (
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -15,6 +16,7 @@ type plan struct {
 	events    []any
 	tags      []string
 	then      []sideEffect
+	thenUsed  *atomic.Int64    // see reserve; nil while then is short
 	reminders []reminderChange // at most one for each name
 	verdict   verdict
 	deletes   bool // delete everything; there are no events in this case
@@ -71,7 +73,26 @@ func refusal(err error) (p plan) {
 
 //go:noinline
 func (p *plan) add(kind sideEffectKind, value, request any) {
-	p.then = append(slices.Clip(p.then), sideEffect{kind, value, request})
+	if len(p.then) < copiedMax {
+		p.then = slices.Clip(p.then)
+	} else {
+		p.reserve()
+	}
+	p.then = append(p.then, sideEffect{kind, value, request})
+}
+
+// copiedMax is the number of side effects below which adding one simply copies the others.
+const copiedMax = 16
+
+// reserve makes it safe to append one side effect. Several effects may be derived from the same
+// effect, and then share its spare capacity. The first one to advance the shared counter may use
+// that capacity, and the others must copy. So a loop that extends one effect takes linear time.
+func (p *plan) reserve() {
+	used := int64(len(p.then))
+	if p.thenUsed == nil || !p.thenUsed.CompareAndSwap(used, used+1) {
+		p.then, p.thenUsed = slices.Clip(p.then), new(atomic.Int64)
+		p.thenUsed.Store(used + 1)
+	}
 }
 
 // refusal returns the error with which the plan refuses its command, or nil.
@@ -90,9 +111,9 @@ var errNoCause = errors.New("the entity has refused the command without an error
 
 //go:noinline
 func (p *plan) send(messages []Message) {
-	p.then = slices.Grow(slices.Clip(p.then), len(messages))
 	for _, m := range messages {
-		p.then, p.sends = append(p.then, sideEffect{kind: durableMessage, value: m}), true
+		p.add(durableMessage, m, nil)
+		p.sends = true
 	}
 }
 
