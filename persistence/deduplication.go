@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -57,7 +58,7 @@ const (
 	// changed. It is stored before the command's own events, in the same append. [Adapters.Decode] leaves it out.
 	HandledName = "troupe.persistence.Handled.v1"
 	// rememberingName is the name of a snapshot that contains the remembered commands.
-	rememberingName = "troupe.persistence.Remembering.v1"
+	rememberingName = outbox.SnapshotWithRecords
 	// erasedKey is the key of the outcome that lists the commands before a deletion. It is also the prefix of their
 	// keys in a window.
 	erasedKey = "\x00troupe.erased"

@@ -13,7 +13,7 @@ import (
 const (
 	// positionsKey is the key of an outcome that has positions in place of answers. In a checkpoint, the outcome's number
 	// is the last event of a postponed erasure.
-	positionsKey = "\x00troupe.feed.positions"
+	positionsKey = outbox.PositionsKey
 	// positionsMax is how many logs an actor has positions for. It forgets the log that has been silent the
 	// longest.
 	positionsMax = 4096
@@ -59,9 +59,9 @@ func (p positions) merge(newer positions) positions {
 // The logs of durable messages are never evicted. An entity has two for each type that sends to it, because an offset is too large
 // for one position, and release 0.5 keeps only ordinary positions in its snapshots.
 const (
-	outboxPrefix = "\x00outbox."
-	commitPrefix = outboxPrefix + "c"
-	indexPrefix  = outboxPrefix + "i"
+	outboxPrefix = outbox.LogPrefix
+	commitPrefix = outbox.CommitPrefix
+	indexPrefix  = outbox.IndexPrefix
 	// senderLog has no position. It says that the entity has stored a durable message, so that its deletions have to wait.
 	senderLog = outboxPrefix + "s"
 )

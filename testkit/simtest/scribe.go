@@ -92,6 +92,9 @@ func describeMessage(p *process, m outbox.Message) string {
 	if m.Purpose == outbox.Dead {
 		return fmt.Sprintf("the refusal of %s from %v (%s)", m.Command.Name, m.To, m.Reason)
 	}
+	if e, ok := m.Encrypted(); ok {
+		return fmt.Sprintf("the refusal %s for %v", e.Command, m.To)
+	}
 	command := decoded(p, persistence.Event{Name: m.Command.Name, Payload: m.Command.Payload})
 	if m.Purpose == outbox.Returned {
 		return fmt.Sprintf("the refusal %s for %v (%s)", command, m.To, m.Reason)

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"context"
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
@@ -15,6 +16,9 @@ type Declaration struct {
 	Receivers map[string]Receiver
 	// Admit returns an error while the courier lags so far that commands from outside mustn't send. It doesn't block.
 	Admit func() error
+	// CanDecrypt reports whether the type's courier can read an encrypted refusal, whichever member runs
+	// it. It may block for a second.
+	CanDecrypt func(context.Context) bool
 }
 
 // Receiver describes a type of entities that gets durable messages.

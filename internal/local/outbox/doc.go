@@ -10,9 +10,10 @@
 //	troupe.outbox/TYPE/start          one empty event, which precedes the first message of the type
 //	troupe.outbox/TYPE/progress       the courier's [Listing]s; each append ends with a [Progress]
 //	troupe.outbox/TYPE/parked/DIGEST  the parked messages of one receiver, each a [Posted]
+//	troupe.outbox/TYPE/keys/DIGEST    a [Key] for each message that one entity is returning
 //	troupe.outbox/TYPE/refused        the latest dead letters, each a [Posted]
 //
 // A reader ignores bytes after the fields that it knows.
 package outbox
 
-// Reading order: message.go, extent.go, progress.go, declaration.go, inspect.go.
+// Reading order: message.go, key.go, extent.go, position.go, progress.go, declaration.go, inspect.go.

@@ -47,13 +47,34 @@ func TestTheStoredFormsNeverChange(t *testing.T) {
 		[]string{outbox.StartID("f"), outbox.ProgressID("f"), outbox.RefusedID("f"), outbox.ParkedID("f", receiver)})
 }
 
+func TestOnlyItsOwnKeyDecryptsAMessage(t *testing.T) {
+	key := outbox.NewKey(7, receiver)
+	encrypted, err := key.Encrypt(posted.Message)
+	require.NoError(t, err)
+	content, ok := encrypted.Encrypted()
+	require.True(t, ok)
+	stored, err := outbox.DecodeKey(content.KeySeq, key.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, key, stored)
+	plain, err := stored.Decrypt(content)
+	require.NoError(t, err)
+	require.Equal(t, posted.Message, plain)
+	_, err = outbox.NewKey(7, receiver).Decrypt(content)
+	require.Error(t, err)
+}
+
 func FuzzRecords(f *testing.F) {
 	f.Add([]byte(storedPosted))
 	for stored := range records {
 		f.Add([]byte(stored))
 	}
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		outbox.Following([]string{outbox.Tag}, payload) // must not panic
+		outbox.Following([]string{outbox.Tag}, payload)                      // must not panic
+		outbox.DecidedInSnapshot("log", outbox.SnapshotWithRecords, payload) // likewise
+		if key, err := outbox.DecodeKey(1, payload); err == nil {
+			_, err = key.Decrypt(outbox.Encrypted{})
+			require.Error(t, err)
+		}
 		if p, err := outbox.DecodePosted(payload); err == nil {
 			again, err := outbox.DecodePosted(p.Append(nil))
 			require.NoError(t, err)

@@ -45,6 +45,10 @@ func Describe(scope codec.Scope, tags []string, payload []byte) (Description, bo
 	}
 	purpose := map[Purpose]string{Sent: "sent", Returned: "refusal, returned", Dead: "refusal, dead letter"}[m.Purpose]
 	d := Description{DurableMessage: purpose, To: m.To.String(), Command: m.Command.Name, IfRefused: m.IfRefused.Name, Reason: m.Reason}
+	if e, ok := m.Encrypted(); ok {
+		d.Command = e.Command
+		return d, true
+	}
 	if scope.Registry == nil || m.Purpose == Dead {
 		return d, true
 	}

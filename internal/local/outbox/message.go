@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/wire"
@@ -39,6 +40,12 @@ func readOffset(r *wire.Reader) Offset { return Offset{r.Uvarint(), r.Uvarint()}
 
 // Address identifies an entity.
 type Address struct{ Type, ID string }
+
+// AddressOf returns the address of the entity with a persistence id.
+func AddressOf(persistenceID string) Address {
+	kind, id, _ := strings.Cut(persistenceID, "/")
+	return Address{Type: kind, ID: id}
+}
 
 // String returns the persistence id of the entity.
 func (a Address) String() string { return a.Type + "/" + a.ID }

@@ -26,8 +26,16 @@ func RefusedID(refusers string) string { return idPrefix + refusers + "/refused"
 
 // ParkedID returns the persistence id with the parked messages from a type to one receiver.
 func ParkedID(senders string, to Address) string {
-	sum := sha256.Sum256(to.append(nil))
-	return fmt.Sprintf("%s%s/parked/%x", idPrefix, senders, sum[:16])
+	return idPrefix + senders + "/parked/" + to.Digest()
+}
+
+// KeysID returns the persistence id with the keys for the refusals of one entity; see [Key].
+func KeysID(refuser Address) string { return idPrefix + refuser.Type + "/keys/" + refuser.Digest() }
+
+// Digest identifies the address in 32 characters, however long its id is.
+func (a Address) Digest() string {
+	sum := sha256.Sum256(a.append(nil))
+	return fmt.Sprintf("%x", sum[:16])
 }
 
 // Record is an event of a [ProgressID]: a [Progress] or a [Listing].

@@ -1,0 +1,101 @@
+package outbox
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/base/secret"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Key encrypts one returned message.
+//
+// A refusal and its IfRefused command must be stored atomically, so both go into the receiver's
+// history. But the command contains the sender's data, and a journal can't delete an event from the
+// middle of a history. So the receiver stores a key under [KeysID] first, and encrypts the message
+// with it. The courier deletes the key after the delivery, which makes that copy unreadable.
+type Key struct {
+	// Seq is the number of the key's event.
+	Seq uint64
+	// To is the entity to which the message is returned.
+	To     Address
+	secret []byte
+}
+
+// NewKey returns a random key. No decision depends on its bytes, so a simulation needs no seed for it.
+func NewKey(seq uint64, to Address) *Key {
+	k := &Key{Seq: seq, To: to, secret: make([]byte, 32)}
+	_, _ = secret.Numbers(0, "").Read(k.secret) // never fails
+	return k
+}
+
+// Append appends the stored form of k.
+func (k *Key) Append(b []byte) []byte { return wire.AppendBytes(k.To.append(b), k.secret) }
+
+// DecodeKey reverses [Key.Append] for the event with the number seq.
+func DecodeKey(seq uint64, payload []byte) (*Key, error) {
+	r := wire.NewReader(payload)
+	k := &Key{Seq: seq, To: readAddress(r), secret: r.Bytes()}
+	return k, r.Err()
+}
+
+// encryptedName replaces the name of the command in an encrypted message. No program registers it,
+// so a courier of release 0.6 parks such a message, and neither loses nor misreads it.
+const encryptedName = "troupe.outbox.Encrypted.v1"
+
+// Encrypted is the payload of the command in an encrypted message.
+type Encrypted struct {
+	// KeySeq identifies the key among those of the entity that has stored the message.
+	KeySeq uint64
+	// Command is the registered name of the real command, for operators.
+	Command    string
+	ciphertext []byte
+}
+
+// Encrypted returns the encrypted content of m, if it has any.
+func (m *Message) Encrypted() (Encrypted, bool) {
+	if m.Command.Name != encryptedName {
+		return Encrypted{}, false
+	}
+	r := wire.NewReader(m.Command.Payload)
+	e := Encrypted{KeySeq: r.Uvarint(), Command: r.String(), ciphertext: r.Bytes()}
+	return e, r.Err() == nil
+}
+
+// Encrypt returns a message that reveals only the purpose, the receiver and the command's name of m.
+func (k *Key) Encrypt(m Message) (Message, error) {
+	aead, err := k.cipher()
+	if err != nil {
+		return Message{}, err
+	}
+	payload := wire.AppendString(wire.AppendUvarint(nil, k.Seq), m.Command.Name)
+	payload = wire.AppendBytes(payload, aead.Seal(nil, nil, m.Append(nil), nil))
+	return Message{Purpose: m.Purpose, To: m.To, Command: Encoded{Name: encryptedName, Payload: payload}}, nil
+}
+
+// Decrypt reverses [Key.Encrypt].
+func (k *Key) Decrypt(e Encrypted) (Message, error) {
+	aead, err := k.cipher()
+	if err != nil {
+		return Message{}, err
+	}
+	plain, err := aead.Open(nil, nil, e.ciphertext, nil)
+	if err != nil {
+		return Message{}, fmt.Errorf("decrypt a returned message: %w", err)
+	}
+	return DecodeMessage(plain)
+}
+
+// ErrEncrypted explains why a message is still encrypted when it reaches its receiver.
+var ErrEncrypted = errors.New("the returned message is still encrypted, because its courier runs Troupe 0.6 or its key is damaged; " +
+	"update that node, or else reject the message")
+
+func (k *Key) cipher() (cipher.AEAD, error) {
+	block, err := aes.NewCipher(k.secret)
+	if err != nil {
+		return nil, fmt.Errorf("the key of a returned message: %w", err)
+	}
+	return cipher.NewGCMWithRandomNonce(block)
+}
