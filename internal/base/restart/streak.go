@@ -36,6 +36,9 @@ type Panic struct {
 	AfterAnswer bool
 	// InAsk says that the actor was handling the ask of another sender than itself.
 	InAsk bool
+	// InDurableMessage is set if an entity was handling a durable message. Its courier backs off before
+	// the next attempt, so a growing delay of the restart would only lock out the entity's other callers.
+	InDurableMessage bool
 	// Remaining is the time that was left until the deadline of that ask.
 	Remaining time.Duration
 	// Timeout is the time from the arrival of that ask on this node until its deadline.
@@ -78,7 +81,9 @@ type Policy struct {
 }
 
 // Counts reports whether a failure extends a [Streak], and so doubles the next delay.
-func (policy Policy) Counts(p Panic) bool { return !policy.MinForAsks || !p.InAsk }
+func (policy Policy) Counts(p Panic) bool {
+	return !p.InDurableMessage && (!policy.MinForAsks || !p.InAsk)
+}
 
 // Streak counts consecutive failures. The zero value has none.
 type Streak struct {

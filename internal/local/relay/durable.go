@@ -31,6 +31,9 @@ func DurableItem(s codec.Scope, m *outbox.Posted, rejected bool) Item {
 	if rejected {
 		return Item{Msg: NoCommand{}, Durable: m}
 	}
+	if _, encrypted := m.Encrypted(); encrypted {
+		return Item{Msg: NoCommand{outbox.ErrEncrypted}, Durable: m}
+	}
 	command, err := s.Registry.Decode(s, m.Command.Name, m.Command.Payload)
 	if err != nil {
 		command = NoCommand{fmt.Errorf("decode the durable message: %w", err)}
@@ -84,3 +87,15 @@ func (m *DurableBatch) DecodeWire(s codec.Scope, b []byte) error {
 
 // Durable returns the durable message of a step, or nil for the record of a feed.
 func (s *Step) Durable() *outbox.Posted { return s.run.items[s.index].Durable }
+
+// Blame records whether a durable message is the cause if the entity fails now. It has no effect
+// for the record of a feed.
+func (s *Step) Blame(isCause bool) {
+	if s.Durable() != nil {
+		s.run.inlet.blamed.Store(isCause)
+	}
+}
+
+// TakeBlame reports whether a durable message has caused the entity's latest failure, and resets
+// that for the next incarnation. The inlet may be nil.
+func (in *Inlet) TakeBlame() bool { return in != nil && in.blamed.Swap(false) }

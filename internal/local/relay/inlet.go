@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -41,6 +42,7 @@ type Positionless interface{ StoresNoFeedPositions() }
 type Inlet struct {
 	sys    *actor.System
 	entity Entity
+	blamed atomic.Bool // see Step.Blame
 
 	mu      sync.Mutex // guards the cursors, and their runs and steps; never held during a send
 	cursors []*cursor

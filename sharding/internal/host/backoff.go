@@ -106,6 +106,7 @@ func (sh *shard) backoff(now time.Time, r *record, p restart.Panic) time.Duratio
 		rare.failures = restart.Streak{}
 	}
 	policy := restart.Policy{Backoff: restart.Backoff(b), IsDefault: !sh.settings.BackoffChosen, MinForAsks: sh.settings.MinBackoffForAsks}
+	p.InDurableMessage = rare.inlet.TakeBlame()
 	backoff, attempt := rare.failures.Add(p, policy)
 	return actor.Backoff(backoff).Delay(attempt, nil)
 }

@@ -431,15 +431,20 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 	if end.Failure == nil || r.rare == nil || r.rare.inlet == nil {
 		return
 	}
+	_, panicked := errors.AsType[*actor.PanicError](end.Failure)
+	panicked = panicked || errors.Is(end.Failure, callback.ErrGoexit)
 	cause := fmt.Errorf("the entity has failed (%w): %w", relay.ErrTemporary, end.Failure)
 	if end.Handled && !clusterclass.Of(end.Failure).Blameless() {
 		cause = fmt.Errorf("%w: %w", relay.ErrPanicked, end.Failure)
-		if _, panicked := errors.AsType[*actor.PanicError](end.Failure); !panicked && !errors.Is(end.Failure, callback.ErrGoexit) {
+		if !panicked {
 			cause = errclass.Mark(cause, relay.ErrNoPanic)
 		}
 	}
 	for _, step := range r.rare.inlet.Steps() {
 		if !slices.ContainsFunc(r.buffered, func(m Message) bool { return m.From == step.PID() }) {
+			if end.Handled && panicked {
+				step.Blame(true)
+			}
 			step.Fail(cause)
 		}
 	}
