@@ -22,8 +22,9 @@ import (
 // OutboxConfig configures an [Outbox]. The zero value is fit for production.
 type OutboxConfig struct {
 	// LagMax is how far the delivery of the senders' messages may lag before commands that would send are refused with
-	// actor.ErrOverloaded, once that has lasted for 3 s. Durable messages are never refused for that reason, and the messages of stuck receivers don't count
-	// as lag. Default 1 minute; negative means no limit. A higher value lets the backlog grow further. If a type has several
+	// actor.ErrOverloaded, once that has lasted for 3 s. Durable messages are never refused for that reason. Messages that
+	// wait for a stuck receiver, or behind the backlog of one busy receiver, don't count as lag.
+	// Default 1 minute; negative means no limit. A higher value lets the backlog grow further. If a type has several
 	// outboxes, the lowest limit applies.
 	LagMax time.Duration
 }
@@ -79,7 +80,23 @@ func (n *Node) startCouriers() error {
 			return fmt.Errorf("outbox of %q: %w", name, err)
 		}
 	}
-	return nil
+	return courier.WatchJournals(n.life, n.cluster, n.journalsWithMessages())
+}
+
+// journalsWithMessages returns the journals in which another release may have left durable messages.
+func (n *Node) journalsWithMessages() (all []courier.Journal) {
+	main := courier.Journal{Journal: n.backend.Store, Reader: n.backend.Store}
+	for _, t := range n.hosted {
+		if t.journal == nil {
+			main.Types = append(main.Types, t.kind)
+		} else if reader, ok := behind.Breakers(t.journal).(persistence.ReadJournal); ok {
+			all = append(all, courier.Journal{Journal: behind.Breakers(t.journal), Reader: reader, Types: []string{t.kind}})
+		}
+	}
+	if n.backend.Store != nil {
+		all = append(all, main)
+	}
+	return all
 }
 
 func (n *Node) checkOutbox(o declaredOutbox) error {
@@ -102,7 +119,7 @@ func (n *Node) checkOutbox(o declaredOutbox) error {
 // startCourier starts the courier of a type, and then lets the type send through its outboxes.
 func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) {
 	role := n.types[name].role
-	cfg := courier.Config{Senders: name, Entity: n.receiverAt, LagMax: -1}
+	cfg := courier.Config{Senders: name, Cluster: n.cluster, Entity: n.receiverAt, LagMax: -1}
 	declaration := &outbox.Declaration{Self: n.receiverNamed(name), Receivers: map[string]outbox.Receiver{}}
 	for _, o := range outboxes {
 		declaration.Receivers[o.to] = n.receiverNamed(o.to)
@@ -122,7 +139,7 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 	if err != nil {
 		return err
 	}
-	declaration.Admit = started.Admit
+	declaration.Admit, declaration.CanDecrypt = started.Admit, started.CanDecrypt
 	return outbox.Declare(n.System(), name, declaration)
 }
 
@@ -157,7 +174,8 @@ func (n *Node) receiverNamed(name string) outbox.Receiver {
 func (n *Node) receiverAt(to outbox.Address) (actor.PID, error) {
 	t := n.types[to.Type]
 	if t == nil || !t.started || !t.persistent {
-		return actor.PID{}, fmt.Errorf("the courier's node has started no persistent entities named %q: start them in setup", to.Type)
+		return actor.PID{}, fmt.Errorf("the courier's node has started no persistent entities named %q: start them in setup, "+
+			"or reject the messages if the type is retired", to.Type)
 	}
 	return t.entity(to.ID), nil
 }

@@ -87,6 +87,11 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	if w.postable || w.durable {
 		w.noteExtent()
 	}
+	return badData(e.checkLimits(w))
+}
+
+// checkLimits returns an error if the append is too large, or has an invalid key or tag.
+func (e *entity) checkLimits(w *write) error {
 	if err := w.id.check(len(w.batch.events)); err != nil {
 		return err
 	}

@@ -53,9 +53,11 @@ var ErrRejected = codec.NewError("troupe.persistence.Rejected", "an operator has
 // The command is refused, with nothing stored, if a message has no declared outbox, has an invalid id, can't be encoded and read back,
 // or has more than 1,000,000 bytes.
 //
-// [Effects.Refuse] and [Effects.Unhandled] refuse a durable message for good. [Effects.Stash], a panic, a failure of the store, or a
-// refusal with an error that wraps feed.ErrTemporary decide nothing: the message comes again after a pause, and later durable messages
-// from the sender's type wait behind it.
+// [Effects.Refuse] and [Effects.Unhandled] refuse a durable message for good. A message with
+// [Message.IfRefused] is also refused if the receiver's effect contains invalid data, such as an empty
+// id or too many events. [Effects.Stash], a panic, a failure of the store, or a refusal with an error
+// that wraps feed.ErrTemporary decide nothing: the message comes again after a pause, and later
+// durable messages from the sender's type wait behind it.
 func (e Effect[S, E]) Send(messages ...Message) Effect[S, E] {
 	e.plan.send(messages)
 	return e

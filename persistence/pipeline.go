@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
@@ -48,9 +49,10 @@ type command struct {
 	durable  bool        // record is a durable message
 
 	// Set by decide.
-	refuses     bool // the plan refuses a durable message
-	postable    bool // the journal is prepared for messages
-	marksSender bool // the command stores the entity's first message
+	refuses     bool        // the plan refuses a durable message
+	postable    bool        // the journal is prepared for messages
+	marksSender bool        // the command stores the entity's first message
+	refusalKey  *outbox.Key // encrypts the returned message; nil if there is none, or if it stays readable
 	plan        plan
 	tokens      tokens // the change of the reminders
 }
@@ -344,6 +346,7 @@ func (e *entity) verify(ctx *actor.Context, current *command) {
 func (e *entity) reply(ctx *actor.Context, c *command) {
 	if c.durable {
 		c.record.Confirm(false) // the decision is stored, so no reply can change it
+		c.record.Blame(true)    // in case a side effect panics
 	}
 	for _, s := range c.plan.then {
 		switch {
@@ -361,6 +364,7 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 	}
 	if c.record != nil {
 		c.record.Confirm(false) // a record needs no reply
+		c.record.Blame(false)
 	}
 	if c.plan.unstash {
 		ctx.UnstashAll()
@@ -411,7 +415,7 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	err := e.errorAt("persist", cause)
 	switch {
 	case c.durable:
-		c.record.Fail(err) // the program or its store is at fault, not the message
+		e.failMessage(ctx, c, err)
 	case asker.Peek(ctx).IsZero():
 		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg("command refused; nobody waits for its answer")
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
@@ -429,6 +433,8 @@ func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error)
 	err := e.errorAt(step, cause)
 	switch {
 	case c.record != nil:
+		_, panicked := errors.AsType[*actor.PanicError](cause)
+		c.record.Blame(panicked || errors.Is(cause, ErrInvalid))
 		c.record.Fail(err)
 	case !asker.Peek(ctx).IsZero():
 		access.Turn(ctx).Release() // the store's error says whether the command had an effect

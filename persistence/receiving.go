@@ -1,14 +1,17 @@
 package persistence
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // A durable message arrives like the record of a feed, but every decision about it is appended to the entity's own history, with the
@@ -89,15 +92,42 @@ func (e *entity) classifyDecision(ctx *actor.Context, c *command) bool {
 	return true
 }
 
+// badData marks an error as caused by the values in an effect. badData(nil) is nil.
+func badData(err error) error { return errclass.Mark(err, errclass.ErrBadData) }
+
+// isBadData reports whether the values in an effect have caused an error. It lists the known causes,
+// because a refusal is final: any other error may be cured by a new release or a recovered store.
+func isBadData(err error) bool {
+	_, unencodable := errors.AsType[*json.UnsupportedValueError](err) // such as NaN
+	return unencodable || errors.Is(err, errclass.ErrBadData) || errors.Is(err, codec.ErrTooLarge) || errors.Is(err, codec.ErrTooDeep)
+}
+
+// failMessage handles a durable message whose effect can't be stored. If no retry can succeed, the
+// message is refused, but only if it has IfRefused: a dead letter would lose its content.
+func (e *entity) failMessage(ctx *actor.Context, c *command, err *Error) {
+	// A refusal can be too large as well, because a durable state is stored again with it.
+	isOnlyRefusal := c.refuses && !c.stores() && len(c.plan.reminders) == 0
+	if isOnlyRefusal || !isBadData(err) || c.record.Durable().IfRefused.Name == "" {
+		c.record.Fail(err)
+		return
+	}
+	e.store.logFault(ctx, e.errorAt(err.Step, fmt.Errorf("%w; the durable message goes back to its sender "+
+		"(to keep such messages waiting instead, refuse them with feed.ErrTemporary)", err.Err)))
+	e.carryOut(ctx, &command{record: c.record, position: c.position, durable: true, refuses: true, plan: refusal(err.Err)})
+}
+
+// returnsMessage reports whether the command sends the IfRefused of a durable message back.
+func (c *command) returnsMessage() bool { return c.refuses && c.record.Durable().IfRefused.Name != "" }
+
 // reasonMax limits the text of a refusal, in bytes.
 const reasonMax = 1 << 10
 
 // refusalOf returns the message that reports the refusal of m.
-func refusalOf(m *outbox.Posted, cause error) outbox.Message {
+func refusalOf(m *outbox.Posted, cause error, carried wire.Carried) outbox.Message {
 	reason := cause.Error()
 	reason = strings.ToValidUTF8(reason[:min(len(reason), reasonMax)], "")
 	if m.IfRefused.Name == "" {
 		return outbox.Message{Purpose: outbox.Dead, To: m.From, Command: outbox.Encoded{Name: m.Command.Name}, Reason: reason}
 	}
-	return outbox.Message{Purpose: outbox.Returned, To: m.From, Command: m.IfRefused, Reason: reason}
+	return outbox.Message{Purpose: outbox.Returned, To: m.From, Command: m.IfRefused, Reason: reason, Carried: carried}
 }

@@ -114,10 +114,10 @@ func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func
 		if known != nil && err == nil {
 			r.pruned = len(known.apply(changes.record()))
 			if r.pruned > remindersMax {
-				err = fmt.Errorf("%w: the actor has %d reminders, which is the limit; cancel some", ErrInvalid, remindersMax)
+				err = badData(fmt.Errorf("%w: the actor has %d reminders, which is the limit; cancel some", ErrInvalid, remindersMax))
 			}
 		}
-		if err != nil && !errors.Is(err, ErrInvalid) {
+		if err != nil && !errors.Is(err, ErrInvalid) && !isBadData(err) {
 			err = fmt.Errorf("%w: the store of reminders: %v", ErrUnavailable, err) // not in doubt: no event was written
 		}
 		then(changes, err)
@@ -129,7 +129,7 @@ func (r *reminderSet) check(p *plan, sets int) error {
 	case r.store.reminderStore() == nil:
 		return fmt.Errorf("%w: the effect changes a reminder; %s", ErrInvalid, r.adviceWithoutStore())
 	case len(p.reminders) > reminderChangesMax+1: // one may be the reminder that is being delivered
-		return fmt.Errorf("%w: the effect changes %d reminders, at most %d are allowed", ErrInvalid, len(p.reminders), reminderChangesMax)
+		return badData(fmt.Errorf("%w: the effect changes %d reminders, at most %d are allowed", ErrInvalid, len(p.reminders), reminderChangesMax))
 	case sets > 0 && (p.deletes || r.store.readOnly()):
 		return fmt.Errorf("%w: neither a deletion nor an actor with Config.RecoverTo can set a reminder", ErrInvalid)
 	}

@@ -28,16 +28,29 @@ func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	}
 	c.postable, c.marksSender = true, !e.feeds.known.hasSent()
 	senders := e.store.becomeSender()
-	if senders.started.Load() {
+	if senders.started.Load() && !c.returnsMessage() {
 		e.carryOut(ctx, &c)
 		return
 	}
-	actor.Await(ctx, timed(&e.store, e.store.cfg.storeStart), func(_ any, err error) {
+	store, needsKey := &e.store, c.returnsMessage()
+	prepare := func(l *idleTimeout) (*outbox.Key, error) {
+		if !senders.started.Load() {
+			if err := store.cfg.storeStart(l); err != nil {
+				return nil, err
+			}
+		}
+		if !needsKey || declared != nil && !declared.CanDecrypt(l) {
+			return nil, nil
+		}
+		return store.cfg.storeKey(l, c.record.Durable().From)
+	}
+	actor.Await(ctx, timed(store, prepare), func(key *outbox.Key, err error) {
 		if err != nil {
 			e.refuse(ctx, &c, fmt.Errorf("%w: prepare the journal for durable messages: %v", ErrUnavailable, err))
 			return
 		}
 		senders.started.Store(true)
+		c.refusalKey = key
 		e.carryOut(ctx, &c)
 	})
 }
@@ -52,23 +65,34 @@ func admitSending(declared *outbox.Declaration, c *command) error {
 }
 
 // storeStart stores the event that precedes all messages of the entity's type, unless it exists.
-func (c *settings) storeStart(l *idleTimeout) (any, error) {
+func (c *settings) storeStart(l *idleTimeout) error {
 	id := outbox.StartID(KindOf(c.ID))
 	if highest, err := c.Journal.HighestSeq(l, id); err != nil || highest > 0 {
-		return nil, err
+		return err
 	}
 	err := c.Journal.Append(l, id, actor.Epoch{}, []Event{{Seq: 1, Name: HandledName, Time: l.progress()}})
 	if errors.Is(err, ErrConflict) { // another entity or the courier was faster
-		return nil, nil
+		return nil
 	}
-	return nil, err
+	return err
+}
+
+// storeKey stores a new key for the refusal of a message from sender. The key needs no fence: if
+// the refusal is never stored, the key protects nothing, and is deleted with the next one.
+func (c *settings) storeKey(l *idleTimeout, sender outbox.Address) (*outbox.Key, error) {
+	id := outbox.KeysID(outbox.AddressOf(c.ID))
+	highest, err := c.Journal.HighestSeq(l, id)
+	if err != nil {
+		return nil, err
+	}
+	key := outbox.NewKey(highest+1, sender)
+	return key, c.Journal.Append(l, id, actor.Epoch{}, []Event{{Seq: key.Seq, Name: HandledName, Time: l.progress(), Payload: key.Append(nil)}})
 }
 
 // addMessages adds the records of the command's messages, and of the refusal of a durable message.
 func (e *entity) addMessages(ctx *actor.Context, w *write) error {
 	carried := access.Turn(ctx).Carried()
 	add := func(m outbox.Message) {
-		m.Carried = carried
 		w.batch.add(Event{Name: HandledName, Tags: []string{outbox.Tag}, Payload: m.Append(nil)})
 	}
 	for _, m := range w.plan.messages() {
@@ -76,11 +100,20 @@ func (e *entity) addMessages(ctx *actor.Context, w *write) error {
 		if err != nil {
 			return fmt.Errorf("the message %T to %.200q isn't stored: %w", m.Command, m.Type+"/"+m.ID, err)
 		}
+		record.Carried = carried
 		add(record)
 	}
-	if w.refuses {
-		add(refusalOf(w.record.Durable(), w.plan.refusal()))
+	if !w.refuses {
+		return nil
 	}
+	record := refusalOf(w.record.Durable(), w.plan.refusal(), carried)
+	if w.refusalKey != nil {
+		var err error
+		if record, err = w.refusalKey.Encrypt(record); err != nil {
+			return err
+		}
+	}
+	add(record)
 	return nil
 }
 
@@ -106,7 +139,8 @@ func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
 		}
 	}
 	if size := len(record.Command.Payload) + len(record.IfRefused.Payload); size > outbox.SizeMax {
-		return record, fmt.Errorf("%w: it has %d bytes, at most %d are allowed; store the data elsewhere, and send its key", ErrInvalid, size, outbox.SizeMax)
+		return record, badData(fmt.Errorf("%w: it has %d bytes, at most %d are allowed; store the data elsewhere, and send its key",
+			ErrInvalid, size, outbox.SizeMax))
 	}
 	return record, nil
 }
@@ -114,7 +148,7 @@ func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
 // encodeCommand returns the stored form of a command, if an entity can get the command as it is read back.
 func (s *storage) encodeCommand(to outbox.Receiver, id string, command any) (outbox.Encoded, error) {
 	if err := to.CheckID(id); err != nil {
-		return outbox.Encoded{}, err
+		return outbox.Encoded{}, badData(err)
 	}
 	registry, scope := s.sys.Registry(), s.sys.Scope()
 	name, payload, err := registry.Encode(scope, nil, command)

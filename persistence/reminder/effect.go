@@ -2,10 +2,12 @@ package reminder
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
@@ -81,7 +83,11 @@ func (e effectRows) record(r remind.Reminder) (Record, error) {
 	if r.At.IsZero() && (r.Cron == "" || r.After != 0) {
 		r.At = s.sys.Clock().Now().Add(r.After)
 	}
-	return s.record(Reminder{Entity: e.entity, Name: r.Name, At: r.At, Every: r.Every, Value: r.Value, Cron: r.Cron, Zone: r.Zone}, r.Name)
+	record, err := s.record(Reminder{Entity: e.entity, Name: r.Name, At: r.At, Every: r.Every, Value: r.Value, Cron: r.Cron, Zone: r.Zone}, r.Name)
+	if errors.Is(err, persistence.ErrInvalid) {
+		err = errclass.Mark(err, errclass.ErrBadData)
+	}
+	return record, err
 }
 
 func (e effectRows) Remove(ctx context.Context, token string) error {

@@ -272,8 +272,28 @@ func (b *bank) audit() {
 	require.Empty(b.w.T(), wrong, "payments without exactly one outcome")
 	require.Zero(b.w.T(), sum)
 	require.GreaterOrEqual(b.w.T(), paid, b.answered)
+	for _, refuser := range payees {
+		b.requireKeysDeleted(refuser)
+	}
 	parked, _ := b.w.Stored().HighestSeq(context.Background(), outbox.ParkedID("checking", stuckAccount))
 	b.w.Sometimes("a message is parked", int(parked))
 	b.w.Sometimes("a payment is refunded", refunded)
 	b.w.Sometimes("an operator rejects a payment", rejected)
+}
+
+// requireKeysDeleted checks that no returned message in the history of an entity can still be decrypted.
+func (b *bank) requireKeysDeleted(refuser outbox.Address) {
+	ctx, journal := context.Background(), b.w.Stored()
+	for e, err := range journal.Replay(ctx, refuser.String(), 1, persistence.SeqMax) {
+		require.NoError(b.w.T(), err)
+		m, err := outbox.DecodeMessage(e.Payload)
+		if err != nil || !slices.Contains(e.Tags, outbox.Tag) || m.Purpose != outbox.Returned {
+			continue
+		}
+		content, encrypted := m.Encrypted()
+		require.True(b.w.T(), encrypted, "event %d of %v", e.Seq, refuser)
+		for range journal.Replay(ctx, outbox.KeysID(refuser), 1, content.KeySeq) {
+			b.w.Failf("the key for event %d of %v isn't deleted", e.Seq, refuser)
+		}
+	}
 }

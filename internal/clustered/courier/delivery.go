@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -19,13 +20,14 @@ const answerWithin = 15 * time.Second
 type attempt struct {
 	core.Send
 	store  store
+	keys   *usedKeys
 	log    string
 	reject outbox.Offset // the messages up to this offset are rejected
 }
 
 func (d *dispatcher) send(ctx *actor.Context, s core.Send) {
-	a := attempt{Send: s, store: d.store, log: d.log, reject: d.requests.beginAttempt(s.To)}
-	if s.Messages != nil && s.To != core.DeadLetters() { // the common case needs no goroutine
+	a := attempt{Send: s, store: d.store, keys: d.keys, log: d.log, reject: d.requests.beginAttempt(s.To)}
+	if s.Messages != nil && s.To != core.DeadLetters() && a.reject == (outbox.Offset{}) { // the common case needs no goroutine
 		self := ctx.Self()
 		a.offer(s.Messages, func(sent core.Sent) {
 			if !d.stopped.Load() {
@@ -61,7 +63,7 @@ func (a attempt) offer(messages []*outbox.Posted, done func(core.Sent)) {
 	// The wait for the answer keeps no command in memory, because the batches to silent receivers have no limit.
 	to, items, through := a.To, make([]relay.Item, len(messages)), make([]outbox.Offset, len(messages)+1)
 	for i, m := range messages {
-		items[i], through[i+1] = relay.DurableItem(sys.Scope(), m, !m.Offset.After(a.reject)), through[i].Max(m.Offset)
+		items[i], through[i+1] = relay.DurableItem(sys.Scope(), m, a.rejects(m)), through[i].Max(m.Offset)
 	}
 	relay.Send(sys, entity, relay.DurableBatch{Log: a.log, Items: items}, answerWithin, func(r relay.Result) {
 		if errors.Is(r.Err, relay.ErrMoved) { // the next batch finds the new host
@@ -85,7 +87,21 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 		return core.Sent{Parked: new(page.extent)}, nil
 	}
 	read := page.outline()
-	sent, err := a.deliver(ctx, page.messages)
+	// Only release 0.6 parks a message without decrypting it. If its key is gone, the message stays in
+	// the batch, and the receiver recognises it as a duplicate.
+	keys, err := timed(a.store, func(c context.Context) ([]usedKey, error) {
+		_, keys, err := a.store.decrypt(c, page.messages)
+		return keys, err
+	})(ctx)
+	if err != nil {
+		return core.Sent{}, err
+	}
+	var sent core.Sent
+	if page.damage != nil {
+		sent, err = a.rejectDamaged(ctx, page.messages[0], page.damage)
+	} else {
+		sent, err = a.deliver(ctx, page.messages)
+	}
 	sent.Parked = &read.extent
 	if err != nil || sent.Decided == 0 {
 		return sent, err
@@ -94,6 +110,7 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return queue.deleteTo(c, rest.Done) }); err != nil {
 		return sent, fmt.Errorf("delete parked messages: %w", err)
 	}
+	a.keys.add(slices.DeleteFunc(keys, func(k usedKey) bool { return k.message.After(sent.Through) }))
 	sent.Parked = &rest
 	return sent, nil
 }
@@ -101,12 +118,22 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 // deliver waits until the receiver has answered, or dead letters are stored.
 func (a attempt) deliver(ctx context.Context, messages []*outbox.Posted) (core.Sent, error) {
 	if a.To == core.DeadLetters() {
-		err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return a.storeDeadLetters(c, messages) })
-		if err != nil {
-			return core.Sent{}, fmt.Errorf("store dead letters: %w", err)
+		if err := a.storeDeadLetters(ctx, messages); err != nil {
+			return core.Sent{}, err
 		}
 		return core.Sent{Decided: len(messages), Through: latest(messages)}, nil
 	}
+	if _, err := a.store.cfg.Entity(a.To); err != nil && a.rejects(messages[0]) {
+		return a.rejectForRetiredType(ctx, messages)
+	}
+	return a.offerAndWait(ctx, messages)
+}
+
+// rejects reports whether an operator has rejected a message.
+func (a attempt) rejects(m *outbox.Posted) bool { return !m.Offset.After(a.reject) }
+
+// offerAndWait sends messages to the receiver, and returns its answer.
+func (a attempt) offerAndWait(ctx context.Context, messages []*outbox.Posted) (core.Sent, error) {
 	var sent core.Sent
 	var answered actor.Latch
 	a.offer(messages, func(s core.Sent) {
@@ -121,6 +148,13 @@ func (a attempt) deliver(ctx context.Context, messages []*outbox.Posted) (core.S
 
 // storeDeadLetters logs refusals, and keeps the latest [ListMax].
 func (a attempt) storeDeadLetters(ctx context.Context, refusals []*outbox.Posted) error {
+	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return a.appendDeadLetters(c, refusals) }); err != nil {
+		return fmt.Errorf("store dead letters: %w", err)
+	}
+	return nil
+}
+
+func (a attempt) appendDeadLetters(ctx context.Context, refusals []*outbox.Posted) error {
 	queue := a.store.queue(outbox.RefusedID(a.store.cfg.Senders))
 	extent, err := queue.Append(ctx, refusals)
 	if err != nil {

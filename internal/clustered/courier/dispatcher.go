@@ -45,9 +45,10 @@ type dispatcher struct {
 	log    string        // see relay.Batch
 	start  outbox.Offset // see outbox.Progress
 
-	offered   core.Read // waits for room in the window
+	offered   handOver  // waits for room in the window
 	offeredBy actor.PID // zero: nothing waits
 
+	keys        *usedKeys
 	requests    requests
 	deadLetters uint64
 	shown       *report
@@ -59,6 +60,7 @@ type storeFailed struct{ err error }
 
 func (d *dispatcher) PreStart(ctx *actor.Context) error {
 	d.random = ctx.System().Rand("courier " + d.store.cfg.Senders)
+	d.keys = &usedKeys{}
 	d.show(ctx)
 	return nil
 }
@@ -76,7 +78,7 @@ func (d *dispatcher) PostStop(ctx *actor.Context) {
 		return
 	}
 	if save, ok := d.core.Unsaved(); ok {
-		_ = d.store.within(context.Background(), lastSaveWithin, func(c context.Context) error { return d.ledger.save(c, save) })
+		_ = d.store.within(context.Background(), lastSaveWithin, func(c context.Context) error { return d.keys.deleteAndSave(c, d.ledger, save) })
 	}
 }
 
@@ -87,7 +89,7 @@ func (d *dispatcher) Receive(ctx *actor.Context) {
 	case handOver:
 		// After a rewind in a copy of a journal, the earlier messages would look new to their receivers.
 		m.read.Messages = slices.DeleteFunc(m.read.Messages, func(p *outbox.Posted) bool { return !p.Offset.After(d.start) })
-		d.offered, d.offeredBy = m.read, ctx.Sender()
+		d.offered, d.offeredBy = m, ctx.Sender()
 		d.takeOffered(ctx)
 	case core.Sent:
 		d.sent(ctx, m)
@@ -106,7 +108,7 @@ func (d *dispatcher) Receive(ctx *actor.Context) {
 
 // reportProgress tells the projection where to continue. A read that still waits for room is void, because the projection repeats it.
 func (d *dispatcher) reportProgress(ctx *actor.Context) {
-	d.offered, d.offeredBy = core.Read{}, actor.PID{}
+	d.offered, d.offeredBy = handOver{}, actor.PID{}
 	if d.core != nil {
 		read := d.core.Reached()
 		ctx.Reply(projection.Progress{Offset: persistence.Offset(read.Reached), Paused: read.Paused})
@@ -124,12 +126,19 @@ func (d *dispatcher) reportProgress(ctx *actor.Context) {
 	})
 }
 
+// hasRoom reports whether further messages may be read. Undeleted keys stop the reading only while
+// the core has work, because only a save deletes them.
+func (d *dispatcher) hasRoom() bool {
+	return d.core.HasRoom() && (!d.keys.isFull() || !d.core.NeedsTick())
+}
+
 func (d *dispatcher) takeOffered(ctx *actor.Context) {
-	if d.offeredBy.IsZero() || len(d.offered.Messages) > 0 && !d.core.HasRoom() {
+	if d.offeredBy.IsZero() || len(d.offered.read.Messages) > 0 && !d.hasRoom() {
 		return
 	}
-	read, reader := d.offered, d.offeredBy
-	d.offered, d.offeredBy = core.Read{}, actor.PID{}
+	read, reader := d.offered.read, d.offeredBy
+	d.keys.add(d.offered.keys)
+	d.offered, d.offeredBy = handOver{}, actor.PID{}
 	ctx.Tell(reader, done{})
 	d.step(ctx, read)
 }
@@ -176,8 +185,8 @@ func (d *dispatcher) park(ctx *actor.Context, p core.Park) {
 }
 
 func (d *dispatcher) save(ctx *actor.Context, s core.Save) {
-	l := d.ledger
-	work := timed(d.store, func(c context.Context) (done, error) { return done{}, l.save(c, s) })
+	l, keys := d.ledger, d.keys
+	work := timed(d.store, func(c context.Context) (done, error) { return done{}, keys.deleteAndSave(c, l, s) })
 	actor.Go(ctx, work, func(_ done, err error) {
 		d.stopIfReplaced(ctx, err)
 		d.step(ctx, core.Saved{Err: err})

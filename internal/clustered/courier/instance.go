@@ -3,7 +3,6 @@ package courier
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -80,6 +79,7 @@ type (
 	handOver struct {
 		actor.Returns[done]
 		read core.Read
+		keys []usedKey // the keys with which the messages were decrypted
 	}
 )
 
@@ -95,7 +95,7 @@ func (t *target) Apply(ctx context.Context, _ string, _ actor.Epoch, events []pr
 	messages := make([]*outbox.Posted, 0, len(events))
 	for _, e := range events {
 		if m, ok := e.Value.(outbox.Message); ok { // an event of the application may have the tag too
-			messages = append(messages, &outbox.Posted{Message: m, From: addressOf(e.PersistenceID), Seq: e.Seq, Time: e.Time, Offset: outbox.Offset(e.Offset)})
+			messages = append(messages, &outbox.Posted{Message: m, From: outbox.AddressOf(e.PersistenceID), Seq: e.Seq, Time: e.Time, Offset: outbox.Offset(e.Offset)})
 		}
 	}
 	return projection.Outage(t.handOver(ctx, messages, to))
@@ -104,17 +104,18 @@ func (t *target) Apply(ctx context.Context, _ string, _ actor.Epoch, events []pr
 // handOver first verifies that no successor had started before the read. A successor lets senders delete the messages that it has
 // parked, and a later message must not overtake them.
 func (t *target) handOver(ctx context.Context, messages []*outbox.Posted, to projection.Progress) error {
+	request := handOver{read: core.Read{Reached: outbox.Offset(to.Offset), Paused: to.Paused}}
+	var err error
+	// Decrypting is part of the read, because a successor also deletes the keys of parked messages.
+	if request.read.Messages, request.keys, err = t.store.decrypt(ctx, messages); err != nil {
+		return err
+	}
 	if len(messages) > 0 {
 		if err := t.store.verify(ctx); err != nil {
 			t.dispatcher.Tell(storeFailed{err})
 			return fmt.Errorf("verify the epoch: %w", err)
 		}
 	}
-	_, err := actor.Ask(ctx, t.dispatcher, handOver{read: core.Read{Messages: messages, Reached: outbox.Offset(to.Offset), Paused: to.Paused}})
+	_, err = actor.Ask(ctx, t.dispatcher, request)
 	return err
-}
-
-func addressOf(persistenceID string) outbox.Address {
-	kind, id, _ := strings.Cut(persistenceID, "/")
-	return outbox.Address{Type: kind, ID: id}
 }

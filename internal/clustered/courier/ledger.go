@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
@@ -35,11 +36,19 @@ type ledger struct {
 	last     uint64 // the number of the last record
 	records  int    // that aren't deleted
 	inDoubt  bool   // last may be outdated
+
+	// inherited has the receivers that have been listed since before this courier started. The value
+	// is the parked event up to which no message is encrypted; see hasParkedEncrypted.
+	inherited map[outbox.Address]*atomic.Uint64
+}
+
+func (s store) newLedger() *ledger {
+	return &ledger{store: s, id: outbox.ProgressID(s.cfg.Senders), listed: map[outbox.Address]bool{}}
 }
 
 // openLedger shuts out earlier couriers, and reads the ledger.
 func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
-	l = &ledger{store: s, id: outbox.ProgressID(s.cfg.Senders), listed: map[outbox.Address]bool{}}
+	l = s.newLedger()
 	start, err := l.findStart(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read %q: %w", outbox.StartID(s.cfg.Senders), err)
@@ -51,6 +60,10 @@ func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
 	if l.progress.Start != start {
 		return nil, fmt.Errorf("%w: %q has the progress in another journal: copy a journal with package repair, which omits the ids of couriers",
 			persistence.ErrInvalid, l.id)
+	}
+	l.inherited = map[outbox.Address]*atomic.Uint64{}
+	for _, to := range l.receivers() {
+		l.inherited[to] = new(atomic.Uint64)
 	}
 	return l, nil
 }
@@ -84,7 +97,12 @@ func (l *ledger) read(ctx context.Context) (err error) {
 	if l.last, err = l.cfg.Journal.Claim(ctx, l.id, l.epoch); err != nil {
 		return err
 	}
-	for e, err := range l.cfg.Journal.Replay(ctx, l.id, 1, l.last) {
+	return l.replay(ctx, l.last)
+}
+
+// replay applies the stored records up to an event.
+func (l *ledger) replay(ctx context.Context, last uint64) error {
+	for e, err := range l.cfg.Journal.Replay(ctx, l.id, 1, last) {
 		if err != nil {
 			return err
 		}
@@ -107,6 +125,7 @@ func (l *ledger) apply(record outbox.Record) {
 			l.listed[r.Receiver] = true
 		} else {
 			delete(l.listed, r.Receiver)
+			delete(l.inherited, r.Receiver)
 		}
 	}
 }

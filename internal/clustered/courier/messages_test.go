@@ -63,13 +63,19 @@ type speakers struct {
 	persistence.Effects[words, words]
 	treatment atomic.Value // a string
 	prepared  persistence.Message
+	custom    func() persistence.Effect[words, words] // the treatment "custom"
 
 	mu      sync.Mutex
 	decided map[string]int
 	carried []string
 }
 
-func (s *speakers) Evolve(_, next words) words { return next }
+func (s *speakers) Evolve(_, next words) words {
+	if slices.Contains(next.List, "!") {
+		panic("a bug in Evolve")
+	}
+	return next
+}
 
 func (s *speakers) Decide(state words, command wordCommand) persistence.Effect[words, words] {
 	with := func(word string) words { return words{append(slices.Clip(state.List), word)} }
@@ -99,6 +105,8 @@ func (s *speakers) Decide(state words, command wordCommand) persistence.Effect[w
 			return s.Refuse(fmt.Errorf("later: %w", feed.ErrTemporary))
 		case "slow":
 			time.Sleep(400 * time.Millisecond)
+		case "custom":
+			return s.custom()
 		case "panic":
 			panic("a bug")
 		}
@@ -137,10 +145,16 @@ type conversation struct {
 	t          *testing.T
 	types      map[string]*troupe.Entities[wordCommand]
 	undeclared bool
+	retired    string // a type that setup leaves out
+	faults     journalFaults
 	config     troupe.OutboxConfig
 }
 
 var wordTypes = []string{"log", "state"}
+
+func (c *conversation) startedTypes() []string {
+	return slices.DeleteFunc(slices.Clone(wordTypes), func(name string) bool { return name == c.retired })
+}
 
 func (c *conversation) setup(n *troupe.Node) (err error) {
 	err = n.Register(troupe.Named[say]("test.Say.v1"), troupe.Named[unsaid]("test.Unsaid.v1"), troupe.Named[getWords]("test.GetWords.v1"),
@@ -151,14 +165,19 @@ func (c *conversation) setup(n *troupe.Node) (err error) {
 	var logs, states troupe.EntityConfig[words, wordCommand]
 	logs.Persistence = persistence.Config[words]{SnapshotEvery: 2, SnapshotsKept: 1, DeleteEvents: true, RememberCommands: 10}
 	states.Persistence.RememberCommands = 10
-	if c.types["log"], err = troupe.EventSourced[words, wordCommand, words](n, "log", c.speakers, logs); err != nil {
+	journal := faultyJournal{n.Backend().Store.(repair.Store), &c.faults}
+	logs.Persistence.Journal, logs.Persistence.Snapshots, states.Persistence.Journal = journal, journal, journal
+	if c.retired != "log" {
+		c.types["log"], err = troupe.EventSourced[words, wordCommand, words](n, "log", c.speakers, logs)
+	}
+	if c.retired != "state" && err == nil {
+		c.types["state"], err = troupe.DurableState[words, wordCommand](n, "state", c.speakers, states)
+	}
+	if err != nil || c.undeclared {
 		return err
 	}
-	if c.types["state"], err = troupe.DurableState[words, wordCommand](n, "state", c.speakers, states); err != nil || c.undeclared {
-		return err
-	}
-	for _, from := range wordTypes {
-		for _, to := range wordTypes {
+	for _, from := range c.startedTypes() {
+		for _, to := range c.startedTypes() {
 			if _, err := troupe.Outbox[wordCommand](n, from, to, c.config); err != nil {
 				return err
 			}
@@ -172,14 +191,22 @@ func converse(t *testing.T, test func(c *conversation, from, to string)) {
 	for _, from := range wordTypes {
 		for _, to := range wordTypes {
 			t.Run(from+" to "+to, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					c := &conversation{t: t, speakers: &speakers{decided: map[string]int{}}, types: map[string]*troupe.Entities[wordCommand]{}}
-					c.Node = troupetest.Start(t, c.setup)
-					test(c, from, to)
-				})
+				converseOnce(t, func(c *conversation) { test(c, from, to) })
 			})
 		}
 	}
+}
+
+func converseOnce(t *testing.T, test func(c *conversation)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newConversation(t)
+		c.Node = troupetest.Start(t, c.setup)
+		test(c)
+	})
+}
+
+func newConversation(t *testing.T) *conversation {
+	return &conversation{t: t, speakers: &speakers{decided: map[string]int{}}, types: map[string]*troupe.Entities[wordCommand]{}}
 }
 
 // pass lets virtual time pass.
@@ -211,7 +238,7 @@ func (c *conversation) wordsOf(kind, id string) []string {
 }
 
 func (c *conversation) outbox(senders string) *courier.Outbox {
-	return courier.Outboxes(c.System())[slices.Index(wordTypes, senders)]
+	return courier.Outboxes(c.System())[slices.Index(c.startedTypes(), senders)]
 }
 
 func (c *conversation) status(senders string) courier.Status {
@@ -226,7 +253,7 @@ func (c *conversation) command(senders string, command actor.Request[projection.
 	c.t.Helper()
 	c.pass(time.Second)
 	running := projection.Running(c.System())
-	_, err := actor.Ask(c.t.Context(), running[slices.Index(wordTypes, senders)].Ref, command)
+	_, err := actor.Ask(c.t.Context(), running[slices.Index(c.startedTypes(), senders)].Ref, command)
 	require.NoError(c.t, err)
 }
 
@@ -512,17 +539,6 @@ func TestAnEntityThatHasNeverSentDeletesWithoutItsCourier(t *testing.T) {
 		first, err := c.Backend().Store.OffsetOf(c.t.Context(), from+"/quiet", 1)
 		require.NoError(c.t, err)
 		require.Zero(c.t, first)
-	})
-}
-
-func TestReceiversThatAreSlowerThanTheirSendersCountAsLag(t *testing.T) {
-	converse(t, func(c *conversation, from, to string) {
-		c.treatment.Store("slow")
-		c.send(from, to, "slow", false, slices.Repeat([]string{"?"}, 200)...)
-		c.pass(70 * time.Second)
-		c.learnOfLag(from, to)
-		require.ErrorIs(c.t, c.try(from, "sender", say{Then: []forwarding{{to, "other", say{}, false}}}), actor.ErrOverloaded)
-		c.pass(time.Minute)
 	})
 }
 

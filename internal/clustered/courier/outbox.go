@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/local/outbox"
@@ -21,6 +22,8 @@ import (
 type Config struct {
 	// Senders is the name of the type.
 	Senders string
+	// Cluster is the node's cluster.
+	Cluster Cluster
 	// Journal has the type's events, and Reader reads the same journal. Both may be nil on a node that never runs the courier.
 	Journal persistence.Journal
 	Reader  persistence.ReadJournal
@@ -35,9 +38,10 @@ func Name(senders string) string { return "outbox-" + senders }
 
 // Outbox is the way from any node to the courier of a type. It is safe for concurrent use.
 type Outbox struct {
-	sys     *actor.System
-	cfg     Config
-	courier actor.Ref[any]
+	sys      *actor.System
+	cfg      Config
+	courier  actor.Ref[any]
+	releases releases
 
 	mu      sync.Mutex
 	askedAt time.Time // for the lag
@@ -50,10 +54,10 @@ type Outbox struct {
 // Start makes the deletions of a type wait for its courier. singleton starts the singleton with the factory of its instances.
 func Start(sys *actor.System, cfg Config, singleton func(func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error)) (*Outbox, error) {
 	gate, err := retention.Of(sys)
-	if err = errors.Join(err, register(sys.Registry())); err != nil {
+	if err = errors.Join(err, register(sys.Registry()), startMarker(sys)); err != nil {
 		return nil, err
 	}
-	o := &Outbox{sys: sys, cfg: cfg}
+	o := &Outbox{sys: sys, cfg: cfg, releases: releases{known: map[membership.Node]release{}}}
 	o.courier, err = singleton(func(epoch actor.Epoch) actor.Receiver[any] { return &instance{store: store{sys, cfg, epoch}} })
 	if err != nil {
 		return nil, err
@@ -71,6 +75,11 @@ func Outboxes(sys *actor.System) []*Outbox { return started.All[*Outbox](sys) }
 // Senders returns the name of the type.
 func (o *Outbox) Senders() string { return o.cfg.Senders }
 
+// CanDecrypt implements outbox.Declaration.CanDecrypt.
+func (o *Outbox) CanDecrypt(ctx context.Context) bool {
+	return o.releases.canDecrypt(ctx, store{sys: o.sys, cfg: o.cfg})
+}
+
 // await returns nil when the messages that a persistence id has stored up to an event are decided or parked.
 func (o *Outbox) await(ctx context.Context, id string, seq uint64) error {
 	read, err := actor.Ask(ctx, o.courier, projection.WaitFor{At: persistence.Position{ID: id, Seq: seq}})
@@ -80,7 +89,7 @@ func (o *Outbox) await(ctx context.Context, id string, seq uint64) error {
 	if err != nil {
 		return err
 	}
-	_, err = actor.Ask(ctx, o.courier, awaitSender{ID: addressOf(id).ID, Seq: seq, Read: outbox.Offset(read.Offset)})
+	_, err = actor.Ask(ctx, o.courier, awaitSender{ID: outbox.AddressOf(id).ID, Seq: seq, Read: outbox.Offset(read.Offset)})
 	return err
 }
 
@@ -169,7 +178,7 @@ func (o *Outbox) Retry(ctx context.Context, to outbox.Address) error {
 
 // Reject makes a receiver store a refusal of each message up to an offset that it hasn't decided yet, without calling Decide. If
 // an attempt fails, or the courier moves, Reject returns an error and the remaining messages stay. An offset beyond the courier's
-// counts as the courier's.
+// counts as the courier's. A damaged message, or one for a type that no member has, is ended by the courier itself.
 func (o *Outbox) Reject(ctx context.Context, to outbox.Address, through persistence.Offset) error {
 	if to == core.DeadLetters() {
 		return errNoReceiver

@@ -1,6 +1,7 @@
 package courier
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -32,21 +33,34 @@ func (s store) queue(id string) StoredQueue { return StoredQueue{s, id} }
 type Numbered struct {
 	Seq     uint64
 	Message *outbox.Posted
+	// Damage explains why the event can't be read. Message is then a placeholder.
+	Damage error
+}
+
+// damagedName is the name of the command in the placeholder for a damaged message.
+const damagedName = "(damaged)"
+
+// numbered decodes an event of the queue.
+func (q StoredQueue) numbered(e record) Numbered {
+	m, err := outbox.DecodePosted(e.Payload)
+	if e.damage == nil && err == nil {
+		return Numbered{Seq: e.Seq, Message: m}
+	}
+	// Operators reject by offset. This one precedes all real offsets, so it selects no sound message.
+	placeholder := &outbox.Posted{Offset: outbox.Offset{Index: e.Seq}, Time: e.Time}
+	placeholder.Command.Name = damagedName
+	return Numbered{e.Seq, placeholder, fmt.Errorf("the message in event %d of %q is damaged: %w", e.Seq, q.id, cmp.Or(e.damage, err))}
 }
 
 // Messages yields the messages in a range of events.
 func (q StoredQueue) Messages(ctx context.Context, from, to uint64) iter.Seq2[Numbered, error] {
 	return func(yield func(Numbered, error) bool) {
-		for e, err := range q.store.cfg.Journal.Replay(ctx, q.id, from, to) {
-			var m *outbox.Posted
-			if err == nil {
-				m, err = outbox.DecodePosted(e.Payload)
-			}
+		for e, err := range q.store.records(ctx, q.id, from, to) {
 			if err != nil {
 				yield(Numbered{}, fmt.Errorf("read %q: %w", q.id, err))
 				return
 			}
-			if !yield(Numbered{e.Seq, m}, nil) {
+			if !yield(q.numbered(e), nil) {
 				return
 			}
 		}
@@ -75,16 +89,16 @@ func (q StoredQueue) Append(ctx context.Context, messages []*outbox.Posted) (cor
 	if err != nil {
 		return extent, err
 	}
-	var newest outbox.Offset
-	for last, err := range q.Messages(ctx, max(extent.Last, 1), extent.Last) {
-		if err != nil {
-			return extent, err
-		}
-		newest = last.Message.Offset
+	newest, err := q.newest(ctx, extent)
+	if err != nil {
+		return extent, err
 	}
 	var payloads [][]byte
 	for _, m := range messages {
-		if !m.Offset.After(newest) {
+		if m.Offset == (outbox.Offset{}) { // see deadLetterFor
+			m = new(*m)
+			m.Offset = newest
+		} else if !m.Offset.After(newest) {
 			continue
 		}
 		payloads, newest = append(payloads, m.Append(nil)), m.Offset
@@ -97,10 +111,26 @@ func (q StoredQueue) Append(ctx context.Context, messages []*outbox.Posted) (cor
 	return extent, err
 }
 
-// page is the first messages of a queue.
+// newest returns the offset of the last message that isn't damaged, or zero.
+func (q StoredQueue) newest(ctx context.Context, extent core.Extent) (outbox.Offset, error) {
+	for seq := extent.Last; seq > extent.Done; seq-- {
+		for one, err := range q.Messages(ctx, seq, seq) {
+			if err != nil {
+				return outbox.Offset{}, err
+			}
+			if one.Damage == nil {
+				return one.Message.Offset, nil
+			}
+		}
+	}
+	return outbox.Offset{}, nil
+}
+
+// page is the first messages of a queue. A damaged message has a page to itself.
 type page struct {
 	extent   core.Extent
 	messages []*outbox.Posted
+	damage   error // see Numbered
 }
 
 // outline is a page without the content of its messages.
@@ -139,9 +169,12 @@ func (q StoredQueue) read(ctx context.Context, known *core.Extent, most int) (p 
 		}
 		if len(p.messages) == 0 { // a deletion in doubt may have removed earlier events
 			p.extent.Done, p.extent.Oldest = one.Seq-1, one.Message.Time
+			p.damage = one.Damage
+		} else if one.Damage != nil {
+			break
 		}
 		p.messages, bytes = append(p.messages, one.Message), bytes+one.Message.Size()
-		if bytes >= relay.BatchBytes {
+		if bytes >= relay.BatchBytes || p.damage != nil {
 			break
 		}
 	}

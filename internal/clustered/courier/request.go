@@ -19,7 +19,7 @@ type Status struct {
 	// Senders is the name of the type.
 	Senders string
 	// Moving counts the messages that are read and on their way. Lag is the age of the oldest message that isn't decided, without the
-	// messages of stuck receivers.
+	// messages that wait for a stuck or busy receiver.
 	Moving int
 	Lag    time.Duration
 	// LagMax is that of the [Config]. Paused says that an operator has paused the reading.

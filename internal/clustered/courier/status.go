@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
@@ -100,6 +101,8 @@ func (r *report) status(sys *actor.System) Status {
 		}
 	}
 	switch {
+	case strings.Contains(s.Trouble, persistence.ErrCorrupt.Error()):
+		s.Trouble += "; if that event is a message and can't be restored, give it up with troupe projection skip " + Name(r.senders)
 	case r.SaveErr != nil:
 		s.Trouble = fmt.Sprintf("the progress can't be saved: %v", r.SaveErr)
 	case r.deadLettersErr != nil:

@@ -43,6 +43,10 @@ var (
 // ErrCommandKey marks the error of a command whose key is too long. Keys often come from clients.
 var ErrCommandKey = codec.NewError("troupe.persistence.CommandKey", "the key of the command is too long")
 
+// ErrBadData marks the error of an effect that can't be stored because of the values in it, such as
+// an empty id. Without the mark, the program's setup or its store may be at fault.
+var ErrBadData = errors.New("the effect contains invalid data")
+
 // Mark returns an error with the text of err that matches both err and mark, also on other nodes. Mark(nil, mark) is nil.
 func Mark(err, mark error) error {
 	if err == nil {

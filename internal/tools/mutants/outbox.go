@@ -79,5 +79,20 @@ var outbox = area{
 		old:    "if c.fills(len(l.entries), l.bytes, 4) {",
 		new:    "if false {",
 		breaks: "a stuck receiver delays the others",
+	}, {
+		name: "returns-a-message-that-a-release-could-cure", file: "persistence/receiving.go",
+		old:    "isOnlyRefusal || !isBadData(err) ||",
+		new:    "isOnlyRefusal ||",
+		breaks: "a forgotten registration refuses messages for good",
+	}, {
+		name: "deletes-the-key-of-a-parked-message", file: courierDir + "keys.go",
+		old:    "if len(l.inherited) == 0 {",
+		new:    "if true {",
+		breaks: "a refund that release 0.6 has parked is lost",
+	}, {
+		name: "refunds-what-a-retired-type-has-accepted", file: courierDir + "reject.go",
+		old:    "if m.Offset.After(decided) {",
+		new:    "if m.Offset.After(decided) || true {",
+		breaks: "a message has two outcomes",
 	}},
 }

@@ -72,7 +72,7 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	case Read:
 		c.read(now, in)
 	case Sent:
-		c.sent(c.lanes[in.To], in)
+		c.sent(now, c.lanes[in.To], in)
 	case Parked:
 		c.parked(now, c.lanes[in.To], in)
 	case Saved:
@@ -124,7 +124,7 @@ func (c *Core) read(now time.Time, r Read) {
 			l = &lane{to: to}
 			c.lanes[to] = l
 		}
-		e := &entry{message: m, before: before, readAt: now}
+		e := &entry{message: m, before: before, readAt: now, busyAtRead: l.busyUntil(now)}
 		c.window.add(e)
 		l.entries, l.bytes, before = append(l.entries, e), l.bytes+m.Size(), m.Offset
 		if l.delivery == idle {
@@ -188,7 +188,8 @@ func (c *Core) batchSize(l *lane) int {
 	return c.limits.Batch
 }
 
-func (c *Core) sent(l *lane, s Sent) {
+func (c *Core) sent(now time.Time, l *lane, s Sent) {
+	l.busy = l.busyUntil(now)
 	c.batches.end(l)
 	if s.Parked != nil {
 		l.learn(*s.Parked)

@@ -364,3 +364,24 @@ func TestSilentReceiversDelayNoReceiverOfAnotherType(t *testing.T) {
 	w.run(500 * time.Millisecond)
 	require.Equal(t, 16, w.decided["healthy"])
 }
+
+func TestWaitingForOtherReceiversIsLag(t *testing.T) {
+	began := time.Unix(1000, 0)
+	c := core.New(core.Limits{Window: 1000, WindowBytes: 1 << 20, Batch: 1, BatchBytes: 1, Batches: 1, Listed: 100,
+		SlowAfter: time.Second, ParkAfter: 10 * time.Second}, core.Start{})
+	var read core.Read
+	for i := range 100 {
+		read.Reached.Commit++
+		read.Messages = append(read.Messages, &outbox.Posted{Message: outbox.Message{To: address(fmt.Sprint(i))}, Time: began, Offset: read.Reached})
+	}
+	now := began
+	c.Step(now, read)
+	for _, m := range read.Messages[:50] {
+		now = now.Add(500 * time.Millisecond)
+		c.Step(now, core.Sent{To: m.To, Decided: 1, Through: m.Offset})
+		c.Step(now, core.Tick{})
+	}
+	report := c.Report()
+	require.Equal(t, 50, report.Moving)
+	require.Equal(t, began, report.MovingSince)
+}

@@ -48,10 +48,11 @@ type lane struct {
 	queue    *batchQueue   // in which the lane waits, or its batch has a place
 	inFlight *list.Element // nil unless the batch has that place
 	sentAt   time.Time
-	attempt  uint64 // identifies the current pause
-	hurried  bool   // an operator waits for the next batch
-	failures int    // consecutive
-	cause    error  // of the last failure
+	busy     time.Duration // total time that the receiver has taken for its finished batches
+	attempt  uint64        // identifies the current pause
+	hurried  bool          // an operator waits for the next batch
+	failures int           // consecutive
+	cause    error         // of the last failure
 
 	listing      listing
 	parking      parking
@@ -85,6 +86,23 @@ func (l *lane) class() class {
 
 // isTroubled reports whether the lane's messages in memory won't be decided soon.
 func (l *lane) isTroubled() bool { return l.failures > 0 || l.isOverdue() || l.hasParked() }
+
+// busyUntil returns the total time that the receiver has spent on batches, including the current one.
+func (l *lane) busyUntil(now time.Time) time.Duration {
+	if l.delivery == sending || l.delivery == sendingParked {
+		return l.busy + now.Sub(l.sentAt)
+	}
+	return l.busy
+}
+
+// ownDelay returns how long the oldest message in memory has waited for its own receiver. Time in
+// which the lane has waited for its turn doesn't count, because that is the lag of the whole courier.
+func (l *lane) ownDelay() time.Duration {
+	if len(l.entries) == 0 {
+		return 0
+	}
+	return l.busy - l.entries[0].busyAtRead
+}
 
 // learn merges an extent. A read and a write run at the same time, so either may report an outdated end.
 func (l *lane) learn(e Extent) {

@@ -18,7 +18,9 @@ func (c *Core) parkTroubled(now time.Time) {
 			break
 		}
 		l := c.lanes[laneAddress(e.message)]
-		if waited >= patience && l.isTroubled() {
+		// A receiver that is merely busy gets the full time even in a crowded window. If many receivers
+		// are overloaded together, parking would add load, and would hide the lag that slows the senders.
+		if waited >= patience && l.isTroubled() || l.ownDelay() >= c.limits.ParkAfter {
 			c.park(now, l)
 		}
 		c.parkIfLarge(now, l)

@@ -10,7 +10,8 @@ import (
 
 // Report describes the backlog of a courier.
 type Report struct {
-	// Moving counts the messages in memory for receivers that aren't stuck, and MovingSince is the time of the oldest.
+	// Moving counts the messages in memory for receivers that aren't stuck. MovingSince is the time
+	// of the oldest, except for messages that wait behind the backlog of their own receiver.
 	Moving      int
 	MovingSince time.Time
 	// Stuck has the lanes that fail, are slow or have parked messages, by the age of their oldest message.
@@ -44,7 +45,8 @@ func (c *Core) Report() Report {
 			continue
 		}
 		r.Moving += len(l.entries)
-		if len(l.entries) > 0 && (r.MovingSince.IsZero() || one.Since.Before(r.MovingSince)) {
+		hasOwnBacklog := l.ownDelay() >= c.limits.SlowAfter
+		if len(l.entries) > 0 && !hasOwnBacklog && (r.MovingSince.IsZero() || one.Since.Before(r.MovingSince)) {
 			r.MovingSince = one.Since
 		}
 	}

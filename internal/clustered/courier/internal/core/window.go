@@ -10,9 +10,10 @@ import (
 
 // entry is a message that is neither decided nor parked.
 type entry struct {
-	message *outbox.Posted
-	before  outbox.Offset // a reader that continues after this offset gets the message
-	readAt  time.Time
+	message    *outbox.Posted
+	before     outbox.Offset // a reader that continues after this offset gets the message
+	readAt     time.Time
+	busyAtRead time.Duration // the lane's busy time when the message was read
 
 	inWindow, inSender *list.Element
 }

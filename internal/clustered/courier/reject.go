@@ -1,0 +1,139 @@
+package courier
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/clustered/courier/internal/core"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Normally the receiver stores an operator's rejection, like any other decision. This file handles
+// the two cases in which it can't: the message is unreadable, or the receiver's type no longer exists.
+
+// rejectDamaged gives up a parked message that can't be read, if an operator has asked for that. Its
+// sender and its IfRefused command are unknown, so only a dead letter remains.
+func (a attempt) rejectDamaged(ctx context.Context, placeholder *outbox.Posted, damage error) (core.Sent, error) {
+	// The lane of dead letters has no receiver that an operator could name, and no content to lose.
+	if !a.rejects(placeholder) && a.To != core.DeadLetters() {
+		return core.Sent{Err: fmt.Errorf("%w; restore it, or give it up with troupe outbox reject", damage)}, nil
+	}
+	if err := a.storeDeadLetters(ctx, a.deadLetterFor(placeholder, damage.Error())); err != nil {
+		return core.Sent{}, err
+	}
+	return core.Sent{Decided: 1, Through: placeholder.Offset}, nil
+}
+
+// deadLetterFor returns the dead letter for a message that the courier itself gives up. It has no
+// offset, because no entity has stored it, and so the queue never takes it for a duplicate.
+func (a attempt) deadLetterFor(m *outbox.Posted, reason string) []*outbox.Posted {
+	letter := outbox.Message{Purpose: outbox.Dead, To: m.From, Command: outbox.Encoded{Name: m.Command.Name}, Reason: reason}
+	return []*outbox.Posted{{Message: letter, From: a.To, Time: a.store.sys.Clock().Now()}}
+}
+
+// rejectForRetiredType returns the rejected messages to their senders, in place of the receiver.
+func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Posted) (sent core.Sent, _ error) {
+	if err := a.store.checkRetired(ctx, a.To.Type); err != nil {
+		return core.Sent{Err: err}, nil
+	}
+	decided, err := timed(a.store, func(c context.Context) (outbox.Offset, error) { return a.lastDecided(c, messages[0].Offset) })(ctx)
+	if err != nil {
+		return sent, fmt.Errorf("find out what %v has decided: %w", a.To, err)
+	}
+	for _, m := range messages {
+		if !a.rejects(m) {
+			break
+		}
+		// The receiver may have decided a message just before its last host stopped. A refund for that
+		// message would be a second outcome.
+		if m.Offset.After(decided) {
+			sent.Err = a.returnToSender(ctx, m)
+		}
+		if sent.Err != nil {
+			break
+		}
+		sent.Decided, sent.Through = sent.Decided+1, sent.Through.Max(m.Offset)
+	}
+	return sent, nil
+}
+
+// checkRetired returns an error unless it is certain that no member can still decide a type's messages.
+func (s store) checkRetired(ctx context.Context, receivers string) error {
+	path := regionPath(receivers)
+	if actorOn(ctx, s.sys, s.cfg.Cluster.State().Self, path) == present {
+		return nil // the name now belongs to entities that aren't persistent
+	}
+	if member, found := findActor(ctx, s.cfg.Cluster, path); found != absent {
+		return fmt.Errorf("the courier's node has no entities named %q, but %s has them or doesn't answer; finish the rollout first", receivers, member.Addr)
+	}
+	return nil
+}
+
+// returnToSender delivers the IfRefused command of a message, or else stores a dead letter.
+func (a attempt) returnToSender(ctx context.Context, m *outbox.Posted) error {
+	sys, reason := a.store.sys, persistence.ErrRejected.Error()
+	if m.IfRefused.Name == "" {
+		return a.storeDeadLetters(ctx, a.deadLetterFor(m, reason))
+	}
+	if _, err := sys.Registry().Decode(sys.Scope(), m.IfRefused.Name, m.IfRefused.Payload); err != nil {
+		return a.storeDeadLetters(ctx, a.deadLetterFor(m, fmt.Sprintf("%s, and its IfRefused can't be decoded: %v", reason, err)))
+	}
+	returned := *m
+	returned.From = a.To
+	returned.Message = outbox.Message{Purpose: outbox.Returned, To: m.From, Command: m.IfRefused, Reason: reason, Carried: m.Carried}
+	// The sender recognises a repetition by the original offset. Offsets ascend only within one
+	// lane, and operators reject lanes in any order, so each lane needs a log of its own.
+	back := attempt{Send: core.Send{To: m.From}, store: a.store, log: a.log + a.To.Digest()}
+	sent, err := back.offerAndWait(ctx, []*outbox.Posted{&returned})
+	if sent.Decided == 1 {
+		return nil
+	}
+	return fmt.Errorf("the sender %v hasn't accepted its IfRefused: %w", m.From, cmp.Or(err, sent.Err, relay.ErrMoved))
+}
+
+// historyPage is how many events of a receiver lastDecided reads at a time.
+const historyPage = 256
+
+// lastDecided returns the offset of the last message that the receiver has decided. It reads the
+// receiver's history backwards, and may return zero if that offset precedes since. It also returns
+// zero if the receiver has used another journal, which the program no longer opens.
+func (a attempt) lastDecided(ctx context.Context, since outbox.Offset) (decided outbox.Offset, _ error) {
+	cfg, id := a.store.cfg, a.To.String()
+	to, err := cfg.Journal.HighestSeq(ctx, id)
+	if err != nil {
+		return decided, err
+	}
+	for ; to > 0; to -= min(to, historyPage) {
+		stored, err := cfg.Reader.OffsetOf(ctx, id, to)
+		if err != nil {
+			return decided, err
+		}
+		if since.After(outbox.Offset(stored)) { // the remaining events are older than the message, or deleted
+			break
+		}
+		for e, err := range a.store.records(ctx, id, to-min(to, historyPage)+1, to) {
+			if err != nil {
+				return decided, err
+			}
+			if e.Name == persistence.HandledName {
+				decided = decided.Max(outbox.DecidedInRecord(a.log, e.Payload))
+			}
+		}
+		if decided != (outbox.Offset{}) {
+			return decided, nil
+		}
+	}
+	return a.decidedInSnapshot(ctx)
+}
+
+func (a attempt) decidedInSnapshot(ctx context.Context) (outbox.Offset, error) {
+	snapshots, ok := a.store.cfg.Reader.(persistence.SnapshotStore)
+	if !ok {
+		return outbox.Offset{}, nil
+	}
+	snapshot, err := snapshots.LoadSnapshot(ctx, a.To.String(), persistence.SeqMax)
+	return outbox.DecidedInSnapshot(a.log, snapshot.Name, snapshot.Payload), err
+}

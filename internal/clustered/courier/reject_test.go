@@ -1,0 +1,139 @@
+package courier_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/clustered/courier"
+	"github.com/troupe-go/troupe/internal/local/outbox"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+var (
+	allMessages = persistence.Offset{Commit: 1 << 62}
+	rejection   = ": " + persistence.ErrRejected.Error()
+)
+
+func TestAnOperatorRejectsADamagedMessageAndNoOther(t *testing.T) {
+	for damaged := range 3 {
+		t.Run(fmt.Sprint("message ", damaged), func(t *testing.T) {
+			converseOnce(t, func(c *conversation) {
+				ctx, stuck, sent := c.t.Context(), outbox.Address{Type: "state", ID: "stuck"}, []string{"?a", "?b", "?c"}
+				c.treatment.Store("stash")
+				c.send("log", "state", "stuck", true, sent...)
+				c.pass(time.Minute)
+				c.faults.damage(outbox.ParkedID("log", stuck), uint64(damaged)+1)
+				c.treatment.Store("accept")
+				c.Restart()
+				c.send("log", "state", "stuck", true, "later")
+				c.pass(time.Minute)
+				status := c.status("log").Stuck[0]
+				require.Contains(c.t, status.Cause, "is damaged")
+				require.EqualValues(c.t, 4-damaged, status.Parked, "later messages are still parked")
+
+				messages, err := c.outbox("log").Messages(ctx, stuck)
+				require.NoError(c.t, err)
+				require.Equal(c.t, "(damaged)", messages[0].Command)
+				require.NoError(c.t, c.outbox("log").Reject(ctx, stuck, messages[0].Offset))
+				c.pass(time.Second)
+				require.Equal(c.t, append(slices.Delete(sent, damaged, damaged+1), "later"), c.wordsOf("state", "stuck"))
+				letters, err := c.outbox("log").DeadLetters(ctx)
+				require.NoError(c.t, err)
+				require.Len(c.t, letters, 1)
+			})
+		})
+	}
+}
+
+func TestAnOperatorRejectsTheMessagesForARetiredType(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		c.treatment.Store("stash")
+		c.send("log", "state", "first", true, "?a", "b")
+		c.send("log", "state", "first", false, "c")
+		c.send("log", "state", "second", true, "?d")
+		c.send("log", "state", "second", false, "e")
+		c.pass(time.Minute)
+		c.retired = "state"
+		c.Restart()
+		c.pass(time.Minute)
+		require.Empty(c.t, c.wordsOf("log", "sender"))
+		for _, id := range []string{"second", "first"} {
+			require.NoError(c.t, c.outbox("log").Reject(c.t.Context(), outbox.Address{Type: "state", ID: id}, allMessages))
+		}
+		require.Equal(c.t, []string{"?d" + rejection, "?a" + rejection, "b" + rejection}, c.wordsOf("log", "sender"))
+		letters, err := c.outbox("log").DeadLetters(c.t.Context())
+		require.NoError(c.t, err)
+		require.Len(c.t, letters, 2)
+
+		c.retired = ""
+		c.treatment.Store("accept")
+		c.Restart()
+		c.pass(time.Minute)
+		require.Empty(c.t, c.wordsOf("state", "first"))
+	})
+}
+
+func TestRejectingForARetiredTypeGivesNoMessageASecondOutcome(t *testing.T) {
+	for from, to := range map[string]string{"log": "state", "state": "log"} {
+		for _, laterEvents := range []int{0, 20} { // with 20, only a snapshot or the last state has the position
+			t.Run(fmt.Sprint(to, " ", laterEvents), func(t *testing.T) {
+				converseOnce(t, func(c *conversation) {
+					c.faults.unwritable.Store("/progress") // so each new courier reads all messages again
+					c.treatment.Store("stash")
+					c.send(from, to, "receiver", true, "accepted", "?pending")
+					c.pass(time.Second)
+					for range laterEvents {
+						require.NoError(c.t, c.try(to, "receiver", say{Word: "own"}))
+						c.pass(100 * time.Millisecond)
+					}
+					c.retired = to
+					for range 2 {
+						c.Restart()
+						c.pass(time.Second)
+						require.NoError(c.t, c.outbox(from).Reject(c.t.Context(), outbox.Address{Type: to, ID: "receiver"}, allMessages))
+						require.Equal(c.t, []string{"?pending" + rejection}, c.wordsOf(from, "sender"))
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestMessagesWithoutAnOutboxAreReportedUntilTheyAreDelivered(t *testing.T) {
+	for _, state := range []string{"unread", "parked"} {
+		for _, retired := range []string{"", "log"} {
+			t.Run(state+" "+retired, func(t *testing.T) {
+				converseOnce(t, func(c *conversation) {
+					strandedAfterRemoval := func() []courier.Stranded {
+						c.pass(time.Minute)
+						c.undeclared, c.retired = true, retired
+						c.Restart()
+						courier.SearchStranded(c.System())
+						return courier.StrandedTypes(c.System())
+					}
+					c.treatment.Store("stash")
+					if state == "unread" {
+						c.command("log", projection.Pause{})
+					}
+					c.send("log", "state", "receiver", false, "?a")
+					stranded := strandedAfterRemoval()
+					require.Len(c.t, stranded, 1)
+					require.Equal(c.t, "log", stranded[0].Senders)
+					require.Contains(c.t, stranded[0].Example, map[string]string{"unread": "log/sender", "parked": "state/receiver"}[state])
+
+					c.undeclared, c.retired = false, ""
+					c.treatment.Store("accept")
+					c.Restart()
+					c.command("log", projection.Resume{})
+					require.Empty(c.t, strandedAfterRemoval())
+					require.Equal(c.t, []string{"?a"}, c.wordsOf("state", "receiver"))
+				})
+			})
+		}
+	}
+}
