@@ -16,7 +16,7 @@ func (m *metrics) ofOutboxes(sys *actor.System) {
 		retries, deadLetters = append(retries, Sample{float64(s.Retries), of}), append(deadLetters, Sample{float64(s.DeadLetters), of})
 	}
 	m.gauge("outbox_backlog_messages", "Durable messages that a courier has read and that aren't decided, by state: moving or stuck.", backlog...)
-	m.gauge("outbox_lag_seconds", "Age of the oldest undecided durable message, excluding the messages of stuck receivers.", lag...)
+	m.gauge("outbox_lag_seconds", "Age of the oldest undecided durable message, excluding the backlogs of stuck or busy receivers.", lag...)
 	m.gauge("outbox_stuck_seconds", "Age of the oldest durable message of a stuck receiver.", stuckFor...)
 	m.gauge("outbox_stuck_receivers", "Receivers of durable messages that fail, are slow or have parked messages.", receivers...)
 	m.counter("outbox_decided_total", "Durable messages that their receivers have accepted or refused.", decided...)

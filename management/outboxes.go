@@ -39,6 +39,9 @@ func (h outboxesHandler) list(w http.ResponseWriter, r *http.Request) {
 		for _, o := range courier.Outboxes(h.cl.System()) {
 			body.Outboxes = append(body.Outboxes, h.describe(ctx, o))
 		}
+		for _, c := range h.stranded() {
+			body.Outboxes = append(body.Outboxes, adminapi.Outbox{Courier: c, Stuck: []adminapi.StuckReceiver{}})
+		}
 		writeJSON(w, http.StatusOK, body)
 		return
 	}
@@ -48,6 +51,15 @@ func (h outboxesHandler) list(w http.ResponseWriter, r *http.Request) {
 	}
 	body.Outboxes, body.Unasked = bySenders(body.Outboxes, func(o adminapi.Outbox) adminapi.Courier { return o.Courier }), unasked
 	writeJSON(w, http.StatusOK, body)
+}
+
+// stranded describes the types that have pending messages, but no outbox on any node.
+func (h outboxesHandler) stranded() (all []adminapi.Courier) {
+	for _, s := range courier.StrandedTypes(h.cl.System()) {
+		trouble := fmt.Sprintf("durable messages are pending, but no node has an outbox (%s); %s", s.Example, courier.StrandedAdvice)
+		all = append(all, adminapi.Courier{Senders: s.Senders, Trouble: trouble})
+	}
+	return all
 }
 
 // bySenders sorts the answers of several nodes. It keeps one answer without a courier for each type whose courier no node runs.
@@ -140,6 +152,9 @@ func (h outboxesHandler) queues(r *http.Request, to *outbox.Address) adminapi.Me
 		defer cancel()
 		for _, o := range courier.Outboxes(h.cl.System()) {
 			body.Queues = append(body.Queues, h.queue(ctx, o, to))
+		}
+		for _, c := range h.stranded() {
+			body.Queues = append(body.Queues, adminapi.MessageQueue{Courier: c, Messages: []adminapi.DurableMessage{}})
 		}
 		return body
 	}

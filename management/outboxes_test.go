@@ -101,3 +101,25 @@ func TestACourierThatCannotReadItsProgressHasOneFinding(t *testing.T) {
 		require.Contains(t, get[adminapi.Outboxes](host, "/api/v1/outboxes").Outboxes[1].Trouble, "only a newer release knows")
 	})
 }
+
+func TestPendingMessagesAreReportedWhileNoNodeHasTheirOutbox(t *testing.T) {
+	journal := persistence.NewMemory()
+	message := outbox.Message{To: outbox.Address{Type: "account", ID: "42"}}
+	require.NoError(t, journal.Append(t.Context(), outbox.StartID("order"), actor.Epoch{}, []persistence.Event{{Seq: 1, Name: persistence.HandledName}}))
+	require.NoError(t, journal.Append(t.Context(), "order/1", actor.Epoch{},
+		[]persistence.Event{{Seq: 1, Name: persistence.HandledName, Tags: []string{outbox.Tag}, Payload: message.Append(nil)}}))
+	inClusterWith(t, management.Config{Token: token}, func(t *testing.T, nodes []*node) {
+		_, err := troupe.Attach(nodes[0].cl, troupe.Backend{Store: journal}, troupe.Settings{}, func(*troupe.Node) error { return nil })
+		require.NoError(t, err)
+		time.Sleep(30 * time.Second) // virtual
+		require.Regexp(t, "^outbox-stranded: .*event 1 of order/1", nodes[0].findingsOfDelivery())
+		listed := get[adminapi.Outboxes](nodes[1], "/api/v1/outboxes").Outboxes
+		require.Len(t, listed, 1)
+		require.Contains(t, listed[0].Trouble, "no node has an outbox")
+
+		_, err = troupe.Attach(nodes[1].cl, troupe.Backend{Store: journal}, troupe.Settings{}, (&outboxtest.Bank{}).Setup)
+		require.NoError(t, err)
+		time.Sleep(30 * time.Second)
+		require.Empty(t, nodes[0].findingsOfDelivery())
+	})
+}

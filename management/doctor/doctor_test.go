@@ -155,6 +155,9 @@ var violations = map[string]func(f *facts){
 	"projection-behind":  withProjection(projection.Status{Behind: time.Hour}),
 	"outbox-failing":     withOutbox(courier.Status{Trouble: "the progress can't be saved", Lag: time.Hour}),
 	"outbox-stuck":       withOutbox(courier.Status{Stuck: []courier.Receiver{{Messages: 1, Age: time.Minute}}}),
+	"outbox-stranded": func(f *facts) {
+		f.work.stranded = []courier.Stranded{{Senders: "order", Example: "messages to account/1 are parked"}}
+	},
 	"outbox-behind":      withOutbox(courier.Status{Lag: 6 * time.Second, LagMax: 5 * time.Second}),
 	"sagas-parked":       func(f *facts) { f.work.parkedSagas = map[string]int{"checkout": 2, "refund": 0} },
 	"sagas-failing":      func(f *facts) { f.work.failingSagas = []string{"checkout (3, last at step charge: refused)"} },

@@ -87,6 +87,7 @@ type work struct {
 	leaseWarning   string                // what maintenance a store of leases needs
 	projections    []projection.Instance // without those of couriers
 	outboxes       []courier.Status
+	stranded       []courier.Stranded
 
 	crashesByStore   bool // a store's failure explains all of crashing
 	leasesInDatabase bool // the lease stores that fail are stores of package persistence
@@ -114,6 +115,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: dbusage.Latest(sys),
 		diagnoses: diagnoses.Latest(sys), work: work{roles: map[string]string{}, outboxes: courier.Running(sys)},
 	}
+	f.work.stranded = courier.StrandedTypes(sys)
 	f.work.projections = withoutCouriers(projection.Running(sys), f.work.outboxes)
 	if f.config.ProofOfDeath {
 		f.lifelines = lifelinesOf(sys)

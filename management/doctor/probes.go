@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/dbusage"
@@ -29,6 +30,7 @@ func probeIdle(cl *cluster.Cluster) {
 		_, _ = lease.WithTimeout(sys, cfg.Lease.Store, timeout).Get(context.Background(), owner.DowningLease(cfg.Lease.Name, cl.Scope()))
 	}
 	dbusage.Sample(sys)
+	courier.SearchStranded(sys)
 }
 
 // faultsOf describes the current faults of a kind.

@@ -27,6 +27,15 @@ var outboxRules = []rule{
 		outboxes("receivers of durable messages are stuck", stuckReceivers)},
 	{"outbox-behind", false, "if the courier is paused, run troupe projection resume outbox-TYPE; otherwise make the receivers or " +
 		"their store faster, or slow the senders down", outboxes("durable messages are late", lagOfOutbox)},
+	{"outbox-stranded", false, courier.StrandedAdvice, strandedMessages},
+}
+
+func strandedMessages(f *facts) string {
+	var all []string
+	for _, s := range f.work.stranded {
+		all = append(all, s.Senders+" ("+excerpt(s.Example)+")")
+	}
+	return listed("types have pending durable messages, but no outbox", all)
 }
 
 // outboxes makes a check that lists what describe returns for each courier.
@@ -42,7 +51,8 @@ func outboxes(what string, describe func(courier.Status) []string) func(*facts) 
 
 func stuckReceivers(s courier.Status) (all []string) {
 	for _, r := range s.Stuck {
-		if r.Age > messageWaitMax {
+		ageUnknown := r.Age == 0 && r.Parked > 0 && r.Failures > 0 // the first message is damaged
+		if r.Age > messageWaitMax || ageUnknown {
 			cause := cmp.Or(excerpt(r.Cause), "the receiver is slow, or is catching up")
 			all = append(all, fmt.Sprintf("%v (%d from %s, for %v: %s)", r.Address, r.Messages, s.Senders, r.Age.Round(time.Second), cause))
 		}
