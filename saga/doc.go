@@ -30,6 +30,8 @@
 //   - Each decision is stored before the chosen step begins, and is never made again.
 //   - Each visit of a step has its own key, and is compensated once, in the reverse order of the visits.
 //     A step whose condition was false isn't compensated.
+//   - In a loop, each successful [Send] serves one visit of the wait, even if values are equal or a
+//     request is resent after a crash. Calls of [SendWithKey] with the same key count once.
 //   - Loops end: instead of exceeding [Config].MaxVisits, a saga is compensated with [ErrMaxVisits].
 //   - An unknown successor, or a panic in [Step].If or [Step].Choose, parks the saga with the results of all its steps.
 //   - [Config].Finally runs after either outcome, which doesn't change any more. Only when it has succeeded or was skipped
@@ -42,6 +44,7 @@
 //   - Make actions and compensations idempotent: pass [Call].Key to whatever they change.
 //   - A compensation must succeed if its action had no effect. It should also make the receiver refuse
 //     the action from then on, because a request that timed out may still arrive.
+//   - Use [SendWithKey] if you may repeat a signal for a loop.
 //   - Return when the context ends. Keep in the state all that later steps need.
 //   - Call [Start] on every node of the role, and keep the nodes' clocks in step.
 //
@@ -56,7 +59,7 @@
 // after a wait. A saga that doesn't wait writes nothing to the store of reminders.
 package saga
 
-// Read step.go, config.go, errors.go, sagas.go, operate.go, info.go, list.go; then event.go and
+// Read step.go, config.go, errors.go, sagas.go, send.go, operate.go, info.go, list.go; then event.go and
 // progress.go, which are the stored format and its meaning; path.go, inbox.go, choose.go and mirror.go, which
 // add branching sagas to them; state.go, prepare.go, limiter.go, attempt.go, entity.go,
 // request.go, rest.go, index.go, local.go, failing.go, log.go, monitor.go, type.go.

@@ -87,8 +87,19 @@ func (q *path) mayReach(index int) bool {
 	if q.last == nil || q.current != nil && q.current.Name == q.Steps[index].Name {
 		return true
 	}
+	return q.mayLead(q.last.planned, index)
+}
+
+// mayRepeat reports whether the step with a name may be part of a loop.
+func (q *route) mayRepeat(name string) bool {
+	index := indexOf(q.Steps, name)
+	return index >= 0 && q.mayLead(q.Steps[index], index)
+}
+
+// mayLead reports whether the step with an index may be visited some time after the step from.
+func (q *route) mayLead(from planned, index int) bool {
 	reached := make([]bool, len(q.Steps))
-	for open := q.successors(q.last.planned); len(open) > 0; open = open[1:] {
+	for open := q.successors(from); len(open) > 0; open = open[1:] {
 		i := open[0]
 		if i < 0 || i >= len(q.Steps) || reached[i] {
 			continue
@@ -102,11 +113,11 @@ func (q *path) mayReach(index int) bool {
 			open = append(open, i+1)
 		}
 	}
-	return q.last.Chooses
+	return from.Chooses
 }
 
 // successors returns the indexes of the steps that can follow a visit, apart from the results of Choose. The end is out of range.
-func (q *path) successors(s planned) []int {
+func (q *route) successors(s planned) []int {
 	next := indexOf(q.Steps, s.Name) + 1
 	if s.Next != "" {
 		next = indexOf(q.Steps, s.Next)
@@ -137,7 +148,7 @@ func (p progress) follow(e event) progress {
 	case pathSignalled:
 		q.inbox = q.inbox.with(letter{e.Step, e.Signal}, e.Token)
 	case eventSignalled: // from release 0.5, which can't recognise a repetition
-		if l := (letter{e.Step, e.JSON}); !p.repeats(l, "") {
+		if l := (letter{e.Step, e.JSON}); !p.repeatsValue(l) {
 			q.inbox = q.inbox.with(l, "")
 		}
 	case eventAborted:

@@ -142,31 +142,57 @@ func TestWhichStepsMayStillBeVisited(t *testing.T) {
 	}
 }
 
+// send passes a signal to the step "wait", and reports whether the saga has stored it.
+func (w *walk) send(t *testing.T, value, token string) (stored bool) {
+	events, err := w.receive(letter{"wait", []byte(value)}, token, false)
+	require.NoError(t, err)
+	w.store(events...)
+	return events != nil
+}
+
 func TestEachVisitTakesOneSignal(t *testing.T) {
 	w := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal}, {Name: "again", Next: "wait"}}}, "")
-	send := func(value, token string) (stored bool) {
-		events, err := w.receive(letter{"wait", []byte(value)}, token)
-		require.NoError(t, err)
-		w.store(events...)
-		return events != nil
-	}
-	require.True(t, send("no", "1"))
-	require.False(t, send("no", "2"), "a caller's repetition")
+	require.True(t, w.send(t, "no", "1"))
+	require.False(t, w.send(t, "no", ""), "without a token, only the value identifies a repetition")
 	w.store(event{Kind: eventDone})
-	require.False(t, send("no", "3"), "the saga isn't waiting again yet")
 	w.store(event{Kind: eventDone})
 	require.False(t, w.signalled())
-	require.False(t, send("no", "1"), "a repeated request")
-	require.True(t, send("no", "4"))
+	require.False(t, w.send(t, "no", "1"), "a repeated request")
+	require.True(t, w.send(t, "no", "2"))
+	require.True(t, w.send(t, "no", "3"), "another call with an equal value")
 	for i := range unreadMax - 1 {
-		require.True(t, send(fmt.Sprint(i), ""))
+		require.True(t, w.send(t, fmt.Sprint(i), ""))
 	}
 	value, _ := w.signal()
 	require.Equal(t, "no", string(value))
-	_, err := w.receive(letter{"wait", []byte("more")}, "5")
+	_, err := w.receive(letter{"wait", []byte("more")}, "5", false)
+	require.ErrorIs(t, err, errInboxFull)
+	require.NotErrorIs(t, err, ErrStatus)
+	_, err = w.receive(letter{"again", nil}, "6", false)
 	require.ErrorIs(t, err, ErrStatus)
-	_, err = w.receive(letter{"again", nil}, "6")
-	require.ErrorIs(t, err, ErrStatus)
+}
+
+func TestEqualSignalsAreBoundedInALoopAndIgnoredOutside(t *testing.T) {
+	loop := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal, Chooses: true}}}, "")
+	once := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal}, {Name: "poll", Next: "poll"}}}, "")
+	for i := range unreadCopiesMax {
+		require.True(t, loop.send(t, "yes", fmt.Sprint(i)))
+		require.Equal(t, i == 0, once.send(t, "yes", fmt.Sprint(i)))
+	}
+	_, err := loop.receive(letter{"wait", []byte("yes")}, "more", false)
+	require.ErrorIs(t, err, errInboxFull)
+}
+
+func TestSignalsStayCompatibleWithOtherReleases(t *testing.T) {
+	first, second := padded([]byte("50"), "a-1"), padded([]byte("50"), "a-2")
+	require.NotEqual(t, first, second, "release 0.6 would drop the second signal")
+	var amount int
+	require.NoError(t, decode(second, &amount))
+	require.Equal(t, 50, amount)
+
+	const refusalOf06 = "not possible in this status: the saga hasn't taken 16 earlier values of this signal yet; send it again later"
+	require.True(t, isInboxFull(&failure{Text: refusalOf06}))
+	require.Equal(t, "key-53b05b70aa659bbb86ea5a33672bcf9f", new(Type).tokenFor("paid", "17"), "stored sagas have such tokens")
 }
 
 // onOldRelease stores what a node of release 0.5 stores when it recovers the saga and gets requests.

@@ -19,8 +19,12 @@ type request struct {
 	JSON []byte `msgpack:"json,omitempty"`
 	// Parked identifies the parking that a retry or a skip ends; see [progress].parkedVersion.
 	Parked int `msgpack:"parked,omitempty"`
-	// Token identifies a call of Send, so that a loop doesn't take a repeated request for another signal.
+	// Token identifies a call of Send, or all calls with one key, so that a loop doesn't mistake a
+	// repeated request for another signal.
 	Token string `msgpack:"token,omitempty"`
+	// Distinct is set if the signal must not pass for a repetition after the end of a loop, unless its
+	// Token is known: the call has a key, or it has been waiting for a full inbox.
+	Distinct bool `msgpack:"distinct,omitempty"`
 	// FromProgram is true. Programs can cause any number of requests, so these must respect the node's limits. The value of a
 	// field of type any is what distinguishes such work from Troupe's own messages; see overload.IsOwn.
 	FromProgram any `msgpack:"program,omitempty"`
@@ -145,7 +149,7 @@ var errBetweenSteps = fmt.Errorf("%w: the saga is parked between two steps, so t
 
 func (e *entity) decideSignal(r request) ([]event, error) {
 	if e.path != nil {
-		return e.receive(letter{r.Text, r.JSON}, r.Token)
+		return e.receive(letter{r.Text, r.JSON}, r.Token, r.Distinct)
 	}
 	if _, repeated := e.signals[r.Text]; repeated {
 		return nil, nil
@@ -157,7 +161,7 @@ func (e *entity) decideSignal(r request) ([]event, error) {
 	if err := e.refuseUnless(e.abortable() && at >= e.at); err != nil {
 		return nil, err
 	}
-	return []event{{Kind: eventSignalled, Step: r.Text, JSON: r.JSON}}, nil
+	return []event{{Kind: eventSignalled, Step: r.Text, JSON: unpadded(r.JSON)}}, nil
 }
 
 func (p progress) refuseUnless(possible bool) error {

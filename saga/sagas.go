@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/troupe-go/troupe/persistence"
 )
 
 // Sagas is one type of sagas with the state S. Make one with [Start]. Its methods are safe for concurrent
@@ -90,34 +87,4 @@ func (t *Type) get(ctx context.Context, id string, into any) (Status, error) {
 		err = decode(p.state, into)
 	}
 	return p.status(), t.wrap("get", id, err)
-}
-
-// Send sends a signal to a saga, and returns when the signal is stored. The value takes at most 64 KiB as JSON.
-// A signal may come before the step that waits for it. A saga takes each signal once: a repetition returns nil,
-// even after the end, and its value is ignored.
-//
-// In a loop, each visit of the wait takes one signal, in the order of their arrival; up to 16 can wait for their visits. There a
-// signal is a repetition if it has the value of the previous one, unless the saga is waiting for the signal again. So an equal
-// value is lost if it comes before its visit, and a repeated Send counts twice if it comes during the next visit. To rule out
-// both, put into the value what the signal refers to, such as [Call].Visit of the step that asks, and check that in the saga.
-//
-// The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for the signal. A step with
-// [Step].Choose may lead to any wait, so a saga that is at such a step, or may reach one, accepts the signal.
-func Send[S, T any](ctx context.Context, to *Sagas[S], id string, signal Signal[T], value T) error {
-	return to.sendSignal(ctx, id, string(signal), &value)
-}
-
-func (t *Type) sendSignal(ctx context.Context, id, signal string, value any) error {
-	stored, err := encode(value, signalMax)
-	if err == nil && !slices.Contains(t.release.signals, signal) {
-		err = fmt.Errorf("%w: no step waits for this signal; add one with Await", persistence.ErrInvalid)
-	}
-	if err == nil {
-		r := request{Op: opSignal, Text: signal, JSON: stored}
-		if t.release.route != nil {
-			r.Token = fmt.Sprintf("%x-%x", t.cluster.Self().UID, t.sends.Add(1))
-		}
-		_, err = t.ask(ctx, id, r)
-	}
-	return t.wrap(fmt.Sprintf("send %q to", signal), id, err)
 }

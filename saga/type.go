@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/local/await"
@@ -142,7 +143,7 @@ func (t *Type) limited(ctx context.Context, d time.Duration) (limited context.Co
 	return limited, func() { timer.Stop(); cancel(nil) }
 }
 
-// ask sends a request to a saga until it is answered.
+// ask sends a request to a saga until it is answered. It also repeats a signal for a full inbox.
 func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err error) {
 	if err := checkID(id); err != nil {
 		return answer{}, err
@@ -159,13 +160,23 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 		try, end := t.limited(ctx, askTimeout)
 		a, err := actor.Ask(try, t.entities.Ref(id), r)
 		end()
-		if err == nil && a.Refusal != nil {
+		delay := actor.Backoff{Min: 50 * time.Millisecond, Max: time.Second}.Delay(tries, nil)
+		switch {
+		case err == nil && isInboxFull(a.Refusal):
+			err, r.Distinct = errStillFull, true
+			// Senders that were refused together must not return together, or each round would
+			// admit only as many signals as the inbox holds.
+			delay = delay/2 + time.Duration(t.sys.Rand(fmt.Sprint(r.Token, "/", tries)).Int64N(int64(delay/2)))
+		case err == nil && a.Refusal != nil:
 			return a, a.Refusal.restore(t.sys.Registry())
 		}
 		if err == nil || ctx.Err() != nil || due(giveUp, t.sys.Clock().Now()) {
 			return a, err
 		}
-		if ended := t.pause(ctx, actor.Backoff{Min: 50 * time.Millisecond, Max: time.Second}.Delay(tries, nil)); ended != nil {
+		if ended := t.pause(ctx, delay); ended != nil {
+			if isInboxFull(a.Refusal) { // no request is under way, so the timeout leaves no doubt
+				ended = askoutcome.Unsent(ended)
+			}
 			return a, fmt.Errorf("%w; the last try: %w", ended, err)
 		}
 		doubt = doubt || clusterclass.Of(err) != errclass.NotDone

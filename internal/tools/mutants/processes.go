@@ -45,8 +45,8 @@ var saga = area{
 		breaks: "a saga is compensated after its final action has reported the completion",
 	}, {
 		name: "repeated-request-is-a-signal", file: "saga/inbox.go",
-		old:    `if slices.Contains(b.tokens, token) {`,
-		new:    `if slices.Contains(b.tokens, "") {`,
+		old:    `if r.token == token {`,
+		new:    `if r.token == "" {`,
 		breaks: "a loop takes one signal twice",
 	}, {
 		name: "one-visit-too-many", file: "saga/choose.go",
