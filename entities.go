@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
+	"github.com/troupe-go/troupe/internal/clustered/redact"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -307,6 +308,9 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 	t.ignoresState = !s.eventSourced && s.config.SkipRecovery
 	if s.eventSourced && !s.config.SkipRecovery {
 		s.reminders = t.reminders
+	}
+	if !s.eventSourced {
+		return redact.Declare(n.System(), s.name, redact.Kind{State: s.state, Adapters: s.config.Adapters})
 	}
 	return nil
 }

@@ -24,6 +24,8 @@
 //     method returns, or what it replies to a client that may send it messages. Stored events and
 //     the states of entities and sagas are shown only with [Config.Journal], and distributed data only with
 //     [Config.Values]. The log is shown as the program writes it.
+//   - The Inspect method of a state also applies to the stored versions of that state. Events that an
+//     entity has deleted aren't shown, even while their erasure is postponed.
 //   - Reading an entity sends it no message, so it starts no entity, claims no history and changes nothing.
 //   - Log lines below a warning are collected only while a client is reading the log.
 //   - Requests, answers and the number of event listeners are limited, and a client that doesn't
@@ -51,10 +53,10 @@
 package management
 
 // Read config.go, server.go, handler.go and routes.go for the path of a request; http.go, form.go,
-// router.go, guard.go, socket.go, stream.go, names.go, ring.go and walker.go for what handlers share; peers.go,
+// router.go, guard.go, socket.go, stream.go, names.go, isolated.go, ring.go and walker.go for what handlers share; peers.go,
 // askmembers.go and responder.go for forwarding. Then the resources: health.go, liveness.go, findings.go,
 // metric.go, metrics.go, metrics_admission.go, metrics_http.go, metrics_outboxes.go, exposition.go, members.go, events.go, history.go, nodes.go, shards.go,
-// entitypaths.go, entities.go, entityquery.go, entitydetails.go, entitystored.go, entityhost.go, rendering.go, layout.go,
+// entitypaths.go, entities.go, entityquery.go, entitydetails.go, entitystored.go, erased.go, entityhost.go, rendering.go, layout.go,
 // busiest.go, remembered.go, singletons.go, ddata.go, projections.go, feeds.go,
 // outboxes.go, outboxes_change.go,
 // sagas.go, registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go,

@@ -72,14 +72,15 @@ func entityDuration(query url.Values) time.Duration {
 
 // detailsHandler shows an entity. It sends the entity no message, so it starts nothing.
 type detailsHandler struct {
-	cl      *cluster.Cluster
-	peers   *peers
-	journal persistence.EventReader  // nil: neither states nor events are shown
-	reads   map[string]chan struct{} // by part: a slot for each read that runs
+	cl       *cluster.Cluster
+	peers    *peers
+	journal  persistence.EventReader  // nil: neither states nor events are shown
+	reads    map[string]chan struct{} // by part: a slot for each read that runs
+	erasures *erasureFinder
 }
 
 func newDetailsHandler(cl *cluster.Cluster, peers *peers, journal persistence.EventReader) detailsHandler {
-	h := detailsHandler{cl, peers, journal, map[string]chan struct{}{}}
+	h := detailsHandler{cl, peers, journal, map[string]chan struct{}{}, &erasureFinder{journal: journal}}
 	for _, part := range entityParts() {
 		h.reads[part] = make(chan struct{}, partReadsMax)
 	}

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/internal/clustered/reading"
+	"github.com/troupe-go/troupe/internal/clustered/redact"
 	"github.com/troupe-go/troupe/internal/local/reminderlist"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
@@ -58,19 +57,49 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 				"set it to that journal to see the states of the type")
 		}
 	}
+	if q.at > 0 {
+		erased, err := h.erasures.erasedTo(ctx, q.name(), q.at, highest)
+		if err != nil {
+			return body, err
+		}
+		if q.at <= erased {
+			return body, fmt.Errorf("%w: the entity has deleted its events up to %d", states.ErrGone, erased)
+		}
+	}
 	s, err := reader.StateAt(ctx, q.id, q.at)
 	if err != nil {
 		return body, err
 	}
 	body.Seq, body.Deleted = s.Seq, s.Deleted
 	if s.Seq > 0 && !s.Deleted {
-		body.State, body.Notes = render(inspected(s.Value), stateMax)
+		shown, err := redact.Value(s.Value)
+		if err != nil {
+			return body, err
+		}
+		body.State, body.Notes = render(shown, stateMax)
 	}
 	return body, nil
 }
 
-// history reads a page of events, from the newest backwards.
-func (h detailsHandler) history(ctx context.Context, q entityQuery) (body adminapi.EntityHistory, err error) {
+// history returns a page of events, without those whose erasure is postponed.
+func (h detailsHandler) history(ctx context.Context, q entityQuery) (adminapi.EntityHistory, error) {
+	body, pageErr := h.storedPage(ctx, q)
+	if len(body.Events) == 0 {
+		return body, pageErr
+	}
+	erased, err := h.erasures.erasedTo(ctx, q.name(), body.Events[0].Seq, body.Highest)
+	if err != nil {
+		return adminapi.EntityHistory{Highest: body.Highest}, err
+	}
+	if erased > 0 {
+		body.Events = slices.DeleteFunc(body.Events, func(e adminapi.StoredEvent) bool { return e.Seq <= erased })
+		body.Deleted, body.Earlier = erased, 0
+	}
+	return body, pageErr
+}
+
+// storedPage reads a page of events, from the newest backwards.
+func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adminapi.EntityHistory, err error) {
 	body.Events = []adminapi.StoredEvent{}
 	body.Highest, err = h.highest(ctx, q)
 	next, size := body.Highest, 0 // the newest record that the page hasn't passed
@@ -88,7 +117,7 @@ func (h detailsHandler) history(ctx context.Context, q entityQuery) (body admina
 				if full() {
 					break
 				}
-				shown := h.event(e)
+				shown := h.event(q, e)
 				size += len(shown.Event) + len(shown.EventError) + tagBytes(e)
 				body.Events = append(body.Events, shown)
 			}
@@ -127,30 +156,16 @@ func (h detailsHandler) window(ctx context.Context, q entityQuery, from, to uint
 	return all, nil
 }
 
-// event decodes an event as it is stored, without adapters, like the route for the journal.
-func (h detailsHandler) event(e persistence.Event) adminapi.StoredEvent {
+func (h detailsHandler) event(q entityQuery, e persistence.Event) adminapi.StoredEvent {
 	shown := headOf(e)
-	events, err := (*persistence.Adapters)(nil).Decode(h.cl.System().Scope(), e)
+	content, ok, err := contentOf(h.cl.System(), q.name(), e)
 	if err != nil {
 		shown.EventError = clip(err.Error(), noteMax)
 	}
-	if len(events) > 0 {
-		shown.Event, _ = render(events[0], historyEventMax)
+	if ok {
+		shown.Event, _ = render(content, historyEventMax)
 	}
 	return shown
-}
-
-// inspected returns what a state shows of itself: the result of its method Inspect, or else all of the state.
-func inspected(state any) any {
-	if i, ok := state.(actor.Inspector); ok {
-		return i.Inspect()
-	}
-	if v := reflect.ValueOf(state); v.IsValid() {
-		if i, ok := reflect.TypeAssert[actor.Inspector](addressable(v).Addr()); ok {
-			return i.Inspect()
-		}
-	}
-	return state
 }
 
 func (h detailsHandler) reminders(ctx context.Context, q entityQuery) (adminapi.EntityReminders, error) {

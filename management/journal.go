@@ -3,8 +3,10 @@ package management
 import (
 	"errors"
 	"net/http"
+	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/clustered/redact"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/persistence"
@@ -12,8 +14,14 @@ import (
 )
 
 type journalHandler struct {
-	sys    *actor.System
-	reader persistence.EventReader // nil: none are shown
+	sys      *actor.System
+	reader   persistence.EventReader // nil: none are shown
+	erasures *erasureFinder
+	reads    chan struct{} // a slot for each page of events that is being read
+}
+
+func newJournalHandler(sys *actor.System, reader persistence.EventReader) journalHandler {
+	return journalHandler{sys, reader, &erasureFinder{journal: reader}, make(chan struct{}, partReadsMax)}
 }
 
 // verify answers with what is wrong with the stored events, as far as this program can
@@ -115,8 +123,19 @@ func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 	case from == 0:
 		from = highest - min(highest, uint64(limit)) + 1
 	}
-	body := adminapi.StoredEvents{ID: id, Highest: highest, Events: []adminapi.StoredEvent{}}
-	h.readEvents(r, &body, journal, from, limit)
+	empty := adminapi.StoredEvents{ID: id, Highest: highest, Events: []adminapi.StoredEvent{}}
+	body, err := isolated(r.Context(), h.reads, func() (adminapi.StoredEvents, error) {
+		page := empty
+		erased, err := h.erasures.erasedTo(r.Context(), id, from, highest)
+		if err == nil {
+			h.readEvents(r, &page, journal, max(from, erased+1), limit)
+		}
+		return page, err
+	})
+	if err != nil {
+		body = empty
+		body.Error = err.Error()
+	}
 	writeJSON(w, http.StatusOK, body)
 }
 
@@ -133,7 +152,7 @@ func (h journalHandler) readEvents(r *http.Request, body *adminapi.StoredEvents,
 			body.Next = e.Seq
 			return
 		}
-		stored := h.storedEventOf(e)
+		stored := h.storedEventOf(body.ID, e)
 		size += len(stored.Event)
 		body.Events = append(body.Events, stored)
 	}
@@ -149,15 +168,26 @@ func headOf(e persistence.Event) adminapi.StoredEvent {
 	return b
 }
 
-func (h journalHandler) storedEventOf(e persistence.Event) adminapi.StoredEvent {
-	b, sys := headOf(e), h.sys
-	asStored := (*persistence.Adapters)(nil)
-	events, err := asStored.Decode(sys.Scope(), e)
-	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
-		events = []any{message}
+// contentOf returns what clients may see of a stored event; see [redact.Kind.Event].
+func contentOf(sys *actor.System, id string, e persistence.Event) (content any, ok bool, _ error) {
+	kind, err := redact.KindOf(sys, id)
+	if err != nil {
+		return nil, false, err
 	}
-	if err == nil && len(events) > 0 { // none for a remembered command
-		b.Event, err = encodeState(events[0])
+	return kind.Event(sys.Scope(), e)
+}
+
+func (h journalHandler) storedEventOf(id string, e persistence.Event) adminapi.StoredEvent {
+	b, sys := headOf(e), h.sys
+	content, hasContent, err := contentOf(sys, id, e)
+	if message, ok := outbox.Describe(sys.Scope(), e.Tags, e.Payload); ok && e.Name == persistence.HandledName {
+		content, hasContent = message, true
+	}
+	if content != nil { // without a pointer, encoding/json would skip a MarshalJSON that has a pointer receiver
+		content = addressable(reflect.ValueOf(content)).Addr().Interface()
+	}
+	if hasContent { // a remembered command has none
+		b.Event, err = encodeState(content)
 	}
 	if err != nil {
 		b.EventError = err.Error()

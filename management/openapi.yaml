@@ -1060,7 +1060,7 @@ components:
         time: {type: string, description: By the clock of its writer}
         tags: {type: array, items: {type: string}}
         bytes: {type: integer}
-        event: {description: The event as JSON}
+        event: {description: "The event as JSON, or the result of its Inspect method"}
         eventError: {type: string, description: Why there is no event}
     Lease:
       type: object
@@ -1222,7 +1222,7 @@ components:
       properties:
         steps: {type: array, items: {type: string}, description: The steps with which the saga began}
         path: {type: array, items: {type: string}, description: "The last 200 steps that a branching saga has visited, oldest first; a repeated visit has its number, as in review:2"}
-        state: {description: Only if the node shows stored events}
+        state: {description: "The state, or the result of its Inspect method. Only if the node shows stored events"}
         history: {type: array, items: {type: object, required: [time, kind], properties: {time: {type: string}, kind: {type: string}, step: {type: string}, error: {type: string}}}}
         writes: {type: boolean, description: Whether clients may change the saga}
     LogLevels: {type: object, required: [level, paths, writes], properties: {level: {type: string}, paths: {type: object, additionalProperties: {type: string}}, writes: {type: boolean, description: Whether clients may change them}}}

@@ -3,6 +3,7 @@ package management
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/redact"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
@@ -28,6 +30,7 @@ type sagasHandler struct {
 	cl         *cluster.Cluster
 	peers      *peers
 	showStates bool
+	reads      chan struct{} // a slot for each call of a state's Inspect method that runs
 }
 
 // sagaDuration returns how long a request about sagas may take.
@@ -196,13 +199,34 @@ func listSagas(ctx context.Context, t *saga.Type, form url.Values) (adminapi.Sag
 func (h sagasHandler) inspect(ctx context.Context, t *saga.Type, id string) (adminapi.SagaDetails, error) {
 	d, err := t.Inspect(ctx, id)
 	body := adminapi.SagaDetails{Saga: sagaOf(t, d.Info), Steps: d.Steps, Path: d.Path, Writes: h.peers.writes}
-	if h.showStates {
-		body.State = d.State
+	if h.showStates && err == nil {
+		body.State, err = h.shownState(ctx, t, d.State)
 	}
 	for _, e := range d.History {
 		body.History = append(body.History, adminapi.SagaEvent{Time: e.Time.UTC(), Kind: e.Kind, Step: e.Step, Error: e.Error})
 	}
 	return body, err
+}
+
+// shownState applies the state's Inspect method, if there is one. If that fails, a text replaces the
+// state, because the operator still needs the other details.
+func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.RawMessage) (json.RawMessage, error) {
+	kind, err := redact.KindOf(h.cl.System(), "saga-"+t.Name()+"/")
+	if err != nil {
+		return nil, err
+	}
+	if !kind.Hides() {
+		return stored, nil
+	}
+	text, err := isolated(ctx, h.reads, func() (json.RawMessage, error) {
+		shown, err := kind.JSON(stored)
+		text, _ := render(shown, stateMax)
+		return text, err
+	})
+	if err != nil {
+		return json.Marshal("(" + err.Error() + ")")
+	}
+	return text, nil
 }
 
 func sagaOf(t *saga.Type, i saga.Info) adminapi.Saga {

@@ -58,6 +58,13 @@ func (e event) String() string {
 	return strings.TrimSpace(text + " " + string(e.JSON) + string(e.Signal))
 }
 
+// Inspect returns the event without the state and the value of a signal. The management API shows
+// this form if the saga's state may have something to hide.
+func (e event) Inspect() any {
+	e.JSON, e.Signal = nil, nil
+	return e
+}
+
 type eventKind string
 
 const (

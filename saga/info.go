@@ -57,7 +57,7 @@ type Details struct {
 	// Path has the last 200 steps that a branching saga has visited, oldest first, and then its final action. From the second visit
 	// of a step, the name is followed by the number, as in "review:2". It is empty for a linear saga, which follows Steps.
 	Path []string
-	// State is the stored state.
+	// State is the whole stored state, even if its type has an Inspect method.
 	State json.RawMessage
 	// History has the last 200 events, oldest first.
 	History []Event

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/logging"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
+	"github.com/troupe-go/troupe/internal/clustered/redact"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/crashloop"
 	"github.com/troupe-go/troupe/internal/local/errclass"
@@ -102,6 +103,9 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 
 func (t *Type) start(entities sharding.Config[any]) (err error) {
 	kind := t.index.kind
+	if err := redact.Declare(t.sys, kind, redact.Kind{State: t.release.state}); err != nil {
+		return err
+	}
 	t.reminders, err = reminder.New(t.sys, reminder.Config[any]{Name: kind, Role: entities.Role, Store: t.index.store})
 	if err != nil {
 		return err

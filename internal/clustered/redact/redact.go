@@ -1,0 +1,110 @@
+package redact
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"runtime"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Kind describes a type of durable states or sagas. The zero Kind stands for all other persistence
+// ids, whose events are shown as they are stored unless they have an Inspect method themselves.
+type Kind struct {
+	// State is the Go type of the state.
+	State reflect.Type
+	// Adapters convert stored values to State. They may be nil.
+	Adapters *persistence.Adapters
+}
+
+// Declare records the kind of the persistence ids that begin with name and a slash.
+func Declare(sys *actor.System, name string, k Kind) error { return started.Put(sys, name, k) }
+
+// KindOf returns the kind of a persistence id. It fails if the system has stopped.
+func KindOf(sys *actor.System, persistenceID string) (Kind, error) {
+	kinds, err := started.On[Kind](sys)
+	if err != nil {
+		return Kind{}, err
+	}
+	name, _, _ := strings.Cut(persistenceID, "/")
+	k, _ := kinds.Get(name)
+	return k, nil
+}
+
+// hasInspect reports whether typ, which may be nil, has the method with either kind of receiver.
+func hasInspect(typ reflect.Type) bool {
+	inspector := reflect.TypeFor[actor.Inspector]()
+	return typ != nil && (typ.Implements(inspector) || reflect.PointerTo(typ).Implements(inspector))
+}
+
+// Value returns the result of the Inspect method of v, or v if it has no such method.
+func Value(v any) (shown any, err error) {
+	if !hasInspect(reflect.TypeOf(v)) {
+		return v, nil
+	}
+	defer contain.Panic(func(p *actor.PanicError) {
+		err = fmt.Errorf("the Inspect method of %T has panicked", v)
+		if cause, ok := p.Value.(runtime.Error); ok {
+			err = fmt.Errorf("%w: %w", err, cause)
+		}
+	})
+	if i, ok := v.(actor.Inspector); ok {
+		return i.Inspect(), nil
+	}
+	pointer := reflect.New(reflect.TypeOf(v))
+	pointer.Elem().Set(reflect.ValueOf(v))
+	return pointer.Interface().(actor.Inspector).Inspect(), nil
+}
+
+var errUnconvertible = errors.New("this release can't convert the stored value to the type of the state, " +
+	"so it can't tell what Inspect would hide; use a release that can read this state")
+
+// Event decodes a stored event, and returns what may be shown of it. ok is false if there is an
+// error, and for Troupe's records that have no Go type.
+func (k Kind) Event(scope codec.Scope, e persistence.Event) (shown any, ok bool, err error) {
+	isState := k.State != nil && e.Name != persistence.DeletedName && e.Name != persistence.HandledName && !systemevent.Is(e.Name, nil)
+	// If the state is an interface, only the converted value tells whether there is an Inspect method.
+	if isState && (k.Hides() || k.State.Kind() == reflect.Interface) {
+		states, err := k.Adapters.Decode(scope, e)
+		converted := err == nil && len(states) == 1
+		if converted && hasInspect(reflect.TypeOf(states[0])) {
+			shown, err = Value(states[0])
+			return shown, err == nil, err
+		}
+		if !converted || k.Hides() {
+			return nil, false, errUnconvertible
+		}
+	}
+	stored, err := (*persistence.Adapters)(nil).Decode(scope, e)
+	if err != nil || len(stored) == 0 {
+		return nil, false, err
+	}
+	// A saga's event has an Inspect method that omits the program's data. That method is skipped
+	// only if this node knows that the saga's state hides nothing.
+	if e.Name == systemevent.SagaProgress && k.State != nil && !k.Hides() {
+		return stored[0], true, nil
+	}
+	shown, err = Value(stored[0])
+	return shown, err == nil, err
+}
+
+// Hides reports whether the type of the state has an Inspect method.
+func (k Kind) Hides() bool { return hasInspect(k.State) }
+
+// JSON decodes a state that is stored as JSON, and returns what may be shown of it.
+func (k Kind) JSON(stored []byte) (shown any, err error) {
+	defer contain.Panic(func(*actor.PanicError) { err = errUnconvertible })
+	state := reflect.New(k.State)
+	if json.Unmarshal(stored, state.Interface()) != nil {
+		return nil, errUnconvertible
+	}
+	return Value(state.Elem().Interface())
+}

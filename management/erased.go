@@ -1,0 +1,121 @@
+package management
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	erasureWindow      = 1024 // records that a search reads at once
+	erasureSearchesMax = 64   // searches that are remembered
+)
+
+// erasureFinder finds the events that an entity has deleted, but that the journal still holds
+// because a projection or an outbox needs them. Only the entity's host knows of a postponed
+// erasure, so the finder looks for the event persistence.Deleted, which every node can read.
+//
+// That takes a read of all later events. The finder remembers its long searches, because paging
+// through a history would otherwise take quadratic time.
+type erasureFinder struct {
+	journal persistence.EventReader
+
+	mu       sync.Mutex
+	searches []erasureSearch // oldest first
+}
+
+// erasureSearch is a range of records that contains no deletion.
+type erasureSearch struct {
+	id          string
+	first, last uint64
+	// lastTime is the time of the record last. If it changes, the journal has lost records and has
+	// reused their numbers, and the search is void.
+	lastTime time.Time
+}
+
+// erasedTo returns the last event that the newest deletion among the records from first to highest
+// has erased, or 0 if there is no such deletion.
+func (f *erasureFinder) erasedTo(ctx context.Context, id string, first, highest uint64) (uint64, error) {
+	earlier, search := f.recall(id), erasureSearch{id: id, first: highest + 1, last: highest}
+	isComplete := true
+	defer func() { // also after a timeout, so that the next request continues
+		if isComplete {
+			f.remember(search)
+		}
+	}()
+	for search.first > first {
+		to := search.first - 1
+		from := max(first, to-min(to, erasureWindow)+1)
+		deletion, searchedFrom := uint64(0), from
+		read, skipped, err := f.visit(ctx, id, from, to, func(e persistence.Event) {
+			if e.Name == persistence.DeletedName {
+				deletion = e.Seq
+			}
+			if e.Seq == highest {
+				search.lastTime = e.Time
+			}
+			if e.Seq == earlier.last && e.Time.Equal(earlier.lastTime) {
+				searchedFrom = min(from, earlier.first)
+			}
+		})
+		switch {
+		case err != nil:
+			return 0, fmt.Errorf("can't check whether the entity has deleted these events: %w", err)
+		case deletion > 0:
+			return deletion - 1, nil
+		case read+skipped == 0: // a journal deletes the oldest events first, so there are no earlier ones
+			return 0, nil
+		}
+		search.first = searchedFrom
+		isComplete = isComplete && skipped == 0 // after a repair, a skipped record may be a deletion
+	}
+	return 0, nil
+}
+
+// visit calls see for the records in a range. It skips damaged records, because operators need the
+// other events to understand the damage. It fails during an outage, and if a whole window is unreadable.
+func (f *erasureFinder) visit(ctx context.Context, id string, from, to uint64, see func(persistence.Event)) (read, skipped int, _ error) {
+	for ; from <= to; from++ {
+		var failure error
+		for e, err := range f.journal.Replay(ctx, id, from, to) {
+			if err != nil {
+				failure = err
+				break
+			}
+			see(e)
+			read, from = read+1, max(from, e.Seq+1)
+		}
+		if failure == nil {
+			break
+		}
+		skipped++
+		if ctx.Err() != nil || errclass.Of(failure).Temporary() || skipped == erasureWindow {
+			return read, skipped, failure
+		}
+	}
+	return read, skipped, nil
+}
+
+func (f *erasureFinder) recall(id string) erasureSearch {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if i := slices.IndexFunc(f.searches, func(s erasureSearch) bool { return s.id == id }); i >= 0 {
+		return f.searches[i]
+	}
+	return erasureSearch{}
+}
+
+func (f *erasureFinder) remember(search erasureSearch) {
+	if search.first+erasureWindow > search.last {
+		return // a short search is cheap to repeat
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	others := slices.DeleteFunc(f.searches, func(s erasureSearch) bool { return s.id == search.id })
+	f.searches = append(others[max(0, len(others)+1-erasureSearchesMax):], search)
+}
