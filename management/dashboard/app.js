@@ -1,7 +1,8 @@
 // The frame around the pages: it chooses the page, refreshes it, and draws the bar.
 //
 // A page exports a title, the seconds between two refreshes, load and view. load requests the
-// data from the node, and view turns it into elements. A hidden tab requests nothing.
+// data from the node, and view turns it into elements. A page may also export drawn, which is called
+// once those elements are in the document. A hidden tab requests nothing.
 
 import { Refused, follow, get, token } from "./api.js";
 import { h, mark, patch, svg } from "./dom.js";
@@ -79,6 +80,7 @@ async function look() {
 		frame(name);
 		main.querySelector(":scope > .trouble")?.remove();
 		patch(main, page.view(data, context));
+		page.drawn?.(main);
 	} catch (error) {
 		if (signal.aborted) return;
 		if (error.status === 401) return signOut("That isn't the token of this node.");

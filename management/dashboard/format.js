@@ -22,6 +22,9 @@ export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
 
 export const day = (time) => new Date(time).toLocaleDateString("en-GB", { weekday: "long", day: "numeric", month: "long", year: "numeric" });
 
+// moment writes a date and a time in the browser's time zone, and names that zone.
+export const moment = (time) => new Date(time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });
+
 // address removes the scheme and the system from a node's name.
 export const address = (name) => name.slice(name.indexOf("@") + 1);
 

@@ -1,31 +1,69 @@
 // Where does one entity run, what is its state, and how did it get there?
 
 import { getExact } from "../api.js";
+import { changes } from "../changes.js";
 import { h, mark, table } from "../dom.js";
-import { count, plural } from "../format.js";
+import { count, moment, plural } from "../format.js";
 import { entityLink, entityOf } from "./parts.js";
 
 export const title = "Entity";
 export const every = 5;
 
 const eventsMax = 25;
-const previewMax = 160; // characters of an event that isn't selected
+const changesMax = 50;
+const previewMax = 160; // characters of a changed value, or of an event that isn't selected
 
 export async function load({ query, signal }) {
 	const { type, id, at, before } = query;
 	if (!type || !id) return {};
+	const read = (parameters) => getExact("api/v1/entities/" + encodeURIComponent(`${type}/${id}`), { limit: eventsMax, ...parameters }, signal);
 	try {
-		return { entity: await getExact("api/v1/entities/" + encodeURIComponent(`${type}/${id}`), { include: "all", at, before, limit: eventsMax }, signal) };
+		const entity = await read({ include: "all", at, before }), seq = Number(at);
+		if (!at || !entity.source) return { entity };
+		if (!entity.history.highest) return { entity: await read({ include: "all" }) }; // there is no event to select
+		// A link may name an event that isn't among the newest. Load the page around that event; or, if
+		// large events end that page too early, the page that begins with it.
+		let page = before;
+		for (const later of [Math.floor(eventsMax / 2), 0]) {
+			if (before || seq >= (entity.history.earlier ?? 0)) break;
+			page = String(seq + later + 1);
+			entity.history = (await read({ include: "history", before: page })).history;
+		}
+		return { entity, page, previous: await stateBefore(seq, entity, read) };
 	} catch (error) {
 		if (error.status !== 400 && error.status !== 404) throw error;
-		return { refused: error.message };
+		return { refused: error.status === 404 ? `No such entity: ${error.message}` : error.message };
 	}
 }
 
+// stateBefore returns the stored state that an event has changed, unless there is nothing to compare.
+// The API has no state before the first event.
+async function stateBefore(seq, { stored, history }, read) {
+	if (stored.error || stored.deleted || !stored.seq) return undefined;
+	const index = history.events.findIndex((e) => e.seq === seq); // -1 if the user has turned the page
+	const at = index > 0 ? history.events[index - 1].seq : seq - 1;
+	return at > 0 ? (await read({ include: "state", at })).stored : {};
+}
+
+let revealed = null; // the element of the selected event, once it has been scrolled to
+
+// drawn scrolls to the selected event. It does so once, so that a refresh doesn't undo the user's own
+// scrolling, and not at all if the user has just pressed the event.
+export function drawn(main) {
+	const chosen = main.querySelector(".history .chosen");
+	if (chosen && chosen !== revealed && !chosen.contains(document.activeElement)) {
+		const list = chosen.parentNode;
+		list.scrollTop = chosen.offsetTop - Math.max(0, list.clientHeight - chosen.offsetHeight) / 2;
+		chosen.scrollIntoView({ block: "nearest" });
+	}
+	revealed = chosen;
+}
+
+const preview = (text) => (text.length > previewMax ? text.slice(0, previewMax) + "…" : text);
 const stated = (kind, ...text) => h("span", { class: "state" }, mark(kind), h("span", {}, text));
 const warning = (text, kind = "warn") => text && h("p", {}, stated(kind, text));
 const soft = (...text) => h("p", { class: "soft" }, text);
-const time = (at) => at && h("time", { datetime: at }, new Date(at).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" }));
+const time = (at) => at && h("time", { datetime: at }, moment(at));
 const json = (value, label) => h("pre", { tabindex: "0", "aria-label": label }, JSON.stringify(value, null, 2));
 
 let unreadable = ""; // the last text in the finder that names no entity
@@ -62,6 +100,24 @@ function stored({ seq, deleted, state, notes, error }, { query, go }) {
 		notes?.map((note) => warning(note)));
 }
 
+function changed(previous, current, at) {
+	const section = (...content) => h("section", { key: "changes" }, h("h2", {}, `Changed by event ${at}`), content);
+	if (previous.error) return section(warning(`The state before this event can't be read: ${previous.error}`));
+	const isFirst = previous.state === undefined, state = current.state ?? null;
+	const empty = state?.constructor === Object ? {} : undefined; // so that each field gets its own row
+	const all = changes(isFirst ? empty : previous.state, state);
+	const value = (v, kind) => (v === undefined ? h("span", { class: "soft" }, "–") : h("code", { class: kind }, preview(JSON.stringify(v))));
+	return section(
+		isFirst && soft("Nothing was stored before this event, so the whole state is new."),
+		table("Changes", [
+			{ head: "Field", cell: (c) => (c.path ? h("code", {}, c.path) : "the whole state") },
+			{ head: "Before", cell: (c) => value(c.before, "soft") },
+			{ head: "After", cell: (c) => value(c.after) },
+		], all.slice(0, changesMax), "Nothing has changed in the visible state.", "plain changes"),
+		all.length > changesMax && soft(`These are the first ${changesMax} of ${count(all.length)} changes.`),
+		(previous.notes || current.notes) && soft("Parts of the state aren't shown, so this list may be incomplete."));
+}
+
 function inMemory(actor, { highest }) {
 	if (!actor || (actor.state === undefined && !actor.stateError && highest > 0)) return null;
 	return h("section", {}, h("h2", {}, "State in memory"), warning(actor.stateError),
@@ -72,22 +128,22 @@ function inMemory(actor, { highest }) {
 function event(e, { query, go }) {
 	const chosen = String(e.seq) === query.at, text = JSON.stringify(e.event) ?? "";
 	return h("li", { key: e.seq, class: chosen ? "chosen" : undefined },
-		h("button", { type: "button", name: `event-${e.seq}`, "aria-pressed": String(chosen), onclick: () => go({ at: chosen ? undefined : e.seq }) },
+		h("button", { type: "button", name: `event-${e.seq}`, "aria-pressed": String(chosen), onclick: () => go({ at: chosen ? undefined : e.seq, before: query.before }) },
 			h("strong", {}, `${e.seq}`), h("code", {}, e.name), h("span", { class: "soft" }, time(e.time)),
-			!chosen && h("code", { class: "preview soft" }, text.length > previewMax ? text.slice(0, previewMax) + "…" : text)),
+			!chosen && h("code", { class: "preview soft" }, preview(text))),
 		e.eventError ? warning(e.eventError) : chosen && json(e.event, `Event ${e.seq}`));
 }
 
 function history({ events, highest, earlier, deleted, error }, context) {
 	const { query, go } = context;
 	return h("section", {},
-		h("div", { class: "head" }, h("h2", {}, "History"), events.length > 0 && soft("Select an event to see the state after it.")),
+		h("div", { class: "head" }, h("h2", {}, "History"), events.length > 0 && soft("Select an event to see what it changed.")),
 		warning(error),
 		events.length > 0 ? h("ol", { class: "history short", key: query.before ?? "newest", "aria-label": "Events, newest first" }, events.toReversed().map((e) => event(e, context)))
 			: !error && !deleted && soft(highest ? "No events on this page." : "No events."),
 		deleted && soft(`The events up to ${deleted} are deleted.`),
 		(earlier || query.before) && h("div", { class: "row" },
-			query.before && h("button", { type: "button", name: "newest", onclick: () => go({ before: undefined }) }, "Newest events"),
+			query.before && h("button", { type: "button", name: "newest", onclick: () => go({ before: undefined, at: undefined }) }, "Newest events"),
 			earlier && h("button", { type: "button", name: "earlier", onclick: () => go({ before: earlier }) }, "Earlier events")));
 }
 
@@ -117,23 +173,35 @@ function stuck({ messages, notes }, own) {
 		notes?.map((note) => warning(note)));
 }
 
-function details(entity, context) {
+// isUnknown reports whether every part was read, and none has a trace of the entity.
+function isUnknown({ host, stored, history, reminders, stuck }) {
+	const failed = [host, stored, history, reminders].some((part) => part.error);
+	return !failed && !host.runs && !history.highest && !stored.seq && !reminders.total && stuck.messages.length === 0;
+}
+
+function details({ entity, previous, page }, context) {
 	if (!entity.source) return h("p", { class: "notice" }, "The nodes with this type run release 0.5 or older, which shows only the shard: ", `${entity.shard}`, ".");
+	if (isUnknown(entity)) {
+		return [
+			h("p", { class: "notice", role: "status" }, "There is no such entity: ", h("code", {}, `${entity.type}/${entity.id}`), " isn't running, and has stored nothing. Check the id, which is case-sensitive."),
+			entity.stuck.notes?.map((note) => warning(note)),
+		];
+	}
 	const shown = entity.source.showsEvents && (entity.history.highest > 0 || entity.history.error);
 	return [
 		h("p", { key: "host" }, host(entity)),
 		h("div", { key: `${entity.type}/${entity.id}`, class: shown ? "pair past" : "past" },
-			h("div", { class: "side" }, inMemory(entity.host.actor, entity.history), stored(entity.stored, context)),
-			shown && history(entity.history, context)),
+			h("div", { class: "side" }, inMemory(entity.host.actor, entity.history), previous && changed(previous, entity.stored, context.query.at), stored(entity.stored, context)),
+			shown && history(entity.history, { ...context, query: { before: page, ...context.query } })),
 		reminders(entity.reminders),
 		stuck(entity.stuck, `${entity.type}/${entity.id}`),
 	];
 }
 
-export function view({ entity, refused }, context) {
-	const { type, id } = context.query;
+export function view(data, context) {
+	const { entity, refused } = data, { type, id } = context.query;
 	return [
 		h("div", { class: "head finding" }, h("h1", { class: "id" }, type && id ? [h("span", { class: "soft" }, type), " ", h("bdi", {}, id)] : "Entity"), finder(context)),
-		refused ? h("p", { class: "notice" }, refused) : entity ? details(entity, context) : soft("This page shows the host, the state, the history, the reminders and the stuck messages of one entity. It doesn't start the entity."),
+		refused ? h("p", { class: "notice" }, refused) : entity ? details(data, context) : soft("This page shows the host, the state, the history, the reminders and the stuck messages of one entity. It doesn't start the entity."),
 	];
 }

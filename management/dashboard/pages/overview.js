@@ -3,7 +3,7 @@
 import { get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
 import { bytes, clock, count, latency, plural, rate } from "../format.js";
-import { eventLine, status } from "./parts.js";
+import { eventLine, projectionLag, projectionState, status } from "./parts.js";
 
 export const title = "Overview";
 export const every = 2;
@@ -13,7 +13,22 @@ const samples = []; // of the whole cluster, for the lines
 const samplesMax = 90;
 const pause = 15000; // ms without a sample, after which the lines start over
 
-export async function load({ signal }) {
+const projectionsMax = 5;
+let lag = {}; // the latest answer about projections, and the visit of this page that it belongs to
+
+// refreshLag asks for the projections in the background, one request at a time. The answer waits for
+// slow members and projections, and must not delay the rest of the page.
+async function refreshLag(staying) {
+	if (lag.staying !== staying) lag = { staying, projections: [], unasked: [] };
+	const current = lag;
+	if (current.isLoading) return;
+	current.isLoading = true;
+	const answer = await get("api/v1/projections", {}, staying).catch((error) => ({ projections: [], unasked: [], error: error.message }));
+	Object.assign(current, { isLoading: false, error: undefined }, answer);
+}
+
+export async function load({ signal, staying }) {
+	refreshLag(staying);
 	const [nodes, events] = await Promise.all([get("api/v1/nodes", {}, signal), get("api/v1/events", { limit: 30 }, signal)]);
 	const now = new Map();
 	for (const n of nodes.nodes) if (n.figures) now.set(n.node, { ...n.figures, ...rates(last.get(n.node), n.figures) });
@@ -141,6 +156,20 @@ function types(now) {
 	], typeTotals(now), "No node has started a type of entities.");
 }
 
+// projections lists those that are in trouble, and then those that are furthest behind.
+function projections({ projections: all, unasked, error }) {
+	if (all.length === 0 && !error) return null;
+	const worst = all.toSorted((a, b) => !a.trouble - !b.trouble || b.behindSeconds - a.behindSeconds).slice(0, projectionsMax);
+	return h("section", { key: "projections" },
+		h("div", { class: "head" }, h("h2", {}, "Projection lag"), h("a", { href: "#projections" }, all.length > worst.length ? `All ${count(all.length)} projections` : "Details")),
+		table("Projection lag", [
+			{ head: "Projection", class: "first", cell: (p) => h("code", {}, p.name) },
+			{ head: "State", class: "long", cell: projectionState },
+			{ head: "Behind", class: "n", cell: projectionLag },
+		], worst.map((p) => ({ ...p, key: p.node + p.path })), error),
+		unasked.length > 0 && h("p", { class: "soft" }, `${plural(unasked.length, "member")} didn't answer, so projections may be missing.`));
+}
+
 function figure(name, value, note, values) {
 	return h("div", { class: "figure" }, h("dt", {}, name), h("dd", {}, h("strong", {}, value), h("span", { class: "soft" }, note), line(values)));
 }
@@ -188,6 +217,7 @@ export function view(data, { cluster }) {
 		all.length > 0 && h("section", { class: "concerns", "aria-label": "Conditions" }, h("ul", {}, all.map((c) => condition(c, cluster)))),
 		figures(),
 		h("section", {}, h("h2", {}, "Entity types"), types(data.now)),
+		projections(lag),
 		h("section", {}, h("h2", {}, "Members"), members(data.now, cluster),
 			data.nodes.next && h("p", { class: "soft" }, `Figures are those of the first ${data.nodes.next} members.`)),
 		h("div", { class: "pair" },

@@ -1,7 +1,7 @@
 // Elements that several pages share.
 
 import { h, mark } from "../dom.js";
-import { address, clock, unescaped } from "../format.js";
+import { address, clock, seconds, unescaped } from "../format.js";
 
 // Statuses of members, with the sign for each.
 const signs = { Joining: "moving", WeaklyUp: "moving", Up: "good", Leaving: "moving", Exiting: "moving", Down: "bad", Removed: "gone", PreparingForShutdown: "moving", ReadyForShutdown: "moving" };
@@ -41,6 +41,16 @@ export function eventLine(event) {
 		h("time", { datetime: event.time }, clock(event.time)),
 		h("span", { class: "state" }, sign ? mark(sign) : h("span", { class: "mark" }), h("span", {}, who, " ", text, " ", event.role)));
 }
+
+export function projectionState(p) {
+	const state = (sign, text) => h("span", { class: "state" }, mark(sign), h("span", {}, text));
+	if (p.trouble) return state("bad", p.trouble);
+	if (p.paused) return state("gone", "paused");
+	return p.behindSeconds > 0 ? state("moving", "catching up") : state("good", "up to date");
+}
+
+// projectionLag writes how far a projection is behind. One that is in trouble may not know.
+export const projectionLag = (p) => (p.trouble && !p.behindSeconds ? "–" : seconds(p.behindSeconds));
 
 // place removes the scheme and the system from a ref.
 export const place = (ref) => ref.replace(/^\w+:\/\/[^@]*@/, "");

@@ -221,3 +221,15 @@ func TestShardsMoveFromALostNode(t *testing.T) {
 	b.picture("shards-moved")
 	b.quiet()
 }
+
+func TestTheOverviewShowsTheLagOfProjections(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "10.0.0.1")
+	b := newBrowser(t)
+	b.size(1280, 800)
+	b.signIn(s.url)
+	b.sees(soon, "Projection lag", "up to date", "ink is sold out")
+	rows := result(b, chromedp.Evaluate[string](`document.querySelector('table[aria-label="Projection lag"] tbody').innerText`))
+	require.Regexp(t, `(?s)^stock.*ink is sold out.*\d m?s\s+sales.*up to date\s+0 ms`, rows)
+	b.quiet()
+}

@@ -6,16 +6,18 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/testing/outboxtest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 )
 
-func TestAnEntityIsShownWithItsPast(t *testing.T) {
-	t.Parallel()
+// openDispatch starts a node with trips, and returns the server of its dashboard.
+func openDispatch(t *testing.T) (*outboxtest.Dispatch, *httptest.Server) {
 	s, journal := newShop(t, "10.0.0.1"), persistence.NewMemory()
 	cl := s.join("10.0.0.2", outboxtest.Role)
 	d, err := outboxtest.OpenDispatch(journal, cl)
@@ -24,8 +26,14 @@ func TestAnEntityIsShownWithItsPast(t *testing.T) {
 	require.NoError(t, err)
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	b := newBrowser(t) // it closes before the server, which waits for its stream of events
 	<-cl.Up().Done()
+	return d, server
+}
+
+func TestAnEntityIsShownWithItsPast(t *testing.T) {
+	t.Parallel()
+	d, server := openDispatch(t)
+	b := newBrowser(t) // it closes before the server, which waits for its stream of events
 	const odd = "eu/<b>7</b> 50%?#ü"
 	require.NoError(t, d.Run(t.Context(), "42", outboxtest.Request{Rider: "ada", PIN: "open sesame"}, outboxtest.Drive{Metres: 2400},
 		outboxtest.Drive{Metres: 1100}, outboxtest.Charge{Fare: outboxtest.Unlucky}))
@@ -85,4 +93,68 @@ func TestAnEntityIsShownWithItsPast(t *testing.T) {
 		b.sees(soon, "Stuck messages", "no exchange rate", "this entity")
 	}
 	b.quiet()
+}
+
+func TestALinkLeadsToAnEventAndItsChanges(t *testing.T) {
+	t.Parallel()
+	d, server := openDispatch(t)
+	b := newBrowser(t)
+	for range 80 {
+		require.NoError(t, d.Run(t.Context(), "42", outboxtest.Drive{Metres: 10}))
+	}
+	_, err := actor.Ask(t.Context(), d.Drivers.Ref("7"), outboxtest.Rename{Name: "Bert"})
+	require.NoError(t, err)
+	_, err = chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"})
+	require.NoError(t, err)
+	const selectionIsVisible = `(() => {
+		const event = document.querySelector(".history .chosen button"), box = event.getBoundingClientRect();
+		return event.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2));
+	})()`
+	page := server.URL + "/dashboard/#entity?"
+	b.signIn(page)
+	b.sees(soon, "It doesn't start the entity.")
+	for _, link := range []struct{ width, event int }{{360, 20}, {1280, 30}, {1280, 60}} {
+		b.size(link.width, 800)
+		b.run(chromedp.Navigate(fmt.Sprint(page, "type=trip&id=42&at=", link.event)))
+		b.sees(soon, fmt.Sprint("Changed by event ", link.event), fmt.Sprintf("Metres\t%d\t%d", 10*link.event-10, 10*link.event), "GMT+9")
+		require.True(t, result(b, chromedp.Evaluate[bool](selectionIsVisible)), "event %d", link.event)
+		require.NotContains(t, b.text(), "Fare\t")
+		b.picture(fmt.Sprint("entity-linked-", link.event))
+	}
+
+	b.run(chromedp.Evaluate[chromedp.Void](`document.querySelector(".history").scrollTop = 0`))
+	require.NoError(t, d.Run(t.Context(), "42", outboxtest.Drive{Metres: 4711}))
+	b.size(1281, 800) // refreshes the page at once
+	b.sees(soon, "4711")
+	require.False(t, result(b, chromedp.Evaluate[bool](selectionIsVisible)), "a refresh has undone the user's scrolling")
+	b.run(press("button[name=earlier]"))
+	b.sees(soon, "Newest events", "Metres\t590\t600")
+
+	b.run(chromedp.Navigate(page + "type=driver&id=7&at=1"))
+	b.sees(soon, "the whole state is new", "Name\t–\t\"Bert\"")
+	for _, mistyped := range []string{"24", "25&at=3"} {
+		b.run(chromedp.Navigate(page + "type=trip&id=" + mistyped))
+		b.sees(soon, "no such entity: trip/"+mistyped[:2])
+	}
+	b.picture("entity-unknown")
+	b.quiet()
+}
+
+func TestChangesNameThePlacesThatDiffer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "10.0.0.1")
+	b := newBrowser(t)
+	b.run(chromedp.Navigate(s.url + "/dashboard/"))
+	b.run(chromedp.Evaluate[chromedp.Void](`void import("./changes.js").then((m) => { window.changes = m.changes; document.body.append("imported"); })`))
+	b.sees(soon, "imported")
+	for values, want := range map[string]string{
+		`{a: {b: 1, c: 2}}, {a: {c: 2, b: 1}}`: `[]`,
+		`{a: {b: 1}}, {a: {"x y": null}}`:      `[{"path":"a[\"x y\"]","after":null},{"path":"a.b","before":1}]`,
+		`[1, 2, 3, 4], [1, 3, 4]`:              `[{"path":"[1]","before":2}]`,
+		`[5], [5, 5]`:                          `[{"path":"[1]","after":5}]`,
+		`{}, {constructor: 1}`:                 `[{"path":"constructor","after":1}]`,
+		`JSON.rawJSON("9007199254740992"), JSON.rawJSON("9007199254740993")`: `[{"path":"","before":9007199254740992,"after":9007199254740993}]`,
+	} {
+		require.Equal(t, want, result(b, chromedp.Evaluate[string]("JSON.stringify(changes("+values+"))")), values)
+	}
 }
