@@ -277,7 +277,7 @@ func checkJSON(b []byte, written bool) error {
 		switch c := b[i]; {
 		case quoted && c == '\\':
 			if written && strings.HasPrefix(string(b[i+1:min(i+6, len(b))]), "ufffd") {
-				return errors.New("text that is not UTF-8 can't be JSON; use []byte")
+				return &json.UnsupportedValueError{Str: "text that is not UTF-8 can't be JSON; use []byte"}
 			}
 			i++
 		case c == '"':

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -99,6 +101,12 @@ func badData(err error) error { return errclass.Mark(err, errclass.ErrBadData) }
 // because a refusal is final: any other error may be cured by a new release or a recovered store.
 func isBadData(err error) bool {
 	_, unencodable := errors.AsType[*json.UnsupportedValueError](err) // such as NaN
+	if marshaler, ok := errors.AsType[*json.MarshalerError](err); ok {
+		// These methods depend only on their value. A program's own method may fail for other reasons.
+		for _, t := range []reflect.Type{reflect.TypeFor[time.Time](), reflect.TypeFor[json.RawMessage]()} {
+			unencodable = unencodable || marshaler.Type == t || marshaler.Type == reflect.PointerTo(t)
+		}
+	}
 	return unencodable || errors.Is(err, errclass.ErrBadData) || errors.Is(err, codec.ErrTooLarge) || errors.Is(err, codec.ErrTooDeep)
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 	cron "github.com/netresearch/go-cron"
+
+	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
 // calendar is a cron expression in a time zone. The library matches wall-clock times, which it is
@@ -63,12 +65,18 @@ func parseCalendar(expression, zone string) (c calendar, err error) {
 	return c, nil
 }
 
+// errNoZones marks the error for a zone on a system that has no time zones at all. The name may be valid.
+var errNoZones = errors.New("the system has no time zones")
+
 func loadZone(name string) (*time.Location, error) {
 	if name == "Local" {
 		return nil, errors.New(`Zone is "Local", which may differ between nodes; want a name such as "Europe/Berlin"`)
 	}
 	zone, err := time.LoadLocation(cmp.Or(name, "UTC"))
 	if err != nil {
+		if _, other := time.LoadLocation("Europe/Berlin"); other != nil {
+			err = errclass.Mark(err, errNoZones)
+		}
 		return nil, fmt.Errorf(`Zone is %q: %w; want a name such as "Europe/Berlin", and import time/tzdata if the system has no time zones`, name, err)
 	}
 	return zone, nil

@@ -84,7 +84,7 @@ func (e effectRows) record(r remind.Reminder) (Record, error) {
 		r.At = s.sys.Clock().Now().Add(r.After)
 	}
 	record, err := s.record(Reminder{Entity: e.entity, Name: r.Name, At: r.At, Every: r.Every, Value: r.Value, Cron: r.Cron, Zone: r.Zone}, r.Name)
-	if errors.Is(err, persistence.ErrInvalid) {
+	if errors.Is(err, persistence.ErrInvalid) && !errors.Is(err, errNoZones) {
 		err = errclass.Mark(err, errclass.ErrBadData)
 	}
 	return record, err
