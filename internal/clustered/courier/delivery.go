@@ -19,15 +19,16 @@ const answerWithin = 15 * time.Second
 // attempt is one batch on its way to a receiver. Its methods run outside the dispatcher's turns.
 type attempt struct {
 	core.Send
-	store  store
-	keys   *usedKeys
-	log    string
-	reject outbox.Offset // the messages up to this offset are rejected
+	store   store
+	keys    *usedKeys
+	log     string
+	retired *retirements
+	rejection
 }
 
 func (d *dispatcher) send(ctx *actor.Context, s core.Send) {
-	a := attempt{Send: s, store: d.store, keys: d.keys, log: d.log, reject: d.requests.beginAttempt(s.To)}
-	if s.Messages != nil && s.To != core.DeadLetters() && a.reject == (outbox.Offset{}) { // the common case needs no goroutine
+	a := attempt{Send: s, store: d.store, keys: d.keys, log: d.log, retired: d.ledger.retired, rejection: d.requests.beginAttempt(s.To)}
+	if s.Messages != nil && s.To != core.DeadLetters() && !a.rejects(s.Messages[0]) && !a.retired.covers(s.Messages[0]) { // the common case needs no goroutine
 		self := ctx.Self()
 		a.offer(s.Messages, func(sent core.Sent) {
 			if !d.stopped.Load() {
@@ -124,6 +125,11 @@ func (a attempt) deliver(ctx context.Context, messages []*outbox.Posted) (core.S
 		return core.Sent{Decided: len(messages), Through: latest(messages)}, nil
 	}
 	if _, err := a.store.cfg.Entity(a.To); err != nil && a.rejects(messages[0]) {
+		if err := a.retired.add(ctx, a.To, a.reject); err != nil {
+			return core.Sent{}, err
+		}
+	}
+	if a.retired.covers(messages[0]) {
 		return a.rejectForRetiredType(ctx, messages)
 	}
 	return a.offerAndWait(ctx, messages)

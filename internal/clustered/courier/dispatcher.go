@@ -21,7 +21,7 @@ import (
 func limits() core.Limits {
 	return core.Limits{
 		Window: 16_384, WindowBytes: 32 << 20, Batch: relay.BatchItems, BatchBytes: relay.BatchBytes, Write: 4096, WriteBytes: 4 << 20,
-		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: 65_536,
+		Batches: 512, ParkedBatches: 128, Writes: 64, Listed: 65_536, Busy: 16,
 		SlowAfter: time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
 	}
 }

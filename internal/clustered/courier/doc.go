@@ -17,4 +17,4 @@
 package courier
 
 // Reading order: outbox.go, request.go, instance.go, dispatcher.go, delivery.go, operate.go, status.go, store.go, ledger.go, parked.go;
-// then, for refusals and rare situations: keys.go, reject.go, records.go, members.go, stranded.go.
+// then, for refusals and rare situations: keys.go, reject.go, retirements.go, records.go, members.go, stranded.go.

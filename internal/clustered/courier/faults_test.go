@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
@@ -16,6 +17,7 @@ import (
 type journalFaults struct {
 	damaged    sync.Map     // the set of events that can't be read, by persistence.Position
 	unwritable atomic.Value // a string: appends of events fail for the ids that contain it
+	commit     atomic.Int64 // how long an append takes, in nanoseconds of virtual time
 }
 
 func (f *journalFaults) damage(id string, seq uint64) {
@@ -31,6 +33,7 @@ func (j faultyJournal) Append(ctx context.Context, id string, epoch actor.Epoch,
 	if part, _ := j.unwritable.Load().(string); part != "" && strings.Contains(id, part) && len(events) > 0 {
 		return persistence.ErrUnavailable
 	}
+	time.Sleep(time.Duration(j.commit.Load()))
 	return j.Store.Append(ctx, id, epoch, events)
 }
 

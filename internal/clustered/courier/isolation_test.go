@@ -2,6 +2,7 @@ package courier_test
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -117,5 +118,23 @@ func TestTheBacklogOfABusyReceiverIsReportedButIsNoLag(t *testing.T) {
 		c.pass(time.Minute)
 		require.Len(c.t, c.wordsOf("state", "slow"), 200)
 		require.Empty(c.t, c.status("log").Stuck)
+	})
+}
+
+func TestTheBacklogsOfManyBusyReceiversAreLag(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		c.config.LagMax = 15 * time.Second
+		c.Restart()
+		c.faults.commit.Store(int64(400 * time.Millisecond))
+		var fanOut say
+		for i := range 17 * 70 {
+			fanOut.Then = append(fanOut.Then, forwarding{Type: "state", ID: fmt.Sprint(i % 17)})
+		}
+		require.NoError(c.t, c.try("log", "sender", fanOut))
+		c.pass(17 * time.Second)
+		c.learnOfLag("log", "state")
+		require.ErrorIs(c.t, c.try("log", "sender", fanOut), actor.ErrOverloaded)
+		c.faults.commit.Store(0)
+		c.pass(time.Minute)
 	})
 }

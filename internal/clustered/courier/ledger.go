@@ -28,8 +28,9 @@ const (
 // does no harm, so a write in doubt is simply repeated. A ledger isn't safe for concurrent use.
 type ledger struct {
 	store
-	id  string
-	log string // under which receivers store their positions
+	id      string
+	log     string // under which receivers store their positions
+	retired *retirements
 
 	progress outbox.Progress
 	listed   map[outbox.Address]bool
@@ -60,6 +61,9 @@ func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
 	if l.progress.Start != start {
 		return nil, fmt.Errorf("%w: %q has the progress in another journal: copy a journal with package repair, which omits the ids of couriers",
 			persistence.ErrInvalid, l.id)
+	}
+	if l.retired, err = s.readRetirements(ctx); err != nil {
+		return nil, err
 	}
 	l.inherited = map[outbox.Address]*atomic.Uint64{}
 	for _, to := range l.receivers() {

@@ -33,11 +33,17 @@ type waitingSender struct {
 	until time.Time
 }
 
+// rejection describes the messages of a lane that operators reject.
+type rejection struct {
+	reject outbox.Offset // the messages up to this offset
+	all    bool          // the operator has rejected all messages, which includes damaged ones
+}
+
 // retrying is an operator's [retry].
 type retrying struct {
-	who    actor.PID
-	reject outbox.Offset
-	begun  bool // the attempt in flight has begun after the request
+	who actor.PID
+	rejection
+	begun bool // the attempt in flight has begun after the request
 }
 
 // operate handles the requests of other components and of operators.
@@ -52,10 +58,11 @@ func (d *dispatcher) operate(ctx *actor.Context) {
 	case listMessages:
 		d.list(ctx, m.To)
 	case retry:
+		r := rejection{reject: m.Reject}
 		if reached := d.core.Reached().Reached; m.Reject.After(reached) { // later messages are unknown to the operator
-			m.Reject = reached
+			r = rejection{reject: reached, all: true}
 		}
-		d.requests.addRetry(m.To, &retrying{who: ctx.Sender(), reject: m.Reject})
+		d.requests.addRetry(m.To, &retrying{who: ctx.Sender(), rejection: r})
 		d.step(ctx, core.Retry{To: m.To})
 	case awaitSender:
 		d.awaitSender(ctx, m)
@@ -96,12 +103,12 @@ func (r *requests) addRetry(to outbox.Address, one *retrying) {
 	r.count++
 }
 
-// beginAttempt returns the offset up to which operators reject the messages of a lane.
-func (r *requests) beginAttempt(to outbox.Address) (reject outbox.Offset) {
+// beginAttempt returns what the waiting operators reject in a lane.
+func (r *requests) beginAttempt(to outbox.Address) (sum rejection) {
 	for _, one := range r.retries[to] {
-		one.begun, reject = true, reject.Max(one.reject)
+		one.begun, sum = true, rejection{sum.reject.Max(one.reject), sum.all || one.all}
 	}
-	return reject
+	return sum
 }
 
 // endAttempt answers the operators whose request has succeeded or failed.

@@ -48,7 +48,7 @@ func (q StoredQueue) numbered(e record) Numbered {
 	}
 	// Operators reject by offset. This one precedes all real offsets, so it selects no sound message.
 	placeholder := &outbox.Posted{Offset: outbox.Offset{Index: e.Seq}, Time: e.Time}
-	placeholder.Command.Name = damagedName
+	placeholder.Command.Name, placeholder.From = damagedName, outbox.Address{Type: "?", ID: "?"}
 	return Numbered{e.Seq, placeholder, fmt.Errorf("the message in event %d of %q is damaged: %w", e.Seq, q.id, cmp.Or(e.damage, err))}
 }
 

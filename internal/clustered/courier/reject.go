@@ -17,8 +17,9 @@ import (
 // rejectDamaged gives up a parked message that can't be read, if an operator has asked for that. Its
 // sender and its IfRefused command are unknown, so only a dead letter remains.
 func (a attempt) rejectDamaged(ctx context.Context, placeholder *outbox.Posted, damage error) (core.Sent, error) {
-	// The lane of dead letters has no receiver that an operator could name, and no content to lose.
-	if !a.rejects(placeholder) && a.To != core.DeadLetters() {
+	// The message's real offset is unknown, so a rejection up to another offset may not be meant for
+	// it. The lane of dead letters has no receiver that an operator could name, and no content to lose.
+	if !a.all && a.reject != placeholder.Offset && a.To != core.DeadLetters() {
 		return core.Sent{Err: fmt.Errorf("%w; restore it, or give it up with troupe outbox reject", damage)}, nil
 	}
 	if err := a.storeDeadLetters(ctx, a.deadLetterFor(placeholder, damage.Error())); err != nil {
@@ -36,15 +37,12 @@ func (a attempt) deadLetterFor(m *outbox.Posted, reason string) []*outbox.Posted
 
 // rejectForRetiredType returns the rejected messages to their senders, in place of the receiver.
 func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Posted) (sent core.Sent, _ error) {
-	if err := a.store.checkRetired(ctx, a.To.Type); err != nil {
-		return core.Sent{Err: err}, nil
-	}
 	decided, err := timed(a.store, func(c context.Context) (outbox.Offset, error) { return a.lastDecided(c, messages[0].Offset) })(ctx)
 	if err != nil {
 		return sent, fmt.Errorf("find out what %v has decided: %w", a.To, err)
 	}
 	for _, m := range messages {
-		if !a.rejects(m) {
+		if !a.retired.covers(m) {
 			break
 		}
 		// The receiver may have decided a message just before its last host stopped. A refund for that
@@ -58,18 +56,6 @@ func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Po
 		sent.Decided, sent.Through = sent.Decided+1, sent.Through.Max(m.Offset)
 	}
 	return sent, nil
-}
-
-// checkRetired returns an error unless it is certain that no member can still decide a type's messages.
-func (s store) checkRetired(ctx context.Context, receivers string) error {
-	path := regionPath(receivers)
-	if actorOn(ctx, s.sys, s.cfg.Cluster.State().Self, path) == present {
-		return nil // the name now belongs to entities that aren't persistent
-	}
-	if member, found := findActor(ctx, s.cfg.Cluster, path); found != absent {
-		return fmt.Errorf("the courier's node has no entities named %q, but %s has them or doesn't answer; finish the rollout first", receivers, member.Addr)
-	}
-	return nil
 }
 
 // returnToSender delivers the IfRefused command of a message, or else stores a dead letter.

@@ -39,6 +39,7 @@ func TestAnOperatorRejectsADamagedMessageAndNoOther(t *testing.T) {
 				messages, err := c.outbox("log").Messages(ctx, stuck)
 				require.NoError(c.t, err)
 				require.Equal(c.t, "(damaged)", messages[0].Command)
+				require.ErrorContains(c.t, c.outbox("log").Reject(ctx, stuck, persistence.Offset{Commit: 1}), "is damaged", "an earlier rejection is repeated")
 				require.NoError(c.t, c.outbox("log").Reject(ctx, stuck, messages[0].Offset))
 				c.pass(time.Second)
 				require.Equal(c.t, append(slices.Delete(sent, damaged, damaged+1), "later"), c.wordsOf("state", "stuck"))
@@ -102,6 +103,38 @@ func TestRejectingForARetiredTypeGivesNoMessageASecondOutcome(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestARejectionForARetiredTypeHoldsWhenTheTypeReturns(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		c.faults.unwritable.Store("/progress") // so the message stays pending after its refund
+		c.treatment.Store("stash")
+		c.send("log", "state", "receiver", true, "?refunded")
+		c.retired = "state"
+		c.Restart()
+		c.pass(time.Second)
+		require.NoError(c.t, c.outbox("log").Reject(c.t.Context(), outbox.Address{Type: "state", ID: "receiver"}, allMessages))
+
+		c.retired = ""
+		c.treatment.Store("accept")
+		c.Restart()
+		c.send("log", "state", "receiver", true, "later")
+		c.pass(5 * time.Second)
+		require.Equal(c.t, []string{"later"}, c.wordsOf("state", "receiver"))
+		require.Equal(c.t, []string{"?refunded" + rejection}, c.wordsOf("log", "sender"))
+	})
+}
+
+func TestARemovedOutboxIsReportedIfItsProgressIsUnreadable(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		c.send("log", "state", "receiver", false, "a")
+		c.pass(5 * time.Second)
+		c.faults.damage(outbox.ProgressID("log"), 1)
+		c.undeclared = true
+		c.Restart()
+		courier.SearchStranded(c.System())
+		require.Contains(c.t, courier.StrandedTypes(c.System())[0].Example, persistence.ErrCorrupt.Error())
+	})
 }
 
 func TestMessagesWithoutAnOutboxAreReportedUntilTheyAreDelivered(t *testing.T) {

@@ -102,7 +102,7 @@ func (r *report) status(sys *actor.System) Status {
 	}
 	switch {
 	case strings.Contains(s.Trouble, persistence.ErrCorrupt.Error()):
-		s.Trouble += "; if that event is a message and can't be restored, give it up with troupe projection skip " + Name(r.senders)
+		s.Trouble += "; if that event is a message and can't be restored, give it up with troupe projection skip " + Name(r.senders) + " ID SEQ"
 	case r.SaveErr != nil:
 		s.Trouble = fmt.Sprintf("the progress can't be saved: %v", r.SaveErr)
 	case r.deadLettersErr != nil:

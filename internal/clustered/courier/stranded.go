@@ -2,7 +2,6 @@ package courier
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,7 +28,8 @@ type Stranded struct {
 }
 
 // StrandedAdvice tells an operator what to do about stranded messages.
-const StrandedAdvice = "deploy a release that calls troupe.Outbox for this type, and remove the outbox only when troupe outbox list shows no backlog"
+const StrandedAdvice = "deploy a release that calls troupe.Outbox for this type (to the type itself, if its receivers are retired), " +
+	"and remove the outbox only when troupe outbox list shows no backlog"
 
 // Journal is a journal that [SearchStranded] reads.
 type Journal struct {
@@ -112,7 +112,7 @@ func (s *search) runIfDue() {
 }
 
 // searchJournal adds an entry to examples for each type that it has checked: a stranded message, or
-// "" if there is none. After an error there is no entry, so the type's previous result stays.
+// "" if there is none. During an outage there is no entry, so the type's previous result stays.
 func (s *search) searchJournal(j Journal, examples map[string]string) {
 	sys := s.cl.System()
 	st := store{sys: sys, cfg: Config{Journal: j.Journal, Reader: j.Reader}}
@@ -132,7 +132,7 @@ func (s *search) searchJournal(j Journal, examples map[string]string) {
 			if example, err := timed(st, st.findPending)(s.ctx); err == nil {
 				examples[senders] = example
 			} else if s.ctx.Err() == nil {
-				sys.Log().Info().Str("senders", senders).Err(err).Msg("can't check whether a removed outbox has pending durable messages")
+				examples[senders] = "this is uncertain, because the search has failed: " + err.Error()
 			}
 		}
 	}
@@ -197,9 +197,6 @@ func (s store) findPending(ctx context.Context) (string, error) {
 		}
 	}
 	for e, err := range s.cfg.Reader.Events(ctx, persistence.Filter{Kind: s.cfg.Senders, Tag: outbox.Tag}, persistence.Offset(l.progress.Done)) {
-		if errors.Is(err, persistence.ErrCorrupt) {
-			return err.Error(), nil
-		}
 		if err != nil || e.Name == persistence.HandledName {
 			return fmt.Sprintf("the oldest is event %d of %s, from %s", e.Seq, e.PersistenceID, e.Time.UTC().Format(time.RFC3339)), err
 		}

@@ -12,6 +12,7 @@
 //	troupe.outbox/TYPE/parked/DIGEST  the parked messages of one receiver, each a [Posted]
 //	troupe.outbox/TYPE/keys/DIGEST    a [Key] for each message that one entity is returning
 //	troupe.outbox/TYPE/refused        the latest dead letters, each a [Posted]
+//	troupe.outbox/TYPE/rejected       rejections for retired types, each a [Posted] with only a receiver and its last rejected offset
 //
 // A reader ignores bytes after the fields that it knows.
 package outbox

@@ -45,6 +45,8 @@ func TestTheStoredFormsNeverChange(t *testing.T) {
 	}
 	require.Equal(t, []string{"troupe.outbox/f/start", "troupe.outbox/f/progress", "troupe.outbox/f/refused", "troupe.outbox/f/parked/299ddafdb872705de3d0629dd009eaa8"},
 		[]string{outbox.StartID("f"), outbox.ProgressID("f"), outbox.RefusedID("f"), outbox.ParkedID("f", receiver)})
+	require.Equal(t, "troupe.outbox/f/rejected", outbox.RejectedID("f"))
+	require.Equal(t, "troupe.outbox/t/keys/299ddafdb872705de3d0629dd009eaa8", outbox.KeysID(receiver))
 }
 
 func TestOnlyItsOwnKeyDecryptsAMessage(t *testing.T) {

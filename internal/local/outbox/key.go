@@ -90,7 +90,7 @@ func (k *Key) Decrypt(e Encrypted) (Message, error) {
 
 // ErrEncrypted explains why a message is still encrypted when it reaches its receiver.
 var ErrEncrypted = errors.New("the returned message is still encrypted, because its courier runs Troupe 0.6 or its key is damaged; " +
-	"update that node, or else reject the message")
+	"update that node, or else reject the message, which loses its command")
 
 func (k *Key) cipher() (cipher.AEAD, error) {
 	block, err := aes.NewCipher(k.secret)

@@ -24,6 +24,9 @@ func ProgressID(senders string) string { return idPrefix + senders + "/progress"
 // RefusedID returns the persistence id with the dead letters of the messages that a type has refused.
 func RefusedID(refusers string) string { return idPrefix + refusers + "/refused" }
 
+// RejectedID returns the persistence id with the rejections of messages whose receivers' type no longer exists.
+func RejectedID(senders string) string { return idPrefix + senders + "/rejected" }
+
 // ParkedID returns the persistence id with the parked messages from a type to one receiver.
 func ParkedID(senders string, to Address) string {
 	return idPrefix + senders + "/parked/" + to.Digest()

@@ -20,6 +20,9 @@ type Limits struct {
 	Writes int
 	// Listed limits the receivers with parked messages.
 	Listed int
+	// Busy is how many receivers may have a backlog of their own. If more have one, they probably wait
+	// for something that they share, such as the database, so their backlogs count as lag.
+	Busy int
 	// SlowAfter is the time after which a batch without an answer is overdue, and its lane slow.
 	SlowAfter time.Duration
 	// ParkAfter is how long the messages of a lane that fails or is slow stay in memory.

@@ -53,7 +53,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		t: t, random: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1000, 0),
 		limits: core.Limits{
 			Window: 32, WindowBytes: 1 << 20, Batch: 3, BatchBytes: 1 << 20, Write: 5, WriteBytes: 1 << 20, Batches: 3, ParkedBatches: 2, Writes: 2,
-			Listed: 4, SlowAfter: time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
+			Listed: 4, Busy: 2, SlowAfter: time.Second, ParkAfter: 10 * time.Second, SaveEvery: time.Second,
 		},
 		listed: map[string]bool{}, queues: map[string]*storedQueue{}, decided: map[string]int{}, stuck: map[string]bool{}, silent: map[string]bool{},
 	}
@@ -367,7 +367,7 @@ func TestSilentReceiversDelayNoReceiverOfAnotherType(t *testing.T) {
 
 func TestWaitingForOtherReceiversIsLag(t *testing.T) {
 	began := time.Unix(1000, 0)
-	c := core.New(core.Limits{Window: 1000, WindowBytes: 1 << 20, Batch: 1, BatchBytes: 1, Batches: 1, Listed: 100,
+	c := core.New(core.Limits{Window: 1000, WindowBytes: 1 << 20, Batch: 1, BatchBytes: 1, Batches: 1, Listed: 100, Busy: 100,
 		SlowAfter: time.Second, ParkAfter: 10 * time.Second}, core.Start{})
 	var read core.Read
 	for i := range 100 {

@@ -10,7 +10,8 @@
 //   - A saved offset passes a message only after the message is decided or parked. A receiver is listed before its messages are parked.
 //   - A lane that fails or is slow leaves the window after [Limits].ParkAfter, or sooner if the window is filling up. So a stuck receiver
 //     holds neither other lanes nor the progress, as long as fewer than Limits.Listed receivers are stuck.
-//   - The backlog of a busy receiver isn't lag. It leaves the window once a message has waited for that receiver for Limits.ParkAfter.
+//   - The backlog of a busy receiver isn't lag, unless more than Limits.Busy receivers are busy. It leaves the window
+//     once a message has waited for that receiver for Limits.ParkAfter.
 //   - A lane whose last batch has succeeded waits for no failing lane, and for no lane with another type of receiver.
 //   - Memory is bounded by the window, plus a constant for each listed receiver.
 //   - Equal inputs give equal effects.

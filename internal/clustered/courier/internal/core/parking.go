@@ -12,19 +12,33 @@ func (c *Core) parkTroubled(now time.Time) {
 	if c.fills(c.window.entries.Len(), c.window.bytes, 2) {
 		patience = c.limits.SlowAfter
 	}
+	overloaded := c.isOverloaded()
 	for e := range c.window.all() {
 		waited := now.Sub(e.readAt)
 		if waited < c.limits.SlowAfter {
 			break
 		}
 		l := c.lanes[laneAddress(e.message)]
-		// A receiver that is merely busy gets the full time even in a crowded window. If many receivers
-		// are overloaded together, parking would add load, and would hide the lag that slows the senders.
-		if waited >= patience && l.isTroubled() || l.ownDelay() >= c.limits.ParkAfter {
+		// In a general overload, parking would add load, and would hide the lag that slows the senders.
+		if waited >= patience && l.isTroubled() || !overloaded && l.ownDelay() >= c.limits.ParkAfter {
 			c.park(now, l)
 		}
 		c.parkIfLarge(now, l)
 	}
+}
+
+// isBusy reports whether a receiver works, but has a backlog of its own.
+func (c *Core) isBusy(l *lane) bool { return l.failures == 0 && l.ownDelay() >= c.limits.SlowAfter }
+
+// isOverloaded reports whether more than [Limits].Busy receivers are busy.
+func (c *Core) isOverloaded() bool {
+	busy := 0
+	for _, l := range c.lanes { //det:ok a count
+		if c.isBusy(l) {
+			busy++
+		}
+	}
+	return busy > c.limits.Busy
 }
 
 // parkIfLarge parks a lane that takes a quarter of the window, even if its receiver is only slower than its senders.

@@ -38,6 +38,7 @@ type LaneReport struct {
 // Report returns the current figures. Its cost grows with the number of lanes.
 func (c *Core) Report() Report {
 	r := Report{Decided: c.decided, Retries: c.retries, Full: c.listed >= c.limits.Listed, SaveErr: c.saver.cause}
+	overloaded := c.isOverloaded()
 	for _, l := range c.lanes { //det:ok sums, a minimum, and a list that is sorted
 		one := l.report()
 		if l.isTroubled() {
@@ -45,7 +46,7 @@ func (c *Core) Report() Report {
 			continue
 		}
 		r.Moving += len(l.entries)
-		hasOwnBacklog := l.ownDelay() >= c.limits.SlowAfter
+		hasOwnBacklog := c.isBusy(l) && !overloaded
 		if len(l.entries) > 0 && !hasOwnBacklog && (r.MovingSince.IsZero() || one.Since.Before(r.MovingSince)) {
 			r.MovingSince = one.Since
 		}
