@@ -3,7 +3,9 @@ package repair
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/internal/local/outbox"
@@ -27,12 +29,17 @@ type Copied struct {
 // has already started on the other store and would deliver copied messages again.
 //
 // A damaged event of an id without the prefix ends the order: the remaining events are copied id by id.
+//
+// Copy works on many ids concurrently if the destination has the method Import, as Troupe's stores in
+// databases do. Cassandra has no transaction across ids: if a copy to it fails or is killed, up to 1,000
+// events at that point can end up in another order across ids. Ending ctx keeps the order.
 func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copied, error) {
 	c := &copier{from: from, to: to, prefix: prefix, apply: apply, ranges: map[string]*copyRange{}}
+	c.snapshotSlots = make(chan struct{}, snapshotSlots)
 	if err := c.checkMessages(ctx); err != nil {
 		return c.all, err
 	}
-	if err := c.eachID(ctx, c.prepare); err != nil {
+	if err := c.eachGroup(ctx, c.prepare); err != nil {
 		return c.all, err
 	}
 	if apply {
@@ -40,7 +47,7 @@ func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copie
 			return c.all, fmt.Errorf("copy: %w", err)
 		}
 	}
-	err := c.eachID(ctx, c.complete)
+	err := c.eachGroup(ctx, c.complete)
 	return c.all, err
 }
 
@@ -49,7 +56,10 @@ type copier struct {
 	from, to Store
 	prefix   string
 	apply    bool
-	all      Copied
+
+	counting      sync.Mutex // guards all while forEach runs
+	all           Copied
+	snapshotSlots chan struct{} // a semaphore; see withMissingSnapshot
 
 	// See copyInOrder.
 	after     persistence.Offset // the last event that was read
@@ -62,35 +72,40 @@ func (c *copier) selects(id string) bool {
 	return strings.HasPrefix(id, c.prefix) && !outbox.IsOwnID(id)
 }
 
-func (c *copier) eachID(ctx context.Context, f func(ctx context.Context, id string) error) error {
+// groupMax is about how many ids are prepared or completed together.
+const groupMax = 512
+
+// eachGroup calls f with all ids that are copied, a group at a time.
+func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, group []string) error) error {
+	var group []string
 	for id, err := range ids(ctx, c.from, c.prefix) {
-		if err == nil && !c.selects(id) {
-			continue
-		}
-		if err == nil {
-			err = f(ctx, id)
-		}
-		if err == nil {
-			err = c.withPositions(ctx, id, f)
+		if err == nil && c.selects(id) {
+			group, err = c.withPositions(ctx, append(group, id), id)
 		}
 		if err != nil {
-			return fmt.Errorf("copy %q: %w", id, err)
+			return copyError(id, err)
+		}
+		if len(group) >= groupMax {
+			if err := f(ctx, group); err != nil {
+				return err
+			}
+			group = nil
 		}
 	}
-	return nil
+	return f(ctx, group)
 }
 
-// withPositions calls f for the id that has feed positions of id, if that id exists and the prefix doesn't select it.
-func (c *copier) withPositions(ctx context.Context, id string, f func(ctx context.Context, id string) error) error {
+// withPositions adds the id that has feed positions of id, if that id exists and the prefix doesn't select it.
+func (c *copier) withPositions(ctx context.Context, group []string, id string) ([]string, error) {
 	positionsID := systemevent.PositionsID(id)
 	if strings.HasPrefix(positionsID, c.prefix) {
-		return nil
+		return group, nil
 	}
 	head, err := c.from.ReadHead(ctx, positionsID)
 	if err != nil || head.Highest == 0 {
-		return err
+		return group, err
 	}
-	return f(ctx, positionsID)
+	return append(group, positionsID), nil
 }
 
 // heads returns the heads of id in both stores, after it has checked that the copy can continue, and has
@@ -112,75 +127,105 @@ func (c *copier) heads(ctx context.Context, id string) (source, there persistenc
 	return source, there, err
 }
 
-// prepare finds conflicts before any event is copied, and counts id if there is something to copy.
-func (c *copier) prepare(ctx context.Context, id string) error {
-	source, there, err := c.heads(ctx, id)
-	if err != nil {
-		return err
-	}
-	var snap persistence.Snapshot
-	if there.Highest == source.Highest {
-		if snap, err = c.missingSnapshot(ctx, id, source); err != nil {
-			return err
-		}
-	}
-	if there.Highest < source.Highest || snap.Seq > 0 {
-		c.all.IDs++
-	}
-	return nil
+// count increments a field of c.all.
+func (c *copier) count(field *int) {
+	c.counting.Lock()
+	defer c.counting.Unlock()
+	*field++
 }
 
-// complete copies what id still lacks: events that are new or that copyInOrder has passed over, the
-// latest snapshot, and then the fence.
-func (c *copier) complete(ctx context.Context, id string) error {
-	source, there, err := c.heads(ctx, id)
-	if err == nil && c.apply && there.Highest < source.Highest {
-		if err = c.copyInOrder(ctx); err == nil {
-			there, err = c.to.ReadHead(ctx, id)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	delete(c.ranges, id)
-	if err := c.copyEvents(ctx, c.from.Replay(ctx, id, there.Highest+1, source.Highest)); err != nil {
-		return err
-	}
-	snap, err := c.missingSnapshot(ctx, id, source)
-	if err != nil {
-		return err
-	}
-	if snap.Seq > 0 {
-		c.all.Snapshots++
-	}
-	if !c.apply {
-		return nil
-	}
-	fence := source.Fence
-	if fence.Older(there.Fence) && there.Highest > source.Highest { // a new owner's events were copied just now
-		fence = there.Fence
-	}
-	if snap.Seq > 0 {
-		snap.Epoch, snap.Skipped = fence, 0 // the store refuses a snapshot of an earlier owner
-		if err := c.to.SaveSnapshot(ctx, snap); err != nil {
+// prepare finds conflicts before any event is copied, and counts the ids that have something to copy.
+func (c *copier) prepare(ctx context.Context, group []string) error {
+	return c.forEach(group, func(_ int, id string) error {
+		source, there, err := c.heads(ctx, id)
+		if err != nil {
 			return err
 		}
+		if there.Highest < source.Highest {
+			c.count(&c.all.IDs)
+			return nil
+		}
+		return c.withMissingSnapshot(ctx, id, source, func(persistence.Snapshot) error {
+			c.count(&c.all.IDs)
+			return nil
+		})
+	})
+}
+
+// headPair holds the heads of an id in the source and in the destination.
+type headPair struct{ source, there persistence.Head }
+
+func (h headPair) lacksEvents() bool { return h.there.Highest < h.source.Highest }
+
+// complete copies what the ids still lack: events that are new or that copyInOrder has passed over, the
+// latest snapshot, and then the fence.
+func (c *copier) complete(ctx context.Context, group []string) error {
+	heads := make([]headPair, len(group))
+	err := c.forEach(group, func(i int, id string) (err error) {
+		heads[i].source, heads[i].there, err = c.heads(ctx, id)
+		return err
+	})
+	if err == nil && c.apply && slices.ContainsFunc(heads, headPair.lacksEvents) {
+		if err := c.copyInOrder(ctx); err != nil {
+			return fmt.Errorf("copy: %w", err)
+		}
+		err = c.forEach(group, func(i int, id string) (err error) { // any id may have received events
+			heads[i].there, err = c.to.ReadHead(ctx, id)
+			return err
+		})
 	}
-	_, err = c.to.Claim(ctx, id, fence)
+	if err == nil {
+		err = c.copyRemaining(ctx, group, heads)
+	}
+	if err != nil {
+		return err
+	}
+	return c.forEach(group, func(i int, id string) error { return c.copySnapshotAndFence(ctx, id, heads[i]) })
+}
+
+func (c *copier) copySnapshotAndFence(ctx context.Context, id string, h headPair) error {
+	fence := h.source.Fence
+	if fence.Older(h.there.Fence) && h.there.Highest > h.source.Highest { // a new owner's events were copied just now
+		fence = h.there.Fence
+	}
+	err := c.withMissingSnapshot(ctx, id, h.source, func(snap persistence.Snapshot) error {
+		c.count(&c.all.Snapshots)
+		if !c.apply {
+			return nil
+		}
+		snap.Epoch, snap.Skipped = fence, 0 // the store refuses a snapshot of an earlier owner
+		return c.to.SaveSnapshot(ctx, snap)
+	})
+	if err == nil && c.apply {
+		_, err = c.to.Claim(ctx, id, fence)
+	}
 	return err
 }
 
-// missingSnapshot returns the latest snapshot of id, or the zero Snapshot if the copy needs none.
-func (c *copier) missingSnapshot(ctx context.Context, id string, source persistence.Head) (persistence.Snapshot, error) {
+// A snapshot can have 64 MiB, and its size is unknown until it is loaded. So loading a snapshot needs
+// one of a few slots, and a large snapshot keeps its slot for as long as it is in memory.
+const (
+	snapshotSlots    = 4
+	smallSnapshotMax = 256 << 10
+)
+
+// withMissingSnapshot calls f with the latest snapshot of id, unless the copy needs none.
+func (c *copier) withMissingSnapshot(ctx context.Context, id string, source persistence.Head, f func(persistence.Snapshot) error) error {
+	c.snapshotSlots <- struct{}{} // the holders return when ctx ends
+	release := sync.OnceFunc(func() { <-c.snapshotSlots })
+	defer release()
 	snap, err := c.from.LoadSnapshot(ctx, id, source.Highest)
 	if err != nil || snap.Seq == 0 {
-		return persistence.Snapshot{}, err
+		return err
+	}
+	if len(snap.Payload) <= smallSnapshotMax {
+		release()
 	}
 	there, err := c.to.LoadSnapshot(ctx, id, source.Highest)
 	if err != nil || there.Seq >= snap.Seq {
-		return persistence.Snapshot{}, err
+		return err
 	}
-	return snap, nil
+	return f(snap)
 }
 
 // sameLast returns an error if the last event that both stores could have is another one.

@@ -3,7 +3,7 @@ package repair
 import (
 	"context"
 	"errors"
-	"iter"
+	"fmt"
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
@@ -21,7 +21,8 @@ const rangesMax = 1 << 16
 // copyRange says which events of an id are still to be copied.
 type copyRange struct{ next, last uint64 }
 
-// importer is a store that appends the events of many ids in one transaction, as those in databases do.
+// importer is a store that appends the events of many ids in one call and keeps their order, as
+// those in databases do.
 type importer interface {
 	Import(ctx context.Context, events []persistence.Event) error
 }
@@ -32,7 +33,7 @@ func (c *copier) copyInOrder(ctx context.Context) error {
 	if c.unordered {
 		return nil
 	}
-	b := batch{copier: c}
+	b := batch{write: c.copyMissing}
 	for e, err := range c.from.Events(ctx, persistence.Filter{Kind: persistence.KindOf(c.prefix)}, c.after) {
 		c.unordered = errors.Is(err, persistence.ErrCorrupt) && c.prefix != ""
 		if c.unordered {
@@ -45,35 +46,53 @@ func (c *copier) copyInOrder(ctx context.Context) error {
 		if !c.selects(e.PersistenceID) {
 			continue
 		}
-		if len(c.ranges) >= rangesMax {
-			if err := b.flush(ctx); err != nil { // so that the heads of the copy are up to date
-				return err
-			}
-			clear(c.ranges)
-		}
-		wanted, err := c.take(ctx, e.Event)
-		if err == nil && wanted {
-			err = b.add(ctx, e.Event)
-		}
-		if err != nil {
+		if err := b.add(ctx, e.Event); err != nil {
 			return err
 		}
 	}
 	return b.flush(ctx)
 }
 
+// copyMissing copies those of the events that the destination lacks.
+func (c *copier) copyMissing(ctx context.Context, events []persistence.Event) error {
+	if err := c.loadRanges(ctx, events); err != nil {
+		return err
+	}
+	var missing []persistence.Event
+	for _, e := range events {
+		wanted, err := c.take(ctx, e)
+		if err != nil {
+			return err
+		}
+		if wanted {
+			missing = append(missing, e)
+		}
+	}
+	return c.copyEvents(ctx, missing)
+}
+
+// loadRanges makes sure that c.ranges has the ids of the events.
+func (c *copier) loadRanges(ctx context.Context, events []persistence.Event) error {
+	if len(c.ranges) >= rangesMax {
+		clear(c.ranges)
+	}
+	var unknown []string
+	for _, e := range events {
+		if c.ranges[e.PersistenceID] == nil {
+			c.ranges[e.PersistenceID], unknown = &copyRange{}, append(unknown, e.PersistenceID)
+		}
+	}
+	return c.forEach(unknown, func(_ int, id string) error {
+		source, there, err := c.heads(ctx, id)
+		*c.ranges[id] = copyRange{there.Highest + 1, source.Highest}
+		return err
+	})
+}
+
 // take reports whether e is the next event that its id lacks, and notes it as copied.
 func (c *copier) take(ctx context.Context, e persistence.Event) (bool, error) {
 	r := c.ranges[e.PersistenceID]
-	switch {
-	case r == nil:
-		source, there, err := c.heads(ctx, e.PersistenceID)
-		if err != nil {
-			return false, err
-		}
-		r = &copyRange{there.Highest + 1, source.Highest}
-		c.ranges[e.PersistenceID] = r
-	case e.Seq > r.last: // a new event, or a damaged journal's event beyond its head
+	if e.Seq > r.last { // a new event, or a damaged journal's event beyond its head
 		source, err := c.from.ReadHead(ctx, e.PersistenceID)
 		if err != nil {
 			return false, err
@@ -87,22 +106,32 @@ func (c *copier) take(ctx context.Context, e persistence.Event) (bool, error) {
 	return true, nil
 }
 
-// copyEvents copies the events of a replay.
-func (c *copier) copyEvents(ctx context.Context, replay iter.Seq2[persistence.Event, error]) error {
-	b := batch{copier: c}
-	for e, err := range replay {
-		if err == nil {
-			err = b.add(ctx, e)
+// copyRemaining copies the events that a group of ids still lacks, id by id.
+func (c *copier) copyRemaining(ctx context.Context, group []string, heads []headPair) error {
+	b := batch{write: c.copyEvents}
+	for i, id := range group {
+		delete(c.ranges, id)
+		if !heads[i].lacksEvents() {
+			continue
 		}
-		if err != nil {
-			return err
+		for e, err := range c.from.Replay(ctx, id, heads[i].there.Highest+1, heads[i].source.Highest) {
+			if err != nil {
+				return copyError(id, err)
+			}
+			if err := b.add(ctx, e); err != nil {
+				return fmt.Errorf("copy: %w", err)
+			}
 		}
 	}
-	return b.flush(ctx)
+	if err := b.flush(ctx); err != nil {
+		return fmt.Errorf("copy: %w", err)
+	}
+	return nil
 }
 
+// batch collects events, and passes them on before they exceed the limits of a batch.
 type batch struct {
-	copier *copier
+	write  func(ctx context.Context, events []persistence.Event) error
 	events []persistence.Event
 	size   int
 }
@@ -120,12 +149,17 @@ func (b *batch) add(ctx context.Context, e persistence.Event) error {
 func (b *batch) flush(ctx context.Context) error {
 	events := b.events
 	b.events, b.size = nil, 0
-	if b.copier.apply && len(events) > 0 {
-		if err := write(ctx, b.copier.to, events); err != nil {
+	return b.write(ctx, events)
+}
+
+// copyEvents counts events, and writes them unless this is a dry run.
+func (c *copier) copyEvents(ctx context.Context, events []persistence.Event) error {
+	if c.apply && len(events) > 0 {
+		if err := write(ctx, c.to, events); err != nil {
 			return err
 		}
 	}
-	b.copier.all.Events += len(events)
+	c.all.Events += len(events)
 	return nil
 }
 

@@ -18,7 +18,7 @@
 //   - Projections keep the data that they derived from deleted events, so rewind the projections.
 //   - A copy keeps the events, epochs and latest snapshots of each persistence id, and the order of
 //     all events, but not their offsets. Projections start again on a copy. Reminders, the offsets
-//     of projections and all other tables aren't copied.
+//     of projections and all other tables aren't copied. See [Copy] for the order after a failure.
 //
 // # Tour
 //
@@ -27,4 +27,4 @@
 // without them whether events can be decoded.
 package repair
 
-// Read verify.go, change.go, boundary.go, copy.go, copy_events.go, copy_messages.go, command.go.
+// Read verify.go, change.go, boundary.go, copy.go, copy_events.go, copy_workers.go, copy_messages.go, command.go.

@@ -1,0 +1,46 @@
+package repair
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+)
+
+// workersMax is how many ids a copy to a database works on at a time. Each id needs several round
+// trips, which would otherwise decide how long the copy takes.
+const workersMax = 64
+
+// forEach calls f for each id and its index, concurrently if the destination is an importer. After a
+// failure it starts no further call, and returns the error of the first id that has failed.
+func (c *copier) forEach(ids []string, f func(i int, id string) error) error {
+	errs := make([]error, len(ids))
+	var taken atomic.Int64
+	work := func() {
+		for {
+			i := int(taken.Add(1)) - 1
+			if i >= len(ids) {
+				return
+			}
+			errs[i] = f(i, ids[i])
+			if errs[i] != nil {
+				taken.Store(int64(len(ids)))
+			}
+		}
+	}
+	var workers sync.WaitGroup
+	if _, ok := c.to.(importer); ok {
+		for range min(len(ids), workersMax) - 1 {
+			workers.Go(work)
+		}
+	}
+	work()
+	workers.Wait()
+	for i, err := range errs {
+		if err != nil {
+			return copyError(ids[i], err)
+		}
+	}
+	return nil
+}
+
+func copyError(id string, err error) error { return fmt.Errorf("copy %q: %w", id, err) }
