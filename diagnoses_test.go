@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/storekit"
 	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
@@ -91,5 +92,37 @@ func TestTheDoctorReportsTheDiagnosesOfStores(t *testing.T) {
 		require.Empty(t, after(2*time.Minute))
 		require.Equal(t, 1, strings.Count(log.String(), "one replica"))
 		require.Equal(t, 1, strings.Count(log.String(), "an old protocol"))
+	})
+}
+
+// measured is a store with fixed statistics. Without any, it panics.
+type measured struct {
+	*persistence.Memory
+	stats *storekit.Stats
+}
+
+func (m measured) StoreStats() storekit.Stats { return *m.stats }
+
+func TestTheMetricsHaveTheStatisticsOfEachStoreOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := measured{persistence.NewMemory(), &storekit.Stats{Database: "one", Retries: 3}}
+		second := measured{persistence.NewMemory(), &storekit.Stats{Database: "two", Retries: 5}}
+		cfg := cluster.Config{Listen: "a:1", Advertise: "a:1", JoinLater: true}
+		cfg.Remote.Transport = memnet.New().Node("a:1")
+		cl, err := cluster.Open(testkit.New(t), cfg)
+		require.NoError(t, err)
+		_, err = troupe.Attach(cl, troupe.Backend{Store: store}, troupe.Settings{}, func(n *troupe.Node) error {
+			in := func(name string, journal persistence.Journal) error {
+				return errOf(troupe.EventSourced(n, name, Accounts{}, troupe.EntityConfig[Account, Command]{Persistence: persistence.Config[Account]{Journal: journal}}))
+			}
+			return errors.Join(register(n), in("same", store), in("other", behindBreaker(n, second)), in("broken", measured{Memory: persistence.NewMemory()}))
+		})
+		require.NoError(t, err)
+		all := management.Metrics(cl)
+		retries := all[slices.IndexFunc(all, func(m management.Metric) bool { return m.Name == "store_retries_total" })]
+		require.Equal(t, []management.Sample{
+			{Value: 3, Labels: []string{"database", "one", "journal", ""}},
+			{Value: 5, Labels: []string{"database", "two", "journal", "other"}},
+		}, retries.Samples)
 	})
 }

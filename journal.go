@@ -12,8 +12,10 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/behind"
 	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
+	"github.com/troupe-go/troupe/internal/clustered/storestats"
 	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
 // hostedType is a type of persistent entities or sagas that the node hosts.
@@ -69,20 +71,27 @@ func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Sett
 	return cl.Declare(d)
 }
 
-// watchDiagnoses has the node's store and the journals of its types checked for dangerous settings.
-func (n *Node) watchDiagnoses() error {
-	var watched []persistence.Diagnoser
-	watch := func(name string, journal persistence.Journal) error {
-		store, ok := behind.Breakers(journal).(persistence.Diagnoser)
-		if !ok || reflect.ValueOf(store).Comparable() && slices.Contains(watched, store) {
+// watchStores has the node's store and the journals of its types checked for dangerous settings, and
+// adds their statistics to the metrics. A store that several types share is watched once.
+func (n *Node) watchStores() error {
+	var watched []persistence.Journal
+	watch := func(name, kind string, journal persistence.Journal) (err error) {
+		journal = behind.Breakers(journal)
+		if journal == nil || reflect.ValueOf(journal).Comparable() && slices.Contains(watched, journal) {
 			return nil
 		}
-		watched = append(watched, store)
-		return diagnoses.Watch(n.life, n.System(), name, store, n.settings.Management.Accepted)
+		watched = append(watched, journal)
+		if store, ok := journal.(storekit.StatsProvider); ok {
+			err = storestats.Add(n.System(), kind, store)
+		}
+		if store, ok := journal.(persistence.Diagnoser); ok {
+			err = errors.Join(err, diagnoses.Watch(n.life, n.System(), name, store, n.settings.Management.Accepted))
+		}
+		return err
 	}
-	err := watch("the node's store", n.backend.Store)
+	err := watch("the node's store", "", n.backend.Store)
 	for _, t := range n.hosted {
-		err = errors.Join(err, watch(fmt.Sprintf("the journal of %q", t.kind), t.journal))
+		err = errors.Join(err, watch(fmt.Sprintf("the journal of %q", t.kind), t.kind, t.journal))
 	}
 	return err
 }

@@ -95,7 +95,7 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	if err := n.includeInBackups(); err != nil {
 		return nil, err
 	}
-	if err := n.watchDiagnoses(); err != nil {
+	if err := n.watchStores(); err != nil {
 		return nil, err
 	}
 	for _, task := range n.tasks {

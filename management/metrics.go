@@ -47,6 +47,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofSagas(cl.System())
 	all.ofFeeds(cl.System())
 	all.ofOutboxes(cl.System())
+	all.ofStores(cl.System())
 	all.ofStreams(cl.System())
 	all.ofHTTP(cl.System())
 	all.ofData(cl.System())

@@ -16,6 +16,7 @@
 // [Replay] implements persistence.EventReader.Replay with a function that reads a page. A [Source] implements
 // persistence.ReadJournal.Events with two functions, and [Listeners] implements persistence.Notifier. [OnRelease] lets a store remove
 // the head of an id that has stored nothing. [Superseded] identifies the deletions that lose no information.
+// A store that is a [StatsProvider] appears in its node's metrics.
 package storekit
 
-// Read replay.go, source.go, hooks.go.
+// Read replay.go, source.go, hooks.go, stats.go.
