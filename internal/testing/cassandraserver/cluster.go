@@ -28,6 +28,9 @@ const (
 type Options struct {
 	// Servers is the number of servers. The default is 1.
 	Servers int
+	// DataCentres is the number of data centres, named datacenter1, datacenter2 and so on. The servers
+	// are assigned to them in turn. The default is 1.
+	DataCentres int
 	// Optimize is for benchmarks. It turns on Java's optimizing compiler, a heap of 2 GB and fsync.
 	// Without it a server starts with much less processor time.
 	Optimize bool
@@ -40,7 +43,8 @@ type Options struct {
 	JavaFlags []string
 	// Prepare may change the command of a server before each start. The index is that of [Cluster.Servers].
 	Prepare func(index int, cmd *exec.Cmd)
-	// Password makes clients log in, as [User] with [Password].
+	// Password makes clients log in, as [User] with [Password]. Unlike in a default installation,
+	// every server has a replica of system_auth, so that tests can kill any server.
 	Password bool
 	// TLS makes clients use TLS, with the files of [Cluster.ClientFiles].
 	TLS bool
@@ -48,7 +52,7 @@ type Options struct {
 	RequireClientCertificate bool
 }
 
-// Cluster is a set of private servers in the data center "datacenter1".
+// Cluster is a set of private servers.
 type Cluster struct {
 	// Servers must not be changed.
 	Servers []*Server

@@ -33,7 +33,9 @@ func (s *Server) writeSettings() error {
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		yaml = fmt.Appendf(yaml, "%s: %s\n", key, settings[key])
 	}
+	location := fmt.Appendf(nil, "dc=datacenter%d\nrack=rack1\n", 1+s.index%max(s.cluster.opt.DataCentres, 1))
 	return errors.Join(
+		os.WriteFile(filepath.Join(s.dir, "rackdc.properties"), location, 0o644),
 		os.WriteFile(filepath.Join(s.dir, "cassandra.yaml"), yaml, 0o644),
 		os.WriteFile(filepath.Join(s.dir, "logback.xml"), []byte(logback), 0o644))
 }
@@ -76,6 +78,9 @@ func (s *Server) settings() map[string]string {
 		settings["key_cache_size"] = "0MiB"
 		settings["counter_cache_size"] = "0MiB"
 	}
+	if c.opt.DataCentres > 1 {
+		settings["endpoint_snitch"] = "GossipingPropertyFileSnitch"
+	}
 	if c.opt.Password {
 		settings["authenticator"] = "PasswordAuthenticator"
 	}
@@ -113,6 +118,7 @@ func (s *Server) javaFlags() []string {
 		"-Dlogback.configurationFile=logback.xml",
 		"-Dcassandra-foreground=yes",
 		"-Dcassandra.config=file://"+filepath.ToSlash(filepath.Join(s.dir, "cassandra.yaml")),
+		"-Dcassandra-rackdc.properties=file://"+filepath.ToSlash(filepath.Join(s.dir, "rackdc.properties")),
 		"-Dcassandra.storagedir="+s.dir,
 		"-Dorg.apache.cassandra.disable_mbean_registration=true", // GCInspector then logs a harmless NullPointerException
 		"-Dcassandra.memtable_row_overhead_computation_step=100", // shortens a measurement at the start
