@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
@@ -40,20 +41,37 @@ func (a *announcer) observe(t tickets.Time) {
 	a.writer.Clock.Observe(a.clock(), min(t, tickets.TimeMax-tickets.TimeMax/4)) // a damaged time must not exhaust the offsets
 }
 
-// announce stores a ticket, and returns the ticket with its offset. The caller must call finish after its append, because readers wait until then.
-func (a *announcer) announce(ctx context.Context, t tickets.Ticket) (granted tickets.Ticket, finish func(), err error) {
-	key, answer := a.call(func(key tickets.Key) tickets.Input { return tickets.Request{Key: key, Ticket: t} })
-	finish = func() { a.step(tickets.Finish{Key: key}) }
+// announce stores tickets, and returns them with their offsets, which rise in the given order. The
+// caller must call finish after its append, because readers wait until then.
+func (a *announcer) announce(ctx context.Context, wanted []tickets.Ticket) (granted []tickets.Ticket, finish func(), err error) {
+	keys, answers := make([]tickets.Key, len(wanted)), make([]<-chan tickets.Effect, len(wanted))
+	for i, t := range wanted {
+		keys[i], answers[i] = a.call(func(key tickets.Key) tickets.Input { return tickets.Request{Key: key, Ticket: t} })
+	}
+	finish = func() {
+		for _, key := range keys {
+			a.step(tickets.Finish{Key: key})
+		}
+	}
+	for i, t := range wanted {
+		if t.At, err = awaitGrant(ctx, answers[i]); err != nil {
+			finish()
+			return nil, nil, err
+		}
+		granted = append(granted, t)
+	}
+	return granted, finish, nil
+}
+
+func awaitGrant(ctx context.Context, answer <-chan tickets.Effect) (persistence.Offset, error) {
 	select {
 	case e := <-answer:
 		if refusal, ok := e.(tickets.Refuse); ok {
-			return t, nil, refusal.Err
+			return persistence.Offset{}, refusal.Err
 		}
-		t.At = e.(tickets.Grant).At
-		return t, finish, nil
+		return e.(tickets.Grant).At, nil
 	case <-ctx.Done():
-		finish()
-		return t, nil, ctx.Err()
+		return persistence.Offset{}, ctx.Err()
 	}
 }
 

@@ -40,55 +40,72 @@ func appendSize(id string, events []persistence.Event) (size int) {
 	return size
 }
 
+func (s *Store) checkAppend(id string, events []persistence.Event) error {
+	if err := persistence.CheckAppend(id, events); err != nil {
+		return err
+	}
+	return s.CheckAppendLimits(id, events)
+}
+
 // Append implements [persistence.EventWriter].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	err := persistence.CheckAppend(id, events)
-	if err == nil {
-		err = s.CheckAppendLimits(id, events)
-	}
-	if err != nil {
+	if err := s.checkAppend(id, events); err != nil {
 		return annotate("append", err)
 	}
 	return annotate("append", s.change(ctx, id, func() error {
 		if len(events) == 0 {
 			return s.confirm(ctx, id, epoch)
 		}
-		return (&appending{s: s, id: id, epoch: epoch, events: events}).run(ctx)
+		return (&appending{s: s, id: id, parts: []part{{epoch, events}}}).run(ctx)
 	}))
 }
 
-// appending is one call of Append with events.
+// appending is one atomic write of events to an id.
 type appending struct {
-	s      *Store
-	id     string
+	s  *Store
+	id string
+	// parts holds the events. Append has one part. Import has several if events of other ids lie
+	// between them, or if their epochs differ.
+	parts   []part
+	granted []tickets.Ticket // the ticket of each part; nil if they have yet to be announced
+	isNew   bool             // the id is expected to have no head
+}
+
+// part is a non-empty run of events that share a ticket.
+type part struct {
 	epoch  actor.Epoch
 	events []persistence.Event
-	isNew  bool // the id had no head
+}
+
+// headAfter returns the highest sequence number and the fence that the write leaves.
+func (a *appending) headAfter() persistence.Head {
+	last := a.parts[len(a.parts)-1]
+	return persistence.Head{Highest: last.events[len(last.events)-1].Seq, Fence: last.epoch}
 }
 
 func (a *appending) run(ctx context.Context) error {
 	s := a.s
-	if err := s.journal.raiseStamp(ctx, a.epoch.Cluster); err != nil {
+	if err := s.journal.raiseStamp(ctx, a.headAfter().Fence.Cluster); err != nil {
 		return err
 	}
 	waiting, cancel := s.patience(ctx)
 	defer cancel()
-	permits := int64(min(1+appendSize(a.id, a.events)/permitBytes, s.cfg.writesMax()))
-	if err := s.permits.Acquire(waiting, permits); err != nil {
+	release, err := a.acquirePermits(waiting)
+	if err != nil {
 		return s.waitError(ctx, err)
 	}
-	defer s.permits.Release(permits)
-	if a.events[0].Seq == 1 {
+	defer release()
+	if a.parts[0].events[0].Seq == 1 {
 		if err := s.ids.add(ctx, a.id); err != nil {
 			return err
 		}
 	}
 	for range swapsMax {
-		ticket, finish, err := s.announcer.announce(waiting, tickets.For(a.id, a.events))
+		finish, err := a.announce(waiting)
 		if err != nil {
 			return s.waitError(ctx, err)
 		}
-		stored, err := a.use(ctx, ticket)
+		stored, err := a.write(ctx)
 		finish()
 		if stored {
 			s.noteAppend()
@@ -96,14 +113,48 @@ func (a *appending) run(ctx context.Context) error {
 		if stored || err != nil {
 			return err
 		}
+		a.granted = nil
 	}
 	return errContended("the head of " + a.id)
 }
 
-// use appends the events with a ticket. If they aren't stored and there is no error, the append needs a new ticket.
-func (a *appending) use(ctx context.Context, t tickets.Ticket) (stored bool, err error) {
+// acquirePermits waits until Config.WritesMax allows the write.
+func (a *appending) acquirePermits(ctx context.Context) (release func(), err error) {
+	s, size := a.s, 0
+	for _, p := range a.parts {
+		size += appendSize(a.id, p.events)
+	}
+	permits := int64(min(1+size/permitBytes, s.cfg.writesMax()))
+	s.counters.appendsWaiting.Add(1)
+	defer s.counters.appendsWaiting.Add(-1)
+	if err := s.permits.Acquire(ctx, permits); err != nil {
+		return nil, err
+	}
+	s.counters.appendsRunning.Add(1)
+	return func() {
+		s.counters.appendsRunning.Add(-1)
+		s.permits.Release(permits)
+	}, nil
+}
+
+// announce obtains the tickets, unless Import has supplied them.
+func (a *appending) announce(ctx context.Context) (finish func(), err error) {
+	if a.granted != nil {
+		return func() {}, nil
+	}
+	wanted := make([]tickets.Ticket, len(a.parts))
+	for i, p := range a.parts {
+		wanted[i] = tickets.For(a.id, p.events)
+	}
+	a.granted, finish, err = a.s.announcer.announce(ctx, wanted)
+	return finish, err
+}
+
+// write appends the events. If they aren't stored and there is no error, the append needs new tickets.
+func (a *appending) write(ctx context.Context) (stored bool, err error) {
+	t := a.granted[0] // the write is atomic, so all tickets share the outcome of the first
 	for range swapsMax {
-		outcome, err := a.s.db.Swap(ctx, a.statements(t)...)
+		outcome, err := a.s.db.Swap(ctx, a.statements()...)
 		if outcome == cql.Applied || err != nil {
 			return err == nil, err
 		}
@@ -114,7 +165,7 @@ func (a *appending) use(ctx context.Context, t tickets.Ticket) (stored bool, err
 		}
 		h, err := a.s.readHeadSerially(ctx, a.id)
 		if err == nil {
-			_, err = h.Append(a.id, a.epoch, a.events)
+			_, err = h.Append(a.id, a.parts[0].epoch, a.parts[0].events)
 		}
 		a.isNew = !h.Exists
 		if err != nil || h.Settled >= t.Time() {
@@ -136,24 +187,27 @@ func (a *appending) wasStored(ctx context.Context, t tickets.Ticket) (bool, erro
 	return len(r.Events) > 0, nil
 }
 
-func (a *appending) statements(t tickets.Ticket) []cql.Statement {
-	all := make([]cql.Statement, len(a.events))
+func (a *appending) statements() (all []cql.Statement) {
 	large := cql.Unset()
-	for i, e := range a.events {
-		e.PersistenceID, e.Epoch = a.id, a.epoch
-		all[i] = cql.New(appendMoreCQL, eventArgs(e, t.OffsetOf(e.Seq))...)
-		if sizeOf(&e) > smallMax {
-			large = true
+	for i, p := range a.parts {
+		for _, e := range p.events {
+			e.PersistenceID, e.Epoch = a.id, p.epoch
+			all = append(all, cql.New(appendMoreCQL, eventArgs(e, a.granted[i].OffsetOf(e.Seq))...))
+			if sizeOf(&e) > smallMax {
+				large = true
+			}
 		}
 	}
-	fence, at := encodeEpoch(a.epoch), int64(t.Time())
-	head := []any{int64(t.Last()), fence, at, large}
+	first, last, after := a.granted[0], a.granted[len(a.granted)-1], a.headAfter()
+	head := []any{int64(after.Highest), encodeEpoch(after.Fence), int64(last.Time()), large}
 	if a.isNew {
 		all[0] = cql.New(appendNewCQL, slices.Concat(head, all[0].Args)...)
 	} else {
-		all[0] = cql.New(appendCQL, slices.Concat(head, all[0].Args, []any{int64(t.First - 1), fence, at})...)
+		// The condition uses the earliest ticket, so that voiding any of the tickets refuses the write.
+		conditions := []any{int64(first.First - 1), encodeEpoch(a.parts[0].epoch), int64(first.Time())}
+		all[0] = cql.New(appendCQL, slices.Concat(head, all[0].Args, conditions)...)
 	}
-	if t.First == 1 && sizeOf(&a.events[0]) > smallMax {
+	if first.First == 1 && sizeOf(&a.parts[0].events[0]) > smallMax {
 		all = append(all, cql.New(frontRowCQL, a.id))
 	}
 	return all

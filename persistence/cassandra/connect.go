@@ -13,25 +13,24 @@ import (
 )
 
 // connect opens a session. It needs one of the URL's hosts, and returns when ctx ends.
-func connect(ctx context.Context, at location, cfg Config) (*cql.Session, error) {
+func connect(ctx context.Context, at location, cfg Config, failures *failures) (*cql.Session, error) {
 	cluster := newCluster(at, cfg)
-	failures := &failures{next: cluster.ConnectObserver, byAddress: map[string]error{}}
-	cluster.ConnectObserver = failures
+	failures.next, cluster.ConnectObserver = cluster.ConnectObserver, failures
 	d := newDialer(at, cfg, cluster, failures)
 	if err := secure(cluster, at, d); err != nil {
 		d.Disconnect()
 		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
 	}
-	db, err := createSession(ctx, *cluster, at.keyspace, cfg.timeout())
-	failed := failures.finish()
+	db, err := createSession(ctx, *cluster, at.keyspace, cfg.timeout(), failures.explain)
+	failures.opened.Store(true)
 	if err == nil {
 		return db, nil
 	}
-	d.Disconnect()
+	defer d.Disconnect()
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("connect to %v: %w", at.hosts, ctx.Err())
 	}
-	return nil, explainFailures(at, failed, err, at.tls.enabled() || cfg.TLS != nil)
+	return nil, failures.explainOpen(at, err)
 }
 
 // newCluster returns the driver's settings, with the program's changes.
@@ -79,7 +78,7 @@ func secure(cluster *gocql.ClusterConfig, at location, d *dialer) error {
 }
 
 // createSession gives the driver's start a context. A start that is abandoned ends in the background.
-func createSession(ctx context.Context, cluster gocql.ClusterConfig, keyspace string, timeout time.Duration) (*cql.Session, error) {
+func createSession(ctx context.Context, cluster gocql.ClusterConfig, keyspace string, timeout time.Duration, why cql.Explainer) (*cql.Session, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -89,7 +88,7 @@ func createSession(ctx context.Context, cluster gocql.ClusterConfig, keyspace st
 	}
 	results := make(chan result)
 	go func() {
-		db, err := cql.Connect(cluster, keyspace, timeout, cql.New(readJournalCQL))
+		db, err := cql.Connect(cluster, keyspace, timeout, cql.New(readJournalCQL), why)
 		select {
 		case results <- result{db, err}:
 		case <-ctx.Done():

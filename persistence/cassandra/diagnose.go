@@ -2,55 +2,90 @@ package cassandra
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
 	"github.com/troupe-go/troupe/persistence"
-	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 )
 
 const (
-	readKeyspaceCQL = `SELECT durable_writes, replication FROM system_schema.keyspaces WHERE keyspace_name = ?`
-	readSettingsCQL = `SELECT name, value FROM system_views.settings WHERE name IN ?`
+	readSettingsCQL      = `SELECT name, value FROM system_views.settings WHERE name IN ?`
+	authenticatorSetting = "authenticator.class_name"
 )
 
-// Diagnose implements [persistence.Diagnoser]. It checks the keyspace, and the settings of each server. Servers whose settings
-// can't be read are a finding of their own.
+// Diagnose implements [persistence.Diagnoser]. It checks the replication of the journal and of the
+// logins, the settings of each server, and automatic trimming. Servers that refuse connections, or
+// whose settings can't be read, are findings of their own.
 func (s *Store) Diagnose(ctx context.Context) ([]persistence.Diagnosis, error) {
-	k := keyspaceSettings{name: s.keyspace, servers: map[string]int{}}
-	found, err := s.db.Get(ctx, cql.New(readKeyspaceCQL, k.name), &k.durable, &k.replication)
-	if err == nil && !found {
-		err = fmt.Errorf("%w: the keyspace %q no longer exists", persistence.ErrUnavailable, k.name)
-	}
+	k, err := s.viewKeyspace(ctx, s.keyspace)
 	if err != nil {
 		return nil, annotate("diagnose", err)
 	}
 	rules := settingRules(s.cfg.appendBytesMax())
 	var servers []serverSettings
+	var silent []*gocql.HostInfo
 	for _, a := range askServers(ctx, s.db, s.cfg.timeout()/4, func(ctx context.Context, s server) (map[string]string, error) { return readSettings(ctx, s, rules) }) {
-		k.servers[a.server.host.DataCenter()]++
 		servers = append(servers, serverSettings{a.server.String(), a.value, a.err})
+		if errors.Is(a.err, gocql.ErrNoConnections) {
+			silent = append(silent, a.server.host)
+		}
 	}
-	return slices.Concat(k.diagnose(), diagnoseSettings(servers, rules), diagnoseUnread(servers)), nil
+	all := slices.Concat(k.diagnose(), diagnoseSettings(servers, rules), diagnoseUnread(servers), s.trims.diagnose())
+	// After a change of the password, the store keeps working until its last old connection ends.
+	if m, ok := errors.AsType[*misconfiguration](s.failures.explain(silent...)); ok {
+		all = append(all, persistence.Diagnosis{Code: "connection-refused", Problem: m.problem, Advice: m.advice})
+	}
+	if s.needsLogin(servers) {
+		auth, err := s.viewKeyspace(ctx, "system_auth")
+		if err != nil {
+			return nil, annotate("diagnose", err)
+		}
+		all = append(all, auth.diagnoseLogins()...)
+	}
+	return all, nil
 }
 
-// keyspaceSettings is a keyspace in its cluster.
-type keyspaceSettings struct {
-	name        string
-	durable     bool
-	replication map[string]string
-	servers     map[string]int // by data centre
+// needsLogin reports whether the servers authenticate clients. If the role may not read their
+// settings, they evidently do. If no server tells, a user in the URL decides.
+func (s *Store) needsLogin(servers []serverSettings) bool {
+	for _, one := range servers {
+		if class := one.values[authenticatorSetting]; class != "" || isUnauthorized(one.err) {
+			return !strings.HasSuffix(class, "AllowAllAuthenticator")
+		}
+	}
+	return s.hasUser
+}
+
+// diagnoseLogins checks the keyspace system_auth. Servers read it at a quorum of their own data centre
+// by default, so each data centre needs three replicas, as far as it has servers for them.
+func (k keyspaceSettings) diagnoseLogins() []persistence.Diagnosis {
+	wanted, _ := k.replicas()
+	for _, centre := range k.centres() {
+		local := k.factor(centre)
+		if k.isSimple() { // in the worst case, the other data centres get their replicas first
+			local = max(wanted-(k.serverCount()-k.servers[centre]), 0)
+		}
+		if local < min(k.servers[centre], 3) {
+			return []persistence.Diagnosis{{Code: "auth-replication", Advice: "use at least three servers, and run " + k.alterToFit(),
+				Problem: fmt.Sprintf("the replication of the keyspace %s guarantees only %d of the 3 recommended replicas in %s, so one server that is down can block logins on the others",
+					k.name, local, centre)}}
+		}
+	}
+	return nil
 }
 
 func (k keyspaceSettings) diagnose() (all []persistence.Diagnosis) {
 	alter := fmt.Sprintf("ALTER KEYSPACE %q WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 3}, and then nodetool repair --full on each server", k.name)
 	wanted, actual := k.replicas()
 	if wanted < 3 {
-		d := persistence.Diagnosis{Code: "replication", Advice: "use at least three servers; stop all nodes, and run " + alter, LosesData: actual < 2,
-			Problem: fmt.Sprintf("the keyspace %s has a replication factor of %d, so the journal is unavailable while one server is down", k.name, wanted)}
+		d := persistence.Diagnosis{Code: "replication", Advice: "use at least three servers; stop all nodes, and run " + alter + "; with logins, do the same for system_auth",
+			LosesData: actual < 2,
+			Problem:   fmt.Sprintf("the keyspace %s has a replication factor of %d, so the journal is unavailable while one server is down", k.name, wanted)}
 		if d.LosesData {
 			d.Problem += ", and a lost disk loses acknowledged writes"
 		}
@@ -65,6 +100,7 @@ func (k keyspaceSettings) diagnose() (all []persistence.Diagnosis) {
 		all = append(all, persistence.Diagnosis{Code: "replication-strategy", Advice: "stop all nodes, and run " + alter,
 			Problem: fmt.Sprintf("the keyspace %s uses SimpleStrategy in %d data centres, so one data centre may have all replicas of a partition", k.name, len(k.servers))})
 	}
+	all = append(all, k.diagnoseCentres()...)
 	if !k.durable {
 		all = append(all, persistence.Diagnosis{Code: "durable-writes", LosesData: true,
 			Problem: fmt.Sprintf("the keyspace %s has durable_writes = false, so a server that crashes loses acknowledged writes", k.name),
@@ -73,25 +109,23 @@ func (k keyspaceSettings) diagnose() (all []persistence.Diagnosis) {
 	return all
 }
 
-func (k keyspaceSettings) isSimple() bool {
-	return strings.HasSuffix(k.replication["class"], "SimpleStrategy")
-}
-
-// replicas returns how many replicas the keyspace asks for, and for how many of those there are servers.
-func (k keyspaceSettings) replicas() (wanted, actual int) {
-	total := 0
-	for count := range maps.Values(k.servers) { //det:ok a sum
-		total += count
-	}
-	for centre, text := range k.replication { //det:ok a sum
-		factor, _ := strconv.Atoi(strings.Split(text, "/")[0]) // 0 for the class; transient replicas follow the slash
-		servers := k.servers[centre]
-		if k.isSimple() {
-			servers = total
+// diagnoseCentres reports a keyspace that spans data centres, but can't survive the loss of one.
+func (k keyspaceSettings) diagnoseCentres() []persistence.Diagnosis {
+	wanted, actual := k.replicas()
+	var vital []string
+	for _, centre := range k.centres() {
+		local := min(k.factor(centre), k.servers[centre])
+		if 0 < local && local < actual && actual-local < quorumOf(wanted) {
+			vital = append(vital, centre)
 		}
-		wanted, actual = wanted+factor, actual+min(factor, servers)
 	}
-	return wanted, actual
+	if len(vital) == 0 {
+		return nil
+	}
+	return []persistence.Diagnosis{{Code: "replication-data-centres",
+		Problem: fmt.Sprintf("the keyspace %s spans data centres and needs %d of its %d replicas, so the journal is unavailable if the data centre %s is lost",
+			k.name, quorumOf(wanted), wanted, strings.Join(vital, " or ")),
+		Advice: "spread the replicas evenly over three data centres, or keep them all in one; stop all nodes, and run nodetool repair --full before and after ALTER KEYSPACE"}}
 }
 
 // serverSettings has settings of one server's cassandra.yaml, or why they are unknown.
@@ -147,7 +181,7 @@ func parseSize(text string) (bytes int64, ok bool) {
 }
 
 func readSettings(ctx context.Context, s server, rules []settingRule) (map[string]string, error) {
-	var names []string
+	names := []string{authenticatorSetting}
 	for _, rule := range rules {
 		names = append(names, rule.names...)
 	}

@@ -37,6 +37,9 @@ func TestDiagnosesOfAKeyspace(t *testing.T) {
 		{factors{"class": topology, "a": "3"}, servers{"a": 2}, []string{"replication-servers"}},
 		{factors{"class": topology, "a": "3", "typo": "3"}, servers{"a": 3, "b": 3}, []string{"replication-servers"}},
 		{factors{"class": simple, "replication_factor": "3"}, servers{"a": 2, "b": 2}, []string{"replication-strategy"}},
+		{factors{"class": topology, "a": "3", "b": "3"}, servers{"a": 3, "b": 3}, []string{"replication-data-centres"}},
+		{factors{"class": topology, "a": "3", "b": "1", "c": "1"}, servers{"a": 3, "b": 1, "c": 1}, []string{"replication-data-centres"}},
+		{factors{"class": topology, "a": "3", "b": "3", "c": "3"}, servers{"a": 3, "b": 3, "c": 3}, nil},
 	} {
 		require.Equal(t, c.want, codesOf(keyspaceSettings{"shop", true, c.replication, c.servers}.diagnose()), "%v", c)
 	}
@@ -54,4 +57,31 @@ func TestASilentServerHidesNoDiagnosis(t *testing.T) {
 	require.Contains(t, found[1].Advice, "at least 10MiB")
 	require.Contains(t, diagnoseUnread(servers)[0].Problem, "a (no answer)")
 	require.Empty(t, diagnoseUnread(servers[1:]))
+}
+
+func TestWhichReplicationsReachAQuorumAndSuitLogins(t *testing.T) {
+	type factors = map[string]string
+	type servers = map[string]int
+	simple := func(factor string) factors { return factors{"class": "SimpleStrategy", "replication_factor": factor} }
+	for _, c := range []struct {
+		replication    factors
+		servers        servers
+		quorum, logins bool
+	}{
+		{simple("1"), servers{"a": 1}, true, true},
+		{simple("1"), servers{"a": 3}, true, false},
+		{simple("2"), servers{"a": 3}, true, false},
+		{simple("3"), servers{"a": 9}, true, true},
+		{simple("3"), servers{"a": 3, "b": 3}, true, false},
+		{factors{"a": "3"}, servers{"a": 2}, true, true},
+		{factors{"a": "4"}, servers{"a": 2}, false, true},
+		{factors{"a": "3"}, servers{"a": 3, "b": 3}, true, false},
+		{factors{"a": "3", "b": "3"}, servers{"a": 3, "b": 1}, true, true},
+		{factors{"a": "3", "b": "3"}, servers{"a": 2, "b": 1}, false, true},
+		{factors{"typo": "3"}, servers{"a": 3}, false, false},
+	} {
+		k := keyspaceSettings{"shop", true, c.replication, c.servers}
+		require.Equal(t, c.quorum, k.quorumProblem() == "", "%v", c)
+		require.Equal(t, c.logins, len(k.diagnoseLogins()) == 0, "%v", c)
+	}
 }

@@ -47,7 +47,7 @@ func (d *dialer) Disconnect() { d.end() }
 // DialHost implements gocql.HostDialer.
 func (d *dialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.DialedHost, error) {
 	address := host.ConnectAddressAndPort()
-	if err := d.failures.of(address); err != nil { // a frozen server delays Open only once
+	if err := d.failures.duringOpen(address); err != nil { // a frozen server delays Open only once
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)

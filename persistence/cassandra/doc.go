@@ -24,14 +24,15 @@
 // # Tour
 //
 // List [Driver] in troupe.Options, or call [Open]. [Schema] returns the tables for an operator who creates them. [Store.Trim]
-// frees the space that readers no longer need after deletions.
+// frees the space that readers no longer need after deletions, and [Config].TrimEvery does so automatically.
 package cassandra
 
 // Reading order:
 //
-//   - opening: config.go, url.go, driver.go, store.go, tables.go, schema.go, servers.go, journal.go, health.go, diagnose.go;
+//   - opening: config.go, url.go, driver.go, store.go, tables.go, schema.go, servers.go, replication.go, journal.go;
+//   - monitoring: health.go, diagnose.go, stats.go;
 //   - connections: connect.go, login.go, tls.go, dial.go, conn.go, failures.go;
 //   - one persistence id: head.go, row.go, locks.go, claim.go, append.go, delete.go, replay.go, snapshot.go, upload.go, repair.go;
-//   - the order of all events, whose protocol is in internal/tickets: announcer.go, register.go, pages.go, index.go;
-//   - reading in that order: survey.go, fetch.go, fetch_id.go, resolve.go, trim.go;
+//   - the order of all events, whose protocol is in internal/tickets: announcer.go, register.go, pages.go, index.go, import.go;
+//   - reading in that order: survey.go, fetch.go, fetch_id.go, resolve.go, trim.go, trim_schedule.go;
 //   - beside the journal: ids.go, ids_list.go, versioned.go, offsets.go, lease.go.

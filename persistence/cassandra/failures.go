@@ -4,23 +4,33 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// failures collects why connections fail during Open. The driver's own error has only the text of the last failure.
-type failures struct {
-	next gocql.ConnectObserver // the program's; may be nil
+// failuresMax limits the remembered addresses, because servers can change their addresses.
+const failuresMax = 1024
 
-	mu        sync.Mutex
-	byAddress map[string]error // nil after Open
+// failures remembers why the latest connection to each server has failed. The driver reconnects in
+// the background, and tells statements only that it has no connection.
+type failures struct {
+	next      gocql.ConnectObserver // the program's; may be nil
+	encrypted bool
+	byAddress *lru.Cache[string, error]
+	opened    atomic.Bool // set once Open has stopped connecting
+	count     atomic.Uint64
+}
+
+func newFailures(encrypted bool) *failures {
+	byAddress, _ := lru.New[string, error](failuresMax) // fails only for a size below 1
+	return &failures{encrypted: encrypted, byAddress: byAddress}
 }
 
 // ObserveConnect implements gocql.ConnectObserver.
@@ -28,68 +38,116 @@ func (f *failures) ObserveConnect(c gocql.ObservedConnect) {
 	if f.next != nil {
 		f.next.ObserveConnect(c)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if c.Err != nil && f.byAddress != nil {
-		f.byAddress[c.Host.ConnectAddressAndPort()] = c.Err
+	if c.Err == nil {
+		f.byAddress.Remove(c.Host.ConnectAddressAndPort())
+		return
 	}
+	f.count.Add(1)
+	f.byAddress.Add(c.Host.ConnectAddressAndPort(), c.Err)
 }
 
-// of returns the failure of an address during Open, or nil.
-func (f *failures) of(address string) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.byAddress[address]
+// duringOpen returns the failure of an address while Open is connecting, and nil afterwards.
+func (f *failures) duringOpen(address string) error {
+	if f.opened.Load() {
+		return nil
+	}
+	err, _ := f.byAddress.Peek(address)
+	return err
 }
 
-// finish ends the collection, and returns the failures.
-func (f *failures) finish() map[string]error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	all := f.byAddress
-	f.byAddress = nil
-	return all
-}
-
-// explainFailures returns the error of a session that couldn't be opened. cause is the driver's error.
-func explainFailures(at location, failed map[string]error, cause error, encrypted bool) error {
-	if len(failed) == 0 {
+// explainOpen returns the error of a session that couldn't be opened. cause is the driver's error.
+func (f *failures) explainOpen(at location, cause error) error {
+	switch worst, err := f.summarize(f.byAddress.Keys()); {
+	case err == nil:
 		return fmt.Errorf("%w: no connection to %v: %v; check the hosts in the URL", persistence.ErrUnavailable, at.hosts, cause)
+	case worst == refusedForGood:
+		return fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
+	default:
+		return fmt.Errorf("%w: %w", persistence.ErrUnavailable, err)
 	}
-	kind := persistence.ErrUnavailable
-	var causes, advice []string
-	for _, address := range slices.Sorted(maps.Keys(failed)) {
-		fix, permanent := adviceFor(failed[address], encrypted)
-		if permanent {
-			kind = persistence.ErrInvalid
-		}
-		if !slices.Contains(advice, fix) {
-			advice = append(advice, fix)
-		}
-		causes = append(causes, fmt.Sprintf("%s: %v", address, failed[address]))
-	}
-	return fmt.Errorf("%w: no connection to Cassandra (%s); %s", kind, strings.Join(causes, "; "), strings.Join(advice, "; "))
 }
 
-// adviceFor returns the fix for a connection that has failed, and whether waiting is certain not to help.
-func adviceFor(err error, encrypted bool) (advice string, permanent bool) {
-	var refusal gocql.RequestError
+// explain is a cql.Explainer. Unlike the error of Open, its result never matches
+// persistence.ErrInvalid: callers would take that for a fault of their data, and stop retrying.
+func (f *failures) explain(hosts ...*gocql.HostInfo) error {
+	var addresses []string
+	for _, host := range hosts {
+		addresses = append(addresses, host.ConnectAddressAndPort())
+	}
+	_, err := f.summarize(addresses)
+	return err
+}
+
+// summarize returns one error for the failures of some addresses, or nil if none has failed.
+func (f *failures) summarize(addresses []string) (worst severity, _ error) {
+	var causes, advice []string
+	for _, address := range slices.Sorted(slices.Values(addresses)) {
+		err, failed := f.byAddress.Peek(address)
+		if !failed {
+			continue
+		}
+		fix, level := adviceFor(err, f.encrypted)
+		position := len(causes)
+		if level > worst { // the worst cause leads, because the list may be cut short
+			worst, position = level, 0
+		}
+		causes, advice = slices.Insert(causes, position, fmt.Sprintf("%s: %v", address, err)), append(advice, fix)
+	}
+	if len(causes) == 0 {
+		return worst, nil
+	}
+	slices.Sort(advice)
+	problem, fixes := "no connection to Cassandra ("+abridge(causes)+")", strings.Join(slices.Compact(advice), "; ")
+	if worst == unreachable {
+		return worst, errors.New(problem + "; " + fixes)
+	}
+	return worst, &misconfiguration{problem, fixes}
+}
+
+// misconfiguration is a failure that looks like an outage, but needs an operator to change something.
+type misconfiguration struct{ problem, advice string }
+
+func (m *misconfiguration) Error() string { return m.problem + "; " + m.advice }
+
+// severity classifies the failure of a connection.
+type severity int
+
+const (
+	unreachable    severity = iota // the server may simply be down
+	refused                        // the login or TLS has failed, possibly only for the moment
+	refusedForGood                 // waiting is certain not to help
+)
+
+const authAdvice = "the server can't check the login: start the servers that hold the keyspace system_auth, and give it three replicas in each data centre"
+
+// adviceFor returns the fix for a connection that has failed.
+func adviceFor(err error, encrypted bool) (advice string, level severity) {
 	network, _ := errors.AsType[*net.OpError](err)
 	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
-	switch text := err.Error(); {
-	case errors.As(err, &refusal) && refusal.Code() == gocql.ErrCodeCredentials: // also while the replicas of the roles are down
-		return "check the user and the password; write a % in the password as %25", strings.Contains(text, "incorrect")
+	_, badFile := errors.AsType[fileError](err)
+	const checkPassword = "the login was refused: check the user and the password; write a % in the password as %25"
+	switch text, login := err.Error(), hasCode(err, gocql.ErrCodeCredentials); {
+	case badFile:
+		return "restore the file, which is read again for each connection", refused
+	case login && strings.Contains(text, "incorrect"):
+		return checkPassword, refusedForGood
+	case login && strings.Contains(text, "Unable to perform") || lacksReplicas(err):
+		return authAdvice, refused
+	case login:
+		return checkPassword, refused
 	case strings.Contains(text, "authentication required"):
-		return "add a user and a password to the URL: " + urlForm, true
+		return "add a user and a password to the URL: " + urlForm, refusedForGood
 	case unverified:
-		return "name the servers' authority with the parameter tls_ca, and a name in their certificates with tls_server_name", true
+		return "check that the servers' certificates are valid; name their authority with the parameter tls_ca, and a name in them with tls_server_name", refusedForGood
 	case plain:
-		return "the server doesn't use TLS at this port; enable client_encryption_options, or remove TLS from the URL", true
+		return "the server doesn't use TLS at this port; enable client_encryption_options, or remove TLS from the URL", refusedForGood
+	case strings.Contains(text, "remote error: tls"):
+		return "the server has refused the TLS handshake; set tls_cert and tls_key to a valid client certificate that it trusts", refused
 	case network != nil && network.Op == "dial":
-		return "check the hosts and ports in the URL, and that the servers are running", false
+		return "check the hosts and ports in the URL, and that the servers are running", unreachable
 	case encrypted:
-		return "check that the port is that of Cassandra's clients with TLS; if the servers require a client certificate, set tls_cert and tls_key", false
+		return "check that the server responds, and that the port is that of Cassandra's clients with TLS; if the servers require a client certificate, set tls_cert and tls_key", unreachable
 	}
-	return "check that the port is that of Cassandra's clients; if the servers require TLS, add tls=true to the URL", false
+	return "check that the server responds, and that the port is that of Cassandra's clients; if the servers require TLS, add tls=true to the URL", unreachable
 }

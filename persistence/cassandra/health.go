@@ -2,6 +2,8 @@ package cassandra
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +19,8 @@ type health struct {
 
 	mu  sync.Mutex
 	err error
+	// advised holds the advice that onChange has received during the current outage.
+	advised []string
 }
 
 // Err implements [persistence.DurableStore]. The store reads the journal at a quorum every second; a single write that fails
@@ -39,6 +43,7 @@ func (s *Store) Err() error {
 func (s *Store) checkHealth(ctx context.Context) {
 	for pause(ctx, checkEvery) {
 		top, err := s.readTop(ctx)
+		err = s.blameReplication(ctx, err, persistence.ErrUnavailable)
 		if ctx.Err() != nil {
 			return
 		}
@@ -51,6 +56,14 @@ func (h *health) set(err error) {
 	h.mu.Lock()
 	changed := (err == nil) != (h.err == nil) || persistence.IsOwned(err) != persistence.IsOwned(h.err)
 	h.err = err
+	// Servers that restart are first unreachable, and only then refuse the login. Without a second
+	// report, the log would keep blaming the network.
+	if m, ok := errors.AsType[*misconfiguration](err); ok && !slices.Contains(h.advised, m.advice) {
+		changed, h.advised = true, append(h.advised, m.advice)
+	}
+	if err == nil {
+		h.advised = nil
+	}
 	h.mu.Unlock()
 	if changed && h.onChange != nil {
 		h.onChange(err)

@@ -35,6 +35,11 @@ func (l login) authenticator(*gocql.HostInfo) (gocql.Authenticator, error) {
 	return gocql.PasswordAuthenticator{Username: l.user, Password: l.password}, nil
 }
 
+// fileError marks the error of a file that a parameter of the URL names.
+type fileError struct{ error }
+
+func (e fileError) Unwrap() error { return e.error }
+
 // fileMax is the size of the largest file with a password, a key or certificates.
 const fileMax = 4 << 20
 
@@ -53,7 +58,7 @@ func readParameterFile(parameter, path string) ([]byte, error) {
 		err = errors.New("it has more than 4 MiB")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the file of the parameter %s can't be read: %w", parameter, err)
+		return nil, fileError{fmt.Errorf("the file of the parameter %s can't be read: %w", parameter, err)}
 	}
 	return content, nil
 }

@@ -15,6 +15,7 @@ import (
 const (
 	writePageCQL = `UPDATE @pages USING TIMESTAMP ? SET tickets = ? WHERE bucket = ? AND time = ? AND log = ?`
 	nextPagesCQL = `SELECT time, log, tickets FROM @pages WHERE bucket = ? AND (time, log) > (?, ?) LIMIT ?`
+	readPageCQL  = `SELECT time, log, tickets FROM @pages WHERE bucket = ? AND time = ? AND log = ?`
 	lastPageCQL  = `SELECT time, log, tickets FROM @pages WHERE bucket = ? AND time <= ? ORDER BY time DESC, log DESC LIMIT 1`
 )
 
@@ -106,6 +107,20 @@ func (t *pages) last(ctx context.Context, upTo tickets.Time) (end persistence.Of
 		return end.IsZero(), err
 	})
 	return end, last, err
+}
+
+// ticketAt returns the ticket of the event at an offset, or the zero Ticket if there is none.
+func (t *pages) ticketAt(ctx context.Context, at persistence.Offset) (tickets.Ticket, error) {
+	when, log := tickets.PageOf(at)
+	found, err := t.query(ctx, cql.New(readPageCQL, int64(bucketOf(when, log)), int64(when), int32(log)))
+	for _, p := range found {
+		for _, one := range p.Tickets {
+			if !at.Before(one.At) && !one.OffsetOf(one.Last()).Before(at) {
+				return one, nil
+			}
+		}
+	}
+	return tickets.Ticket{}, err
 }
 
 func (t *pages) query(ctx context.Context, st cql.Statement) (found []tickets.Page, err error) {

@@ -48,8 +48,9 @@ func (s *Store) readTop(ctx context.Context) (tickets.Time, error) {
 
 // register is the table of the open logs, and this process's [tickets.Watch] of that table.
 type register struct {
-	db    *cql.Session
-	clock func() tickets.Time
+	db     *cql.Session
+	clock  func() tickets.Time
+	sealed atomic.Uint64 // how many silent logs this process has sealed
 
 	begun   atomic.Uint64       // the number of looks that have begun
 	looking *semaphore.Weighted // guards the following fields
@@ -97,7 +98,11 @@ func (r *register) execute(ctx context.Context, op tickets.Operation) tickets.In
 	case tickets.RaiseTop:
 		return tickets.Written{Err: r.db.Write(ctx, raiseTop(op.To))}
 	case tickets.WriteSeal:
-		return tickets.Written{Err: r.seal(ctx, op.Row)}
+		err := r.seal(ctx, op.Row)
+		if err == nil {
+			r.sealed.Add(1)
+		}
+		return tickets.Written{Err: err}
 	case tickets.ReadSeal:
 		var seal int64
 		_, err := r.db.Get(ctx, cql.New(readSealCQL, int32(op.Log)), &seal)

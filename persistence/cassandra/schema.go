@@ -124,6 +124,9 @@ func completeSchema(ctx context.Context, view answer[schemaView], at location, c
 		return fmt.Errorf("%w: the keyspace %q doesn't exist; create it, or add ?replication=3 to the URL (1 for a single server). A name with capitals needs double quotes",
 			persistence.ErrInvalid, at.keyspace)
 	case !view.value.hasKeyspace:
+		if err := checkNewKeyspace(ctx, view.server, at.keyspace, at.replication); err != nil {
+			return err
+		}
 		statements = append(statements, createKeyspace(at.keyspace, at.replication))
 	}
 	for _, t := range view.value.missing {

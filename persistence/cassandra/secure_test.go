@@ -10,6 +10,7 @@ import (
 	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/testing/cassandraserver"
@@ -129,6 +130,8 @@ func TestASecureServer(t *testing.T) {
 		require.Len(t, s.ClientTLS().Certificates, 1)
 	})
 
+	t.Run("a running store names an unusable credential", func(t *testing.T) { testSpoiledFiles(t, server) })
+
 	t.Run("new connections read the files again", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "password")
 		require.NoError(t, os.WriteFile(file, []byte("s3cr3t@/?#%\n"), 0o600))
@@ -152,5 +155,33 @@ func TestASecureServer(t *testing.T) {
 		n.cut(false)
 		_, err = s.Stamp(t.Context())
 		require.ErrorIs(t, err, persistence.ErrUnavailable)
+		require.EventuallyWithT(t, func(c *assert.CollectT) { require.ErrorContains(c, s.Err(), "refused the TLS handshake") }, patient, 10*time.Millisecond)
 	})
+}
+
+func testSpoiledFiles(t *testing.T, server secureServer) {
+	password := filepath.Join(t.TempDir(), "password")
+	require.NoError(t, os.WriteFile(password, []byte("s3cr3t@/?#%"), 0o600))
+	n := newNetwork(t)
+	s, err := openURL(t, server.url("ada@")+"&password_file="+password, cassandra.Config{Cluster: n.install})
+	require.NoError(t, err)
+	for file, want := range map[string]string{
+		password:           "check the user and the password",
+		server.authorities: "tls_ca has no certificate",
+		server.key:         "a certificate and its key",
+	} {
+		original, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(file, []byte("s3cr3t"), 0o600))
+		n.cut(false)
+		require.EventuallyWithT(t, func(c *assert.CollectT) { require.ErrorContains(c, s.Err(), want) }, patient, 10*time.Millisecond)
+		err = s.Append(t.Context(), "x", epochOf(1), oneEvent("x", 1, 1))
+		require.ErrorContains(t, err, want)
+		require.ErrorIs(t, err, persistence.ErrUnavailable)
+		require.NotErrorIs(t, err, persistence.ErrInvalid)
+		require.NotContains(t, err.Error(), "s3cr3t")
+
+		require.NoError(t, os.WriteFile(file, original, 0o600))
+		require.Eventually(t, func() bool { return s.Err() == nil }, patient, 10*time.Millisecond)
+	}
 }

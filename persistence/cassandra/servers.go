@@ -48,7 +48,12 @@ func askServers[T any](ctx context.Context, db *cql.Session, limit time.Duration
 	return answers
 }
 
-func isUnauthorized(err error) bool {
+func isUnauthorized(err error) bool { return hasCode(err, gocql.ErrCodeUnauthorized) }
+
+// lacksReplicas reports whether a server has refused a statement because too few replicas are up.
+func lacksReplicas(err error) bool { return hasCode(err, gocql.ErrCodeUnavailable) }
+
+func hasCode(err error, code int) bool {
 	var refusal gocql.RequestError
-	return errors.As(err, &refusal) && refusal.Code() == gocql.ErrCodeUnauthorized
+	return errors.As(err, &refusal) && refusal.Code() == code
 }

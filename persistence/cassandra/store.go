@@ -29,6 +29,11 @@ type Store struct {
 
 	keyspace string
 	tls      tlsParameters
+	hasUser  bool // whether the URL names a user
+
+	failures *failures
+	counters counters
+	trims    trimSchedule
 
 	locks     locks
 	permits   *semaphore.Weighted // of appends
@@ -56,7 +61,8 @@ type Store struct {
 // One host that answers suffices; the others are learned from the cluster. The default port is 9042. A password may be
 // percent-encoded; a % before two hexadecimal digits must be. The keyspace keeps its capitals only in double quotes. The parameters are:
 //
-//   - replication: creates a missing keyspace, with this many replicas in each data centre;
+//   - replication: creates a missing keyspace, with this many replicas in each data centre, unless
+//     the cluster has too few servers for a quorum of them;
 //   - manual_schema=true: see [Config].ManualSchema;
 //   - password_file: a file with the user's password;
 //   - tls=true: encrypts the connections, and verifies the servers. The following parameters imply it;
@@ -78,7 +84,8 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	if err = errors.Join(err, cfg.Validate()); err != nil {
 		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
 	}
-	db, err := connect(ctx, at, cfg)
+	failures := newFailures(at.tls.enabled() || cfg.TLS != nil)
+	db, err := connect(ctx, at, cfg, failures)
 	if err != nil {
 		return nil, err
 	}
@@ -87,9 +94,11 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 		permits: semaphore.NewWeighted(int64(cfg.writesMax())), releases: make(chan release, releasesMax), appended: make(chan struct{}, 1),
 	}
 	s.keyspace, s.tls, s.ids, s.offsets = at.keyspace, at.tls, newIDIndex(db), newOffsets(s)
+	s.hasUser, s.failures = at.login.user != "", failures
+	s.trims = trimSchedule{s: s, every: cfg.TrimEvery}
 	if err := s.prepare(ctx, at); err != nil {
-		db.Close()
-		return nil, err
+		defer db.Close()
+		return nil, s.blameReplication(ctx, err, persistence.ErrInvalid)
 	}
 	s.start()
 	return s, nil
@@ -134,6 +143,9 @@ func (s *Store) start() {
 	s.background.Go(func() { s.announcer.beat(ctx) })
 	s.background.Go(func() { s.checkHealth(ctx) })
 	s.background.Go(func() { s.tellListeners(ctx) })
+	if s.cfg.TrimEvery > 0 && !s.cfg.Repair {
+		s.background.Go(func() { s.trims.run(ctx) })
+	}
 	for range releasers {
 		s.background.Go(s.removeReleased)
 	}

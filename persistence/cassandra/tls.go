@@ -41,7 +41,7 @@ func (p tlsParameters) config(base *tls.Config) (*tls.Config, error) {
 	}
 	config.RootCAs = x509.NewCertPool()
 	if !config.RootCAs.AppendCertsFromPEM(content) {
-		return nil, errors.New("the file of the parameter tls_ca has no certificate in PEM format")
+		return nil, fileError{errors.New("the file of the parameter tls_ca has no certificate in PEM format")}
 	}
 	return config, nil
 }
@@ -70,7 +70,7 @@ func (p tlsParameters) clientCertificate(*tls.CertificateRequestInfo) (*tls.Cert
 	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
-		return nil, fmt.Errorf("the parameters tls_cert and tls_key must name a certificate and its key in PEM format: %w", err)
+		return nil, fileError{fmt.Errorf("the parameters tls_cert and tls_key must name a certificate and its key in PEM format: %w", err)}
 	}
 	return &pair, nil
 }

@@ -7,53 +7,75 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// trimmedAtOnce is how many tickets Trim inspects together.
+// trimmedAtOnce is how many tickets Trim inspects together. An empty page counts as one ticket.
 const trimmedAtOnce = 4096
 
-// Trim removes the tickets of deleted events, and returns their number. Each append leaves a ticket of about 30 bytes and its id, which
-// tells readers where its events are. Trimming frees that space, and spares readers that start at the beginning a query. The row of the ticket's page stays. It changes no offset
-// and no result of a reader, and is safe while nodes run. It reads all tickets and the heads of their ids, so call it rarely, from one process.
+// Trim removes the tickets of deleted events, and returns their number. Each append leaves a ticket of
+// about 30 bytes and its id, which tells readers where its events are. Trimming frees that space, and
+// spares readers that start at the beginning a query. The row of the ticket's page stays.
+//
+// Trim changes no offset and hides no event, however far behind a reader is, and is safe while nodes
+// run. It reads all tickets and the heads of their ids, so call it rarely, or set [Config].TrimEvery.
+//
+// After Trim, a projection that selects by tag may not count deleted events that it never read in
+// projection.Status.Missed. Automatic trimming keeps the tickets that this count needs.
 func (s *Store) Trim(ctx context.Context) (removed int, err error) {
-	if err := s.journal.checkOwner(); err != nil {
-		return 0, annotate("trim", err)
+	t := &trimming{Store: s, save: func(tickets.Time) error { return nil }}
+	err = t.run(ctx, 0)
+	return t.removed, annotate("trim", err)
+}
+
+// trimming is one pass over the pages.
+type trimming struct {
+	*Store
+	// save is called after each batch with the time at which another pass could continue, which is
+	// tickets.TimeMax at the end.
+	save func(next tickets.Time) error
+	// keepTags keeps a ticket with a tag that the ticket of its id's newest deleted event lacks.
+	keepTags bool
+
+	batch   []tickets.Page
+	tickets int // the size of batch; see trimmedAtOnce
+	removed int
+}
+
+// run trims the pages from a time up to the horizon.
+func (t *trimming) run(ctx context.Context, from tickets.Time) error {
+	if err := t.journal.checkOwner(); err != nil {
+		return err
 	}
-	h, err := s.horizon(ctx)
+	h, err := t.horizon(ctx)
 	if err != nil {
-		return 0, annotate("trim", err)
+		return err
 	}
-	t := &trimming{Store: s}
-	err = s.pages.scan(ctx, 0, func(p tickets.Page) (bool, error) {
+	err = t.pages.scan(ctx, from, func(p tickets.Page) (bool, error) {
 		if p.Time > h.Time {
 			return false, nil
 		}
 		return true, t.add(ctx, p)
 	})
 	if err == nil {
-		err = t.flush(ctx)
+		err = t.flush(ctx, tickets.TimeMax)
 	}
-	return t.removed, annotate("trim", err)
-}
-
-// trimming is one call of Trim.
-type trimming struct {
-	*Store
-	batch   []tickets.Page
-	tickets int // in batch
-	removed int
+	if err == nil {
+		t.counters.trims.Add(1)
+	}
+	return err
 }
 
 func (t *trimming) add(ctx context.Context, p tickets.Page) error {
-	if len(p.Tickets) > 0 {
-		t.batch, t.tickets = append(t.batch, p), t.tickets+len(p.Tickets)
-	}
+	t.batch, t.tickets = append(t.batch, p), t.tickets+max(len(p.Tickets), 1)
 	if t.tickets < trimmedAtOnce {
 		return nil
 	}
-	return t.flush(ctx)
+	return t.flush(ctx, p.Time) // another log may have a page with the same time
 }
 
-func (t *trimming) flush(ctx context.Context) error {
-	heads, err := t.readHeads(ctx)
+func (t *trimming) flush(ctx context.Context, next tickets.Time) error {
+	if err := t.journal.checkOwner(); err != nil {
+		return err
+	}
+	deletions, err := t.readDeletions(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,7 +83,7 @@ func (t *trimming) flush(ctx context.Context) error {
 	removed := 0
 	for _, p := range t.batch {
 		before := len(p.Tickets)
-		p.Tickets = slices.DeleteFunc(p.Tickets, func(one tickets.Ticket) bool { return heads[one.ID].Outdates(one) })
+		p.Tickets = slices.DeleteFunc(p.Tickets, func(one tickets.Ticket) bool { return t.removable(one, deletions[one.ID]) })
 		if len(p.Tickets) < before {
 			changed, removed = append(changed, p), removed+before-len(p.Tickets)
 		}
@@ -70,22 +92,47 @@ func (t *trimming) flush(ctx context.Context) error {
 		return err
 	}
 	t.batch, t.tickets, t.removed = nil, 0, t.removed+removed
-	return nil
+	t.counters.trimmed.Add(uint64(removed))
+	return t.save(next)
 }
 
-// readHeads returns the heads of the ids in the batch.
-func (t *trimming) readHeads(ctx context.Context) (map[string]*tickets.Head, error) {
-	heads := map[string]*tickets.Head{}
+// deletion describes the deleted events of one id.
+type deletion struct {
+	head   tickets.Head
+	newest tickets.Ticket // the ticket of the newest deleted event; read only if tags matter
+}
+
+// dependsOnTags reports whether a reader that selects by tag may need an outdated ticket to learn that
+// it has missed deleted events; see reportDeletion.
+func (d *deletion) dependsOnTags(t tickets.Ticket) bool {
+	return len(t.Tags) > 0 && d.head.Outdates(t) && t.At.Before(d.head.DeletedAt)
+}
+
+func (t *trimming) removable(one tickets.Ticket, d *deletion) bool {
+	if t.keepTags && d.dependsOnTags(one) {
+		return d.newest.HasTagsOf(one)
+	}
+	return d.head.Outdates(one)
+}
+
+// readDeletions returns the deletion of each id in the batch.
+func (t *trimming) readDeletions(ctx context.Context) (map[string]*deletion, error) {
+	deletions, byID := map[string]*deletion{}, map[string][]tickets.Ticket{}
 	var ids []string
 	for _, p := range t.batch {
 		for _, one := range p.Tickets {
-			if heads[one.ID] == nil {
-				heads[one.ID], ids = &tickets.Head{}, append(ids, one.ID)
+			if deletions[one.ID] == nil {
+				deletions[one.ID], ids = &deletion{}, append(ids, one.ID)
 			}
+			byID[one.ID] = append(byID[one.ID], one)
 		}
 	}
-	return heads, forEach(ctx, len(ids), func(ctx context.Context, i int) (err error) {
-		*heads[ids[i]], err = t.readHead(ctx, ids[i])
+	return deletions, forEach(ctx, len(ids), func(ctx context.Context, i int) (err error) {
+		d := deletions[ids[i]]
+		d.head, err = t.readHead(ctx, ids[i])
+		if err == nil && t.keepTags && slices.ContainsFunc(byID[ids[i]], d.dependsOnTags) {
+			d.newest, err = t.pages.ticketAt(ctx, d.head.DeletedAt)
+		}
 		return err
 	})
 }

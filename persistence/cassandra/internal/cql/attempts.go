@@ -15,7 +15,8 @@ import (
 
 const (
 	attemptsMax = 6
-	// firstShare is the part of the timeout that a first attempt gets. Each further attempt gets twice the time.
+	// firstShare is the part of the timeout that a first attempt gets. Each further attempt gets twice
+	// the time. Under overload, attempts get more; see latency.
 	firstShare = 8
 	// allowanceMax limits the additional time of a large statement.
 	allowanceMax = 20 * time.Second
@@ -35,17 +36,30 @@ func allowance(statements []Statement) time.Duration {
 }
 
 // attempt executes a statement until it succeeds. doubt says that a failed attempt may have reached a replica.
-func (s *Session) attempt(ctx context.Context, st gocql.Statement, extra time.Duration) (result *gocql.Iter, doubt bool, err error) {
+func (s *Session) attempt(ctx context.Context, st gocql.Statement, k kind, extra time.Duration) (result *gocql.Iter, doubt bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, err
 	}
-	deadline, limit := time.Now().Add(s.timeout+extra), s.timeout/firstShare
+	began := time.Now()
+	defer func() {
+		s.counters.calls.Add(1)
+		s.counters.microseconds.Add(time.Since(began).Microseconds())
+		if err != nil && ctx.Err() == nil {
+			s.counters.failures.Add(1)
+		}
+	}()
+	deadline, limit := began.Add(s.timeout+extra), s.timeout/firstShare
 	for attempts := 1; ; attempts++ {
-		limited, cancel := context.WithTimeout(ctx, min(limit+extra, time.Until(deadline)))
+		sentAt := time.Now()
+		limited, stop := s.latency.limit(ctx, limit+extra, deadline.Sub(sentAt))
 		result = st.IterContext(limited)
-		cancel()
+		stop()
 		if err = errorOf(result); err == nil {
+			s.latency.record(k, time.Since(sentAt)-extra) // a large statement is slow without any overload
 			return result, doubt, nil
+		}
+		if errors.Is(err, context.Canceled) && ctx.Err() == nil {
+			err = context.Cause(limited)
 		}
 		sent, temporary := classify(err)
 		doubt = doubt || sent
@@ -55,9 +69,10 @@ func (s *Session) attempt(ctx context.Context, st gocql.Statement, extra time.Du
 		s.coordinators.avoid(result.Host())
 		delay := RetryDelay(attempts - 1)
 		if attempts == attemptsMax || time.Until(deadline) <= delay || !sleep(ctx, delay) {
-			return nil, doubt, describe(err, result.Host())
+			return nil, doubt, describe(s.explain(err), result.Host())
 		}
 		limit *= 2
+		s.counters.retries.Add(1)
 	}
 }
 
@@ -103,6 +118,17 @@ func classify(err error) (sent, temporary bool) {
 		}
 	}
 	return true, true
+}
+
+// explain adds the cause to the driver's report that it has no connection.
+func (s *Session) explain(err error) error {
+	if !errors.Is(err, gocql.ErrNoConnections) {
+		return err
+	}
+	if cause := s.whyDisconnected(s.driver.GetHosts()...); cause != nil {
+		return fmt.Errorf("%w (%w)", cause, err)
+	}
+	return err
 }
 
 func describe(err error, host *gocql.HostInfo) error {

@@ -34,7 +34,14 @@ type Session struct {
 	keyspace     string
 	qualified    sync.Map     // of texts
 	dialer       disconnecter // may be nil
+	latency      latency
+	counters     counters
+
+	whyDisconnected Explainer
 }
+
+// Explainer returns why the connections to some servers have failed, or nil if that is unknown.
+type Explainer func(hosts ...*gocql.HostInfo) error
 
 // disconnecter is a gocql.HostDialer that can end its connections. The driver's Close alone waits for a heartbeat to a frozen server.
 type disconnecter interface{ Disconnect() }
@@ -44,8 +51,8 @@ const closeMax = time.Second
 
 // Connect opens a session whose calls take at most timeout. It replaces the policies and consistency levels of cluster. probe is a
 // statement that reads at a quorum, with which the session tests a coordinator that has failed.
-func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration, probe Statement) (*Session, error) {
-	s := &Session{timeout: timeout, keyspace: keyspace}
+func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration, probe Statement, why Explainer) (*Session, error) {
+	s := &Session{timeout: timeout, keyspace: keyspace, latency: latency{validFor: timeout}, whyDisconnected: why}
 	s.coordinators = newCoordinators(func(ctx context.Context, hostID string) error {
 		return s.query(probe).SetHostID(hostID).ExecContext(ctx)
 	})
@@ -96,16 +103,16 @@ type Rows interface {
 
 // Read executes a query, and calls scan once with the result.
 func (s *Session) Read(ctx context.Context, st Statement, scan func(Rows)) error {
-	return s.read(ctx, s.query(st), scan)
+	return s.read(ctx, s.query(st), plain, scan)
 }
 
 // ReadSerial is like Read, but first completes or excludes the conditional writes to the partition that are under way.
 func (s *Session) ReadSerial(ctx context.Context, st Statement, scan func(Rows)) error {
-	return s.read(ctx, s.query(st).Consistency(gocql.Serial), scan)
+	return s.read(ctx, s.query(st).Consistency(gocql.Serial), paxos, scan)
 }
 
-func (s *Session) read(ctx context.Context, q *gocql.Query, scan func(Rows)) error {
-	rows, _, err := s.attempt(ctx, q, 0)
+func (s *Session) read(ctx context.Context, q *gocql.Query, k kind, scan func(Rows)) error {
+	rows, _, err := s.attempt(ctx, q, k, 0)
 	if err != nil {
 		return failure(ctx, err, false)
 	}
@@ -127,7 +134,7 @@ func (s *Session) GetSerial(ctx context.Context, st Statement, dest ...any) (fou
 
 // Write executes unconditional statements, atomically if they concern one partition. After an error they may still take effect.
 func (s *Session) Write(ctx context.Context, statements ...Statement) error {
-	_, _, err := s.attempt(ctx, s.combine(statements), allowance(statements))
+	_, _, err := s.attempt(ctx, s.combine(statements), plain, allowance(statements))
 	return failure(ctx, err, false)
 }
 
@@ -146,7 +153,7 @@ const (
 
 // Swap executes statements on one partition atomically, if the conditions of all hold.
 func (s *Session) Swap(ctx context.Context, statements ...Statement) (Outcome, error) {
-	result, doubt, err := s.attempt(ctx, s.combine(statements), allowance(statements))
+	result, doubt, err := s.attempt(ctx, s.combine(statements), paxos, allowance(statements))
 	if err != nil {
 		return 0, failure(ctx, err, doubt)
 	}

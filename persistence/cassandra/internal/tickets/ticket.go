@@ -97,6 +97,14 @@ func (t Ticket) MaySelect(f persistence.Filter, since time.Time) bool {
 	return tagged && t.Latest >= since.Unix() && f.Matches(persistence.Event{PersistenceID: t.ID})
 }
 
+// HasTagsOf reports whether every tag that selects the other ticket selects t too.
+func (t Ticket) HasTagsOf(other Ticket) bool {
+	return len(t.Tags) > tagsMax || !slices.ContainsFunc(other.Tags, func(hash uint32) bool { return !slices.Contains(t.Tags, hash) })
+}
+
+// PageOf returns the time and the log of the page that has announced the event at an offset.
+func PageOf(o persistence.Offset) (Time, Log) { return Time(o.Commit), Log(o.Index >> positionBits) }
+
 // Page has tickets that one log has announced together. No other page of the log has the same time.
 type Page struct {
 	Time Time
