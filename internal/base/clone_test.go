@@ -2,16 +2,23 @@ package base_test
 
 import (
 	"container/list"
+	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"math/big"
 	"net/netip"
+	"reflect"
+	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/clone"
 )
 
@@ -87,6 +94,70 @@ func TestIdentitiesAreKept(t *testing.T) {
 	defer original.service.mu.Unlock()
 	copied, _ := new(clone.Cloner).Clone(original)
 	require.True(t, copied == any(original))
+}
+
+func cloneOf[T any](original T) T {
+	copied, _ := new(clone.Cloner).Clone([]T{original})
+	return copied.([]T)[0]
+}
+
+type guarded struct {
+	sync.RWMutex
+	counts map[string]int
+}
+
+func TestPointersToDataLeadToCopies(t *testing.T) {
+	for _, original := range []any{
+		new(time.Unix(1, 0)), new(time.Second), new(netip.MustParsePrefix("10.0.0.0/8")), regexp.MustCompile("a+"),
+		&actor.Epoch{Count: 1}, &actor.PID{}, &fs.PathError{Err: io.EOF}, fmt.Errorf("open: %w", &fs.PathError{Err: io.EOF}),
+		&guarded{counts: map[string]int{"x": 1}},
+	} {
+		copied := cloneOf(original)
+		require.NotSame(t, original, copied)
+		require.Equal(t, original, copied)
+	}
+}
+
+func TestHandlesAndConstantErrorsAreShared(t *testing.T) {
+	type pool struct {
+		sync.Mutex
+		Idle chan int
+	}
+	for _, original := range []any{
+		time.Local, reflect.TypeFor[int](), &actor.Latch{}, &pool{}, actor.ErrTimeout, actor.ErrStopped, fmt.Errorf("read: %w", io.EOF), errors.Join(io.EOF, fs.ErrExist),
+	} {
+		require.True(t, original == cloneOf(original), "%T", original)
+	}
+}
+
+func TestConcurrentContainersAreCopied(t *testing.T) {
+	type containers struct {
+		pointer atomic.Pointer[int]
+		byKey   sync.Map
+		guarded *guarded
+	}
+	original := &containers{guarded: &guarded{counts: map[string]int{}}}
+	original.pointer.Store(new(1))
+	original.byKey.Store("x", new(1))
+	var cloner clone.Cloner
+	var readers sync.WaitGroup
+	for range 8 {
+		readers.Go(func() {
+			value, _ := cloner.Clone(original)
+			copied := value.(*containers)
+			*copied.pointer.Load()++
+			x, _ := copied.byKey.LoadAndDelete("x")
+			*x.(*int)++
+			copied.guarded.Lock()
+			defer copied.guarded.Unlock()
+			copied.guarded.counts["x"]++
+		})
+	}
+	readers.Wait()
+	x, _ := original.byKey.Load("x")
+	require.Equal(t, new(1), x)
+	require.Equal(t, 1, *original.pointer.Load())
+	require.Empty(t, original.guarded.counts)
 }
 
 func TestTheSizeIncludesStrings(t *testing.T) {

@@ -2,13 +2,15 @@ package clone
 
 import (
 	"reflect"
-	"slices"
 	"sync"
 )
 
 // Cloner copies values, and remembers what it has learnt about their types. The zero Cloner is ready, and is safe for concurrent use.
 type Cloner struct {
 	opaque sync.Map // of bool, by reflect.Type
+	// locking is held by a call that takes the locks within a value. Otherwise two calls that copy
+	// the same value would mistake each other for a user of the value.
+	locking sync.Mutex
 }
 
 // Clone returns a deep copy of value, and about how many bytes the copy refers to. Nothing may change value meanwhile.
@@ -17,7 +19,16 @@ func (c *Cloner) Clone(value any) (copied any, bytes int) {
 		return nil, 0
 	}
 	w := walk{Cloner: c}
-	copied = w.copyOf(reflect.ValueOf(value)).Interface()
+	defer func() {
+		if w.isLocking {
+			c.locking.Unlock()
+		}
+	}()
+	if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer && !v.IsNil() && !isHandle(v.Type().Elem()) {
+		copied = w.copyReferent(v).Interface() // the value itself is data, even if it looks like a service
+	} else {
+		copied = w.copyOf(v).Interface()
+	}
 	return copied, w.bytes
 }
 
@@ -26,7 +37,7 @@ func (c *Cloner) isOpaque(t reflect.Type) bool {
 	if known, ok := c.opaque.Load(t); ok {
 		return known.(bool)
 	}
-	opaque := isShared(t) || c.hasOpaqueParts(t)
+	opaque := isShared(t) || !isAtomicPointer(t) && t != reflect.TypeFor[sync.Map]() && c.hasOpaqueParts(t)
 	c.opaque.Store(t, opaque)
 	return opaque
 }
@@ -47,34 +58,12 @@ func (c *Cloner) hasOpaqueParts(t reflect.Type) bool {
 	return true
 }
 
-func isShared(t reflect.Type) bool {
-	if t.Kind() == reflect.Pointer {
-		return t.Implements(reflect.TypeFor[error]()) || hasLock(t.Elem()) || t.Elem().Kind() == reflect.Struct && isImmutable(t.Elem())
-	}
-	return isImmutable(t)
-}
-
-func isImmutable(t reflect.Type) bool {
-	return slices.Contains([]string{"time", "net/netip", "reflect", "regexp", "unique", "github.com/troupe-go/troupe/actor"}, t.PkgPath())
-}
-
-func hasLock(t reflect.Type) bool {
-	if t.Kind() != reflect.Struct {
-		return false
-	}
-	for i := range t.NumField() {
-		if field := t.Field(i).Type; field == reflect.TypeFor[sync.Mutex]() || field == reflect.TypeFor[sync.RWMutex]() {
-			return true
-		}
-	}
-	return false
-}
-
 // walk is one call of Clone.
 type walk struct {
 	*Cloner
-	copies map[referent]reflect.Value
-	bytes  int
+	copies    map[referent]reflect.Value
+	bytes     int
+	isLocking bool // the call holds Cloner.locking
 }
 
 // referent identifies what a pointer, a map or a slice refers to.
@@ -104,19 +93,99 @@ func (w *walk) detach(v reflect.Value) {
 	case reflect.Array:
 		w.detachElements(v)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			field := v.Field(i)
-			w.detach(reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()) // settable, even if unexported
-		}
+		w.detachStruct(v)
 	case reflect.Interface:
 		if !v.IsNil() {
 			v.Set(w.copyOf(v.Elem()))
 		}
 	default:
-		if !v.IsNil() {
+		if !v.IsNil() && !isConstantError(v, wrapDepthMax) {
 			v.Set(w.copyReferent(v))
 		}
 	}
+}
+
+// fieldOf returns a field of a struct variable in a form that can be set, even if it is unexported.
+func fieldOf(v reflect.Value, i int) reflect.Value {
+	field := v.Field(i)
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+}
+
+func (w *walk) detachStruct(v reflect.Value) {
+	switch t := v.Type(); {
+	case t == reflect.TypeFor[sync.Map]():
+		w.detachSyncMap(v)
+	case isAtomicPointer(t):
+		w.detach(reflect.NewAt(t.Field(0).Type.Elem(), v.Addr().UnsafePointer()).Elem())
+	default:
+		for i := range v.NumField() {
+			w.detach(fieldOf(v, i))
+		}
+	}
+}
+
+// detachSyncMap refills a sync.Map through its methods, because its nodes don't have their declared
+// types, so reflection can't copy them.
+func (w *walk) detachSyncMap(v reflect.Value) {
+	m := v.Addr().Interface().(*sync.Map)
+	var entries [][2]any
+	for key, value := range m.Range {
+		entries = append(entries, [2]any{key, value})
+	}
+	v.SetZero()
+	w.detachElements(reflect.ValueOf(entries))
+	for _, entry := range entries {
+		m.Store(entry[0], entry[1])
+	}
+}
+
+// tryLock takes the locks among the fields of a struct variable, because the program may share the
+// struct with other goroutines. It doesn't wait: the caller of Clone might hold one of the locks.
+func (w *walk) tryLock(v reflect.Value) (held []sync.Locker, ok bool) {
+	if !w.isLocking {
+		w.locking.Lock()
+		w.isLocking = true
+	}
+	for i := range v.NumField() {
+		if field := fieldOf(v, i); isLock(field.Type()) {
+			lock := field.Addr().Interface().(interface {
+				sync.Locker
+				TryLock() bool
+			})
+			if !lock.TryLock() {
+				return held, false
+			}
+			held = append(held, lock)
+		}
+	}
+	return held, true
+}
+
+// copyPointer returns a pointer to a copy of the variable that v points to.
+func (w *walk) copyPointer(v reflect.Value, key referent) reflect.Value {
+	original := v.Elem()
+	copied := reflect.New(original.Type()).Convert(v.Type())
+	if hasLock(original.Type()) {
+		held, ok := w.tryLock(original)
+		for _, lock := range held {
+			defer lock.Unlock()
+		}
+		if !ok {
+			return v // someone else uses the struct, so it isn't a part of this value
+		}
+		for i := range original.NumField() {
+			if field := fieldOf(original, i); !isLock(field.Type()) { // the copy's locks are free
+				fieldOf(copied.Elem(), i).Set(field)
+			}
+		}
+	} else {
+		copied.Elem().Set(original)
+	}
+	w.copies[key] = copied
+	w.bytes += int(original.Type().Size())
+	w.noteFields(original, copied.Elem())
+	w.detach(copied.Elem())
+	return copied
 }
 
 func (w *walk) detachElements(v reflect.Value) {
@@ -157,12 +226,7 @@ func (w *walk) copyReferent(v reflect.Value) reflect.Value {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		copied := reflect.New(t.Elem()).Convert(t)
-		w.copies[key] = copied
-		w.bytes += int(t.Elem().Size())
-		copied.Elem().Set(v.Elem())
-		w.noteFields(v.Elem(), copied.Elem())
-		w.detach(copied.Elem())
+		return w.copyPointer(v, key)
 	case reflect.Slice:
 		copied := reflect.MakeSlice(t, v.Len(), v.Len())
 		w.copies[key] = copied

@@ -1,0 +1,143 @@
+package clone
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+const actorPackage = "github.com/troupe-go/troupe/actor"
+
+// isShared reports whether a copy may refer to the same memory as an original of type t.
+func isShared(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		return isHandle(t.Elem()) || hasLock(t.Elem()) && !isData(t.Elem(), map[reflect.Type]bool{})
+	}
+	return isImmutable(t)
+}
+
+// isImmutable reports whether t is a struct, such as time.Time, that gives no access to the memory
+// it refers to. A variable of such a type can still be assigned, so pointers to it aren't shared.
+func isImmutable(t reflect.Type) bool {
+	packages := []string{"time", "net/netip", "reflect", "regexp", "unique", actorPackage}
+	return t.Kind() == reflect.Struct && slices.Contains(packages, t.PkgPath()) && !hasExportedField(t)
+}
+
+// isHandle reports whether a variable of type t works only at its own address.
+func isHandle(t reflect.Type) bool {
+	switch t.PkgPath() {
+	case "time":
+		return slices.Contains([]string{"Location", "Timer", "Ticker"}, t.Name())
+	case "reflect":
+		return isImmutable(t)
+	case actorPackage:
+		return isImmutable(t) && !strings.HasPrefix(t.Name(), "Ref[")
+	}
+	return false
+}
+
+func hasExportedField(t reflect.Type) bool {
+	return slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
+}
+
+func isLock(t reflect.Type) bool {
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
+}
+
+func hasLock(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || isLock(t) {
+		return false
+	}
+	for i := range t.NumField() {
+		if isLock(t.Field(i).Type) {
+			return true
+		}
+	}
+	return false
+}
+
+// isData reports whether t leads to nothing that indicates a service: no function, channel, unsafe
+// pointer, or interface with methods other than error.
+func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] || isImmutable(t) {
+		return true
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Func, reflect.Chan, reflect.UnsafePointer:
+		return false
+	case reflect.Interface:
+		return t.NumMethod() == 0 || t == reflect.TypeFor[error]()
+	case reflect.Map:
+		return isData(t.Key(), seen) && isData(t.Elem(), seen)
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return isData(t.Elem(), seen)
+	case reflect.Struct:
+		for i := range t.NumField() {
+			if !isData(t.Field(i).Type, seen) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isAtomicPointer reports whether t is an atomic.Pointer[T]. Such a struct occupies one word, and
+// names its element type in a first field of type [0]*T.
+func isAtomicPointer(t reflect.Type) bool {
+	if t.PkgPath() != "sync/atomic" || !strings.HasPrefix(t.Name(), "Pointer[") {
+		return false
+	}
+	marker := t.Field(0).Type
+	return marker.Kind() == reflect.Array && marker.Elem().Kind() == reflect.Pointer && marker.Elem().Size() == t.Size()
+}
+
+// wrapDepthMax limits how far isConstantError follows wrapped errors, which may form a cycle.
+const wrapDepthMax = 16
+
+// isConstantError reports whether v points to an error that has no exported fields, and that refers
+// to nothing but other such errors. A copy of io.EOF, for example, would no longer match io.EOF.
+func isConstantError(v reflect.Value, depth int) bool {
+	t := v.Type()
+	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct || !t.Implements(reflect.TypeFor[error]()) {
+		return false
+	}
+	return depth > 0 && !hasExportedField(t.Elem()) && isConstant(v.Elem(), depth-1)
+}
+
+// isConstant reports whether a part of an error refers to nothing that could be changed.
+func isConstant(v reflect.Value, depth int) bool {
+	if v.IsZero() || isShared(v.Type()) || isCallStack(v.Type()) {
+		return true
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		return isConstantError(v, depth)
+	case reflect.Interface:
+		return isConstant(v.Elem(), depth)
+	case reflect.Map:
+		return false
+	case reflect.Slice, reflect.Array:
+		constant := v.Kind() == reflect.Array || v.Type() == reflect.TypeFor[[]error]() && depth > 0 // as in errors.Join
+		for i := 0; constant && i < v.Len(); i++ {
+			constant = isConstant(v.Index(i), depth-1)
+		}
+		return constant
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if !isConstant(v.Field(i), depth) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isCallStack reports whether t holds program counters, which some libraries add to every error.
+func isCallStack(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uintptr
+}
