@@ -20,6 +20,9 @@ import (
 // the projection hadn't handled yet may be left out. The events that an adapter makes of one stored event all come with the state
 // after the last of them.
 //
+// The states after a damaged event can't be computed. If the entity has a later snapshot, the
+// projection leaves out the events in between, logs a warning, and continues with that snapshot.
+//
 // The projection rebuilds states from events, so it refuses entities with DeleteEvents. It keeps recent states in memory, up to
 // [ProjectionConfig].StateBytes.
 func StateProjection[S any](n *Node, name string, of sharding.Region, handle func(ctx context.Context, state State[S], event projection.Event) error,
@@ -62,13 +65,17 @@ func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[
 	if err == nil {
 		t, err = p.check(n, cfg)
 	}
+	var skips *reading.Skips
+	if err == nil {
+		skips, err = reading.WatchSkips(n.System(), p.name)
+	}
 	if err != nil {
 		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", p.name, err)
 	}
 	ownAdapters := cfg.Projection.Adapters != nil && cfg.Projection.Adapters != t.stored.config.Adapters
 	projector := reading.ProjectorConfig{
 		Name: p.name, BytesMax: cmp.Or(cfg.StateBytes, stateBytesDefault), Checkpoints: n.backend.Store,
-		Partial: cfg.Projection.Filter.Tag != "" || ownAdapters,
+		Partial: cfg.Projection.Filter.Tag != "" || ownAdapters, Skips: skips,
 	}
 	return startProjection(n, p.name, p.of, optional, func() (projection.Target, error) { return p.target(n, t.reading.NewProjector(projector)) })
 }

@@ -23,7 +23,8 @@ type State[S any] struct {
 	// Seq is the number of the last event in the state, as in [persistence.Position]; 0 if nothing was ever stored.
 	Seq uint64
 	// Value is a deep copy, including unexported fields, which the caller may keep and change. It shares only what is
-	// immutable or isn't data: errors, functions, channels, refs, and structs with a lock that a pointer leads to.
+	// immutable or isn't data: errors such as io.EOF, functions, channels, refs, and services such
+	// as a *sql.DB.
 	Value S
 	// Deleted says that the entity has just deleted its data. Value is then the initial state.
 	Deleted bool
@@ -46,7 +47,9 @@ type Event[E any] struct {
 }
 
 // Reader reads persistent entities with states S and events E from their journal. It neither starts nor delays an entity, and
-// is safe for concurrent use. Its iterators block, so use them outside of an actor's turn. Make one with [NewReader].
+// is safe for concurrent use. Its methods block, so use them outside of an actor's turn. Make one with [NewReader].
+//
+// For an id that an ask would refuse, each method reports [sharding.ErrInvalidID].
 type Reader[S, E any] struct{ of *reading.Type }
 
 // NewReader returns a reader of entities that [EventSourced] or [DurableState] has started; the events of a durable state are its states.
@@ -64,12 +67,28 @@ func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
 	return Reader[S, E]{t.reading}, nil
 }
 
+// Get returns the current state of an entity, which contains every write that was acknowledged
+// before the call. If the entity has never stored anything, that is the initial state, with Seq 0.
+//
+// Each call reads the newest snapshot and the events after it, so give long histories snapshots.
+// Get stops reading when ctx ends, and returns the error of a failing store instead of waiting for
+// its recovery. It also works while the node drains.
+func (r Reader[S, E]) Get(ctx context.Context, id string) (State[S], error) {
+	state, err := r.of.StateAt(ctx, id, 0)
+	return stateOf[S](id, state), err
+}
+
 // Follow yields the current state of an entity, and then later states, wherever the entity runs. The first state has all that was
 // stored before; if nothing was, it is the initial state. Seq grows with each state. A slow caller gets the latest state, and skips
 // those in between.
 //
 // The iteration ends only with an error, which is the last pair: when ctx ends, when the node begins to stop, when the store has
-// failed for a minute, or when an event can't be read or applied.
+// failed for a minute, or when an event can't be read or applied. A node that drains still yields
+// the first state.
+//
+// If the journal loses events that the caller has seen, as in a failover of the database, Follow
+// continues with the stored state if that has a higher Seq. Otherwise it ends with
+// [persistence.ErrOffsetAhead]; follow the entity again.
 func (r Reader[S, E]) Follow(ctx context.Context, id string) iter.Seq2[State[S], error] {
 	return func(yield func(State[S], error) bool) {
 		r.of.Follow(ctx, id)(func(s states.State, err error) bool { return yield(stateOf[S](id, s), err) })
@@ -116,7 +135,7 @@ func findReadable(n *Node, of sharding.Region, state, event reflect.Type) (*read
 // startReading lets readers, projections of states and management read a type whose sharding has started.
 func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor func(*Entity, persistence.Config[any]) any) error {
 	cfg := reading.Config{
-		Name: s.name, Life: n.life, Persistence: s.config, Durable: !s.eventSourced,
+		Name: s.name, Life: n.life, ErrInvalidID: sharding.ErrInvalidID, Persistence: s.config, Durable: !s.eventSourced,
 		NewActor: func(entity any, c persistence.Config[any]) states.Persistent {
 			return newActor(entity.(*Entity), c).(states.Persistent)
 		},

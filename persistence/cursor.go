@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,14 +49,34 @@ func permanent(err error) error { return errclass.Mark(err, errclass.ErrPermanen
 
 // Read implements [states.Cursor].
 func (c *cursor) Read(ctx context.Context, seq uint64) (states.State, error) {
-	earlier := c.current
-	c.current = nil
-	r, err := readAside(ctx, c.store, func(l *idleTimeout) (*recovery, error) {
+	return c.move(ctx, func(l *idleTimeout, earlier *recovery) (*recovery, error) {
 		if seq > 0 {
 			return c.store.readTo(l, earlier, seq)
 		}
 		return c.store.readLatest(l, earlier)
 	})
+}
+
+// ReadBefore implements [states.Cursor].
+func (c *cursor) ReadBefore(ctx context.Context, next states.StoredEvent) (states.State, error) {
+	basis := c.store.fingerprint(eventOf(next))
+	if r := c.current; r != nil && r.basis == basis && r.seq == next.Seq-1 {
+		return c.state(), nil
+	}
+	return c.move(ctx, func(l *idleTimeout, earlier *recovery) (*recovery, error) {
+		return c.store.readBasedOn(l, earlier, next.Seq-1, basis)
+	})
+}
+
+func eventOf(e states.StoredEvent) Event {
+	return Event{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload}
+}
+
+// move replaces the cursor's recovery with the result of a read.
+func (c *cursor) move(ctx context.Context, read func(l *idleTimeout, earlier *recovery) (*recovery, error)) (states.State, error) {
+	earlier := c.current
+	c.current = nil
+	r, err := readAside(ctx, c.store, func(l *idleTimeout) (*recovery, error) { return read(l, earlier) })
 	var state states.State
 	if r != nil && (err == nil || r.seq > 0 && !errors.Is(err, errclass.ErrPermanent)) {
 		c.current = r
@@ -69,7 +90,7 @@ func (c *cursor) Read(ctx context.Context, seq uint64) (states.State, error) {
 
 func (c *cursor) state() states.State {
 	r := c.current
-	return states.State{Value: reflect.ValueOf(r.state).Elem().Interface(), Seq: r.seq, Deleted: r.lastChange == DeletedName}
+	return states.State{Value: reflect.ValueOf(r.state).Elem().Interface(), Seq: r.seq, Deleted: r.lastChange == DeletedName, Basis: r.basis}
 }
 
 // readTries is how often a read of the latest state begins, because the owner may delete the events that are being read.
@@ -83,8 +104,6 @@ func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, er
 		switch {
 		case err != nil:
 			return earlier, err
-		case earlier != nil && earlier.seq == highest:
-			return earlier, nil
 		case highest == 0:
 			return newRecovery(s, l, 0), nil
 		case s.durableState:
@@ -95,7 +114,7 @@ func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, er
 		if errors.Is(err, states.ErrGone) && !s.durableState {
 			r, err = s.readNewestSnapshot(l, highest, err)
 		}
-		if !errors.Is(err, states.ErrGone) {
+		if !errors.Is(err, states.ErrGone) && !errors.Is(err, errReplaced) {
 			return r, err
 		}
 		earlier = nil
@@ -116,27 +135,86 @@ func (s *storage) readNewestSnapshot(l *idleTimeout, seq uint64, cause error) (*
 	return r, r.findDeletion()
 }
 
-// readTo reads the state after the event seq. It continues an earlier read if the events in between are still stored. After an
-// error, the result is how far the read has got.
+// readTo reads the state after the event seq. It continues an earlier read if the journal still has
+// that read's basis and the events in between. After an error, the result is the state that the
+// read has reached, or nil.
 func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recovery, error) {
 	if s.durableState {
 		return s.readWhole(l, seq, seq)
 	}
-	if earlier != nil && earlier.seq <= seq {
-		earlier.limit, earlier.highest = l, seq
-		err := earlier.replay(s.cfg.Journal.Replay(l, s.cfg.ID, earlier.seq+1, seq))
-		if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrInvalid) {
-			return earlier, earlier.classify(err)
+	// A replay may take several queries. After a failover between two of them, it would join the lost
+	// history to the new one. So the last event is read first, and the replay must end with it.
+	target, err := s.fingerprintAt(l, seq)
+	if err != nil && !errors.Is(err, ErrCorrupt) { // a snapshot may contain a damaged event
+		return earlier, err
+	}
+	return s.readBasedOn(l, earlier, seq, target)
+}
+
+// readBasedOn is readTo for a caller that has already read target, which is the event seq or a later
+// one. That event becomes the basis of the result.
+func (s *storage) readBasedOn(l *idleTimeout, earlier *recovery, seq uint64, target states.Fingerprint) (*recovery, error) {
+	if earlier != nil && earlier.seq <= seq && earlier.basis.Seq > 0 {
+		if err := s.resume(l, earlier, seq, target); !s.needsRebuild(earlier, err) {
+			return earlier, err
 		}
 	}
-	r := newRecovery(s.upTo(seq), l, seq)
-	if err := r.restore(); err != nil {
-		return r, r.classify(err)
+	return s.readAnew(l, seq, target)
+}
+
+// resume continues a read up to the event seq, and makes target its basis.
+func (s *storage) resume(l *idleTimeout, r *recovery, seq uint64, target states.Fingerprint) error {
+	r.limit, r.highest = l, seq
+	from, journal := r.seq, s.expecting(target)
+	var err error
+	switch {
+	case r.basis == target && from == seq:
+	case r.basis == target:
+		err = r.replay(journal.Replay(l, s.cfg.ID, from+1, seq))
+	case r.basis.Seq == from: // one query both checks the basis and reads the new events
+		err = r.replay(s.after(r.basis, journal.Replay(l, s.cfg.ID, from, seq)))
+	default:
+		if stored, err := s.isStored(l, r.basis); !stored {
+			return cmp.Or(err, errReplaced)
+		}
+		err = r.replay(journal.Replay(l, s.cfg.ID, from+1, seq))
 	}
-	if r.lastChange != "" || r.snapshot == 0 {
-		return r, nil
+	if err == nil || r.seq > from { // otherwise the old basis may not have been checked
+		r.basis = target
 	}
-	return r, r.findDeletion()
+	return r.classify(err)
+}
+
+// needsRebuild reports whether a read from the start may succeed where resume has failed.
+func (s *storage) needsRebuild(r *recovery, failure error) bool {
+	if errors.Is(failure, errReplaced) || errors.Is(failure, states.ErrGone) || errors.Is(failure, ErrInvalid) {
+		return true
+	}
+	isUnusable := errors.Is(failure, ErrCorrupt) || errors.Is(failure, errclass.ErrPermanent)
+	if !isUnusable || s.cfg.Snapshots == nil {
+		return false
+	}
+	// Unless a snapshot contains the unusable event, a long replay would only fail there again.
+	snap, err := s.cfg.Snapshots.LoadSnapshot(r.limit, s.cfg.ID, r.highest)
+	return err != nil || snap.Seq >= r.seq
+}
+
+// readAnew reads the state after the event seq as a recovery does, and makes target its basis.
+func (s *storage) readAnew(l *idleTimeout, seq uint64, target states.Fingerprint) (*recovery, error) {
+	past := s.upTo(seq)
+	past.cfg.Journal = s.expecting(target)
+	r := newRecovery(past, l, seq)
+	err := r.restore()
+	if err = r.classify(err); err == nil && r.lastChange == "" && r.snapshot > 0 {
+		if err := r.findDeletion(); err != nil {
+			return nil, err // a resumed read wouldn't look for the deletion again
+		}
+	}
+	if errors.Is(err, errReplaced) {
+		return nil, err
+	}
+	r.basis = target
+	return r, err
 }
 
 // classify tells the failures of the program, and events that the journal lacks, from other errors of a replay.
@@ -184,18 +262,18 @@ func (r *recovery) findDeletion() error {
 func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	r := newRecovery(s, l, seq)
 	var last Event // the last state or deletion. While an entity has no state, its appends have only records
-	var highest uint64
+	var newest Event
 	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, seq-min(seq, deletionEventsMax)+1, to) {
 		if err != nil {
 			return nil, err
 		}
-		highest = e.Seq
+		newest = e
 		if e.Name != HandledName {
 			last = e
 		}
 		l.progress()
 	}
-	if highest < seq {
+	if newest.Seq < seq {
 		return nil, gone(seq)
 	}
 	if last.Seq > 0 {
@@ -203,7 +281,7 @@ func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 			return nil, err
 		}
 	}
-	r.seq = highest
+	r.seq, r.basis = newest.Seq, s.fingerprint(newest)
 	return r, nil
 }
 
@@ -214,7 +292,7 @@ func (r *recovery) applyNext(e Event) error {
 }
 
 // Apply implements [states.Cursor].
-func (c *cursor) Apply(seq uint64, name string, payload []byte) (states.State, error) {
+func (c *cursor) Apply(stored states.StoredEvent) (states.State, error) {
 	r := c.current
 	c.current = nil
 	l := newIdleTimeout(context.Background(), &c.store.counts.deadlines, c.store.cfg.recoveryTimeout(), func(error) {})
@@ -222,12 +300,58 @@ func (c *cursor) Apply(seq uint64, name string, payload []byte) (states.State, e
 	if r == nil {
 		r = newRecovery(c.store, l, 0)
 	}
-	r.limit = l
-	if err := r.applyNext(Event{Seq: seq, Name: name, Payload: payload}); err != nil {
+	e := eventOf(stored)
+	r.limit, r.basis = l, c.store.fingerprint(e)
+	if err := r.applyNext(e); err != nil {
 		return states.State{}, fmt.Errorf("read %q: %w", c.store.cfg.ID, err)
 	}
 	c.current = r
 	return c.state(), nil
+}
+
+// IsStored implements [states.Cursor].
+func (c *cursor) IsStored(ctx context.Context, event states.Fingerprint) (bool, error) {
+	return readAside(ctx, c.store, func(l *idleTimeout) (bool, error) { return c.store.isStored(l, event) })
+}
+
+// HighestSeq implements [states.Cursor].
+func (c *cursor) HighestSeq(ctx context.Context) (uint64, error) {
+	cfg := &c.store.cfg
+	return readAside(ctx, c.store, func(l *idleTimeout) (uint64, error) { return cfg.Journal.HighestSeq(l, cfg.ID) })
+}
+
+// Contradicts implements [states.Cursor].
+func (c *cursor) Contradicts(earlier states.State) bool {
+	latest := c.state()
+	switch {
+	case latest.Seq != earlier.Seq || latest.Seq == 0:
+		return latest.Seq < earlier.Seq
+	case latest.Basis.Seq > 0 && earlier.Basis.Seq > 0:
+		return latest.Basis != earlier.Basis
+	case reflect.DeepEqual(latest.Value, earlier.Value):
+		return false
+	}
+	// A snapshot has replaced the last event, so only the values can be compared, in the form that a
+	// snapshot gives them. A state that doesn't equal itself, as with a NaN, proves nothing.
+	before, after := c.throughSnapshot(earlier), c.throughSnapshot(latest)
+	return before != nil && !reflect.DeepEqual(before, after) && reflect.DeepEqual(after, c.throughSnapshot(latest))
+}
+
+// throughSnapshot encodes a state as a snapshot and decodes it again. It returns nil if that fails.
+func (c *cursor) throughSnapshot(state states.State) statePointer {
+	pointer := reflect.New(reflect.TypeOf(c.current.state).Elem())
+	if state.Value != nil {
+		pointer.Elem().Set(reflect.ValueOf(state.Value))
+	}
+	snap, err := c.store.encodeSnapshot(pointer.Interface(), state.Seq)
+	if err != nil {
+		return nil
+	}
+	content, err := archive{c.store}.read(snap)
+	if err != nil {
+		return nil
+	}
+	return content.state
 }
 
 // Replayed implements [states.Cursor].

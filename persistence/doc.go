@@ -88,7 +88,7 @@ package persistence
 //   - durable messages: sending.go, receiving.go, senders.go;
 //   - recovery and deletion: recover.go, replay.go, tail.go, erase.go, retention.go, unknown.go, adapter.go, timeout.go, deadline.go,
 //     permits.go;
-//   - reading without a claim: cursor.go, history.go, changes.go;
+//   - reading without a claim: cursor.go, fingerprint.go, history.go, changes.go;
 //   - stores: event.go, head.go, journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go,
 //     driver.go;
 //   - diagnostics: stats.go, mistakes.go, trace.go.

@@ -18,15 +18,24 @@ func (c *cursor) History(ctx context.Context) iter.Seq2[states.Event, error] {
 }
 
 // span is the events from first to last. It is empty if first exceeds last.
-type span struct{ first, last uint64 }
+type span struct {
+	first, last uint64
+	newest      states.Fingerprint // the newest event that the read has seen; it may be beyond last
+}
 
 // history reads page by page, so that no timeout runs while the consumer works.
 func (s *storage) history(ctx context.Context, yield func(states.Event) bool) error {
 	left, err := readAside(ctx, s, s.sinceDeletion)
-	for err == nil && left.first <= left.last {
+	for start := left.first; err == nil && left.first <= left.last; {
 		var page []Event
 		rest := left
 		page, err = readAside(ctx, s, func(l *idleTimeout) ([]Event, error) { return s.pageOf(l, rest) })
+		if err == nil && left.first > start { // the consumer may have taken long with the previous page
+			left.newest, err = readAside(ctx, s, func(l *idleTimeout) (states.Fingerprint, error) { return s.checkSince(l, rest.newest) })
+		}
+		if err != nil {
+			return err
+		}
 		left.first += uint64(len(page))
 		for i := range page {
 			if page[i].Name == HandledName {
@@ -49,6 +58,7 @@ func (s *storage) history(ctx context.Context, yield func(states.Event) bool) er
 // sinceDeletion returns the stored events after the last deletion. Earlier events stay in the journal while an erasure is postponed.
 func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
 	events := span{first: 1}
+	var newest Event
 	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, 1, SeqMax) {
 		switch {
 		case err != nil:
@@ -58,10 +68,28 @@ func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
 		case e.Seq != events.last+1:
 			events.first = e.Seq
 		}
-		events.last = e.Seq
+		events.last, newest = e.Seq, e
 		l.progress()
 	}
+	events.newest = s.fingerprint(newest)
 	return events, nil
+}
+
+// checkSince returns the newest event. It fails if the journal has lost the event seen, or if the
+// entity has deleted its data since, even if the erasure is postponed.
+func (s *storage) checkSince(l *idleTimeout, seen states.Fingerprint) (newest states.Fingerprint, _ error) {
+	newest = seen
+	for e, err := range s.after(seen, s.cfg.Journal.Replay(l, s.cfg.ID, seen.Seq, SeqMax)) {
+		if err != nil {
+			return newest, err
+		}
+		if e.Name == DeletedName {
+			return newest, errReplaced
+		}
+		newest = s.fingerprint(e)
+		l.progress()
+	}
+	return newest, nil
 }
 
 // pageOf returns the first events of a span, without a gap, and at least one event.

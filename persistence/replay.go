@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/states"
 )
 
 // recovered is the result of a recovery.
@@ -42,6 +43,8 @@ type recovery struct {
 	evolving string // the name of the stored event that Evolve is applied to
 
 	lastChange string // the name of the last replayed event that isn't a record
+
+	basis states.Fingerprint // see states.State.Basis; only cursors set it
 
 	// These serve beginBefore.
 	passed      uint64 // the newest snapshot that is usable, but lacks the effect of known fields

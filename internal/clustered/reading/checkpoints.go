@@ -5,10 +5,12 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"github.com/troupe-go/troupe/internal/base/secret"
+	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -35,28 +37,40 @@ func (c *checkpoints) idOf(persistenceID string) string {
 	return fmt.Sprintf("troupe.checkpoints/%x", sum[:16])
 }
 
-// load returns the checkpoint before the event seq, or a snapshot with Seq 0. A later checkpoint stems from before a rewind, when
+// checkpoint is a decrypted checkpoint. Its Seq is 0 if there is none.
+type checkpoint struct {
+	persistence.Snapshot
+	basis states.Fingerprint // stored in front of the payload
+}
+
+// load returns the checkpoint before the event seq. A later checkpoint stems from before a rewind, when
 // the history may have been different, so load deletes it.
-func (c *checkpoints) load(ctx context.Context, persistenceID string, seq uint64) (persistence.Snapshot, error) {
+func (c *checkpoints) load(ctx context.Context, persistenceID string, seq uint64) (saved checkpoint, err error) {
 	if c.cipher == nil {
-		return persistence.Snapshot{}, nil
+		return checkpoint{}, nil
 	}
-	snap, err := c.store.LoadSnapshot(ctx, c.idOf(persistenceID), persistence.SeqMax)
+	saved.Snapshot, err = c.store.LoadSnapshot(ctx, c.idOf(persistenceID), persistence.SeqMax)
 	switch {
 	case err != nil && !errors.Is(err, persistence.ErrCorrupt):
-		return persistence.Snapshot{}, err
-	case err == nil && snap.Seq == 0:
-		return snap, nil
+		return checkpoint{}, err
+	case err == nil && saved.Seq == 0:
+		return checkpoint{}, nil
 	}
-	snap.Payload, err = c.cipher.Open(nil, nil, snap.Payload, nil)
-	if err != nil || snap.Seq >= seq {
-		return persistence.Snapshot{}, c.erase(ctx, persistenceID)
+	plain, errOpen := c.cipher.Open(nil, nil, saved.Payload, nil)
+	basisBytes, errBasis := binary.Decode(plain, binary.BigEndian, &saved.basis)
+	if errOpen != nil || errBasis != nil || saved.Seq >= seq {
+		return checkpoint{}, c.erase(ctx, persistenceID)
 	}
-	return snap, nil
+	saved.Payload = plain[basisBytes:]
+	return saved, nil
 }
 
 // save replaces the checkpoint of an entity.
-func (c *checkpoints) save(ctx context.Context, persistenceID string, snap persistence.Snapshot) (err error) {
+func (c *checkpoints) save(ctx context.Context, persistenceID string, snap persistence.Snapshot, basis states.Fingerprint) error {
+	plain, err := binary.Append(nil, binary.BigEndian, basis)
+	if err != nil {
+		return err
+	}
 	if c.cipher == nil {
 		if c.cipher, err = newCipher(); err != nil {
 			return err
@@ -65,7 +79,7 @@ func (c *checkpoints) save(ctx context.Context, persistenceID string, snap persi
 	if err := c.erase(ctx, persistenceID); err != nil {
 		return err
 	}
-	snap.PersistenceID, snap.Payload = c.idOf(persistenceID), c.cipher.Seal(nil, nil, snap.Payload, nil)
+	snap.PersistenceID, snap.Payload = c.idOf(persistenceID), c.cipher.Seal(nil, nil, append(plain, snap.Payload...), nil)
 	return c.store.SaveSnapshot(ctx, snap)
 }
 
@@ -89,16 +103,20 @@ func (c *checkpoints) erase(ctx context.Context, persistenceID string) error {
 // withCheckpoint is the snapshot store of an entity, as a cursor sees it if the checkpoint is among the snapshots.
 type withCheckpoint struct {
 	persistence.SnapshotStore // may be nil
-	checkpoint                persistence.Snapshot
+	checkpoint                checkpoint
+	cursor                    states.Cursor // the cursor that reads this store
 }
 
 // LoadSnapshot implements [persistence.SnapshotStore].
-func (s withCheckpoint) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (snap persistence.Snapshot, err error) {
+func (s *withCheckpoint) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (snap persistence.Snapshot, err error) {
 	if s.SnapshotStore != nil {
 		snap, err = s.SnapshotStore.LoadSnapshot(ctx, id, toSeq)
 	}
 	if err == nil && s.checkpoint.Seq <= toSeq && s.checkpoint.Seq > snap.Seq {
-		return s.checkpoint, nil
+		// The cursor comes back here whenever it rebuilds its state, so one check wouldn't be enough.
+		if stored, err := s.cursor.IsStored(ctx, s.checkpoint.basis); stored || err != nil {
+			return s.checkpoint.Snapshot, err
+		}
 	}
 	return snap, err
 }

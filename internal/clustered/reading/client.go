@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence"
@@ -48,11 +49,11 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 			}
 			cause = fmt.Errorf("%s: %w", host, err)
 			c.failovers.CompareAndSwap(failovers, failovers+1) // also if the caller's time is over, for the sake of the next caller
-			if ctx.Err() != nil || c.sys.Stopping() {
+			if ctx.Err() != nil || c.sys.Stopped().IsOpen() {
 				return result{}, cause
 			}
 		}
-		if c.sys.Stopping() {
+		if c.sys.Stopping() { // a draining node tries each host once, but doesn't delay its stop
 			break
 		}
 		if err := await.Sleep(ctx, c.sys, retryPause); err != nil {
@@ -64,9 +65,16 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 }
 
 func (c *client) askHost(ctx context.Context, host string, q query) (result, error) {
-	ctx, cancel := await.Limit(ctx, c.sys, queryTimeout)
+	// The host is told when an ask is cancelled, but not when it times out, and the host doesn't know
+	// the caller's deadline. So the ask is cancelled however ctx ends.
+	asking, cancel := await.Limit(context.Background(), c.sys, queryTimeout)
 	defer cancel()
-	return actor.AskAs[result](ctx, c.sys.RefAt(host, serverPath), q)
+	defer ending.AfterFuncOn(ctx, c.sys.Executor(), cancel)()
+	r, err := actor.AskAs[result](asking, c.sys.RefAt(host, serverPath), q)
+	if err != nil && ctx.Err() != nil {
+		err = c.sys.Wait(ctx, &actor.Latch{}) // reports the end of ctx as other waits do
+	}
+	return r, err
 }
 
 // HighestSeq implements [persistence.EventReader].

@@ -83,11 +83,14 @@ func TestFollowersOfOneEntityShareTheirReads(t *testing.T) {
 			all = append(all, s.follow(t, "a"))
 			all[len(all)-1].next()
 		}
+		time.Sleep(time.Second)
+		journal.replays.Store(0) // each new follower has had the last event checked
 		s.count(t, "a", "x")
 		for _, f := range all {
 			require.Equal(t, 2, f.next().Value.Total)
 		}
 		require.EqualValues(t, 2, journal.replays.Load())
+		require.EqualValues(t, 4, s.evolved.Load(), "the entity and the view apply each event once")
 	})
 }
 
@@ -198,18 +201,9 @@ func TestAFollowerNeverGoesBackAfterARestore(t *testing.T) {
 		f := s.follow(t, "a")
 		f.next()
 		require.NoError(t, journal.SetHead(t.Context(), "tally/a", persistence.Head{Highest: 1}))
-		require.EqualValues(t, 1, firstAfterErrors(t, s).Seq)
+		require.EqualValues(t, 1, s.follow(t, "a").next().Seq)
 		require.ErrorIs(t, f.end(), persistence.ErrOffsetAhead)
 	})
-}
-
-// firstAfterErrors follows the entity "a" until it gets a state.
-func firstAfterErrors(t *testing.T, s *service) troupe.State[tally] {
-	for {
-		if state, err, _ := s.follow(t, "a").pull(); err == nil {
-			return state
-		}
-	}
 }
 
 func TestFollowingEnds(t *testing.T) {
@@ -229,6 +223,7 @@ func TestFollowingEnds(t *testing.T) {
 		f.next()
 		time.AfterFunc(time.Second, func() { s.node.System().BeginStop("test") })
 		require.ErrorIs(t, f.end(), actor.ErrStopped)
+		require.NoError(t, s.node.System().Wait(t.Context(), s.node.System().Stopped()))
 		require.ErrorIs(t, s.follow(t, "a").end(), actor.ErrStopped)
 	})
 }

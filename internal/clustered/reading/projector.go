@@ -26,6 +26,8 @@ type ProjectorConfig struct {
 	Checkpoints persistence.SnapshotStore
 	// Partial says that the projection may get only some of the events that Evolve gets.
 	Partial bool
+	// Skips records the events that the projection has skipped on this node.
+	Skips *Skips
 }
 
 // Projector gives each event of a projection the state after that event. It keeps the states of recent entities in memory, and reads
@@ -46,6 +48,7 @@ type projected struct {
 	state  states.State // shares its memory with cursor
 	batch  uint64       // of the last use
 	bytes  int
+	gap    gap // zero unless the state is a snapshot beyond an unusable event
 }
 
 // slowRead is from when the read of a state takes too much of the handler's time.
@@ -70,6 +73,7 @@ func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error
 		return nil
 	}
 	bytes, began := 0, p.of.sys.Clock().Now()
+	p.advanceRecent(ctx, batch)
 	for _, event := range batch {
 		id, ok := p.entityOf(event)
 		if entity, inMemory := p.recent.Peek(id); !ok || inMemory && entity.batch == p.batch {
@@ -127,7 +131,12 @@ func (p *Projector) Project(ctx context.Context, batch []projection.Event, handl
 		if err != nil {
 			return asOutage(batch, err)
 		}
+		if entity.gap.hides(event.Event) {
+			p.keep(ctx, id, entity)
+			continue
+		}
 		state := p.copyAndMeasure(entity)
+		state.Seq = event.Seq // the snapshot at the end of a gap may include records after the event
 		p.keep(ctx, id, entity)
 		if err := handle(id, state, event); err != nil {
 			return err
@@ -144,32 +153,33 @@ func (p *Projector) copyAndMeasure(entity *projected) states.State {
 
 var errSuperseded = errors.New("a snapshot or a deletion has replaced the events of the state")
 
-// take takes an entity out of memory, so that its state is read again after a failure. The state is not beyond the event.
+// take takes an entity out of memory, so that its state is read again after a failure. The state is not beyond
+// the event, unless the event is in a gap.
 func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (entity *projected, isRepeated bool, err error) {
 	entity, inMemory := p.recent.Peek(id)
 	p.recent.Remove(id)
-	if inMemory && (entity.state.Seq < e.Seq || entity.state.Seq == e.Seq && entity.batch == p.batch) {
+	if inMemory && (entity.state.Seq < e.Seq || entity.state.Seq == e.Seq && entity.batch == p.batch || entity.gap.covers(e)) {
 		return entity, false, nil
 	}
 	checkpoint, err := p.checkpoints.load(ctx, e.PersistenceID, e.Seq)
 	if err != nil {
 		return nil, false, err
 	}
-	cursor, err := p.of.newCursor(id, withCheckpoint{p.of.cfg.Persistence.Snapshots, checkpoint})
-	if err != nil {
+	snapshots := &withCheckpoint{SnapshotStore: p.of.cfg.Persistence.Snapshots, checkpoint: checkpoint}
+	if snapshots.cursor, err = p.of.newCursor(id, snapshots); err != nil {
 		return nil, false, err
 	}
-	return &projected{cursor: cursor, bytes: cursorBytes}, inMemory, nil
+	return &projected{cursor: snapshots.cursor, bytes: cursorBytes}, inMemory, nil
 }
 
 // takeBefore is take with the state before the event. After an error, the entity has an earlier state, or is nil.
 func (p *Projector) takeBefore(ctx context.Context, id string, e persistence.Event) (*projected, error) {
 	entity, isRepeated, err := p.take(ctx, id, e)
-	if err != nil || e.Name == persistence.DeletedName || e.Seq == entity.state.Seq+1 {
+	if err != nil || !needsHistory(e) {
 		return entity, err
 	}
 	isNew := entity.state.Seq == 0
-	entity.state, err = entity.cursor.Read(ctx, e.Seq-1)
+	err = p.advance(ctx, entity, e)
 	if isNew {
 		p.copyAndMeasure(entity)
 	}
@@ -185,21 +195,35 @@ func (p *Projector) takeAfter(ctx context.Context, id string, e persistence.Even
 	if err == nil && e.Name == persistence.DeletedName {
 		err = p.checkpoints.erase(ctx, e.PersistenceID)
 	}
-	if err != nil || entity.state.Seq == e.Seq { // an adapter may split an event
+	if err != nil {
+		return nil, err
+	}
+	// A state that this batch has used needs no second check. Unless the projection is partial, only
+	// records can lie between such a state and the event.
+	isCurrent := entity.batch == p.batch && (!p.cfg.Partial || entity.state.Seq+1 >= e.Seq)
+	if !isCurrent && !p.of.cfg.Durable && needsHistory(e) {
+		err = p.advance(ctx, entity, e)
+	}
+	switch {
+	case errors.Is(err, states.ErrGone):
+		return entity, entity.readSnapshotAt(ctx, e)
+	case err != nil || entity.state.Seq >= e.Seq: // the event is in a gap, or an adapter has split it
 		return entity, err
 	}
-	onlyRecordsBetween := entity.batch == p.batch && !p.cfg.Partial
-	if p.of.cfg.Durable || e.Name == persistence.DeletedName || e.Seq == entity.state.Seq+1 || onlyRecordsBetween {
-		entity.state, err = entity.cursor.Apply(e.Seq, e.Name, e.Payload)
-		return entity, err
-	}
+	entity.gap = gap{}
+	entity.state, err = entity.cursor.Apply(storedEventOf(e))
+	return entity, err
+}
+
+// readSnapshotAt reads the state after an event whose predecessors are deleted.
+func (entity *projected) readSnapshotAt(ctx context.Context, e persistence.Event) (err error) {
 	entity.state, err = entity.cursor.Read(ctx, e.Seq)
 	if errors.Is(err, states.ErrGone) {
 		if _, err = entity.cursor.Read(ctx, 0); err == nil { // otherwise the events are lost, not replaced
 			err = errSuperseded
 		}
 	}
-	return entity, err
+	return err
 }
 
 // keep puts an entity into memory, and evicts the least recently used entities beyond the limit. The newest entity always stays.
@@ -225,7 +249,7 @@ func (p *Projector) saveCheckpoint(ctx context.Context, id string, entity *proje
 	name, payload, err := entity.cursor.Snapshot()
 	if err == nil {
 		snap := persistence.Snapshot{Seq: entity.state.Seq, Name: name, Payload: payload, Time: p.of.sys.Clock().Now()}
-		err = p.checkpoints.save(ctx, persistenceID, snap)
+		err = p.checkpoints.save(ctx, persistenceID, snap, entity.state.Basis)
 	}
 	if err != nil {
 		p.warnOnce(persistenceID, err, "a projection can't save a checkpoint, so it replays whole histories after evictions and failures; "+

@@ -301,3 +301,65 @@ func TestAProjectionOfStatesRefusesEntitiesThatDeleteEvents(t *testing.T) {
 	}
 	s.run(t, func(t *testing.T) { require.ErrorContains(t, refusal, "DeleteEvents") })
 }
+
+func TestASlowReadLeavesTheHandlerItsTime(t *testing.T) {
+	s, p := &service{}, &table{}
+	journal := s.useSpy()
+	s.more = func(n *troupe.Node) (err error) {
+		p.ref, err = troupe.StateProjection(n, "table", s.entities, func(ctx context.Context, _ troupe.State[tally], _ projection.Event) error {
+			time.Sleep(4 * time.Second)
+			return ctx.Err()
+		}, troupe.ProjectionConfig{Projection: projection.Config{HandleTimeout: 5 * time.Second, SkipAfter: 1}})
+		return err
+	}
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "x")
+		p.do(t, projection.CatchUp{})
+		journal.latency.Store(int64(2 * time.Second))
+		s.count(t, "a", "x")
+		require.EqualValues(t, 2, p.settled(t).Handled)
+	})
+}
+
+func TestAFailedReadAfterThePreparationSkipsNoEvent(t *testing.T) {
+	s := &service{}
+	journal := s.useSpy()
+	p := s.project(troupe.ProjectionConfig{Projection: projection.Config{SkipAfter: 1}})
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "x")
+		p.do(t, projection.CatchUp{}, projection.Pause{})
+		s.count(t, "a", "x")
+		head, err := journal.ReadHead(t.Context(), "tally/a")
+		require.NoError(t, err)
+		// Prepare leaves an event without a history to Project, which looks for a later state.
+		require.NoError(t, journal.DeleteTo(t.Context(), "tally/a", head.Fence, 1))
+		journal.down.Store(true)
+		p.do(t, projection.Resume{})
+		status := p.settled(t)
+		require.Zero(t, status.Skipped)
+		require.Contains(t, status.Trouble, errDown.Error())
+	})
+}
+
+func TestTheStatesOfABatchAreCheckedConcurrently(t *testing.T) {
+	const entities, latency = 80, 100 * time.Millisecond
+	s := &service{}
+	journal := s.useSpy()
+	p := s.project(troupe.ProjectionConfig{})
+	s.run(t, func(t *testing.T) {
+		for range 2 {
+			p.do(t, projection.CatchUp{}, projection.Pause{})
+			journal.latency.Store(0)
+			for i := range entities {
+				s.count(t, fmt.Sprint(i), "x", "y")
+			}
+			journal.replays.Store(0)
+			journal.latency.Store(int64(latency))
+			p.do(t, projection.Resume{})
+		}
+		began := time.Now()
+		p.do(t, projection.CatchUp{})
+		require.EqualValues(t, entities, journal.replays.Load())
+		require.Less(t, time.Since(began), entities*latency/4)
+	})
+}

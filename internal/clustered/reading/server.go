@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/access"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/started"
@@ -48,7 +49,7 @@ func (s *server) Deliver(msg any, from actor.PID) error {
 	s.sys.Executor().Go(func() {
 		defer s.busy.Add(-1)
 		var reply any
-		reply, err := s.answer(q)
+		reply, err := s.answer(q, from)
 		if err != nil {
 			reply = actor.Failure{Err: err}
 		}
@@ -57,7 +58,7 @@ func (s *server) Deliver(msg any, from actor.PID) error {
 	return nil
 }
 
-func (s *server) answer(q query) (r result, err error) {
+func (s *server) answer(q query, asker actor.PID) (r result, err error) {
 	defer contain.PanicAs(&err)
 	types, err := started.On[*Type](s.sys)
 	if err != nil {
@@ -67,8 +68,9 @@ func (s *server) answer(q query) (r result, err error) {
 	if !ok || t.cfg.Hosts != nil {
 		return r, fmt.Errorf("%w: the node doesn't host the entities %q", persistence.ErrUnavailable, q.Type)
 	}
-	ctx, cancel := await.Limit(t.cfg.Life, s.sys, queryTimeout)
+	ctx, cancel := await.Limit(t.running, s.sys, queryTimeout)
 	defer cancel()
+	access.System(s.sys).Asks.OnCancel(asker, cancel)
 	stores := &t.cfg.Persistence
 	switch q.Subject {
 	case highestSeq:

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 	"maps"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -35,6 +37,7 @@ type (
 	tallies struct {
 		persistence.Effects[tally, counted]
 		evolved *atomic.Int64
+		broken  *atomic.Bool // Evolve panics at the word "fragile"
 	}
 	durableTallies struct {
 		persistence.StateEffects[tally]
@@ -61,7 +64,7 @@ func (b tallies) Decide(_ tally, c count) persistence.Effect[tally, counted] {
 
 func (b tallies) Evolve(t tally, e counted) tally {
 	b.evolved.Add(1)
-	if e.Word == "poison" {
+	if e.Word == "poison" || e.Word == "fragile" && b.broken.Load() {
 		panic("unknown word")
 	}
 	t.Words[e.Word]++
@@ -89,6 +92,7 @@ type service struct {
 	cfg      tallyConfig
 	more     func(n *troupe.Node) error
 	evolved  atomic.Int64
+	broken   atomic.Bool
 	node     *troupetest.Node
 	entities *troupe.Entities[count]
 	reader   troupe.Reader[tally, any]
@@ -102,7 +106,7 @@ func (s *service) setup(n *troupe.Node) (err error) {
 	if s.durable {
 		s.entities, err = troupe.DurableState(n, "tally", durableTallies{}, s.cfg)
 	} else {
-		s.entities, err = troupe.EventSourced(n, "tally", tallies{evolved: &s.evolved}, s.cfg)
+		s.entities, err = troupe.EventSourced(n, "tally", tallies{evolved: &s.evolved, broken: &s.broken}, s.cfg)
 	}
 	if err != nil {
 		return err
@@ -176,6 +180,9 @@ type spy struct {
 	failEvery         atomic.Int64           // replays
 	perEvent          atomic.Int64           // latency
 	beforeReplay      atomic.Pointer[func()] // is called once
+	damaged           sync.Map               // has a key for each uint64 number whose event fails its checksum
+	hang              atomic.Bool            // replays of ids that end in "hung" wait for the end of their context
+	hanging           atomic.Int64           // how many replays wait
 	prefix            string                 // of the ids in the result of Events
 }
 
@@ -190,6 +197,11 @@ var errDown = errors.New("the database is down")
 
 func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
 	count := j.replays.Add(1)
+	if j.hang.Load() && strings.HasSuffix(id, "hung") {
+		j.hanging.Add(1)
+		<-ctx.Done()
+		j.hanging.Add(-1)
+	}
 	if erase := j.beforeReplay.Swap(nil); erase != nil {
 		(*erase)()
 	}
@@ -201,6 +213,10 @@ func (j *spy) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[
 	}
 	return func(yield func(persistence.Event, error) bool) {
 		j.Memory.Replay(ctx, id, from, to)(func(e persistence.Event, err error) bool {
+			if _, damaged := j.damaged.Load(e.Seq); damaged {
+				yield(persistence.Event{}, persistence.ErrCorrupt)
+				return false
+			}
 			if perEvent := j.perEvent.Load(); perEvent > 0 {
 				time.Sleep(time.Duration(perEvent))
 			}

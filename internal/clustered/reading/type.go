@@ -19,8 +19,10 @@ import (
 type Config struct {
 	// Name is the name of the type.
 	Name string
-	// Life ends when the node begins to stop.
+	// Life ends when the node begins to stop. From then on, followers receive only their first state.
 	Life context.Context
+	// ErrInvalidID is sharding.ErrInvalidID, which belongs to a higher layer.
+	ErrInvalidID error
 	// Persistence is the entities' config, without an ID.
 	Persistence persistence.Config[any]
 	// Durable says that the entities are durable states.
@@ -35,6 +37,7 @@ type Config struct {
 type Type struct {
 	cfg       Config
 	sys       *actor.System
+	running   context.Context // ends when the system has stopped, so it outlasts the HTTP drain
 	cloner    clone.Cloner
 	changes   changeSource
 	followers followers
@@ -50,7 +53,8 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 	if err := serve(sys); err != nil {
 		return nil, err
 	}
-	t := &Type{cfg: cfg, sys: sys}
+	running := ending.New()
+	t := &Type{cfg: cfg, sys: sys, running: running}
 	t.followers = followers{of: t, views: map[string]*view{}}
 	if cfg.Hosts != nil {
 		c := &client{sys: sys, typeName: cfg.Name, hosts: cfg.Hosts}
@@ -59,7 +63,11 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 		kind := persistence.Config[any]{ID: cfg.Name + "/", Journal: cfg.Persistence.Journal, RecoveryTimeout: cfg.Persistence.RecoveryTimeout}
 		t.changes = persistence.New[any, any, any](nil, kind).(states.Persistent).NewCursor(sys)
 	}
-	ending.AfterFunc(cfg.Life, func() { t.followers.close(context.Cause(cfg.Life)) })
+	ending.AfterFunc(cfg.Life, func() { t.followers.drain(context.Cause(cfg.Life)) })
+	sys.Stopped().Notify(func() {
+		t.followers.close(t.errStopped())
+		running.End(t.errStopped())
+	})
 	if err := started.Put(sys, cfg.Name, t); err != nil {
 		return nil, err
 	}
@@ -68,23 +76,34 @@ func Start(sys *actor.System, cfg Config) (*Type, error) {
 
 func (t *Type) persistenceID(entityID string) string { return t.cfg.Name + "/" + entityID }
 
-// newCursor returns a cursor that may begin at the snapshots in a store.
-func (t *Type) newCursor(entityID string, snapshots persistence.SnapshotStore) (_ states.Cursor, err error) {
+func (t *Type) errStopped() error {
+	return fmt.Errorf("the entities %q have %w", t.cfg.Name, actor.ErrStopped)
+}
+
+// describe returns the argument for the program's factory. It refuses the same ids as an ask.
+func (t *Type) describe(entityID string) (entity any, err error) {
+	describe, ok := states.DescriberOf(t.sys, t.cfg.Name)
+	if !ok || t.sys.Stopped().IsOpen() {
+		return nil, t.errStopped()
+	}
 	defer func() { err = errclass.Mark(err, errclass.ErrPermanent) }()
 	defer contain.PanicAs(&err)
-	describe, ok := states.DescriberOf(t.sys, t.cfg.Name)
-	if !ok {
-		return nil, fmt.Errorf("the entities %q have %w", t.cfg.Name, actor.ErrStopped)
+	if err := persistence.CheckID(t.persistenceID(entityID)); err != nil {
+		return nil, fmt.Errorf("%w: %w", t.cfg.ErrInvalidID, err)
 	}
-	entity, err := describe(entityID)
+	return describe(entityID)
+}
+
+// newCursor returns a cursor that may begin at the snapshots in a store.
+func (t *Type) newCursor(entityID string, snapshots persistence.SnapshotStore) (_ states.Cursor, err error) {
+	entity, err := t.describe(entityID)
 	if err != nil {
 		return nil, err
 	}
+	defer func() { err = errclass.Mark(err, errclass.ErrPermanent) }()
+	defer contain.PanicAs(&err)
 	cfg := t.cfg.Persistence
 	cfg.ID, cfg.Snapshots = t.persistenceID(entityID), snapshots
-	if err := persistence.CheckID(cfg.ID); err != nil {
-		return nil, err
-	}
 	return t.cfg.NewActor(entity, cfg).NewCursor(t.sys), nil
 }
 
@@ -101,8 +120,11 @@ func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (states
 		return states.State{}, err
 	}
 	state, err := cursor.Read(ctx, seq)
+	if err != nil {
+		return states.State{}, err // a partial state may have data that a later event deletes
+	}
 	state, _ = t.detach(state) // InitialState may return memory of the behaviour
-	return state, err
+	return state, nil
 }
 
 // History yields the events of an entity since its last deletion. An error is the last pair.

@@ -18,6 +18,34 @@ type State struct {
 	Seq uint64
 	// Deleted says that the entity has deleted its data, and has stored no event since.
 	Deleted bool
+	// Basis is the event Seq, or a later event of the same history. The state is valid as long
+	// as the journal has that event. Basis is zero if the event was already deleted or damaged.
+	Basis Fingerprint
+}
+
+// Fingerprint identifies a stored event. A number alone doesn't: if a database loses its newest
+// writes in a failover, the entity gives their numbers to other events. Such a loss removes only
+// the end of a history, so a journal that still has an event hasn't lost any earlier one.
+type Fingerprint struct {
+	// Seq is the number of the event.
+	Seq uint64
+	// Sum is a checksum of the event's epoch, time, name and payload. The time distinguishes a lost
+	// event from a repetition with an equal payload.
+	Sum uint32
+}
+
+// StoredEvent holds the fields of a persistence.Event that a cursor needs.
+type StoredEvent struct {
+	// Seq is the number of the event.
+	Seq uint64
+	// Epoch is the fencing epoch of the event's writer.
+	Epoch actor.Epoch
+	// Time is when the event was stored.
+	Time time.Time
+	// Name is the registered name of the event's type.
+	Name string
+	// Payload is the encoded event.
+	Payload []byte
 }
 
 // Event is a decoded event of an entity.
@@ -77,10 +105,22 @@ type Persistent interface {
 // errclass.ErrPermanent.
 type Cursor interface {
 	// Read moves the cursor to the event seq, or with 0 to the last event. After an error, the state says how far the cursor has got, and
-	// the next call goes on from there.
+	// the next call continues from there. If the journal no longer has the basis of the cursor's
+	// state, Read discards that state and rebuilds it.
 	Read(ctx context.Context, seq uint64) (State, error)
+	// ReadBefore moves the cursor to the state before an event that the caller has read, and whose
+	// number is at least 2. It saves a query compared with Read, and a repetition needs no query at
+	// all. It isn't for durable states.
+	ReadBefore(ctx context.Context, next StoredEvent) (State, error)
 	// Apply applies a stored event without reading. The caller knows that the event is the next one that changes the state.
-	Apply(seq uint64, name string, payload []byte) (State, error)
+	Apply(e StoredEvent) (State, error)
+	// IsStored reports whether the journal still has an event. It may be called during a Read.
+	IsStored(ctx context.Context, event Fingerprint) (bool, error)
+	// HighestSeq returns the number of the last stored event. It doesn't move the cursor.
+	HighestSeq(ctx context.Context) (uint64, error)
+	// Contradicts reports whether the cursor, after a successful Read of the last event, shows that
+	// the journal has lost an earlier result and has no state with a higher number.
+	Contradicts(earlier State) bool
 	// Replayed returns how many events the state has beyond the snapshot that the cursor began with.
 	Replayed() uint64
 	// Snapshot returns the state as a snapshot. Unless the entity takes snapshots itself, decoding must restore an equal state.

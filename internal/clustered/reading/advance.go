@@ -1,0 +1,87 @@
+package reading
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+// needsHistory reports whether the state after an event depends on earlier events.
+func needsHistory(e persistence.Event) bool { return e.Seq > 1 && e.Name != persistence.DeletedName }
+
+// advance moves an entity to the state before an event, or to the end of the gap that the event is
+// in. The event must need its history.
+func (p *Projector) advance(ctx context.Context, entity *projected, e persistence.Event) error {
+	if entity.gap.covers(e) {
+		if entity.gap.first == e.Seq && entity.gap.firstChecksum == e.Checksum() {
+			return nil // a retry needs no read, so even a slow store leaves the handler its time
+		}
+		stored, err := entity.cursor.IsStored(ctx, entity.state.Basis)
+		if stored {
+			entity.gap = gapFrom(e, entity.gap.last)
+		}
+		if stored || err != nil {
+			return err
+		}
+	}
+	err := entity.readBefore(ctx, e)
+	if p.mayLeaveOut(e, err) {
+		return p.crossGap(ctx, entity, e, err)
+	}
+	return err
+}
+
+// readBefore reads the state before an event. That takes a query even if the state in memory has
+// the right number: the journal may have lost the state's last event, and the projection doesn't
+// see the replacement if that is a record, or an event that was filtered out or skipped.
+func (entity *projected) readBefore(ctx context.Context, e persistence.Event) (err error) {
+	entity.gap = gap{}
+	entity.state, err = entity.cursor.ReadBefore(ctx, storedEventOf(e))
+	return err
+}
+
+func storedEventOf(e persistence.Event) states.StoredEvent {
+	return states.StoredEvent{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload}
+}
+
+// advanceRecent calls readBefore concurrently for the entities of a batch that are in memory, so
+// that the batch doesn't wait for one round trip after another. It stops at the first failure, and
+// leaves it to Prepare to repeat that read and to classify the error.
+func (p *Projector) advanceRecent(ctx context.Context, batch []projection.Event) {
+	var reads []func() error
+	seen := map[string]bool{}
+	for i := range batch {
+		id, ok := p.entityOf(batch[i])
+		entity, inMemory := p.recent.Peek(id)
+		if !ok || !inMemory || seen[id] {
+			continue
+		}
+		seen[id] = true
+		if e := &batch[i].Event; needsHistory(*e) && entity.state.Seq < e.Seq {
+			reads = append(reads, func() error { return entity.readBefore(ctx, *e) })
+		}
+	}
+	if len(reads) < 2 {
+		return
+	}
+	var taken atomic.Int64
+	executor, count := p.of.sys.Executor(), int64(len(reads))
+	done := make([]actor.Latch, min(count, readersMax))
+	for worker := range done {
+		executor.Go(func() {
+			defer done[worker].Open()
+			for next := taken.Add(1); next <= count; next = taken.Add(1) {
+				if reads[next-1]() != nil {
+					taken.Store(count)
+				}
+			}
+		})
+	}
+	for worker := range done {
+		executor.Wait(&done[worker]) // each read ends with ctx, or at the entities' RecoveryTimeout
+	}
+}

@@ -1,0 +1,140 @@
+package reading
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+)
+
+// gap is a run of sound events that follow an unusable event, so their states can't be computed.
+// It ends with the last event in a snapshot, which supplies the state of that one event.
+type gap struct {
+	first, last   uint64
+	firstChecksum uint32 // distinguishes a retry of the first event from a replacement of that event
+}
+
+func gapFrom(e persistence.Event, last uint64) gap { return gap{e.Seq, last, e.Checksum()} }
+
+// covers reports whether an event is in the gap. A deletion never is, because its state is known.
+func (g gap) covers(e persistence.Event) bool {
+	return g.first <= e.Seq && e.Seq <= g.last && needsHistory(e)
+}
+
+// hides reports whether the projection must leave an event out.
+func (g gap) hides(e persistence.Event) bool { return g.covers(e) && e.Seq < g.last }
+
+// skipsMax is how many entities [Skips] remembers. A forgotten entity needs one more skip.
+const skipsMax = 4096
+
+// Skips remembers, for each entity, the last event that a projection has skipped on this node. It
+// is safe for concurrent use.
+type Skips struct {
+	projection string
+	byID       *lru.Cache[string, uint64]
+}
+
+// WatchSkips records the skips of a projection for as long as the system runs.
+func WatchSkips(sys *actor.System, name string) (*Skips, error) {
+	s := &Skips{projection: name}
+	s.byID, _ = lru.New[string, uint64](skipsMax) // the size is positive
+	return s, actor.Subscribe[projection.Skipped](sys, sys.NewRef("/skipped-events", s))
+}
+
+// Deliver implements [actor.Handler].
+func (s *Skips) Deliver(msg any, _ actor.PID) error {
+	if skipped, ok := msg.(projection.Skipped); ok && skipped.Name == s.projection {
+		s.byID.Add(skipped.Event.PersistenceID, skipped.Event.Seq)
+	}
+	return nil
+}
+
+// mayLeaveOut reports whether the failure to read the state before an event opens a gap. Damaged
+// data always does. A new release can cure an unknown type or a panic in Evolve, so those open a
+// gap only after an earlier event of the entity was skipped.
+func (p *Projector) mayLeaveOut(e persistence.Event, failure error) bool {
+	if !errors.Is(failure, errclass.ErrPermanent) || errors.Is(failure, states.ErrGone) {
+		return false
+	}
+	skipped, ok := p.cfg.Skips.byID.Get(e.PersistenceID)
+	return errors.Is(failure, persistence.ErrCorrupt) || ok && skipped < e.Seq
+}
+
+// crossGap moves an entity to the oldest usable snapshot that contains an event. If there is none,
+// the error wraps cause.
+func (p *Projector) crossGap(ctx context.Context, entity *projected, e persistence.Event, cause error) error {
+	snapshots, err := p.snapshotsWith(ctx, e)
+	if err != nil {
+		return err
+	}
+	for _, seq := range slices.Backward(snapshots) {
+		last, err := p.lastEventUpTo(ctx, e, seq)
+		if err != nil {
+			return err
+		}
+		entity.state, err = entity.cursor.Read(ctx, seq)
+		if errors.Is(err, errclass.ErrPermanent) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		entity.gap = gapFrom(e, last)
+		p.copyAndMeasure(entity)
+		if entity.gap.hides(e) {
+			p.of.sys.Log().Warn().Str("projection", p.cfg.Name).Str("id", e.PersistenceID).Uint64("from", e.Seq).Uint64("to", last-1).Err(cause).
+				Msg("a projection of states leaves out the events between an unusable event and the next snapshot")
+		}
+		return nil
+	}
+	return fmt.Errorf("%w; the state depends on that earlier event, and no later snapshot replaces it: repair that event, or skip this one too", cause)
+}
+
+// snapshotsWith returns the numbers of the snapshots that contain an event, newest first.
+func (p *Projector) snapshotsWith(ctx context.Context, e persistence.Event) (seqs []uint64, _ error) {
+	stores := &p.of.cfg.Persistence
+	to, err := stores.Journal.HighestSeq(ctx, e.PersistenceID) // a snapshot beyond that has lost events
+	if err != nil || stores.Snapshots == nil {
+		return nil, err
+	}
+	for to >= e.Seq {
+		snap, err := stores.Snapshots.LoadSnapshot(ctx, e.PersistenceID, to)
+		if err != nil && !errors.Is(err, persistence.ErrCorrupt) {
+			return nil, err
+		}
+		if err != nil || snap.Seq < e.Seq {
+			break
+		}
+		seqs, to = append(seqs, snap.Seq), snap.Seq-1
+	}
+	return seqs, nil
+}
+
+// lastEventUpTo returns the number of the last event from e to seq that isn't one of Troupe's own
+// records. Projections don't receive records, so a gap that ended with one would never deliver its
+// snapshot. The search goes backwards in growing steps.
+func (p *Projector) lastEventUpTo(ctx context.Context, e persistence.Event, seq uint64) (last uint64, _ error) {
+	for step := uint64(1); last == 0 && seq > e.Seq; step *= 2 {
+		from := seq - min(step, seq-e.Seq) + 1
+		for stored, err := range p.of.cfg.Persistence.Journal.Replay(ctx, e.PersistenceID, from, seq) {
+			switch {
+			case errors.Is(err, persistence.ErrCorrupt): // the unread rest may have changed the state
+				return seq, nil
+			case err != nil:
+				return 0, err
+			case stored.Name != persistence.HandledName:
+				last = stored.Seq
+			}
+		}
+		seq = from - 1
+	}
+	return max(last, e.Seq), nil
+}

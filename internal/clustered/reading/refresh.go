@@ -1,0 +1,149 @@
+package reading
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/states"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// readersMax is how many entities a queue or a projector reads at the same time.
+const readersMax = 8
+
+// readQueue holds the views that wait for a refresh. The mutex of followers guards it.
+type readQueue struct {
+	due     list.List // each *view at most once
+	readers int       // goroutines that work on the queue
+}
+
+// addReaders returns how many goroutines the caller must start for the queue.
+func (q *readQueue) addReaders() int {
+	missing := min(q.due.Len(), readersMax-q.readers)
+	q.readers += missing
+	return missing
+}
+
+// request asks for a refresh that also checks that the journal still has the view's state. The
+// caller holds mu.
+func (all *followers) request(v *view) {
+	all.poll(v)
+	v.thorough = v.requested
+}
+
+// poll asks for a refresh that reads events only if the entity's sequence number has changed. Polls
+// can be frequent, and the last event of a durable state is as large as the state. The caller
+// holds mu.
+func (all *followers) poll(v *view) {
+	if v.requested == v.served { // otherwise a refresh is pending, and will repeat itself
+		all.enqueue(v)
+	}
+	v.requested++
+}
+
+func (all *followers) enqueue(v *view) {
+	q := &all.updates
+	if v.served == 0 {
+		q = &all.firstReads
+	}
+	element := q.due.PushBack(v)
+	v.cancel = func() { q.due.Remove(element) }
+}
+
+// refresh is one read of a view.
+type refresh struct {
+	request uint64       // the last request that preceded the read
+	isPoll  bool         // all pending requests are polls
+	state   states.State // the view's state, which a successful read replaces
+	isLost  bool         // the journal has lost the view's state, and has no later one
+}
+
+// refreshDue refreshes the views of a queue until the queue is empty.
+func (all *followers) refreshDue(q *readQueue) {
+	all.mu.Lock()
+	for q.due.Len() > 0 {
+		v := q.due.Remove(q.due.Front()).(*view)
+		r := refresh{request: v.requested, isPoll: v.thorough <= v.served, state: v.latest}
+		ctx, cancel := context.WithCancel(context.Background())
+		v.cancel = cancel
+		all.unlockAndStart() // the previous view may have moved to the other queue
+		err := all.read(ctx, v, &r)
+		cancel()
+		all.mu.Lock()
+		v.cancel = nil
+		if v.err == nil {
+			all.publish(v, r, err)
+		}
+	}
+	q.readers--
+	all.unlockAndStart()
+}
+
+// read puts the latest state of a view's entity into r.
+func (all *followers) read(ctx context.Context, v *view, r *refresh) (err error) {
+	defer contain.PanicAs(&err) // Contradicts may call the program's encoders
+	t, known := all.of, r.state
+	if v.cursor == nil {
+		if v.cursor, err = t.newCursor(v.id, t.cfg.Persistence.Snapshots); err != nil {
+			return err
+		}
+	}
+	if r.isPoll {
+		if highest, err := v.cursor.HighestSeq(ctx); err != nil || highest == known.Seq {
+			return err
+		}
+	}
+	state, err := v.cursor.Read(ctx, 0)
+	if isUnchanged := known.Basis.Seq > 0 && state.Basis == known.Basis; err != nil || isUnchanged {
+		return err
+	}
+	r.isLost = v.cursor.Contradicts(known)
+	r.state, _ = t.detach(state)
+	return nil
+}
+
+// publish passes the result of a read to the followers of a view. The caller holds mu.
+func (all *followers) publish(v *view, r refresh, err error) {
+	clock := all.of.sys.Clock()
+	all.stats.Reads++
+	tooLong := v.outage.isTooLong(clock.Now(), err)
+	if err != nil {
+		all.stats.Failures++
+		switch {
+		case tooLong || errors.Is(err, errclass.ErrPermanent):
+			all.end(v, err)
+		case all.draining != nil: // waiting for the store would delay the node's stop
+			all.end(v, errors.Join(all.draining, err))
+		default:
+			clock.AfterFunc(retryPause, func() { all.retry(v) })
+		}
+		return
+	}
+	if r.isLost {
+		// Seq must grow with each state, so these followers can't be given the correct one.
+		all.stats.Losses++
+		lost := fmt.Errorf("%w: the journal has lost event %d, as happens in a failover or a restore; follow the entity again",
+			persistence.ErrOffsetAhead, v.latest.Seq)
+		v.endFollowersFrom(r.state.Seq, errclass.Mark(lost, errclass.ErrPermanent))
+	}
+	isNews := r.state.Seq > v.latest.Seq || v.served < v.joined
+	v.latest, v.served = r.state, r.request
+	if isNews {
+		v.wakeFollowers()
+	}
+	if v.requested > v.served {
+		all.enqueue(v)
+	}
+}
+
+func (all *followers) retry(v *view) {
+	all.mu.Lock()
+	if v.err == nil {
+		all.enqueue(v)
+	}
+	all.unlockAndStart()
+}
