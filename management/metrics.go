@@ -48,6 +48,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofFeeds(cl.System())
 	all.ofOutboxes(cl.System())
 	all.ofStores(cl.System())
+	all.ofFollowers(cl.System())
 	all.ofStreams(cl.System())
 	all.ofHTTP(cl.System())
 	all.ofData(cl.System())
