@@ -12,7 +12,7 @@ import (
 )
 
 type (
-	// Command is a request to a cart: [Add], [Order] or [Show].
+	// Command is a request to a cart: [Add] or [Order].
 	Command interface{ actor.Protocol[Command] }
 	// Add puts pieces of an article into the cart.
 	Add struct {
@@ -25,11 +25,6 @@ type (
 	Order struct {
 		actor.MessageOf[Command]
 		actor.Returns[persistence.Position]
-	}
-	// Show asks what is in the cart.
-	Show struct {
-		actor.MessageOf[Command]
-		actor.Returns[Cart]
 	}
 	// Event is what is stored of a cart: [Added] or [Ordered].
 	Event interface{ isEvent() }
@@ -55,7 +50,6 @@ func messages() []codec.Registration {
 		projection.Register,
 		troupe.Named[Add]("shop.Add.v1"),
 		troupe.Named[Order]("shop.Order.v1"),
-		troupe.Named[Show]("shop.Show.v1"),
 		troupe.Named[Cart]("shop.Cart.v1"),
 		troupe.Named[persistence.Position]("shop.Position.v1"),
 		troupe.Named[Added]("shop.Added.v1"),
@@ -85,8 +79,6 @@ func (c Carts) Decide(cart Cart, m Command) persistence.Effect[Cart, Event] {
 			return c.Refuse(errNothing)
 		}
 		return persistence.ReplyAt(c.Persist(Ordered{cart}), m, func(_ Cart, at persistence.Position) persistence.Position { return at })
-	case Show:
-		return persistence.Reply(c.None(), m, cart)
 	}
 	return c.Unhandled()
 }

@@ -34,6 +34,10 @@ func setup(n *troupe.Node) error {
 	if err != nil {
 		return err
 	}
+	reader, err := troupe.NewReader[Cart, Event](n, carts)
+	if err != nil {
+		return err
+	}
 	sales, err := n.DB()
 	if err != nil {
 		return err
@@ -45,7 +49,7 @@ func setup(n *troupe.Node) error {
 	if err != nil {
 		return err
 	}
-	if err := n.Serve(routes(carts, recorder, sales)); err != nil {
+	if err := n.Serve(routes(carts, reader, recorder, sales)); err != nil {
 		return err
 	}
 	return n.OnUp(func(context.Context) error {
@@ -54,12 +58,12 @@ func setup(n *troupe.Node) error {
 	})
 }
 
-func routes(carts *troupe.Entities[Command], recorder actor.Ref[projection.Command], sales *sql.DB) http.Handler {
+func routes(carts *troupe.Entities[Command], reader troupe.Reader[Cart, Event], recorder actor.Ref[projection.Command], sales *sql.DB) http.Handler {
 	statuses := troupe.Statuses{errNothing: http.StatusConflict}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /carts/{id}", func(w http.ResponseWriter, r *http.Request) {
-		cart, err := actor.Call(r.Context(), carts.Ref(r.PathValue("id")), Show{})
-		statuses.Respond(w, r, cart, err)
+		cart, err := reader.Get(r.Context(), r.PathValue("id")) // reads the journal, and starts no cart
+		statuses.Respond(w, r, cart.Value, err)
 	})
 	mux.HandleFunc("POST /carts/{id}", func(w http.ResponseWriter, r *http.Request) {
 		pieces, _ := strconv.Atoi(r.FormValue("pieces")) // the cart refuses 0

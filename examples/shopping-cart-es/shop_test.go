@@ -44,6 +44,7 @@ func TestAnOrderCountsOnceAcrossRestarts(t *testing.T) {
 	node := troupetest.Start(t, setup, troupetest.Config{Driver: sqlite.Driver{}})
 	for _, sold := range []string{"200 2", "200 4"} {
 		require.Equal(t, `200 {"pen":2}`, node.Request("POST", "/carts/ada", "article=pen&pieces=2").String())
+		require.Equal(t, `200 {"pen":2}`, node.Request("GET", "/carts/ada", "").String())
 		require.Equal(t, http.StatusOK, node.Request("POST", "/carts/ada/order", "").Status)
 		require.Equal(t, sold, node.Request("GET", "/sales/pen", "").String())
 		node.Restart()
