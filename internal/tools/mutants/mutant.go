@@ -53,7 +53,7 @@ type area struct {
 // all returns every mutant of the list, with its full name and its checks.
 func all() []mutant {
 	var out []mutant
-	for _, a := range []area{membership, heartbeat, lifeline, downing, removal, proof, lease, singleton, sharding, leaseFailover, bridging, persistence, postgres, cassandra, overload, saga, feed, outbox, stream} {
+	for _, a := range []area{membership, heartbeat, lifeline, downing, removal, proof, lease, singleton, sharding, leaseFailover, bridging, persistence, postgres, cassandra, overload, saga, feed, outbox, reading, stream} {
 		for _, m := range a.mutants {
 			m.name = a.name + "/" + m.name
 			if len(m.checks) == 0 {
