@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/errclass"
@@ -15,7 +16,8 @@ import (
 // cursor implements [states.Cursor]. It reads as a recovery does, but without a claim, so the owner may append and delete meanwhile.
 type cursor struct {
 	store   *storage
-	current *recovery // nil before the first read and after some failures. Work that may be abandoned takes the recovery out of this field
+	current *recovery            // nil before the first read and after some failures. Work that may be abandoned takes the recovery out of this field
+	run     []states.Fingerprint // consecutive events that one replay has returned
 }
 
 //go:noinline
@@ -60,12 +62,32 @@ func (c *cursor) Read(ctx context.Context, seq uint64) (states.State, error) {
 // ReadBefore implements [states.Cursor].
 func (c *cursor) ReadBefore(ctx context.Context, next states.StoredEvent) (states.State, error) {
 	basis := c.store.fingerprint(eventOf(next))
-	if r := c.current; r != nil && r.basis == basis && r.seq == next.Seq-1 {
-		return c.state(), nil
+	if r := c.current; r != nil && r.seq == next.Seq-1 {
+		related, err := c.areOneHistory(ctx, r.basis, basis)
+		if err != nil {
+			return c.state(), fmt.Errorf("read %q: %w", c.store.cfg.ID, err)
+		}
+		if related {
+			r.basis = basis
+			return c.state(), nil
+		}
 	}
 	return c.move(ctx, func(l *idleTimeout, earlier *recovery) (*recovery, error) {
 		return c.store.readBasedOn(l, earlier, next.Seq-1, basis)
 	})
+}
+
+// areOneHistory reports whether the journal has had two consecutive events at the same time. It
+// reads ahead, so a projection that is catching up needs one query for many events of an entity.
+func (c *cursor) areOneHistory(ctx context.Context, first, second states.Fingerprint) (_ bool, err error) {
+	seenTogether := func() bool { return slices.Contains(c.run, first) && slices.Contains(c.run, second) }
+	if first == second || seenTogether() {
+		return true, nil
+	}
+	c.run, err = readAside(ctx, c.store, func(l *idleTimeout) ([]states.Fingerprint, error) {
+		return c.store.fingerprintsFrom(l, second.Seq-1)
+	})
+	return seenTogether(), err
 }
 
 func eventOf(e states.StoredEvent) Event {

@@ -33,6 +33,29 @@ func (s *storage) fingerprintAt(l *idleTimeout, seq uint64) (states.Fingerprint,
 	return states.Fingerprint{}, nil
 }
 
+// Limits of the events that fingerprintsFrom reads.
+const runEventsMax, runBytesMax = 32, 64 << 10
+
+// fingerprintsFrom reads the fingerprints of the event seq and of some events after it. It stops at
+// a damaged event.
+func (s *storage) fingerprintsFrom(l *idleTimeout, seq uint64) (run []states.Fingerprint, _ error) {
+	bytes := 0
+	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, seq, seq+runEventsMax-1) {
+		if err != nil && !errors.Is(err, ErrCorrupt) {
+			return nil, err
+		}
+		if err != nil {
+			break
+		}
+		run, bytes = append(run, s.fingerprint(e)), bytes+len(e.Payload)
+		if len(run) > 1 && bytes >= runBytesMax {
+			break
+		}
+		l.progress()
+	}
+	return run, nil
+}
+
 // isStored reports whether the journal still has an event, undamaged.
 func (s *storage) isStored(l *idleTimeout, event states.Fingerprint) (bool, error) {
 	if event.Seq == 0 {

@@ -35,7 +35,7 @@ func (p *Projector) advance(ctx context.Context, entity *projected, e persistenc
 	return err
 }
 
-// readBefore reads the state before an event. That takes a query even if the state in memory has
+// readBefore reads the state before an event. That includes a check even if the state in memory has
 // the right number: the journal may have lost the state's last event, and the projection doesn't
 // see the replacement if that is a record, or an event that was filtered out or skipped.
 func (entity *projected) readBefore(ctx context.Context, e persistence.Event) (err error) {

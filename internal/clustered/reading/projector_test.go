@@ -363,3 +363,26 @@ func TestTheStatesOfABatchAreCheckedConcurrently(t *testing.T) {
 		require.Less(t, time.Since(began), entities*latency/4)
 	})
 }
+
+func TestAProjectionThatCatchesUpChecksManyEventsWithOneQuery(t *testing.T) {
+	s := &service{}
+	journal := s.useSpy()
+	p := s.project(troupe.ProjectionConfig{Projection: projection.Config{BatchMax: 1}})
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", repeated("x", 60)...)
+		p.do(t, projection.CatchUp{})
+		require.Len(t, p.totals(), 60)
+		require.EqualValues(t, 2, journal.replays.Load())
+	})
+}
+
+func TestARepeatedBatchGetsTheSameStates(t *testing.T) {
+	s := &service{}
+	p := s.project(troupe.ProjectionConfig{})
+	p.failAt = 3
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", "x", "y", "z")
+		p.do(t, projection.CatchUp{})
+		require.Equal(t, map[uint64]int{1: 1, 2: 2, 3: 3}, p.totals())
+	})
+}
