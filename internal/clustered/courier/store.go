@@ -3,7 +3,6 @@ package courier
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -48,31 +47,10 @@ const callsMax = 64
 
 // concurrently calls work for each index below count, and returns one of the errors.
 func (s store) concurrently(ctx context.Context, count int, work func(ctx context.Context, i int) error) error {
-	var next atomic.Int64
-	errs := make([]error, min(count, callsMax))
-	finished := make([]actor.Latch, len(errs))
-	for w := range errs {
-		s.sys.Executor().Go(func() {
-			defer finished[w].Open()
-			defer contain.PanicAs(&errs[w])
-			for errs[w] == nil {
-				i := int(next.Add(1)) - 1
-				if i >= count {
-					return
-				}
-				errs[w] = work(ctx, i)
-			}
-		})
-	}
-	for w := range finished { // each call ends with ctx, and none may outlive the caller's data
-		s.sys.Executor().Wait(&finished[w])
-	}
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return await.Each(s.sys, count, callsMax, func(i int) (err error) {
+		defer contain.PanicAs(&err)
+		return work(ctx, i)
+	})
 }
 
 // append stores payloads after the event last of a persistence id, all or none.

@@ -2,9 +2,8 @@ package reading
 
 import (
 	"context"
-	"sync/atomic"
 
-	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -68,20 +67,6 @@ func (p *Projector) advanceRecent(ctx context.Context, batch []projection.Event)
 	if len(reads) < 2 {
 		return
 	}
-	var taken atomic.Int64
-	executor, count := p.of.sys.Executor(), int64(len(reads))
-	done := make([]actor.Latch, min(count, readersMax))
-	for worker := range done {
-		executor.Go(func() {
-			defer done[worker].Open()
-			for next := taken.Add(1); next <= count; next = taken.Add(1) {
-				if reads[next-1]() != nil {
-					taken.Store(count)
-				}
-			}
-		})
-	}
-	for worker := range done {
-		executor.Wait(&done[worker]) // each read ends with ctx, or at the entities' RecoveryTimeout
-	}
+	// Each read ends with ctx, or at the entities' RecoveryTimeout.
+	_ = await.Each(p.of.sys, len(reads), readersMax, func(i int) error { return reads[i]() })
 }

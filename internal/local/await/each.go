@@ -1,0 +1,34 @@
+package await
+
+import (
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Each calls work for each index below count, on at most workers goroutines of the system's
+// executor. After an error it begins no further call. It returns one of the errors once all calls
+// have ended, so work must limit its own time.
+func Each(sys *actor.System, count, workers int, work func(i int) error) (failure error) {
+	var taken atomic.Int64
+	errs := make([]error, min(count, workers))
+	finished := make([]actor.Latch, len(errs))
+	for w := range errs {
+		sys.Executor().Go(func() {
+			defer finished[w].Open()
+			for next := taken.Add(1); next <= int64(count); next = taken.Add(1) {
+				if err := work(int(next) - 1); err != nil {
+					errs[w] = err
+					taken.Store(int64(count))
+				}
+			}
+		})
+	}
+	for w := range finished {
+		sys.Executor().Wait(&finished[w])
+		if failure == nil {
+			failure = errs[w]
+		}
+	}
+	return failure
+}
