@@ -19,7 +19,7 @@ import (
 // because they may be repetitions.
 //
 // Up to 16 values can be queued for a loop. If the queue is full, Send waits until ctx ends, or for
-// 30 s at most. It then returns an error that matches actor.ErrOverloaded, and can be retried.
+// about 30 s. It then returns an error that matches actor.ErrOverloaded, and can be retried.
 //
 // The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for
 // the signal. A step with [Step].Choose may lead to any wait, so a saga that is at such a step, or

@@ -109,6 +109,9 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 	}
 	rest := read.after(sent.Decided)
 	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return queue.deleteTo(c, rest.Done) }); err != nil {
+		if page.damage != nil { // nothing but the deletion records that this message was given up
+			sent.Decided = 0
+		}
 		return sent, fmt.Errorf("delete parked messages: %w", err)
 	}
 	a.keys.add(slices.DeleteFunc(keys, func(k usedKey) bool { return k.message.After(sent.Through) }))

@@ -15,9 +15,10 @@ import (
 
 // journalFaults holds the faults that a test has switched on.
 type journalFaults struct {
-	damaged    sync.Map     // the set of events that can't be read, by persistence.Position
-	unwritable atomic.Value // a string: appends of events fail for the ids that contain it
-	commit     atomic.Int64 // how long an append takes, in nanoseconds of virtual time
+	damaged     sync.Map     // the set of events that can't be read, by persistence.Position
+	unwritable  atomic.Value // a string: appends of events fail for the ids that contain it
+	undeletable atomic.Bool  // all deletions fail
+	commit      atomic.Int64 // how long an append takes, in nanoseconds of virtual time
 }
 
 func (f *journalFaults) damage(id string, seq uint64) {
@@ -35,6 +36,13 @@ func (j faultyJournal) Append(ctx context.Context, id string, epoch actor.Epoch,
 	}
 	time.Sleep(time.Duration(j.commit.Load()))
 	return j.Store.Append(ctx, id, epoch, events)
+}
+
+func (j faultyJournal) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
+	if j.undeletable.Load() {
+		return persistence.ErrUnavailable
+	}
+	return j.Store.DeleteTo(ctx, id, epoch, seq)
 }
 
 func (j faultyJournal) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {

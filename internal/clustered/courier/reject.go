@@ -39,7 +39,7 @@ func (a attempt) deadLetterFor(m *outbox.Posted, reason string) []*outbox.Posted
 func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Posted) (sent core.Sent, _ error) {
 	decided, err := timed(a.store, func(c context.Context) (outbox.Offset, error) { return a.lastDecided(c, messages[0].Offset) })(ctx)
 	if err != nil {
-		return sent, fmt.Errorf("find out what %v has decided: %w", a.To, err)
+		return sent, fmt.Errorf("the rejection is stored, and continues once the history of %v is readable or repaired: %w", a.To, err)
 	}
 	for _, m := range messages {
 		if !a.retired.covers(m) {
@@ -77,7 +77,7 @@ func (a attempt) returnToSender(ctx context.Context, m *outbox.Posted) error {
 	if sent.Decided == 1 {
 		return nil
 	}
-	return fmt.Errorf("the sender %v hasn't accepted its IfRefused: %w", m.From, cmp.Or(err, sent.Err, relay.ErrMoved))
+	return fmt.Errorf("the rejection is stored, and continues once the sender %v handles its IfRefused: %w", m.From, cmp.Or(err, sent.Err, relay.ErrMoved))
 }
 
 // historyPage is how many events of a receiver lastDecided reads at a time.
@@ -100,8 +100,8 @@ func (a attempt) lastDecided(ctx context.Context, since outbox.Offset) (decided 
 		if since.After(outbox.Offset(stored)) { // the remaining events are older than the message, or deleted
 			break
 		}
-		for e, err := range a.store.records(ctx, id, to-min(to, historyPage)+1, to) {
-			if err != nil {
+		for e, err := range cfg.Journal.Replay(ctx, id, to-min(to, historyPage)+1, to) {
+			if err != nil { // a damaged event may be the decision
 				return decided, err
 			}
 			if e.Name == persistence.HandledName {
@@ -121,5 +121,8 @@ func (a attempt) decidedInSnapshot(ctx context.Context) (outbox.Offset, error) {
 		return outbox.Offset{}, nil
 	}
 	snapshot, err := snapshots.LoadSnapshot(ctx, a.To.String(), persistence.SeqMax)
+	if err == nil && snapshot.Skipped > 0 {
+		err = fmt.Errorf("%w: the latest snapshot is damaged", persistence.ErrCorrupt)
+	}
 	return outbox.DecidedInSnapshot(a.log, snapshot.Name, snapshot.Payload), err
 }

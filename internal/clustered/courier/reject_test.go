@@ -125,6 +125,32 @@ func TestARejectionForARetiredTypeHoldsWhenTheTypeReturns(t *testing.T) {
 	})
 }
 
+func TestTheRejectionOfADamagedMessageFailsUnlessTheMessageIsDeleted(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		stuck := outbox.Address{Type: "state", ID: "stuck"}
+		c.treatment.Store("stash")
+		c.send("log", "state", "stuck", true, "?a")
+		c.pass(time.Minute)
+		c.faults.damage(outbox.ParkedID("log", stuck), 1)
+		c.faults.undeletable.Store(true)
+		require.ErrorContains(c.t, c.outbox("log").Reject(c.t.Context(), stuck, persistence.Offset{Index: 1}), "delete parked messages")
+	})
+}
+
+func TestNothingIsRefundedWhileTheDecisionOfARetiredReceiverIsUnreadable(t *testing.T) {
+	converseOnce(t, func(c *conversation) {
+		c.faults.unwritable.Store("/progress") // so the message stays pending after its decision
+		c.send("log", "state", "receiver", true, "accepted")
+		c.pass(time.Second)
+		c.faults.damage("state/receiver", 1)
+		c.retired = "state"
+		c.Restart()
+		c.pass(time.Second)
+		require.ErrorContains(c.t, c.outbox("log").Reject(c.t.Context(), outbox.Address{Type: "state", ID: "receiver"}, allMessages), "repaired")
+		require.Empty(c.t, c.wordsOf("log", "sender"))
+	})
+}
+
 func TestARemovedOutboxIsReportedIfItsProgressIsUnreadable(t *testing.T) {
 	converseOnce(t, func(c *conversation) {
 		c.send("log", "state", "receiver", false, "a")

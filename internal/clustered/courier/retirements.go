@@ -27,9 +27,12 @@ func (s store) readRetirements(ctx context.Context) (*retirements, error) {
 		if err != nil {
 			return nil, err
 		}
-		if m := one.Message; one.Damage == nil {
-			r.through[m.To] = r.through[m.To].Max(m.Offset)
+		if one.Damage != nil { // failing would stop all messages of the type, for the sake of one finished rejection
+			s.sys.Log().Error().Err(one.Damage).Msg("a stored rejection for a retired type is damaged; " +
+				"before that type returns, reject its remaining messages again")
+			continue
 		}
+		r.through[one.Message.To] = r.through[one.Message.To].Max(one.Message.Offset)
 	}
 	return r, nil
 }
