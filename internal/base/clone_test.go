@@ -134,9 +134,9 @@ func TestConcurrentContainersAreCopied(t *testing.T) {
 	type containers struct {
 		pointer atomic.Pointer[int]
 		byKey   sync.Map
-		guarded *guarded
+		Guarded *guarded
 	}
-	original := &containers{guarded: &guarded{counts: map[string]int{}}}
+	original := &containers{Guarded: &guarded{counts: map[string]int{}}}
 	original.pointer.Store(new(1))
 	original.byKey.Store("x", new(1))
 	var cloner clone.Cloner
@@ -148,19 +148,42 @@ func TestConcurrentContainersAreCopied(t *testing.T) {
 			*copied.pointer.Load()++
 			x, _ := copied.byKey.LoadAndDelete("x")
 			*x.(*int)++
-			copied.guarded.Lock()
-			defer copied.guarded.Unlock()
-			copied.guarded.counts["x"]++
+			copied.Guarded.Lock()
+			defer copied.Guarded.Unlock()
+			copied.Guarded.counts["x"]++
 		})
 	}
 	readers.Wait()
 	x, _ := original.byKey.Load("x")
 	require.Equal(t, new(1), x)
 	require.Equal(t, 1, *original.pointer.Load())
-	require.Empty(t, original.guarded.counts)
+	require.Empty(t, original.Guarded.counts)
 }
 
 func TestTheSizeIncludesStrings(t *testing.T) {
 	_, bytes := new(clone.Cloner).Clone(&node{names: []string{strings.Repeat("x", 1<<20)}})
 	require.InDelta(t, 1<<20, bytes, 200)
+}
+
+type textError string
+
+func (e *textError) Error() string { return string(*e) }
+
+func TestObjectsThatOtherGoroutinesMayUseAreShared(t *testing.T) {
+	type sharded struct {
+		sync.Mutex
+		Shards [2]guarded
+	}
+	type state struct {
+		catalogue any
+		Own       *guarded
+		Cache     *sharded
+		Err       error
+	}
+	original := state{&guarded{}, &guarded{}, &sharded{}, new(textError("sentinel"))}
+	copied := cloneOf(original)
+	require.Same(t, original.catalogue, copied.catalogue)
+	require.Same(t, original.Cache, copied.Cache)
+	require.Same(t, original.Err, copied.Err)
+	require.NotSame(t, original.Own, copied.Own)
 }

@@ -61,9 +61,10 @@ func (c *Cloner) hasOpaqueParts(t reflect.Type) bool {
 // walk is one call of Clone.
 type walk struct {
 	*Cloner
-	copies    map[referent]reflect.Value
-	bytes     int
-	isLocking bool // the call holds Cloner.locking
+	copies       map[referent]reflect.Value
+	bytes        int
+	isLocking    bool // the call holds Cloner.locking
+	inUnexported bool // the path from the root to the current value has an unexported field
 }
 
 // referent identifies what a pointer, a map or a slice refers to.
@@ -118,9 +119,12 @@ func (w *walk) detachStruct(v reflect.Value) {
 	case isAtomicPointer(t):
 		w.detach(reflect.NewAt(t.Field(0).Type.Elem(), v.Addr().UnsafePointer()).Elem())
 	default:
+		outer := w.inUnexported
 		for i := range v.NumField() {
+			w.inUnexported = outer || !v.Field(i).CanSet()
 			w.detach(fieldOf(v, i))
 		}
+		w.inUnexported = outer
 	}
 }
 
@@ -166,6 +170,11 @@ func (w *walk) copyPointer(v reflect.Value, key referent) reflect.Value {
 	original := v.Elem()
 	copied := reflect.New(original.Type()).Convert(v.Type())
 	if hasLock(original.Type()) {
+		// No codec stores an unexported field, so that is where states refer to shared caches and
+		// catalogues. Copying one would hold its lock against the whole program, at each read.
+		if w.inUnexported {
+			return v
+		}
 		held, ok := w.tryLock(original)
 		for _, lock := range held {
 			defer lock.Unlock()

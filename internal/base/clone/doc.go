@@ -6,6 +6,7 @@
 //   - strings, functions, channels and unsafe pointers;
 //   - time zones, timers, actors and their systems, and the types and values of package reflect;
 //   - errors that offer nothing to change, such as io.EOF, which programs compare by identity;
-//   - services, such as a *sql.DB. A service is a struct with a mutex, behind a pointer, that also
-//     leads to a function, a channel or an interface with methods, or whose mutex is held.
+//   - services, such as a *sql.DB. A service is a struct with a mutex, behind a pointer, that is
+//     reached through an unexported field, or whose mutex is held, or that leads to a function, a
+//     channel, an interface with methods, another lock or an atomic variable.
 package clone

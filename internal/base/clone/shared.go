@@ -12,7 +12,7 @@ const actorPackage = "github.com/troupe-go/troupe/actor"
 // isShared reports whether a copy may refer to the same memory as an original of type t.
 func isShared(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
-		return isHandle(t.Elem()) || hasLock(t.Elem()) && !isData(t.Elem(), map[reflect.Type]bool{})
+		return isHandle(t.Elem()) || hasLock(t.Elem()) && !guardsOnlyData(t.Elem())
 	}
 	return isImmutable(t)
 }
@@ -38,7 +38,7 @@ func isHandle(t reflect.Type) bool {
 }
 
 func hasExportedField(t reflect.Type) bool {
-	return slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
+	return t.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
 }
 
 func isLock(t reflect.Type) bool {
@@ -57,11 +57,26 @@ func hasLock(t reflect.Type) bool {
 	return false
 }
 
+// guardsOnlyData reports whether a struct with locks can be copied safely while those locks are held.
+func guardsOnlyData(t reflect.Type) bool {
+	seen := map[reflect.Type]bool{}
+	for i := range t.NumField() {
+		if field := t.Field(i).Type; !isLock(field) && !isData(field, seen) {
+			return false
+		}
+	}
+	return true
+}
+
 // isData reports whether t leads to nothing that indicates a service: no function, channel, unsafe
-// pointer, or interface with methods other than error.
+// pointer, or interface with methods other than error. It must not lead to a further lock or an
+// atomic variable either, because that part could change during the copy.
 func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || isImmutable(t) {
 		return true
+	}
+	if t.PkgPath() == "sync" || t.PkgPath() == "sync/atomic" {
+		return false
 	}
 	seen[t] = true
 	switch t.Kind() {
@@ -100,7 +115,7 @@ const wrapDepthMax = 16
 // to nothing but other such errors. A copy of io.EOF, for example, would no longer match io.EOF.
 func isConstantError(v reflect.Value, depth int) bool {
 	t := v.Type()
-	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct || !t.Implements(reflect.TypeFor[error]()) {
+	if t.Kind() != reflect.Pointer || !t.Implements(reflect.TypeFor[error]()) {
 		return false
 	}
 	return depth > 0 && !hasExportedField(t.Elem()) && isConstant(v.Elem(), depth-1)
