@@ -52,6 +52,8 @@ type view struct {
 	thorough  uint64       // the newest request for which comparing sequence numbers isn't enough
 	served    uint64       // the requests that preceded the read of latest
 	latest    states.State // never changed in place
+	bytes     int          // the size of latest in memory
+	sweeps    int          // counts the sweeps since the view was created
 	cancel    func()       // cancels the queued or running refresh; nil if there is none
 	outage    outage
 	err       error // ends all followers

@@ -3,6 +3,7 @@ package reading_test
 import (
 	"iter"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -94,6 +95,19 @@ func TestAFollowerNoticesALostStateOrDeletionThatTheSearchMisses(t *testing.T) {
 			require.ErrorIs(t, f.end(), persistence.ErrOffsetAhead)
 		})
 	}
+}
+
+func TestALargeIdleStateIsReadOnlyOnceAMinute(t *testing.T) {
+	s := &service{durable: true}
+	journal := s.useSpy()
+	s.run(t, func(t *testing.T) {
+		s.count(t, "a", strings.Repeat("x", 100_000))
+		s.follow(t, "a").next()
+		time.Sleep(20 * time.Second) // after its start, the node reads its list of postponed erasures once
+		before := journal.replays.Load()
+		time.Sleep(90 * time.Second)
+		require.EqualValues(t, 1, journal.replays.Load()-before)
+	})
 }
 
 func TestAStateWithoutEventsIsComparedWithItsSnapshot(t *testing.T) {

@@ -59,6 +59,7 @@ type refresh struct {
 	request uint64       // the last request that preceded the read
 	isPoll  bool         // all pending requests are polls
 	state   states.State // the view's state, which a successful read replaces
+	bytes   int          // the size of state in memory
 	isLost  bool         // the journal has lost the view's state, and has no later one
 }
 
@@ -67,7 +68,7 @@ func (all *followers) refreshDue(q *readQueue) {
 	all.mu.Lock()
 	for q.due.Len() > 0 {
 		v := q.due.Remove(q.due.Front()).(*view)
-		r := refresh{request: v.requested, isPoll: v.thorough <= v.served, state: v.latest}
+		r := refresh{request: v.requested, isPoll: v.thorough <= v.served, state: v.latest, bytes: v.bytes}
 		ctx, cancel := context.WithCancel(context.Background())
 		v.cancel = cancel
 		all.unlockAndStart() // the previous view may have moved to the other queue
@@ -102,7 +103,7 @@ func (all *followers) read(ctx context.Context, v *view, r *refresh) (err error)
 		return err
 	}
 	r.isLost = v.cursor.Contradicts(known)
-	r.state, _ = t.detach(state)
+	r.state, r.bytes = t.detach(state)
 	return nil
 }
 
@@ -131,7 +132,7 @@ func (all *followers) publish(v *view, r refresh, err error) {
 		v.endFollowersFrom(r.state.Seq, errclass.Mark(lost, errclass.ErrPermanent))
 	}
 	isNews := r.state.Seq > v.latest.Seq || v.served < v.joined
-	v.latest, v.served = r.state, r.request
+	v.latest, v.bytes, v.served = r.state, r.bytes, r.request
 	if isNews {
 		v.wakeFollowers()
 	}

@@ -18,6 +18,9 @@ const (
 	// All views are refreshed every sweepEvery, or every sweepPerView for each view if that is longer. So followers also advance if the
 	// search misses their events, as behind a journal that changes ids, and they notice lost events.
 	sweepEvery, sweepPerView = 5 * time.Second, 10 * time.Millisecond
+	// The check for lost events may read a whole state. So a state of more than largeState bytes gets it
+	// only in one of sweepsPerLargeCheck sweeps, and the other sweeps compare its sequence number.
+	largeState, sweepsPerLargeCheck = 16 << 10, 12
 )
 
 // search requests a refresh of each view whose entity has changed, until no view is left.
@@ -44,11 +47,21 @@ func (all *followers) search() {
 			all.requestChanged(changes)
 			if now.Sub(swept) >= max(sweepEvery, time.Duration(views)*sweepPerView) {
 				swept = now
-				all.eachView(all.request)
+				all.eachView(all.sweep)
 			}
 		}
 		all.unlockAndStart()
 		_ = await.Sleep(life, sys, pause) // countOrStop notices the end of life
+	}
+}
+
+// sweep makes a view due, although the search has reported no change. The caller holds mu.
+func (all *followers) sweep(v *view) {
+	v.sweeps++
+	if v.bytes > largeState && v.sweeps%sweepsPerLargeCheck != 0 {
+		all.poll(v)
+	} else {
+		all.request(v)
 	}
 }
 
