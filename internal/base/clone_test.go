@@ -174,15 +174,22 @@ func TestObjectsThatOtherGoroutinesMayUseAreShared(t *testing.T) {
 		sync.Mutex
 		Shards [2]guarded
 	}
+	type registry struct {
+		sync.Mutex
+		Parts map[string]any // may hold further locks
+	}
+	type base struct{ Own *guarded }
 	type state struct {
 		catalogue any
-		Own       *guarded
-		Cache     *sharded
-		Err       error
+		base
+		Registry *registry
+		Cache    *sharded
+		Err      error
 	}
-	original := state{&guarded{}, &guarded{}, &sharded{}, new(textError("sentinel"))}
+	original := state{&guarded{}, base{&guarded{}}, &registry{}, &sharded{}, new(textError("sentinel"))}
 	copied := cloneOf(original)
 	require.Same(t, original.catalogue, copied.catalogue)
+	require.Same(t, original.Registry, copied.Registry)
 	require.Same(t, original.Cache, copied.Cache)
 	require.Same(t, original.Err, copied.Err)
 	require.NotSame(t, original.Own, copied.Own)

@@ -8,5 +8,5 @@
 //   - errors that offer nothing to change, such as io.EOF, which programs compare by identity;
 //   - services, such as a *sql.DB. A service is a struct with a mutex, behind a pointer, that is
 //     reached through an unexported field, or whose mutex is held, or that leads to a function, a
-//     channel, an interface with methods, another lock or an atomic variable.
+//     channel, an interface, another lock or an atomic variable.
 package clone

@@ -69,7 +69,7 @@ func guardsOnlyData(t reflect.Type) bool {
 }
 
 // isData reports whether t leads to nothing that indicates a service: no function, channel, unsafe
-// pointer, or interface with methods other than error. It must not lead to a further lock or an
+// pointer, or interface other than error. It must not lead to a further lock or an
 // atomic variable either, because that part could change during the copy.
 func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || isImmutable(t) {
@@ -83,7 +83,7 @@ func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer:
 		return false
 	case reflect.Interface:
-		return t.NumMethod() == 0 || t == reflect.TypeFor[error]()
+		return t == reflect.TypeFor[error]()
 	case reflect.Map:
 		return isData(t.Key(), seen) && isData(t.Elem(), seen)
 	case reflect.Pointer, reflect.Slice, reflect.Array:
