@@ -283,17 +283,14 @@ func (r *recovery) findDeletion() error {
 // readWhole reads the last durable state of the append that ends with the event seq, or of a later append up to the event to.
 func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	r := newRecovery(s, l, seq)
-	var last Event // the last state or deletion. While an entity has no state, its appends have only records
-	var newest Event
-	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, seq-min(seq, deletionEventsMax)+1, to) {
-		if err != nil {
-			return nil, err
-		}
-		newest = e
-		if e.Name != HandledName {
-			last = e
-		}
-		l.progress()
+	// The last event is usually the state. Earlier events are outdated states, which may be large or
+	// damaged, so they are read only if the last event is a record.
+	last, newest, err := s.lastChangeIn(l, seq, to)
+	if err == nil && last.Seq == 0 {
+		last, newest, err = s.lastChangeIn(l, seq-min(seq, deletionEventsMax)+1, to)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if newest.Seq < seq {
 		return nil, gone(seq)
@@ -305,6 +302,22 @@ func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	}
 	r.seq, r.basis = newest.Seq, s.fingerprint(newest)
 	return r, nil
+}
+
+// lastChangeIn returns the last state or deletion in a range, and the range's newest event. There may
+// be no such change: while an entity has no state, its appends contain only records.
+func (s *storage) lastChangeIn(l *idleTimeout, from, to uint64) (change, newest Event, _ error) {
+	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, from, to) {
+		if err != nil {
+			return change, newest, err
+		}
+		newest = e
+		if e.Name != HandledName {
+			change = e
+		}
+		l.progress()
+	}
+	return change, newest, nil
 }
 
 // applyNext applies an event, whatever numbers lie between the state and the event.

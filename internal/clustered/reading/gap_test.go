@@ -42,6 +42,17 @@ func (s *service) countSlowly(t *testing.T, events int) {
 	}
 }
 
+func TestDamageToAnOutdatedDurableStateFailsNoRead(t *testing.T) {
+	s := &service{durable: true}
+	journal := s.useSpy()
+	s.run(t, func(t *testing.T) {
+		s.countSlowly(t, 3)
+		want := s.get(t, "a")
+		journal.damaged.Store(want.Seq-1, true)
+		require.Equal(t, want, s.get(t, "a"))
+	})
+}
+
 func TestOneSkipLeadsToTheNextSnapshot(t *testing.T) {
 	for _, stateBytes := range []int{0, 1} {
 		s := &service{}
