@@ -73,7 +73,7 @@ func TestAStalledPassIsContinuedWhereItStopped(t *testing.T) {
 	reached, err := s.OffsetOf(t.Context(), "passed", 4)
 	require.NoError(t, err)
 	putAndDelete(t, s, "ahead", "a", "a", "a")
-	// Don't adapt this statement to the code: keyspaces hold the progress in this form.
+	// Don't adapt this statement to the code: keyspaces hold the progress in this form since commit c127706c.
 	require.NoError(t, j.query("INSERT INTO @leases (name, version, writer, nanoseconds, fencing_token) VALUES ('.trim', 7, 1, ?, ?) IF NOT EXISTS",
 		noon.UnixNano(), int64(reached.Commit)).Exec())
 

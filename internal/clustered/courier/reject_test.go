@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/persistence"
@@ -122,6 +123,19 @@ func TestARejectionForARetiredTypeHoldsWhenTheTypeReturns(t *testing.T) {
 		c.pass(5 * time.Second)
 		require.Equal(c.t, []string{"later"}, c.wordsOf("state", "receiver"))
 		require.Equal(c.t, []string{"?refunded" + rejection}, c.wordsOf("log", "sender"))
+	})
+}
+
+// The record has the form that commit 5f2ea980 has introduced. Never adapt it to the code.
+func TestAStoredRejectionStaysReadable(t *testing.T) {
+	const throughOffset300 = "\xac\x02\x00" + "\x00\x00\x00\x06" + "\x00\x00\x00\x00\x05state\x08receiver" + "\x00\x00\x00\x00\x00\x00\x00"
+	converseOnce(t, func(c *conversation) {
+		require.NoError(c.t, c.Backend().Store.Append(c.t.Context(), "troupe.outbox/log/rejected", actor.Epoch{},
+			[]persistence.Event{{Seq: 1, Name: persistence.HandledName, Payload: []byte(throughOffset300)}}))
+		c.Restart()
+		c.send("log", "state", "receiver", true, "a")
+		c.pass(time.Second)
+		require.Equal(c.t, []string{"a" + rejection}, c.wordsOf("log", "sender"))
 	})
 }
 
