@@ -27,13 +27,12 @@ func (w *world) fromPeers(index int) []string {
 	}
 }
 
-// fromClients matches the packets between a server and all its clients.
-func (w *world) fromClients(index int) []string {
+// fromClients matches the packets between a server and all its clients. A server that receives no
+// request sends nothing, so there are responses only if a request was in progress at the cut.
+func (w *world) fromClients(index int) (requests []string, responses string) {
 	at := netip.MustParseAddrPort(w.cassandra.Servers[index].Addr())
-	return []string{
-		fmt.Sprintf("ip daddr %v tcp dport %d", at.Addr(), at.Port()),
-		fmt.Sprintf("ip saddr %v tcp sport %d", at.Addr(), at.Port()),
-	}
+	return []string{fmt.Sprintf("ip daddr %v tcp dport %d", at.Addr(), at.Port())},
+		fmt.Sprintf("ip saddr %v tcp sport %d", at.Addr(), at.Port())
 }
 
 // toServers matches the packets from a node to all servers, which share one port. What a node has sent arrives after the repair.
@@ -42,9 +41,9 @@ func (w *world) toServers(node string) []string {
 	return []string{fmt.Sprintf("meta skgid %d tcp dport %d", nodeGroup(node), port)}
 }
 
-// drop discards the matching packets. It returns the repair, which fails the test if an expression has matched no packet.
-// The packets are marked when they leave and dropped when they arrive, so that the sender gets no error.
-func (w *world) drop(matches []string) (repair func()) {
+// drop discards the matching packets. It returns the repair, which fails the test if an expression has matched no packet,
+// unless it is optional. The packets are marked when they leave and dropped when they arrive, so that the sender gets no error.
+func (w *world) drop(matches []string, optional ...string) (repair func()) {
 	script := `
 		add table ip drill
 		add chain ip drill output { type filter hook output priority 0; }
@@ -53,6 +52,9 @@ func (w *world) drop(matches []string) (repair func()) {
 	`
 	for _, match := range matches {
 		script += "add rule ip drill output " + match + " counter meta mark set 1\n"
+	}
+	for _, match := range optional {
+		script += "add rule ip drill output " + match + " meta mark set 1\n"
 	}
 	drill.NFT(w.T, script)
 	return func() {
