@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -71,7 +71,7 @@ func (n *Node) includeInBackups() error {
 	}
 	journals, snapshots := map[string]persistence.Journal{}, map[string]persistence.SnapshotStore{}
 	for _, t := range n.hosted {
-		journals[t.kind], snapshots[t.kind] = behind.Breakers(t.journal), t.snapshots
+		journals[t.kind], snapshots[t.kind] = unwrap.Breakers(t.journal), t.snapshots
 	}
 	roles := slices.Sorted(slices.Values(n.cluster.Config().Roles))
 	// A stop during setup is no failure, and the store limits its own waits.

@@ -99,11 +99,11 @@ func compile(t *testing.T, source string, flags ...string) (result, output []byt
 
 // The size of the object file stands for the time that each edit of a service costs, and doesn't vary between runs.
 func TestATypeOfEntitiesAddsLittleCodeToItsPackage(t *testing.T) {
-	const twentyMax = 40e6
+	const maxTwenty = 40e6
 	one := len(compiled(t, "package service"+sourceOfTypes(1)))
 	each := (len(compiled(t, "package service"+sourceOfTypes(3))) - one) / 2
 	t.Logf("one type takes %d kB, and each further type %d kB", one/1000, each/1000)
-	require.Less(t, float64(one+19*each), twentyMax, "generic functions must be adapters over code that is compiled once")
+	require.Less(t, float64(one+19*each), maxTwenty, "generic functions must be adapters over code that is compiled once")
 }
 
 func TestNamingAHandleCompilesFewFunctions(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/internal/clustered/storestats"
 	"github.com/troupe-go/troupe/internal/local/journalid"
@@ -27,7 +27,7 @@ type hostedType struct {
 
 // journalID returns the id of a type's journal, or "" if the journal has none.
 func (n *Node) journalID(t hostedType) string {
-	journal := behind.Breakers(t.journal)
+	journal := unwrap.Breakers(t.journal)
 	if journal == nil {
 		journal = n.backend.Store
 	}
@@ -76,7 +76,7 @@ func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Sett
 func (n *Node) watchStores() error {
 	var watched []persistence.Journal
 	watch := func(name, kind string, journal persistence.Journal) (err error) {
-		journal = behind.Breakers(journal)
+		journal = unwrap.Breakers(journal)
 		if journal == nil || reflect.ValueOf(journal).Comparable() && slices.Contains(watched, journal) {
 			return nil
 		}
@@ -96,14 +96,14 @@ func (n *Node) watchStores() error {
 	return err
 }
 
-// joinSettingsMax is how many of the 128 settings of a join reportMainJournal fills. The rest is for the cluster and the application.
-const joinSettingsMax = 112
+// maxJoinSettings is how many of the 128 settings of a join reportMainJournal fills. The rest is for the cluster and the application.
+const maxJoinSettings = 112
 
 // reportMainJournal adds the types in the node's store to the settings of the join, as far as setup has left room.
 func (n *Node) reportMainJournal() {
 	cfg := n.cluster.Config()
 	inMain := slices.DeleteFunc(slices.Clone(n.hosted), func(t hostedType) bool { return t.journal != nil })
-	room := joinSettingsMax - len(cfg.Membership.Settings) - (len(n.hosted) - len(inMain))
+	room := maxJoinSettings - len(cfg.Membership.Settings) - (len(n.hosted) - len(inMain))
 	bytesLeft := cmp.Or(cfg.Remote.FrameMax, math.MaxInt) / 4 // a join must fit into one frame, as it does by default
 	for i, t := range inMain {
 		s := t.joinSetting(n.journalID(t))
@@ -117,7 +117,7 @@ func (n *Node) reportMainJournal() {
 // journalToProject returns the journal for a projection of entities with the given journal of their own, or nil
 // for the node's store.
 func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
-	own = behind.Breakers(own)
+	own = unwrap.Breakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch {
 	case isNil(own): // a node that doesn't host the entities needn't open it

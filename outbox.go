@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/spread"
@@ -89,8 +89,8 @@ func (n *Node) journalsWithMessages() (all []courier.Journal) {
 	for _, t := range n.hosted {
 		if t.journal == nil {
 			main.Types = append(main.Types, t.kind)
-		} else if reader, ok := behind.Breakers(t.journal).(persistence.ReadJournal); ok {
-			all = append(all, courier.Journal{Journal: behind.Breakers(t.journal), Reader: reader, Types: []string{t.kind}})
+		} else if reader, ok := unwrap.Breakers(t.journal).(persistence.ReadJournal); ok {
+			all = append(all, courier.Journal{Journal: unwrap.Breakers(t.journal), Reader: reader, Types: []string{t.kind}})
 		}
 	}
 	if n.backend.Store != nil {
@@ -153,7 +153,7 @@ func (n *Node) journalOfSenders(t *entityType) (persistence.Journal, persistence
 	if t.journal == nil {
 		return n.backend.Store, n.backend.Store, nil
 	}
-	reader, ok := behind.Breakers(t.journal).(persistence.ReadJournal)
+	reader, ok := unwrap.Breakers(t.journal).(persistence.ReadJournal)
 	if !ok {
 		return nil, nil, errUnreadableJournal
 	}

@@ -40,8 +40,8 @@ func Check(name string, o Options) (warnings []string, err error) {
 	return asked.warnings, err
 }
 
-// connectionsMin is the smallest budget that the driver for PostgreSQL accepts.
-const connectionsMin = 4
+// minConnections is the smallest budget that the driver for PostgreSQL accepts.
+const minConnections = 4
 
 // postgresURL matches the URLs and connection strings of PostgreSQL.
 var postgresURL = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|dbname)=`)
@@ -54,8 +54,8 @@ func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Dri
 		url = defaultStore(name, drivers)
 	}
 	applies := url == "" || postgresURL.MatchString(url) || postgresURL.MatchString(setting.Trim(s.SQL))
-	if applies && s.ConnectionsMax != 0 && s.ConnectionsMax < connectionsMin {
-		return fmt.Errorf("store.connectionsMax is %d: PostgreSQL needs at least %d, or 0 for the default", s.ConnectionsMax, connectionsMin)
+	if applies && s.ConnectionsMax != 0 && s.ConnectionsMax < minConnections {
+		return fmt.Errorf("store.connectionsMax is %d: PostgreSQL needs at least %d, or 0 for the default", s.ConnectionsMax, minConnections)
 	}
 	return nil
 }

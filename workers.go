@@ -128,7 +128,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	nodes.Suspicion = suspicion.Of(n.System())
 	if n.HasRole(role) {
 		stop := &workersStop{cluster: n.cluster, sys: n.System(), name: name}
-		pools.Proven = fitness.Latch(n.cluster)
+		pools.WasReady = fitness.Latch(n.cluster)
 		pools.Attach = func(p workpool.Pool) { stop.pool = p }
 		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)

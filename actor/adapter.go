@@ -79,7 +79,7 @@ func (m *adapted) due(c *cell, env envelope) (envelope, bool) {
 	c.observeHandling(env, false)
 	if a := askScopeOf(env.from); a != nil { // the conversion may fail
 		c.from = env.from
-		a.custody.Apply(askstate.Convert, c.asHandler())
+		a.askRecord.Apply(askstate.Convert, c.asHandler())
 	}
 	msg, ok := m.by.convert(m.msg)
 	env.msg = msg

@@ -30,8 +30,8 @@ func (e *abandonedError) Unwrap() []error {
 	return all
 }
 
-// hookWaitMax is how long the failure of an ask waits for the supervisor, and for a hook that may answer instead.
-const hookWaitMax = 500 * time.Millisecond
+// maxHookWait is how long the failure of an ask waits for the supervisor, and for a hook that may answer instead.
+const maxHookWait = 500 * time.Millisecond
 
 // orphan is an ask whose handler has failed without an answer.
 type orphan struct {
@@ -54,8 +54,8 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	o := &orphan{ask: c.from, handler: c.asHandler()}
 	o.err = &abandonedError{cause: "its handler has failed"}
 	c.sys.contain("describing a failure", func() { o.err.describe(failure) }) // the methods of failure are user code
-	s := a.custody.Load()
-	staysOpen := !s.EndsWith(o.handler) || s.Holder() == askstate.Lent && !inCallback
+	s := a.askRecord.Load()
+	staysOpen := !s.EndsWith(o.handler) || s.Location() == askstate.Lent && !inCallback
 	waitsForSupervisor := c.accepted > 0 || hasEndHook(c.actor)
 	if staysOpen || waitsForSupervisor || s.Forwarders() > 0 {
 		reportCause(o.ask, o.err.cause)
@@ -67,7 +67,7 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 		o.fail()
 		return
 	}
-	o.timer = c.sys.clock.AfterFunc(hookWaitMax, o.fail)
+	o.timer = c.sys.clock.AfterFunc(maxHookWait, o.fail)
 	c.rareExtras().orphan = o
 }
 
@@ -103,7 +103,7 @@ func (x *extras) settleOrphan(mayAnswer bool) {
 func (o *orphan) fail() {
 	a := askScopeOf(o.ask)
 	a.update(func(s *scopeState) { s.orphan = o })
-	_, after := a.custody.Apply(askstate.Fail, askstate.Nobody)
+	_, after := a.askRecord.Apply(askstate.Fail, askstate.Nobody)
 	if after.IsFailureDue() {
 		o.end()
 	}
@@ -124,7 +124,7 @@ func (c *cell) endForward() {
 // end ends the ask now, unless it has ended or has another holder by now.
 func (o *orphan) end() {
 	a := askScopeOf(o.ask)
-	before, _ := a.custody.Apply(askstate.Abandon, o.handler)
+	before, _ := a.askRecord.Apply(askstate.Abandon, o.handler)
 	if !before.EndsWith(o.handler) || before.IsAnswered() || !o.ask.sys.clock.Now().Before(a.deadline) {
 		return
 	}
@@ -148,7 +148,7 @@ func (k *continuation) abandonAsk() {
 	restarted := c.phase != stopped && c.incarnation != k.incarnation
 	stoppedByFailure := c.phase == stopped && c.x != nil && c.x.cause != nil
 	o := &orphan{ask: k.from, handler: askstate.HandlerOf(c.id, k.incarnation)}
-	if s := a.custody.Load(); (restarted || stoppedByFailure) && s.EndsWith(o.handler) && s.Holder() == askstate.Held {
+	if s := a.askRecord.Load(); (restarted || stoppedByFailure) && s.EndsWith(o.handler) && s.Location() == askstate.Held {
 		o.err = &abandonedError{cause: "the actor has failed on another message, which has cancelled the work for the request"}
 		o.fail()
 	}
@@ -164,8 +164,8 @@ func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 		if !isAsk {
 			continue
 		}
-		at := r.custody.at.Load()
-		tracked := at != nil && r.custody.holder() != askstate.Untracked
+		at := r.askRecord.at.Load()
+		tracked := at != nil && r.askRecord.holder() != askstate.Untracked
 		isThere := tracked && at.loc.Addr == node.addr && (at.loc.UID == node.uid || at.loc.UID == 0 && end.NothingWaits)
 		unmoved := at != nil && at.link != nil || !end.ReportsMoves
 		switch {

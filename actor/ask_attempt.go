@@ -23,11 +23,11 @@ func localAsk(asker PID) *reply {
 // Withhold implements handle.Asks.
 func (runtimeOf) Withhold(asker PID) *askstate.Ticket {
 	r := localAsk(asker)
-	if r == nil || !r.custody.Load().IsUntouched() {
+	if r == nil || !r.askRecord.Load().IsUntouched() {
 		return nil
 	}
 	if s := r.state.Load(); s != nil && s.ticket.IsWaiting() { // another copy of the request waits too
-		r.custody.note(askstate.Untrack)
+		r.askRecord.note(askstate.Untrack)
 		return nil
 	}
 	ticket := &askstate.Ticket{}
@@ -49,10 +49,10 @@ func (r *reply) truthful(err error) error {
 	case s == nil:
 	case s.repeated && looksRefused(err):
 		return askoutcome.Handled(err)
-	case !s.repeated && errors.Is(err, ErrTimeout) && r.custody.Load().IsUntouched() && s.ticket.Withdraw():
+	case !s.repeated && errors.Is(err, ErrTimeout) && r.askRecord.Load().IsUntouched() && s.ticket.Withdraw():
 		return askoutcome.Unsent(err)
 	}
-	return r.custody.truthful(err)
+	return r.askRecord.truthful(err)
 }
 
 // OnEnd implements handle.Asks.
@@ -79,12 +79,12 @@ func (runtimeOf) NewAttempt(asker PID, repeats func(failure error, lost bool) bo
 	a.begin(ask.sys, nil, askTerm{deadline: ask.deadline, wait: ask.timeLimit})
 	a.origin, a.onEnd = ask.origin, a.ended
 	a.state.Store(&scopeState{onFailure: ask.noteFailure})
-	before := ask.custody.Load()
+	before := ask.askRecord.Load()
 	if before.IsHandled() {
-		a.custody.note(askstate.HandleRemotely)
+		a.askRecord.note(askstate.HandleRemotely)
 	}
-	if before.Holder() == askstate.Untracked {
-		a.custody.note(askstate.Untrack)
+	if before.Location() == askstate.Untracked {
+		a.askRecord.note(askstate.Untrack)
 	}
 	if p := ask.permit(); p != nil {
 		p.EndWait() // as for any request that leaves this node
@@ -108,7 +108,7 @@ func (a *attempt) ended(w *worker) {
 	}
 	a.ask.noteAnswer(a.sys, answer)
 	if err == nil {
-		a.ask.custody.note(askstate.Answer)
+		a.ask.askRecord.note(askstate.Answer)
 	}
 	a.ask.decideBy(w, value, err)
 }

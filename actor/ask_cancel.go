@@ -15,7 +15,7 @@ var (
 )
 
 // cancellation returns the context that ends when the asker gives up before its deadline.
-func (c *custody) cancellation() *ending.Context {
+func (c *askRecord) cancellation() *ending.Context {
 	if opaque.Load(&c.cancelled) == nil {
 		opaque.CompareAndSwap(&c.cancelled, nil, ending.New())
 	}
@@ -36,8 +36,8 @@ func cancelAsk(ask *process) {
 	if a == nil {
 		return
 	}
-	a.custody.cancellation().End(errCallerCancelled)
-	if at := a.custody.at.Load(); at != nil {
+	a.askRecord.cancellation().End(errCallerCancelled)
+	if at := a.askRecord.at.Load(); at != nil {
 		sendNotice(at, askCancelled{ask: ask.t.location()})
 	}
 	r, local := ask.t.(*reply)
@@ -64,7 +64,7 @@ func followCaller(asker *process, cancel func(cause error)) (stop func()) {
 	}
 	clock := asker.sys.clock
 	timer := clock.AfterFunc(max(a.deadline.Sub(clock.Now()), 0), unlessAnswered(errCallerTimedOut))
-	forget := ending.AfterFunc(a.custody.cancellation(), unlessAnswered(errCallerCancelled))
+	forget := ending.AfterFunc(a.askRecord.cancellation(), unlessAnswered(errCallerCancelled))
 	return func() {
 		timer.Stop()
 		forget()
@@ -74,6 +74,6 @@ func followCaller(asker *process, cancel func(cause error)) (stop func()) {
 // OnCancel implements handle.Asks.
 func (runtimeOf) OnCancel(asker PID, f func()) {
 	if a := askScopeOf(asker.p); a != nil {
-		ending.AfterFunc(a.custody.cancellation(), f)
+		ending.AfterFunc(a.askRecord.cancellation(), f)
 	}
 }

@@ -15,7 +15,7 @@ func explained(p *process, msg any, err error) error {
 	if errors.Is(err, ErrDeadLetter) {
 		return err // has its cause
 	}
-	search := causeSearch{msg: untraced(msg), refsLeft: causeRefsMax}
+	search := causeSearch{msg: untraced(msg), refsLeft: maxCauseRefs}
 	if cause := search.at(p); cause != nil {
 		return fmt.Errorf("%w: %w", err, cause)
 	}
@@ -53,8 +53,8 @@ func (r *reply) withFailure(err error) error {
 	return err
 }
 
-// causeRefsMax is how many refs are examined for one error. Routers may be large, or form a cycle.
-const causeRefsMax = 256
+// maxCauseRefs is how many refs are examined for one error. Routers may be large, or form a cycle.
+const maxCauseRefs = 256
 
 // causeSearch follows the path of a request until it finds a reason for its delay.
 type causeSearch struct {

@@ -15,7 +15,7 @@ func (c *cell) releaseRequest() {
 }
 
 // truthful returns an error of the ask in a form that claims no more than is known about the request.
-func (c *custody) truthful(err error) error {
+func (c *askRecord) truthful(err error) error {
 	if c.Load().IsHandled() && looksRefused(err) {
 		return askoutcome.Handled(err)
 	}
@@ -23,7 +23,7 @@ func (c *custody) truthful(err error) error {
 }
 
 // truthfulAnswer is truthful for an answer, which may have a trace. The asker has no use for metadata.
-func (c *custody) truthfulAnswer(msg any) any {
+func (c *askRecord) truthfulAnswer(msg any) any {
 	bare, carried := wire.Split(msg)
 	if f, failed := bare.(Failure); failed {
 		bare = Failure{Err: c.truthful(f.Err)}
@@ -45,13 +45,13 @@ func looksRefused(err error) bool {
 
 // AskHandled reports whether asker is an ask whose request an actor has handled. Remoting sends that fact with a
 // forwarded request, so that a refusal on the next node doesn't pass for proof that the request had no effect.
-func (p *Port) AskHandled(asker PID) bool { return custodyOf(asker.p).state().IsHandled() }
+func (p *Port) AskHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
 
 // SetAskHandled records that an actor of another node has handled the request of an ask. It does nothing for other refs.
-func (p *Port) SetAskHandled(asker PID) { custodyOf(asker.p).note(askstate.HandleRemotely) }
+func (p *Port) SetAskHandled(asker PID) { askRecordOf(asker.p).note(askstate.HandleRemotely) }
 
 // IsHandled implements handle.Asks.
-func (runtimeOf) IsHandled(asker PID) bool { return custodyOf(asker.p).state().IsHandled() }
+func (runtimeOf) IsHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
 
 // SetForwarded implements handle.Asks.
-func (runtimeOf) SetForwarded(promise PID) { custodyOf(promise.p).note(askstate.HandleRemotely) }
+func (runtimeOf) SetForwarded(promise PID) { askRecordOf(promise.p).note(askstate.HandleRemotely) }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"reflect"
 
-	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	gates "github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/permit"
 )
 
@@ -52,7 +52,7 @@ func (s *System) bindPermit(asker *process, p *permit.Permit) {
 		return
 	}
 	timer := s.clock.AfterFunc(max(a.deadline.Sub(s.clock.Now()), 0), p.EndWait)
-	forget := ending.AfterFunc(a.custody.cancellation(), p.EndWait)
+	forget := ending.AfterFunc(a.askRecord.cancellation(), p.EndWait)
 	p.AfterReturn(func() {
 		timer.Stop()
 		forget()

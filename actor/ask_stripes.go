@@ -10,7 +10,7 @@ import (
 
 const (
 	stripesPerProcessor = 2
-	stripesMax          = 256
+	maxStripes          = 256
 )
 
 // cacheLine separates a stripe from the next one in memory.
@@ -22,7 +22,7 @@ func stripesFor(cfg Config) int {
 	if cfg.Seed != 0 || cfg.Executor != nil {
 		return 1
 	}
-	return min(1<<bits.Len(uint(stripesPerProcessor*runtime.GOMAXPROCS(0)-1)), stripesMax)
+	return min(1<<bits.Len(uint(stripesPerProcessor*runtime.GOMAXPROCS(0)-1)), maxStripes)
 }
 
 // stripe chooses one of n stripes for the ask, always the same. Asks that begin at different times differ in their

@@ -66,7 +66,7 @@ func (c *cell) begin(env envelope) bool {
 	if c.mailbox.beginWith(env) {
 		return true
 	}
-	if !c.sys.limited || c.admissionOf(env) != allLimits {
+	if !c.sys.limited || c.sheddingOf(env) != allLimits {
 		return false
 	}
 	_ = c.offer(env, (*cell).pushAdmitted) // a drop has been counted
@@ -109,17 +109,17 @@ func (c *cell) limits(size int64) limits {
 
 // push appends a message within the limits that apply to it. A full mailbox, or one short of memory (MailboxBytes), may shed a message.
 func (c *cell) push(env envelope, size int64) error {
-	if d := c.mailbox.special; d != nil && d.Overflow == DropOldest && c.admissionOf(env) == noLimit {
+	if d := c.mailbox.special; d != nil && d.Overflow == DropOldest && c.sheddingOf(env) == noLimit {
 		return c.pushUnlimited(env, size) // where it can't be evicted
 	}
 	err := c.mailbox.push(env, c.limits(size))
 	if err != ErrMailboxFull && err != errOverBudget {
 		return err
 	}
-	switch admission := c.admissionOf(env); {
-	case admission == noLimit:
+	switch loadshed := c.sheddingOf(env); {
+	case loadshed == noLimit:
 		return c.pushUnlimited(env, size)
-	case err == errOverBudget && admission == countLimit:
+	case err == errOverBudget && loadshed == countLimit:
 		return c.pushAdmitted(env, size)
 	}
 	return err

@@ -20,9 +20,9 @@ type draining struct {
 	repeat          lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
 }
 
-// drainRoundsMax is how often a Drain goes behind the messages that have arrived since. An actor
+// maxDrainRounds is how often a Drain goes behind the messages that have arrived since. An actor
 // that keeps its own mailbox busy must still stop.
-const drainRoundsMax = 16
+const maxDrainRounds = 16
 
 // stashExpired is the StashWithin of the Drain that ends the wait for the stash.
 const stashExpired = -1
@@ -56,7 +56,7 @@ func (c *cell) drain(m lifecycle.Drain) {
 	switch {
 	case d.waiting:
 		d.rounds = 0
-	case c.mailbox.any() && d.rounds < drainRoundsMax: // it may have the result of the work
+	case c.mailbox.any() && d.rounds < maxDrainRounds: // it may have the result of the work
 		d.rounds++
 		_ = c.deliver(envelope{msg: d.repeat}) // the mailbox is open, and a Drain ignores its bound
 	default:
@@ -174,9 +174,9 @@ func (c *cell) isFromFamily(env envelope) bool {
 	return ok && (from == c || from.parent == c)
 }
 
-// salvage closes the mailbox, offers the messages that the actor hasn't handled to its last
+// handUnhandledToHost closes the mailbox, offers the messages that the actor hasn't handled to its last
 // incarnation, and returns those that are left.
-func (c *cell) salvage(last Actor) []envelope {
+func (c *cell) handUnhandledToHost(last Actor) []envelope {
 	host := hostOf(last)
 	if host == nil || host.HostKind() == lifecycle.SelfDraining {
 		return c.leftovers()
@@ -209,14 +209,14 @@ func (c *cell) salvage(last Actor) []envelope {
 			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, From: PID{p: env.from}, Stashed: i < stashed})
 		}
 	}
-	host.Salvage(end)
+	host.TakeUnhandled(end)
 	for _, m := range end.Messages {
 		env := (envelope{msg: m.Msg, from: m.From.p})
 		if m.Own {
 			env.from = &c.process
 		}
 		if m.Taken {
-			c.observeHandling(envelope{msg: lifecycle.Salvaged{}, from: env.from}, false)
+			c.observeHandling(envelope{msg: lifecycle.HandedToHost{}, from: env.from}, false)
 		} else {
 			rest = append(rest, env)
 		}

@@ -39,7 +39,7 @@ func (d drainee) Receive(ctx *actor.Context) {
 	}
 }
 
-func (d drainee) Salvage(end lifecycle.End[actor.PID]) {
+func (d drainee) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	for i := range end.Messages {
 		end.Messages[i].Taken = true
 	}

@@ -23,7 +23,7 @@ func (p *process) offer(env envelope) error {
 	}
 	if a, ok := env.msg.(overload.Admitted); ok {
 		env.msg = a.Msg
-		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.admissionOf(env) == allLimits {
+		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.sheddingOf(env) == allLimits {
 			return c.offer(env, (*cell).pushAdmitted)
 		}
 		return p.t.deliver(env)

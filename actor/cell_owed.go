@@ -58,10 +58,10 @@ func isOwed(p *process) bool {
 	if r, local := p.t.(*reply); local && r.gate.won.Load() {
 		return false
 	}
-	if cancelled := opaque.Load(&a.custody.cancelled); cancelled != nil && cancelled.Err() != nil {
+	if cancelled := opaque.Load(&a.askRecord.cancelled); cancelled != nil && cancelled.Err() != nil {
 		return false
 	}
-	isElsewhere := a.custody.at.Load() != nil && a.custody.holder() == askstate.Queued
+	isElsewhere := a.askRecord.at.Load() != nil && a.askRecord.holder() == askstate.Queued
 	return !isElsewhere && p.sys.clock.Now().Before(a.deadline)
 }
 

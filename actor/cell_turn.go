@@ -1,9 +1,9 @@
 package actor
 
 import (
-	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	gates "github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -233,7 +233,7 @@ func (c *cell) consumesOwn(env envelope) bool {
 
 // handleAsk passes the request of an ask to the actor, and records what the handler has done about the ask.
 func (c *cell) handleAsk(a *askScope, env envelope) {
-	a.custody.Apply(askstate.Handle, c.asHandler())
+	a.askRecord.Apply(askstate.Handle, c.asHandler())
 	ctx := c.contextOf(a, env.from)
 	c.response = 0
 	if c.x == nil {

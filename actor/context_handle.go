@@ -1,9 +1,9 @@
 package actor
 
 import (
-	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/handle"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	gates "github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

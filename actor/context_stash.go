@@ -61,7 +61,7 @@ func (c *cell) chargeStash() bool {
 	if c.sys.account.TakeFor(&l.stash, size, c.msg, size) {
 		return true
 	}
-	own := l.admitted || c.admissionOf(envelope{msg: c.msg, from: c.from}) != allLimits
+	own := l.admitted || c.sheddingOf(envelope{msg: c.msg, from: c.from}) != allLimits
 	if own {
 		c.sys.account.Force(&l.stash, size)
 	}

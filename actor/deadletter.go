@@ -134,15 +134,15 @@ func (s *System) Dropped(r DropReason) uint64 {
 	return s.deadLetters.counts[r].Load()
 }
 
-// briefMax is the longest ref in a log line, in bytes.
-const briefMax = 512
+// maxBrief is the longest ref in a log line, in bytes.
+const maxBrief = 512
 
 // brief shortens and escapes a ref for logs, because another node may have made up its
 // path.
 func brief(pid PID) string {
 	text, more := pid.String(), ""
-	if len(text) > briefMax {
-		text, more = text[:briefMax], "…"
+	if len(text) > maxBrief {
+		text, more = text[:maxBrief], "…"
 	}
 	q := strconv.Quote(text)
 	return q[1:len(q)-1] + more

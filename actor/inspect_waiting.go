@@ -22,10 +22,10 @@ type mark struct {
 }
 
 const (
-	// marksMax limits the marks of an actor. When it has more, every second one goes.
-	marksMax = 8
-	// markedMax limits the actors with marks. Further ones count as if their messages had just come.
-	markedMax = 10_000
+	// maxMarks limits the marks of an actor. When it has more, every second one goes.
+	maxMarks = 8
+	// maxMarked limits the actors with marks. Further ones count as if their messages had just come.
+	maxMarked = 10_000
 )
 
 // addTo adds what waits to the figures of the types. It visits all actors, which takes a few
@@ -56,7 +56,7 @@ func (b *backlogs) age(c *cell, waiting int, now time.Time, marks map[*cell][]ma
 	if age, exact := c.oldest(now); exact {
 		return age
 	}
-	if len(marks) == markedMax {
+	if len(marks) == maxMarked {
 		return 0
 	}
 	begun, busy := c.mailbox.handled(), c.mailbox.busy()
@@ -67,11 +67,11 @@ func (b *backlogs) age(c *cell, waiting int, now time.Time, marks map[*cell][]ma
 	for len(left) > 0 && left[0].got <= begun {
 		left = left[1:]
 	}
-	if len(left) == marksMax {
-		for i := range marksMax / 2 {
+	if len(left) == maxMarks {
+		for i := range maxMarks / 2 {
 			left[i] = left[2*i]
 		}
-		left = left[:marksMax/2]
+		left = left[:maxMarks/2]
 	}
 	left = append(left, mark{now, begun + uint64(waiting)})
 	marks[c] = left

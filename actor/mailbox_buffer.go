@@ -53,27 +53,27 @@ func (b *backlog) pass() []envelope {
 }
 
 const (
-	// segmentMax is the size of a full segment, in messages. All mailboxes share a pool
+	// maxSegment is the size of a full segment, in messages. All mailboxes share a pool
 	// of them: an actor without messages keeps none.
-	segmentMax = 512
-	// smallMax bounds the size of the segments that an actor keeps. The first has room for
+	maxSegment = 512
+	// maxSmall bounds the size of the segments that an actor keeps. The first has room for
 	// one message, and each further one is widening times as large.
-	smallMax = 64
+	maxSmall = 64
 	widening = 8
 )
 
 // segments is the pool of unused full-sized segments.
-var segments = sync.Pool{New: func() any { return new([segmentMax]envelope) }}
+var segments = sync.Pool{New: func() any { return new([maxSegment]envelope) }}
 
-func newSegment() []envelope { return segments.Get().(*[segmentMax]envelope)[:0] }
+func newSegment() []envelope { return segments.Get().(*[maxSegment]envelope)[:0] }
 
 // emptied returns what the mailbox keeps of a segment whose messages were all taken.
 func emptied(segment []envelope) []envelope {
-	if cap(segment) <= smallMax {
+	if cap(segment) <= maxSmall {
 		return segment[:0]
 	}
-	if cap(segment) == segmentMax {
-		segments.Put((*[segmentMax]envelope)(segment[:segmentMax]))
+	if cap(segment) == maxSegment {
+		segments.Put((*[maxSegment]envelope)(segment[:maxSegment]))
 	}
 	return nil
 }
@@ -94,10 +94,10 @@ func (b *buffer) backlog() *backlog {
 func (b *buffer) widen() {
 	old := b.in
 	switch n := cap(old); {
-	case n < smallMax:
+	case n < maxSmall:
 		b.in = append(make([]envelope, 0, max(n*widening, 1)), old...)
 		clear(old) // it may be part of the buffer, and would keep the messages alive
-	case n < segmentMax:
+	case n < maxSegment:
 		b.in = append(newSegment(), old...)
 	default:
 		b.backlog().filled = append(b.backlog().filled, old)
@@ -123,7 +123,7 @@ func (b *buffer) exchange(segment []envelope) []envelope {
 	switch {
 	case len(old) > 0:
 		b.backlog().filled = append(b.backlog().filled, old)
-	case cap(old) == segmentMax:
+	case cap(old) == maxSegment:
 		return old
 	}
 	return newSegment()

@@ -87,18 +87,18 @@ func (s *System) sizeOfAll(envs []envelope) (size int64) {
 	return size
 }
 
-// admission says which limits a message has to respect.
-type admission uint8
+// loadshed says which limits a message has to respect.
+type loadshed uint8
 
 const (
-	allLimits  admission = iota
-	countLimit           // the bound of the mailbox, but not the account
+	allLimits  loadshed = iota
+	countLimit          // the bound of the mailbox, but not the account
 	noLimit
 )
 
-// admissionOf returns the limits for a message. The runtime's own messages are never shed; this is the one place
+// sheddingOf returns the limits for a message. The runtime's own messages are never shed; this is the one place
 // that decides which messages those are. It takes some time, so call it only if a limit applies.
-func (c *cell) admissionOf(env envelope) admission {
+func (c *cell) sheddingOf(env envelope) loadshed {
 	_, msg := plain(PID{}, env.msg)
 	if env.from != nil {
 		if v, ok := env.from.t.(*virtualTarget); ok && v.ref.Traits().Paced {
@@ -137,15 +137,15 @@ type charges struct {
 	messages int64 // in those segments at the last release
 }
 
-// batchBytesMax is the most bytes that a long backlog charges in advance, or releases late.
-const batchBytesMax = 32 << 10
+// maxBatchBytes is the most bytes that a long backlog charges in advance, or releases late.
+const maxBatchBytes = 32 << 10
 
 // batchOf returns by how many bytes the charges of a backlog may be too high.
 func (ch *charges) batchOf(backlog int64) int64 {
-	if ch.account.Limit() < 32*batchBytesMax { // a small account is exact
+	if ch.account.Limit() < 32*maxBatchBytes { // a small account is exact
 		return 0
 	}
-	return min(backlog/2, batchBytesMax)
+	return min(backlog/2, maxBatchBytes)
 }
 
 // chargesIn returns the charges of a buffer, and creates them if necessary. The caller holds the lock.

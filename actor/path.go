@@ -11,7 +11,7 @@ import (
 const (
 	// nameMax bounds the length of an actor's name, in bytes.
 	nameMax      = 512
-	selectionMax = 4096
+	maxSelection = 4096
 )
 
 // checkAddr returns an error unless addr is a valid "host:port" for a node.
@@ -45,8 +45,8 @@ func checkPath(path string) error {
 	if !absolute {
 		return fmt.Errorf("%w: path %.100q must begin with /", ErrBadName, path)
 	}
-	if len(path) > selectionMax {
-		return fmt.Errorf("%w: path has %d characters, more than %d", ErrBadName, len(path), selectionMax)
+	if len(path) > maxSelection {
+		return fmt.Errorf("%w: path has %d characters, more than %d", ErrBadName, len(path), maxSelection)
 	}
 	if rest == "" {
 		return nil

@@ -23,7 +23,7 @@ func deliverOrRetry(to target, env envelope, atOnce bool) (retry *Latch, err err
 		return deliverOrRetry(t.find(), env, atOnce)
 	case *virtualTarget:
 		notePassedOn(env.from)
-		return t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}, Patient: true, AtOnce: atOnce})
+		return t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}, MayBlock: true, AtOnce: atOnce})
 	}
 	if atOnce {
 		return nil, offerTo(to, env)

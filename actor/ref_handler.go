@@ -50,7 +50,7 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 	msg, carried := wire.Split(e.Msg)
 	trace := Trace(carried.Trace)
 	switch {
-	case e.Patient:
+	case e.MayBlock:
 		if h, ok := handler.(patientHandler); ok {
 			return h.DeliverOrRetry(msg, e.From, trace, e.AtOnce)
 		}
@@ -75,7 +75,7 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 
 // noteRequest records that code of the program gets the request of an ask.
 func (a handlerAdapter) noteRequest(from *process) {
-	if c := custodyOf(from); c != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
+	if c := askRecordOf(from); c != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
 		c.note(askstate.HandleInRef)
 	}
 }

@@ -24,7 +24,7 @@ func (p *Port) Collect(to PID, msg any, from PID) {
 	env := envelope{msg: msg, from: from.p}
 	switch {
 	case b.many != nil:
-		if len(b.many) == segmentMax {
+		if len(b.many) == maxSegment {
 			b.deliverMany()
 		}
 	case len(b.few) < batchMax:

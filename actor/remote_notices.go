@@ -118,7 +118,7 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 			return false
 		}
 		r := s.askNumbered(number)
-		staysOpen := r != nil && (!r.custody.isTracked() || r.custody.Load().IsHandled()) // release 0.5 abandons forwarded asks too
+		staysOpen := r != nil && (!r.askRecord.isTracked() || r.askRecord.Load().IsHandled()) // release 0.5 abandons forwarded asks too
 		if staysOpen {
 			r.noteFailure(strings.TrimPrefix(remote.Text, abandonedPrefix))
 		}
@@ -128,7 +128,7 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 }
 
 // isTracked reports whether the request is known to have one holder.
-func (c *custody) isTracked() bool {
+func (c *askRecord) isTracked() bool {
 	at := c.at.Load()
 	return c.holder() != askstate.Untracked && (at == nil || !lacksNotices(at.link))
 }
@@ -146,18 +146,18 @@ func (s *System) askNumbered(number uint64) *reply {
 // follow records a move of the request, in a remoteTarget that has only a location. The notices of two nodes may overtake each
 // other, and then the track is lost.
 func (r *reply) follow(m askMoved) {
-	at := r.custody.at.Load()
+	at := r.askRecord.at.Load()
 	if at == nil { // the request has returned to this node
-		r.custody.note(askstate.Untrack)
+		r.askRecord.note(askstate.Untrack)
 		return
 	}
 	next := &remoteTarget{process: process{sys: r.sys}, loc: at.loc}
 	if at.loc.Addr == m.from.addr && m.to.addr != "" {
 		next.loc.Addr, next.loc.UID = m.to.addr, m.to.uid
 	} else {
-		r.custody.note(askstate.Untrack)
+		r.askRecord.note(askstate.Untrack)
 	}
-	r.custody.at.Store(next)
+	r.askRecord.at.Store(next)
 }
 
 func (k nodeKey) append(b []byte) []byte {

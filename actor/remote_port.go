@@ -19,7 +19,7 @@ type Link interface {
 	//
 	// If the connection is full, a patient sender keeps the message, and gets a latch that
 	// opens when it is worth trying again, which is soon in any case.
-	Send(msg any, from PID, patient bool) (retry *Latch, err error)
+	Send(msg any, from PID, mayBlock bool) (retry *Latch, err error)
 	// SendSystem sends a message of the runtime itself. It is delivered exactly once and
 	// in order, or the node is quarantined. Package internal/wire has the kinds.
 	SendSystem(kind byte, from PID)
@@ -83,7 +83,7 @@ func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration
 		t.ask.deadline, t.ask.timeLimit = arrived.Add(remaining), remaining
 		t.ask.limited.Store(true)
 	} else if a := askScopeOf(asker.p); a != nil {
-		a.custody.noteReturn()
+		a.askRecord.noteReturn()
 	}
 }
 

@@ -60,7 +60,7 @@ func (t *remoteTarget) deliver(env envelope) error {
 // outgoing returns the message to send, after the tracer has seen its trace.
 func (t *remoteTarget) outgoing(env envelope) any {
 	if t.ask != nil {
-		return t.ask.custody.truthfulAnswer(env.msg)
+		return t.ask.askRecord.truthfulAnswer(env.msg)
 	}
 	if t.sys.tracer == nil {
 		return env.msg
@@ -86,7 +86,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 func (t *remoteTarget) answer(msg any) {
 	if t.ask != nil {
 		t.ask.noteAnswer(t.sys, msg)
-		t.ask.custody.note(askstate.Answer)
+		t.ask.askRecord.note(askstate.Answer)
 		t.sys.remoteRefs.stripeOf(&t.loc).answered(&t.loc)
 	}
 }

@@ -83,13 +83,13 @@ func (s *inboxStripe) pop() *cell {
 	return c
 }
 
-// inboxShareMax is how many cells a worker moves from the inbox to its queue at once.
-const inboxShareMax = 64
+// maxInboxShare is how many cells a worker moves from the inbox to its queue at once.
+const maxInboxShare = 64
 
-// moveTo moves up to n cells to a queue, but at most inboxShareMax.
+// moveTo moves up to n cells to a queue, but at most maxInboxShare.
 func (in *inbox) moveTo(q *queue, n int) {
-	share := make([]*cell, 0, inboxShareMax)
-	for range min(n, inboxShareMax) {
+	share := make([]*cell, 0, maxInboxShare)
+	for range min(n, maxInboxShare) {
 		c := in.pop()
 		if c == nil {
 			break

@@ -60,7 +60,7 @@ func TestEachCellLeavesTheInboxOnce(t *testing.T) {
 }
 
 func TestAWorkerTakesABoundedShareOfTheInbox(t *testing.T) {
-	for waiting, moved := range map[int]int{1: 0, 2: 0, 9: 4, 1000: inboxShareMax} {
+	for waiting, moved := range map[int]int{1: 0, 2: 0, 9: 4, 1000: maxInboxShare} {
 		p := &workers{queues: []*queue{{}, {}}}
 		p.inbox.init(len(p.queues))
 		for id := range waiting {

@@ -63,7 +63,7 @@ type meter struct {
 	on atomic.Bool
 
 	mu    sync.Mutex
-	types [typesMax + 1]*TypeStats // by number
+	types [maxTypes + 1]*TypeStats // by number
 }
 
 // TypeStats returns the figures of each type of actors, sorted by type. It visits every actor, which

@@ -25,8 +25,8 @@ const (
 	monitorFastPeriod = 50 * time.Microsecond
 	monitorFastChecks = 10
 	// Each time in a row that the monitor finds a stalled queue, it doubles the number of
-	// cells that run on spare workers, up to monitorBurstMax.
-	monitorBurstMax = 64
+	// cells that run on spare workers, up to maxMonitorBurst.
+	maxMonitorBurst = 64
 	// monitorIdle is how many looks without waiting work it takes until the monitor
 	// sleeps.
 	monitorIdle = 10
@@ -80,7 +80,7 @@ func (m *monitor) loop() {
 		idle = 0
 		if m.look() {
 			fastChecks = monitorFastChecks
-			burst = min(2*burst+1, monitorBurstMax)
+			burst = min(2*burst+1, maxMonitorBurst)
 			m.p.runExtra(burst)
 		} else if fastChecks == 0 {
 			burst = 0

@@ -104,7 +104,7 @@ func (w *worker) becomeSpare() bool {
 		p.searching.Add(-1)
 	}
 	p.mu.Lock()
-	if p.closed.Load() || len(p.spare) >= spareMax {
+	if p.closed.Load() || len(p.spare) >= maxSpare {
 		p.mu.Unlock()
 		return false
 	}

@@ -22,8 +22,8 @@ const (
 	workerLabelValues = 1024
 	// profileDepth is the number of frames at which the profile cuts a stack off by default.
 	profileDepth = 128
-	// candidatesMax is how many stacks a report has if the label doesn't single one out.
-	candidatesMax = 4
+	// maxCandidates is how many stacks a report has if the label doesn't single one out.
+	maxCandidates = 4
 	// turnFunction is in the stack of every turn.
 	turnFunction = "/actor.(*cell).Run"
 )
@@ -80,7 +80,7 @@ func takeTurnStacks() turnStacks {
 		if !strings.Contains(rest, turnFunction) && (label == "" || len(pcs) < profileDepth) {
 			continue
 		}
-		if stack := formatStack(pcs); len(stacks[label]) < candidatesMax && !slices.Contains(stacks[label], stack) {
+		if stack := formatStack(pcs); len(stacks[label]) < maxCandidates && !slices.Contains(stacks[label], stack) {
 			stacks[label] = append(stacks[label], stack)
 		}
 	}

@@ -49,9 +49,9 @@ const (
 	// nextInARow is how many times in a row a worker runs the cell in next while others
 	// wait in its queue.
 	nextInARow = 16
-	// spareMax is how many workers without a queue are kept: as many as the monitor runs
+	// maxSpare is how many workers without a queue are kept: as many as the monitor runs
 	// cells on at once.
-	spareMax = monitorBurstMax
+	maxSpare = maxMonitorBurst
 )
 
 type fifo struct {

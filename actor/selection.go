@@ -80,7 +80,7 @@ func (s *System) selection(base, pattern string) (Selection, error) {
 	switch {
 	case elements == "":
 		return bad("it is empty")
-	case len(elements) > selectionMax:
+	case len(elements) > maxSelection:
 		return bad("it is too long")
 	case elements[0] != '/':
 		elements = base + "/" + elements
@@ -123,7 +123,7 @@ func (s Selection) PID() PID {
 
 // Tell sends msg to every match, without a sender. Like [Ref.Tell], it waits for a full connection.
 func (s Selection) Tell(msg any) {
-	if retry, _ := selectionRef(s).Send(refEnvelope{Msg: msg, Patient: true}); retry != nil { // a drop has been counted
+	if retry, _ := selectionRef(s).Send(refEnvelope{Msg: msg, MayBlock: true}); retry != nil { // a drop has been counted
 		s.PID().Tell(msg)
 	}
 }
@@ -144,10 +144,10 @@ func (s selectionRef) Send(e refEnvelope) (retry *Latch, err error) {
 	msg, carried := wire.Split(e.Msg)
 	m := selected{pattern: s.pattern, msg: msg}
 	if s.addr == "" {
-		return s.sys.deliverSelected(m, e.From, carried, e.Patient)
+		return s.sys.deliverSelected(m, e.From, carried, e.MayBlock)
 	}
 	env := envelope{msg: carried.On(m), from: e.From.p}
-	if e.Patient {
+	if e.MayBlock {
 		return deliverOrRetry(s.guardian().p.t, env, e.AtOnce)
 	}
 	return nil, s.guardian().p.t.deliver(env)
@@ -193,14 +193,14 @@ type selected struct {
 	msg     any
 }
 
-func (s *System) deliverSelected(m selected, from PID, carried wire.Carried, patient bool) (retry *Latch, err error) {
+func (s *System) deliverSelected(m selected, from PID, carried wire.Carried, mayBlock bool) (retry *Latch, err error) {
 	env := envelope{msg: carried.On(m.msg), from: from.p}
 	cells := s.matching(m.pattern)
 	if len(cells) == 0 && !strings.ContainsAny(m.pattern, "*?") {
 		switch p := s.local(m.pattern, 0); p.t.(type) {
 		case *deadTarget, *cell: // a cell found here is just stopping
 		default: // a reply or a virtual ref
-			if patient {
+			if mayBlock {
 				return deliverOrRetry(p.t, env, false)
 			}
 			return nil, p.t.deliver(env)

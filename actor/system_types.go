@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// typesMax limits how many types of actors a system tells apart. The rest share the last number.
-const typesMax = 200
+// maxTypes limits how many types of actors a system tells apart. The rest share the last number.
+const maxTypes = 200
 
 // actorTypes counts the actors of each type. Types have numbers from 1 on, in the order of their first
 // actors, so a cell needs no more than a number to say what it is.
@@ -20,7 +20,7 @@ type actorTypes struct {
 	mu      sync.Mutex
 	names   []string // of the numbers from 1 on
 
-	counts [typesMax + 1]struct{ created, stopped atomic.Uint64 }
+	counts [maxTypes + 1]struct{ created, stopped atomic.Uint64 }
 }
 
 func (t *actorTypes) number(of reflect.Type) uint32 {
@@ -29,14 +29,14 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.names) == typesMax {
-		return typesMax // not remembered: the map is bounded, too
+	if len(t.names) == maxTypes {
+		return maxTypes // not remembered: the map is bounded, too
 	}
 	if n, known := t.numbers.Load(of); known { // since a moment ago
 		return n.(uint32)
 	}
 	name := t.uniqueName(of)
-	if len(t.names) == typesMax-1 {
+	if len(t.names) == maxTypes-1 {
 		name = "other"
 	}
 	t.names = append(t.names, name)
@@ -140,7 +140,7 @@ func (c *cell) countType(inside any) {
 		typ := reflect.TypeOf(inside)
 		n := c.sys.types.number(typ)
 		c.status.Or(n)
-		if c.sys.types.counts[n].created.Add(1) == 1 || n == typesMax {
+		if c.sys.types.counts[n].created.Add(1) == 1 || n == maxTypes {
 			c.sys.mistakes.CheckHooks(typ, actorHooks)
 		}
 	}

@@ -57,14 +57,14 @@ func TestNumberOfTypesIsLimited(t *testing.T) {
 	var types actorTypes
 	of := reflect.TypeFor[int]()
 	first := types.number(of)
-	for range typesMax + 10 {
+	for range maxTypes + 10 {
 		of = reflect.PointerTo(of)
 		types.number(of)
 	}
 	require.Equal(t, first, types.number(reflect.TypeFor[int]()))
-	require.EqualValues(t, typesMax, types.number(of))
+	require.EqualValues(t, maxTypes, types.number(of))
 	all := types.stats()
-	require.Len(t, all, typesMax+1)
+	require.Len(t, all, maxTypes+1)
 	require.Equal(t, "int", all[first].Type)
-	require.Equal(t, "other", all[typesMax].Type)
+	require.Equal(t, "other", all[maxTypes].Type)
 }

@@ -191,8 +191,8 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	return TimerHandle{t}
 }
 
-// timersInARowMax is the number of timers through which a trace and metadata pass without Schedule.Propagate.
-const timersInARowMax = 8
+// maxTimersInARow is the number of timers through which a trace and metadata pass without Schedule.Propagate.
+const maxTimersInARow = 8
 
 // inherit returns what the ticks carry if the current message carries c.
 func (s Schedule) inherit(c wire.Carried) wire.Carried {
@@ -202,12 +202,12 @@ func (s Schedule) inherit(c wire.Carried) wire.Carried {
 	case s.Every != 0 || c.IsZero():
 		return wire.Carried{}
 	}
-	if c.Timers.Trace < timersInARowMax {
+	if c.Timers.Trace < maxTimersInARow {
 		c.Timers.Trace++
 	} else {
 		c.Trace = ""
 	}
-	if c.Timers.Metadata < timersInARowMax {
+	if c.Timers.Metadata < maxTimersInARow {
 		c.Timers.Metadata++
 	} else {
 		c.Metadata = ""

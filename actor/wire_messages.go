@@ -98,8 +98,8 @@ func (m selected) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 func (m *selected) DecodeWire(s codec.Scope, b []byte) (err error) {
 	r := wire.NewReader(b)
 	m.pattern = r.String()
-	if len(m.pattern) > selectionMax {
-		return fmt.Errorf("selection has %d characters, more than %d", len(m.pattern), selectionMax)
+	if len(m.pattern) > maxSelection {
+		return fmt.Errorf("selection has %d characters, more than %d", len(m.pattern), maxSelection)
 	}
 	var rest []byte
 	if m.msg, rest, err = s.Registry.Read(s, r.Rest()); err != nil {

@@ -52,7 +52,7 @@ func (l *losses) add(count uint64, cause error) {
 }
 
 // track records a told message that was written to conn. The caller holds the lock.
-func (o *outbox) track(conn *framing.Conn, q queued, bytes int) {
+func (o *sendQueue) track(conn *framing.Conn, q queued, bytes int) {
 	u := o.unacked[conn]
 	if u == nil {
 		u = &unacked{}
@@ -67,7 +67,7 @@ func (o *outbox) track(conn *framing.Conn, q queued, bytes int) {
 
 // acknowledged handles the answer to the oldest request on conn. The gateway has refused that
 // many of the messages, the last one for the given reason.
-func (o *outbox) acknowledged(conn *framing.Conn, refused uint64, reason string) {
+func (o *sendQueue) acknowledged(conn *framing.Conn, refused uint64, reason string) {
 	o.mu.Lock()
 	if u := o.unacked[conn]; u != nil && len(u.requests) > 0 {
 		n := u.requests[0]
@@ -93,7 +93,7 @@ func (o *outbox) acknowledged(conn *framing.Conn, refused uint64, reason string)
 
 // abandon makes the unacknowledged messages of a connection dead letters; nil means all
 // connections.
-func (o *outbox) abandon(conn *framing.Conn, cause error) {
+func (o *sendQueue) abandon(conn *framing.Conn, cause error) {
 	var messages []queued
 	o.mu.Lock()
 	for c, u := range o.unacked { //det:ok there is no order between connections
@@ -111,13 +111,13 @@ func (o *outbox) abandon(conn *framing.Conn, cause error) {
 }
 
 // flush waits until the latch of flushed opens, ctx ends, or limit has passed.
-func (o *outbox) flush(ctx context.Context, limit time.Duration) {
+func (o *sendQueue) flush(ctx context.Context, limit time.Duration) {
 	await.Within(ctx, o.sys, o.flushed(), limit) // the caller reports what remains
 }
 
 // flushed returns a latch that opens when no told message waits for a connection or for an
 // acknowledgement.
-func (o *outbox) flushed() *actor.Latch {
+func (o *sendQueue) flushed() *actor.Latch {
 	o.mu.Lock()
 	if o.flushing == nil {
 		o.flushing = &actor.Latch{}
@@ -128,7 +128,7 @@ func (o *outbox) flushed() *actor.Latch {
 	return latch
 }
 
-func (o *outbox) notifyIfFlushed() {
+func (o *sendQueue) notifyIfFlushed() {
 	o.mu.Lock()
 	latch := o.flushing
 	if latch == nil || len(o.unacked) > 0 || o.queue.hasTells() {
@@ -141,7 +141,7 @@ func (o *outbox) notifyIfFlushed() {
 }
 
 // takeLosses returns an error if messages were lost since the last call.
-func (o *outbox) takeLosses() error {
+func (o *sendQueue) takeLosses() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lost := o.lost

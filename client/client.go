@@ -20,7 +20,7 @@ type Client struct {
 	sys            *actor.System
 	connector      actor.PID
 	cancelStopTask *func() bool // to nil if the system was already stopping; a pointer keeps Client comparable
-	out            *outbox
+	out            *sendQueue
 }
 
 // Start starts a client of a cluster. It returns at once: messages wait until the client
@@ -31,7 +31,7 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("start client: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	out := newOutbox(sys, cfg.BufferMax)
+	out := newSendQueue(sys, cfg.BufferMax)
 	pid, err := sys.Internal().Spawn("", func() actor.Actor { return newConnector(sys, cfg, out) })
 	if err != nil {
 		return nil, fmt.Errorf("start client: %w", err)
@@ -43,8 +43,8 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 	return &Client{sys: sys, connector: pid, out: out, cancelStopTask: &cancel}, nil
 }
 
-// closeMax is how long Close waits if its context has no deadline.
-const closeMax = 5 * time.Second
+// maxClose is how long Close waits if its context has no deadline.
+const maxClose = 5 * time.Second
 
 // Close takes no more messages, waits until a gateway has acknowledged those that were told, and
 // ends the client. If necessary it waits for a connection: until ctx ends, or for 5 s if ctx has no
@@ -55,7 +55,7 @@ const closeMax = 5 * time.Second
 // message that was then dropped, refused by the gateway, or not acknowledged. Closing again does
 // nothing.
 func (c *Client) Close(ctx context.Context) error {
-	limit := closeMax
+	limit := maxClose
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = deadline.Sub(c.sys.Clock().Now())
 	}
@@ -126,14 +126,14 @@ func refTo[M any](c *Client, t core.Target) actor.Ref[M] {
 
 // remoteRef is the receiver behind a ref to something in the cluster.
 type remoteRef struct {
-	out    *outbox
+	out    *sendQueue
 	target core.Target
 	pid    actor.PID
 }
 
 // Send encodes a message on the sender's goroutine. A patient sender waits while the gateway is behind.
 func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
-	if _, asked := actor.AskDeadline(e.From); e.Patient && !asked {
+	if _, asked := actor.AskDeadline(e.From); e.MayBlock && !asked {
 		if retry := r.out.awaitRoom(); retry != nil {
 			return retry, actor.ErrBackpressure
 		}

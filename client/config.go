@@ -34,7 +34,7 @@ type Config struct {
 	GiveUpAfter time.Duration
 }
 
-const timeoutMin = 100 * time.Millisecond
+const minTimeout = 100 * time.Millisecond
 
 // Validate returns an error for the first field that is out of range.
 func (c Config) Validate() error {
@@ -47,8 +47,8 @@ func (c Config) Validate() error {
 		}
 	}
 	switch {
-	case c.Timeout != 0 && c.Timeout < timeoutMin:
-		return fmt.Errorf("Timeout is %v; choose at least %v", c.Timeout, timeoutMin)
+	case c.Timeout != 0 && c.Timeout < minTimeout:
+		return fmt.Errorf("Timeout is %v; choose at least %v", c.Timeout, minTimeout)
 	case c.BufferMax < 0:
 		return fmt.Errorf("BufferMax is %d; it can't be negative", c.BufferMax)
 	case c.GiveUpAfter < 0:

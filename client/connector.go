@@ -38,7 +38,7 @@ type (
 
 const (
 	pingsPerTimeout = 4
-	goodbyeMax      = 30 * time.Second // how long a gateway that stops may take to answer
+	maxGoodbye      = 30 * time.Second // how long a gateway that stops may take to answer
 )
 
 var (
@@ -49,7 +49,7 @@ var (
 // connector is the actor that owns the connection.
 type connector struct {
 	cfg      Config
-	out      *outbox
+	out      *sendQueue
 	contacts core.Contacts
 	random   *rand.Rand
 
@@ -72,7 +72,7 @@ type connector struct {
 	failures     map[string]error // why the contact points have failed since the last connection
 }
 
-func newConnector(sys *actor.System, cfg Config, out *outbox) *connector {
+func newConnector(sys *actor.System, cfg Config, out *sendQueue) *connector {
 	return &connector{
 		cfg: cfg, out: out, contacts: core.NewContacts(cfg.Contacts, sys.UID()), random: sys.Rand("client"),
 		stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, watchNumbers: map[actor.PID]uint64{}, otherVersion: map[string]error{},
@@ -271,7 +271,7 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 	case core.Goodbye:
 		c.out.disconnect()
 		c.write(core.Frame{Kind: core.Goodbye}) // nothing more follows on this connection
-		ctx.After(goodbyeMax, goodbyeTimeout{m.conn})
+		ctx.After(maxGoodbye, goodbyeTimeout{m.conn})
 		c.failOver(ctx, errLeaving)
 	case core.Refused:
 		if !c.connected && m.frame.Number != 0 {

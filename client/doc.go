@@ -53,7 +53,7 @@
 // system's event stream.
 //
 // An actor, the connector, owns the connection. Messages don't pass through the connector: the
-// outbox sends them on the goroutines of their senders, and the inbox delivers incoming messages.
+// sendQueue sends them on the goroutines of their senders, and the inbox delivers incoming messages.
 // Clients don't use package remote, whose nodes dial each other: one connection carries both
 // directions.
 package client

@@ -15,7 +15,7 @@ import (
 // those who get them, everything about the connection to the connector.
 type inbox struct {
 	connector actor.PID
-	out       *outbox
+	out       *sendQueue
 	refs      *refs
 	stopped   *atomic.Bool // the connector doesn't listen any more
 	scope     codec.Scope  // resolves refs to the cluster

@@ -12,7 +12,7 @@ import (
 type refs struct {
 	sys       *actor.System
 	connector actor.PID
-	out       *outbox
+	out       *sendQueue
 	all       intern.Map[actor.Location, actorRef]
 }
 

@@ -18,8 +18,8 @@ const (
 	differsFor = 3 * time.Second
 	// vacantFor is the same for a role that no member has.
 	vacantFor = 8 * time.Second
-	peersMax  = 64 // nodes whose declarations are kept
-	namedMax  = 3  // nodes that a message lists by name
+	maxPeers  = 64 // nodes whose declarations are kept
+	maxNamed  = 3  // nodes that a message lists by name
 )
 
 const (
@@ -71,8 +71,8 @@ func (a *comparison) declare(d Declaration) error {
 	switch {
 	case ok:
 		a.own[i] = d
-	case len(a.own) >= declarationsMax:
-		return fmt.Errorf("%s is compared with no other node: %d declarations are allowed", d.title(), declarationsMax)
+	case len(a.own) >= maxDeclarations:
+		return fmt.Errorf("%s is compared with no other node: %d declarations are allowed", d.title(), maxDeclarations)
 	default:
 		a.own = slices.Insert(a.own, i, d)
 	}
@@ -89,7 +89,7 @@ func (a *comparison) setView(v membership.View) {
 // due returns the given nodes that don't know this node's current declarations yet.
 func (a *comparison) due(neighbours []membership.Node) (tell []membership.Node) {
 	for _, n := range neighbours {
-		if p := a.peer(n); (p == nil || p.knows != a.digest) && len(tell) < peersMax {
+		if p := a.peer(n); (p == nil || p.knows != a.digest) && len(tell) < maxPeers {
 			tell = append(tell, n)
 		}
 	}
@@ -128,7 +128,7 @@ func (a *comparison) heard(m profile) bool {
 	}
 	p := a.peer(m.From)
 	if p == nil {
-		if len(a.peers) >= peersMax {
+		if len(a.peers) >= maxPeers {
 			return false
 		}
 		a.peers = append(a.peers, comparedPeer{node: m.From})
@@ -365,8 +365,8 @@ func withRole(role string) string {
 
 // some lists the first few names and counts the rest.
 func some(all []string) string {
-	if len(all) > namedMax {
-		return fmt.Sprintf("%s and %d more", strings.Join(all[:namedMax], ", "), len(all)-namedMax)
+	if len(all) > maxNamed {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNamed], ", "), len(all)-maxNamed)
 	}
 	return strings.Join(all, ", ")
 }

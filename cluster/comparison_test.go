@@ -238,7 +238,7 @@ func TestADifferenceThatEndsIsToldOnce(t *testing.T) {
 
 func TestProfilesAreBounded(t *testing.T) {
 	a := newComparison(membership.Node{Addr: "a:1", UID: 1})
-	for i := range declarationsMax {
+	for i := range maxDeclarations {
 		require.NoError(t, a.declare(Declaration{Kind: "k", Name: fmt.Sprintf("%04d", i)}))
 	}
 	require.ErrorContains(t, a.declare(Declaration{Kind: "k", Name: "x"}), "declarations are allowed")

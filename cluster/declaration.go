@@ -34,10 +34,10 @@ type Declaration struct {
 
 // Limits on what a node may declare.
 const (
-	declarationsMax = 256
-	declaredMax     = 128
-	settingsMax     = 16
-	settingMax      = 1024
+	maxDeclarations = 256
+	maxDeclared     = 128
+	maxSettings     = 16
+	maxSetting      = 1024
 )
 
 // Declare compares a component of this node with its counterparts on the nodes that
@@ -63,17 +63,17 @@ func (c *Cluster) Declare(d Declaration) error {
 func (d Declaration) check() error {
 	var errs []error
 	for _, s := range []string{d.Kind, d.Name} {
-		if s == "" || len(s) > declaredMax {
-			errs = append(errs, fmt.Errorf("%q: want 1 to %d bytes", s, declaredMax))
+		if s == "" || len(s) > maxDeclared {
+			errs = append(errs, fmt.Errorf("%q: want 1 to %d bytes", s, maxDeclared))
 		}
 	}
 	for _, list := range [][]membership.Setting{d.Must, d.Should} {
-		if len(list) > settingsMax {
-			errs = append(errs, fmt.Errorf("%d settings: at most %d are allowed", len(list), settingsMax))
+		if len(list) > maxSettings {
+			errs = append(errs, fmt.Errorf("%d settings: at most %d are allowed", len(list), maxSettings))
 		}
 		for _, s := range list {
-			if s.Key == "" || len(s.Key)+len(s.Value) > settingMax {
-				errs = append(errs, fmt.Errorf("setting %q: want a key, and at most %d bytes", s.Key, settingMax))
+			if s.Key == "" || len(s.Key)+len(s.Value) > maxSetting {
+				errs = append(errs, fmt.Errorf("setting %q: want a key, and at most %d bytes", s.Key, maxSetting))
 			}
 		}
 	}
@@ -142,8 +142,8 @@ func (m *profile) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(rest)
 	*m = profile{From: from, Digest: r.Uint64(), Known: r.Uint64()}
 	n := r.Count(7)
-	if n > declarationsMax {
-		r.Fail("%d declarations, at most %d are allowed", n, declarationsMax)
+	if n > maxDeclarations {
+		r.Fail("%d declarations, at most %d are allowed", n, maxDeclarations)
 	}
 	for range n {
 		d := Declaration{Kind: r.String(), Name: r.String(), Role: r.String(), Everywhere: r.Bool(), Proxy: r.Bool()}
@@ -151,7 +151,7 @@ func (m *profile) DecodeWire(_ codec.Scope, b []byte) error {
 		if r.Err() != nil {
 			return r.Err()
 		}
-		if d.check() != nil || len(d.Role) > declaredMax || len(m.Declarations) > 0 && compareDeclarations(m.Declarations[len(m.Declarations)-1], d) >= 0 {
+		if d.check() != nil || len(d.Role) > maxDeclared || len(m.Declarations) > 0 && compareDeclarations(m.Declarations[len(m.Declarations)-1], d) >= 0 {
 			r.Fail("declaration %.64q %.64q out of bounds or of order", d.Kind, d.Name)
 			return r.Err()
 		}
@@ -162,8 +162,8 @@ func (m *profile) DecodeWire(_ codec.Scope, b []byte) error {
 
 func readSettings(r *wire.Reader) (list []membership.Setting) {
 	n := r.Count(2)
-	if n > settingsMax {
-		r.Fail("%d settings, at most %d are allowed", n, settingsMax)
+	if n > maxSettings {
+		r.Fail("%d settings, at most %d are allowed", n, maxSettings)
 		return nil
 	}
 	for range n {

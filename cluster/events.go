@@ -50,8 +50,8 @@ func (c *Cluster) lastChange(from subscribeOptions) Change {
 	return Change{View: c.State(), Events: append(from.of(c.State()), ended)}
 }
 
-// feedMax is how many events may wait for a slow reader of [Cluster.Events].
-const feedMax = 4096
+// maxFeed is how many events may wait for a slow reader of [Cluster.Events].
+const maxFeed = 4096
 
 // Events yields the current state as a [membership.Snapshot], then all events until ctx
 // is done or this node has ended; [membership.Ended] is then the last event. A reader
@@ -116,7 +116,7 @@ func (c *Cluster) publish(v membership.View, events []membership.Event) {
 	var woken []*actor.Latch
 	for _, f := range c.feeds {
 		f.queue = append(f.queue, events...)
-		if len(f.queue) > feedMax {
+		if len(f.queue) > maxFeed {
 			f.queue = append([]membership.Event{membership.Snapshot{View: v}}, endOf(events)...)
 		}
 		if f.wake != nil {

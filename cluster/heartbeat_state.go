@@ -155,9 +155,9 @@ func (p *heartbeatState) reap(now time.Time) membership.Observed {
 }
 
 const (
-	// graceMax limits the grace, in acceptable pauses: a silence of four pauses is never
+	// maxGrace limits the grace, in acceptable pauses: a silence of four pauses is never
 	// excused.
-	graceMax = 3
+	maxGrace = 3
 	// graceDecay sets how fast the grace shrinks: each punctual round removes
 	// 1/graceDecay of it. With the defaults, half of the grace is gone after three and a
 	// half seconds.
@@ -182,7 +182,7 @@ func (p *heartbeatState) mayReport(now time.Time) bool {
 	case late > pausedFrom:
 		p.gracePeriodEnd = now.Add(2 * p.cfg.Every)
 	}
-	p.grace = min(p.grace+late, graceMax*p.cfg.AcceptablePause)
+	p.grace = min(p.grace+late, maxGrace*p.cfg.AcceptablePause)
 	return false
 }
 

@@ -459,12 +459,12 @@ func TestReaderThatIsTooSlowGetsAnotherSnapshot(t *testing.T) {
 	f := &feed{}
 	c.follow(f)
 	e := membership.MemberUp{Member: v.Members()[0]}
-	for range feedMax {
+	for range maxFeed {
 		c.publish(v, []membership.Event{e})
 	}
 	events, _ := c.take(f)
 	require.Equal(t, []membership.Event{membership.Snapshot{View: v}}, events)
-	for range feedMax {
+	for range maxFeed {
 		c.publish(v, []membership.Event{e})
 	}
 	c.publish(v, []membership.Event{e, membership.Ended{Reason: membership.Left}})

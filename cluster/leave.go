@@ -120,9 +120,9 @@ func (c *Cluster) awaitRemoval(ctx context.Context) error {
 	return c.sys.Wait(ctx, &c.ended)
 }
 
-// zoneNoticeMax is how long other zones take to learn that a member leaves. Their observers ask this
+// maxZoneNotice is how long other zones take to learn that a member leaves. Their observers ask this
 // zone once a second, and their other members ask the observers once a second.
-const zoneNoticeMax = 2500 * time.Millisecond
+const maxZoneNotice = 2500 * time.Millisecond
 
 // hasSuccessor reports whether a member stays that can handle the messages which this node forwards.
 func (c *Cluster) hasSuccessor() bool {
@@ -135,7 +135,7 @@ func (c *Cluster) awaitOtherZones(ctx context.Context) {
 	if !c.cfg.zoned() || !c.hasSuccessor() {
 		return
 	}
-	c.links.AwaitNotice(ctx, min(zoneNoticeMax, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2))
+	c.links.AwaitNotice(ctx, min(maxZoneNotice, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2))
 }
 
 // giveUp tells the daemon to end a node that can't leave in order.

@@ -11,9 +11,9 @@ import (
 const (
 	// zoneLinksEvery is the time between two heartbeats to a node of another zone.
 	zoneLinksEvery = time.Second
-	// zoneStrikesMax is how many heartbeats in a row a node of another zone may miss, while other nodes
+	// maxZoneStrikes is how many heartbeats in a row a node of another zone may miss, while other nodes
 	// of its zone answer, before messages avoid the node.
-	zoneStrikesMax = 4
+	maxZoneStrikes = 4
 )
 
 // zoneLinks finds the members of other zones that this node can't reach, although it reaches their
@@ -69,7 +69,7 @@ func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) b
 		}
 		for _, m := range zone.State.Members() {
 			link, watched := z.links[m.Node]
-			relayed := m.Status == membership.Exiting && link.strikes >= zoneStrikesMax // its last messages still need a relay
+			relayed := m.Status == membership.Exiting && link.strikes >= maxZoneStrikes // its last messages still need a relay
 			if m.Status >= membership.Exiting && !relayed ||
 				!watched && !inUse(m.Node) && !z.unconnected[m.Addr] && !slices.Contains(witnesses, m.Node) {
 				continue
@@ -87,7 +87,7 @@ func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) b
 // broken returns the nodes that messages should avoid, sorted.
 func (z *zoneLinks) broken() []membership.Node {
 	nodes := slices.SortedFunc(maps.Keys(z.links), membership.Node.Compare)
-	return slices.DeleteFunc(nodes, func(n membership.Node) bool { return z.links[n].strikes < zoneStrikesMax })
+	return slices.DeleteFunc(nodes, func(n membership.Node) bool { return z.links[n].strikes < maxZoneStrikes })
 }
 
 // withCutOff returns the zones with their members that are among the nodes.

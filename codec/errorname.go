@@ -12,8 +12,8 @@ import (
 
 // Limits for registered errors.
 const (
-	errorsMax    = 1000
-	errorNameMax = 200
+	maxErrors    = 1000
+	maxErrorName = 200
 )
 
 // RegisterError gives an existing error a stable name, so that errors.Is recognises it on
@@ -24,8 +24,8 @@ const (
 // comparable, like those from errors.New.
 func RegisterError(reg *Registry, name string, err error) error {
 	switch {
-	case err == nil || name == "" || len(name) > errorNameMax:
-		return fmt.Errorf("register error %.40q: an error and a name of 1 to %d bytes are needed", name, errorNameMax)
+	case err == nil || name == "" || len(name) > maxErrorName:
+		return fmt.Errorf("register error %.40q: an error and a name of 1 to %d bytes are needed", name, maxErrorName)
 	case !reflect.ValueOf(err).Comparable():
 		return fmt.Errorf("register error %q: a %T can't be compared; register an error from errors.New, and wrap it in yours", name, err)
 	}
@@ -45,8 +45,8 @@ func RegisterError(reg *Registry, name string, err error) error {
 		return fmt.Errorf("register error %q: %w: it is the name of %q", name, ErrClash, e.Error())
 	}
 	next[name] = err
-	if len(next) > errorsMax {
-		return fmt.Errorf("register error %q: the limit of %d errors is reached", name, errorsMax)
+	if len(next) > maxErrors {
+		return fmt.Errorf("register error %q: the limit of %d errors is reached", name, maxErrors)
 	}
 	opaque.Store(&reg.errors, &next)
 	return nil
@@ -59,7 +59,7 @@ func RegisterError(reg *Registry, name string, err error) error {
 //
 // On every node, errors.Is recognises the error in errors from other nodes.
 func NewError(name, text string) error {
-	return &namedError{name: name[:min(len(name), errorNameMax)], text: text}
+	return &namedError{name: name[:min(len(name), maxErrorName)], text: text}
 }
 
 // namedError equals every other namedError with the same name.

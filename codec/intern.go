@@ -17,7 +17,7 @@ import (
 
 const (
 	packedReference = 0x80 // extension -128
-	internedMin     = 3    // shorter strings aren't added to the dictionary
+	minInterned     = 3    // shorter strings aren't added to the dictionary
 )
 
 var errInternTag = errors.New("the payload refers to an interned string, and the type doesn't say which; " +
@@ -107,7 +107,7 @@ func legacyStringField(f field, p *plan) *plan {
 // noteCandidate records the next value, if it is a string that may have been interned.
 func (r *packReader) noteCandidate() {
 	if at := r.off; !r.interning.tagged && msgpcode.IsString(r.buf[at]) {
-		if p, _ := r.raw(); len(p) >= internedMin {
+		if p, _ := r.raw(); len(p) >= minInterned {
 			r.interning.candidates = append(r.interning.candidates, string(p))
 		}
 		r.off = at

@@ -16,9 +16,9 @@ import (
 // decoders of users' extensions. The reader therefore checks what the library reads from it.
 
 const (
-	// framesMax limits the call stack while the library decodes. Values within MaxDepth need
+	// maxFrames limits the call stack while the library decodes. Values within MaxDepth need
 	// far fewer frames.
-	framesMax = 20_000
+	maxFrames = 20_000
 	// framesCheckEvery is the number of single-byte reads between two checks of the stack.
 	framesCheckEvery = 1024
 )
@@ -114,7 +114,7 @@ func (r *packReader) checkLength(width int) {
 // can't see where values end, so it measures the stack itself.
 func (r *packReader) checkStack() {
 	var frame [1]uintptr
-	if runtime.Callers(framesMax, frame[:]) > 0 {
+	if runtime.Callers(maxFrames, frame[:]) > 0 {
 		r.refuse(fmt.Errorf("%w: inside an extension", ErrTooDeep))
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// pooledMax is the largest buffer in bytes that a pooled decoder may keep.
-const pooledMax = 64 << 10
+// maxPooled is the largest buffer in bytes that a pooled decoder may keep.
+const maxPooled = 64 << 10
 
 // packers keeps a registry's msgpack encoders and decoders for reuse.
 type packers struct {
@@ -120,7 +120,7 @@ func (p *packers) done(w *packWriter) []byte {
 	w.scope, w.buf = Scope{}, nil
 	clear(w.keys) // after an error some are left
 	w.keys = w.keys[:0]
-	if cap(w.keys) > pooledMax/16 {
+	if cap(w.keys) > maxPooled/16 {
 		w.keys = nil
 	}
 	p.encoders.Put(w)
@@ -156,7 +156,7 @@ func (p *packers) unpack(s Scope, body []byte, plan *plan, into reflect.Value) e
 	if r.interning.tagged || r.interning.incomplete || r.interning.candidates != nil {
 		r.interning = interning{}
 	}
-	if len(body) <= pooledMax {
+	if len(body) <= maxPooled {
 		p.decoders.Put(r)
 	}
 	if left != 0 {

@@ -199,7 +199,7 @@ func choose(all []form, v *value) (int, *value) {
 }
 
 func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
-	if t == reflect.TypeFor[secret]() && distance(key, nearest(key, []string{"file", "variable"})) > typosMax { // it may be the secret
+	if t == reflect.TypeFor[secret]() && distance(key, nearest(key, []string{"file", "variable"})) > maxTypos { // it may be the secret
 		d.fail(v, "%s has an unknown key: want file or variable, which say where the secret is", path)
 		return
 	}
@@ -223,7 +223,7 @@ func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
 		names = append(names, b.key)
 	}
 	meant := nearest(key, names)
-	if meant == "" || distance(plain(key), plain(meant)) > typosMax { // wrong indentation is more likely
+	if meant == "" || distance(plain(key), plain(meant)) > maxTypos { // wrong indentation is more likely
 		if i := slices.IndexFunc(d.all(), func(s place) bool { return s.path[strings.LastIndex(s.path, ".")+1:] == key }); i >= 0 {
 			meant = d.all()[i].path
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// nestingMax bounds references in the defaults of references.
-const nestingMax = 16
+// maxNesting bounds references in the defaults of references.
+const maxNesting = 16
 
 // expand replaces the references to environment variables in a text, as a shell does. Errors don't
 // quote the text, which may contain a password.
@@ -47,7 +47,7 @@ func expand(s string, secrets *redactor) (string, error) {
 
 // closingBrace returns the end of the reference whose content begins s, or -1.
 func closingBrace(s string) int {
-	for i, depth := 0, 1; i < len(s) && depth <= nestingMax; i++ {
+	for i, depth := 0, 1; i < len(s) && depth <= maxNesting; i++ {
 		if strings.HasPrefix(s[i:], "${") {
 			depth++
 		} else if s[i] == '}' {

@@ -48,14 +48,14 @@ func (d *decoder) report() error {
 		}
 		return cmp.Or(strings.Compare(sourceA, sourceB), lineA-lineB)
 	})
-	if more := len(errs) - problemsMax; more > 0 {
-		errs = append(errs[:problemsMax], fmt.Errorf("and %d more problems", more))
+	if more := len(errs) - maxProblems; more > 0 {
+		errs = append(errs[:maxProblems], fmt.Errorf("and %d more problems", more))
 	}
 	return errors.Join(errs...)
 }
 
-// problemsMax bounds the report about a file that is no configuration at all.
-const problemsMax = 100
+// maxProblems bounds the report about a file that is no configuration at all.
+const maxProblems = 100
 
 func oneLine(s string) string {
 	return strings.Map(func(r rune) rune {

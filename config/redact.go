@@ -31,10 +31,10 @@ type redactor struct {
 
 // Shorter texts are too likely to be ordinary words of a message.
 const (
-	secretMin   = 4
-	variableMin = 8
-	// prefixMin is how much of a secret is recognised in a message that cuts it off.
-	prefixMin = 16
+	minSecret   = 4
+	minVariable = 8
+	// minPrefix is how much of a secret is recognised in a message that cuts it off.
+	minPrefix = 16
 )
 
 func (r *redactor) add(secret, replacement string) {
@@ -44,7 +44,7 @@ func (r *redactor) add(secret, replacement string) {
 	secret = setting.Trim(secret)
 	quoted := strconv.Quote(secret)
 	for _, form := range []string{secret, quoted[1 : len(quoted)-1]} {
-		if len(form) >= secretMin {
+		if len(form) >= minSecret {
 			r.replacements[form] = replacement
 		}
 	}
@@ -55,7 +55,7 @@ func (r *redactor) addVariable(name, value string) {
 	for _, part := range slices.Concat([]string{value}, setting.SplitList(value), setting.Addresses(value)) {
 		_, notIP := netip.ParseAddr(part)
 		_, notAddress := netip.ParseAddrPort(part)
-		if secretName.MatchString(name) || len(part) >= variableMin && notIP != nil && notAddress != nil {
+		if secretName.MatchString(name) || len(part) >= minVariable && notIP != nil && notAddress != nil {
 			r.add(part, "${"+name+"}")
 		}
 	}
@@ -66,7 +66,7 @@ func (r *redactor) redact(message string) string {
 	for _, secret := range slices.SortedFunc(maps.Keys(r.replacements), longestFirst) {
 		var out strings.Builder
 		for {
-			at := strings.Index(message, secret[:min(len(secret), prefixMin)])
+			at := strings.Index(message, secret[:min(len(secret), minPrefix)])
 			if at < 0 {
 				break
 			}

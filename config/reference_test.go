@@ -19,8 +19,8 @@ import (
 
 var update = flag.Bool("update", false, "write the files that are made from the code")
 
-// lineMax is the width of comments.
-const lineMax = 100
+// maxLine is the width of comments.
+const maxLine = 100
 
 // reference writes all keys with their comments and defaults.
 type reference struct {
@@ -46,7 +46,7 @@ func (r *reference) line(indent, off int, text string) {
 func (r *reference) comment(indent, off int, text string) {
 	line := "#"
 	for word := range strings.FieldsSeq(text) {
-		if indent+len(line)+len(word) >= lineMax {
+		if indent+len(line)+len(word) >= maxLine {
 			r.line(indent, off, line)
 			line = "#"
 		}

@@ -119,8 +119,8 @@ func (d *decoder) settingOf(name string) (place, bool) {
 	return d.forms.locate(d.all(), name)
 }
 
-// typosMax is how many letters may be wrong in the name of a variable that is meant for us.
-const typosMax = 2
+// maxTypos is how many letters may be wrong in the name of a variable that is meant for us.
+const maxTypos = 2
 
 // unknownVariable reports a variable unless it is somebody else's: it begins with a section, or
 // almost has the name of a setting. Nodes of release 0.2 ran with a variable that ends in _PORT, or
@@ -138,7 +138,7 @@ func (d *decoder) unknownVariable(name string, exact bool) {
 		return slices.ContainsFunc(sections, func(section string) bool { return strings.HasPrefix(name, section) })
 	}
 	near, ours := nearest(name, names), inSection(strings.ToUpper(name))
-	typo := near != "" && distance(name, near) <= typosMax
+	typo := near != "" && distance(name, near) <= maxTypos
 	section, port := strings.CutSuffix(name, "_PORT")
 	report, what := d.warn, "ignored"
 	if exact && !port && (typo || inSection(name)) {

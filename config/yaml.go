@@ -25,8 +25,8 @@ type document struct {
 	anchored  map[*yaml.Node]*value
 }
 
-// copiesMax bounds what aliases may expand to, since each level of them multiplies the size.
-const copiesMax = 100_000
+// maxCopies bounds what aliases may expand to, since each level of them multiplies the size.
+const maxCopies = 100_000
 
 // parse returns the value in a text. An empty text has nothing, and empty documents don't count.
 func (d *document) parse(content []byte) *value {
@@ -121,10 +121,10 @@ func (d *document) convert(n *yaml.Node) *value {
 	v := d.at(n.Line)
 	if len(d.enclosing) > 0 {
 		d.copied++
-		if d.copied == copiesMax {
-			d.fail(n.Line, "aliases expand to more than %d values", copiesMax)
+		if d.copied == maxCopies {
+			d.fail(n.Line, "aliases expand to more than %d values", maxCopies)
 		}
-		if d.copied >= copiesMax {
+		if d.copied >= maxCopies {
 			return v
 		}
 	} else if n.Anchor != "" {

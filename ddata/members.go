@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// gatewaysMax is how many nodes of each zone exchange data with other zones.
-const gatewaysMax = 5
+// maxGateways is how many nodes of each zone exchange data with other zones.
+const maxGateways = 5
 
 // topology derives from a view of the cluster who has the data.
 type topology struct {
@@ -83,7 +83,7 @@ func (t topology) gateways(zone membership.View) (nodes []membership.Node) {
 	unreachable := zone.Unreachable()
 	for _, m := range zone.ByAge(t.cfg.Role) {
 		same := func(o membership.Member) bool { return o.Node == m.Node }
-		if len(nodes) < gatewaysMax && m.Status < membership.Exiting && !t.isAbsent(m.Node) && !slices.ContainsFunc(unreachable, same) {
+		if len(nodes) < maxGateways && m.Status < membership.Exiting && !t.isAbsent(m.Node) && !slices.ContainsFunc(unreachable, same) {
 			nodes = append(nodes, m.Node)
 		}
 	}

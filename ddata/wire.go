@@ -23,8 +23,8 @@ type envelope struct {
 	encoded []byte // instead of Msgs where it is sent
 }
 
-// envelopeMax is the largest message in bytes; large messages are sent in parts.
-const envelopeMax = 64 << 20
+// maxEnvelope is the largest message in bytes; large messages are sent in parts.
+const maxEnvelope = 64 << 20
 
 // Register registers the messages and elements of this package. [Start] calls it. If you call it before
 // the node joins a cluster, the node won't log warnings about unknown messages.
@@ -32,7 +32,7 @@ func Register(reg *codec.Registry) error {
 	if err := core.RegisterTypes(reg); err != nil {
 		return err
 	}
-	if err := codec.Register[envelope](reg, "troupe.ddata.Carried.v1", codec.PermissionMember, codec.MaxSize(envelopeMax)); err != nil {
+	if err := codec.Register[envelope](reg, "troupe.ddata.Carried.v1", codec.PermissionMember, codec.MaxSize(maxEnvelope)); err != nil {
 		return fmt.Errorf("register the messages of distributed data: %w", err)
 	}
 	err := errors.Join(
@@ -65,8 +65,8 @@ func (c *envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	return err
 }
 
-// sendMax is how many bytes of messages are sent together. A larger one travels alone.
-const sendMax = 32 << 10
+// maxSend is how many bytes of messages are sent together. A larger one travels alone.
+const maxSend = 32 << 10
 
 // sender sends messages to the replicators of other nodes. It is safe for concurrent use.
 type sender struct {
@@ -92,7 +92,7 @@ func (s *sender) send(all []core.Send) (problems []error) {
 		if core.IsChange(m.Msg) {
 			s.changeBytes.Add(uint64(len(b) - start))
 		}
-		if start > 0 && len(b) > sendMax {
+		if start > 0 && len(b) > maxSend {
 			s.tell(m.To, b[:start])
 			b = b[start:]
 		}
@@ -125,7 +125,7 @@ func (e *encoder) append(b []byte, m core.Message) ([]byte, error) {
 
 func (s *sender) tell(to membership.Node, encoded []byte) {
 	replicator := s.replicatorAt(to)
-	if len(encoded) <= sendMax {
+	if len(encoded) <= maxSend {
 		replicator.Tell(envelope{From: s.self, encoded: encoded})
 		return
 	}

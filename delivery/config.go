@@ -68,7 +68,7 @@ type ConsumerConfig struct {
 	RetryEvery time.Duration
 }
 
-const retryMin = 10 * time.Millisecond
+const minRetry = 10 * time.Millisecond
 
 func (c EntityConfig) max() int       { return cmp.Or(c.Max, 1000) }
 func (c EntityConfig) entityMax() int { return cmp.Or(c.EntityMax, min(100, c.max())) }
@@ -103,8 +103,8 @@ func (c ConsumerConfig) Validate() error {
 	switch {
 	case c.Window < 0 || c.Window > core.WindowMax:
 		return fmt.Errorf("Window is %d; choose 1 to %d, or 0 for the default", c.Window, core.WindowMax)
-	case c.RetryEvery < 0 || c.RetryEvery > 0 && c.RetryEvery < retryMin:
-		return fmt.Errorf("RetryEvery is %v; choose at least %v, or 0 for the default", c.RetryEvery, retryMin)
+	case c.RetryEvery < 0 || c.RetryEvery > 0 && c.RetryEvery < minRetry:
+		return fmt.Errorf("RetryEvery is %v; choose at least %v, or 0 for the default", c.RetryEvery, minRetry)
 	}
 	return nil
 }

@@ -26,9 +26,9 @@ type (
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
 const tickEvery = time.Second
 
-// unansweredMax is how many invitations an entity may leave without an answer before that is
+// maxUnanswered is how many invitations an entity may leave without an answer before that is
 // logged: about half a minute.
-const unansweredMax = 6
+const maxUnanswered = 6
 
 // controllerActor exchanges messages with the consumers.
 type controllerActor struct{ *controller }
@@ -226,7 +226,7 @@ func (c *controller) takeOutcomes(ids []uint64) []outcomeFunc {
 }
 
 func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
-	if i.Tries == unansweredMax {
+	if i.Tries == maxUnanswered {
 		ctx.Log().Warn().Str("entity", i.Entity).Str("messages", i.Invite.Type).
 			Msg("an entity doesn't take its messages; it needs delivery.Accept or AcceptAs for their type in the Options of its sharding.Config")
 	}

@@ -71,8 +71,8 @@ func (storedQueue) Evolve(b core.Backlog, c core.Change) core.Backlog { return b
 const (
 	snapshotEvery = 1000                       // changes
 	messageMax    = persistence.PayloadMax / 2 // bytes of a message that is stored
-	writeMax      = persistence.PayloadMax / 4 // bytes from which a write takes no more messages
-	confirmedMax  = 10_000                     // confirmations in a write
+	maxWrite      = persistence.PayloadMax / 4 // bytes from which a write takes no more messages
+	maxConfirmed  = 10_000                     // confirmations in a write
 	answerTicks   = 5                          // how long to wait for an answer before asking again
 )
 
@@ -137,9 +137,9 @@ func (q *queue) next() any {
 		return nil
 	}
 	q.number++
-	n := min(len(q.confirmed), confirmedMax)
+	n := min(len(q.confirmed), maxConfirmed)
 	w := write{number: q.number, after: q.last, change: core.Change{Confirmed: q.confirmed[:n:n]}}
-	for size, at := 0, 0; at < len(q.unstored) && size < writeMax; at++ {
+	for size, at := 0, 0; at < len(q.unstored) && size < maxWrite; at++ {
 		item := q.unstored[at].item
 		w.change.Sent = append(w.change.Sent, item)
 		size += len(item.Msg.(core.Stored))

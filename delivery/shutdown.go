@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// stallMax is how long a stopping system waits at least for producers that make no progress. A busy
+	// maxStall is how long a stopping system waits at least for producers that make no progress. A busy
 	// consumer reports its confirmations after two ticks at the latest.
-	stallMax = 2500 * time.Millisecond
+	maxStall = 2500 * time.Millisecond
 	// releaseAfter is how long producers may outlast the beginning of the last phase.
 	releaseAfter = time.Second
 	// progressEvery is the time between two checks of that progress.
@@ -84,7 +84,7 @@ func (p *producers) finish(ctx context.Context) error {
 	}
 	outcome := transit.Await(ctx, p.sys, transit.Transfer{
 		What: "the messages of producers", IsDone: func() bool { return remaining() == 0 },
-		Progress: remaining, Stall: stallMax, CheckEvery: progressEvery,
+		Progress: remaining, Stall: maxStall, CheckEvery: progressEvery,
 	})
 	if outcome == transit.OutOfTime {
 		return fmt.Errorf("%d messages aren't confirmed: %w", remaining(), actor.ErrTimeout)

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// deadLettersMax is how many records one call of Config.DeadLetter gets.
-	deadLettersMax = 256
+	// maxDeadLetters is how many records one call of Config.DeadLetter gets.
+	maxDeadLetters = 256
 	// A partition looks at its oldest record every checkEvery, and reports a record that has been the oldest
 	// for stalledAfter.
 	checkEvery   = 5 * time.Second
@@ -89,7 +89,7 @@ type attempts struct {
 
 func (p *partition) PreStart(ctx *actor.Context) error {
 	p.window, p.oldest = newWindow(p.parallelism, p.deadLetter == nil), -1
-	p.deadLettersAtOnce = deadLettersMax
+	p.deadLettersAtOnce = maxDeadLetters
 	p.random = p.sys.Rand("feed/" + ctx.Name())
 	self := ctx.Self()
 	p.gate = crashloop.Of(p.sys).NewGate(p.describeUndecoded, func() { p.post(self, decodeMore{}) })
@@ -216,9 +216,9 @@ func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
 // describeUndecoded returns the records that wait to be decoded, and whether a former owner of the
 // partition may have tried them.
 func (p *partition) describeUndecoded() (_ crashloop.Batch, repeated bool) {
-	const recordsMax = 4096 // a crash blames all of them
+	const maxRecords = 4096 // a crash blames all of them
 	var offsets []int64
-	for w, seq := p.window, p.window.decoded; seq < w.end && len(offsets) < recordsMax; seq++ {
+	for w, seq := p.window, p.window.decoded; seq < w.end && len(offsets) < maxRecords; seq++ {
 		if e := w.at(seq); !e.done {
 			offsets = append(offsets, e.at.Offset)
 		}
@@ -380,7 +380,7 @@ func (p *partition) storeDeadLetters(ctx *actor.Context) {
 			}
 			p.retry(ctx, &p.storing, fmt.Errorf("dead letters can't be stored: %w", err), retryDeadLetters{})
 		default:
-			p.storing, p.deadLettersAtOnce = attempts{}, min(p.deadLettersAtOnce+1, deadLettersMax)
+			p.storing, p.deadLettersAtOnce = attempts{}, min(p.deadLettersAtOnce+1, maxDeadLetters)
 			w.stored(n)
 			p.counters.deadLetters.Add(uint64(n))
 			p.logRecord(ctx.Log().Warn(), first).Int("records", n).Msg("rejected records stored as dead letters")

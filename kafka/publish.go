@@ -127,8 +127,8 @@ func (p *Publisher) typeName(e projection.Event) string {
 	return e.Name
 }
 
-// deadLetterErrorMax bounds the header with the cause, in bytes.
-const deadLetterErrorMax = 1000
+// maxDeadLetterError bounds the header with the cause, in bytes.
+const maxDeadLetterError = 1000
 
 // DeadLetter writes a skipped event to the dead-letter topic; it is a projection.Config.OnSkip. The record has the
 // event as the journal stores it, before adapters, and the cause in the header troupe-error. If that is too large,
@@ -141,7 +141,7 @@ func (p *Publisher) DeadLetter(ctx context.Context, s projection.Skipped) error 
 	r := &kgo.Record{Topic: p.cfg.DeadLetterTopic, Key: []byte(e.PersistenceID), Value: e.Payload}
 	r.Headers = eventHeaders(e, 0, e.Name, []kgo.RecordHeader{
 		textHeader("troupe-projection", s.Name),
-		textHeader("troupe-error", strings.ToValidUTF8(cause[:min(len(cause), deadLetterErrorMax)], "")),
+		textHeader("troupe-error", strings.ToValidUTF8(cause[:min(len(cause), maxDeadLetterError)], "")),
 	})
 	err := p.send(ctx, []*kgo.Record{r})
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {

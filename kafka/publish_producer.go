@@ -30,8 +30,8 @@ type producer struct {
 	loaded map[string]bool // the topics that client has written to
 }
 
-// loadedMax bounds the topics that a client keeps metadata of.
-const loadedMax = 1000
+// maxLoaded bounds the topics that a client keeps metadata of.
+const maxLoaded = 1000
 
 // send writes records. A refusal names the topic; any other error is a projection.Outage.
 func (p *producer) send(ctx context.Context, records []*kgo.Record) error {
@@ -73,7 +73,7 @@ func isRefusal(err error) bool {
 }
 
 func (p *producer) open() (err error) {
-	if len(p.loaded) > loadedMax {
+	if len(p.loaded) > maxLoaded {
 		p.close()
 	}
 	if p.client == nil {
@@ -95,12 +95,12 @@ func (p *producer) close() {
 // becomes at most one batch for each partition, and ends before a topic with default settings would refuse that batch.
 func (p *producer) runLength(records []*kgo.Record) int {
 	batchMax, _ := p.client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
-	writeMax, _ := p.client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
+	maxWrite, _ := p.client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
 	total := 0
 	for i, r := range records {
 		size := recordSize(r) + 480 // more than the framing of a batch and a request
 		total += recordSize(r)
-		if total > brokerBatchDefault || !p.loaded[r.Topic] || batchMax == nil || size > int(min(batchMax(r.Topic), writeMax))/2 {
+		if total > brokerBatchDefault || !p.loaded[r.Topic] || batchMax == nil || size > int(min(batchMax(r.Topic), maxWrite))/2 {
 			return max(i, 1)
 		}
 	}

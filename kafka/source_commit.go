@@ -20,9 +20,9 @@ import (
 const (
 	// metadataMax is the default of the brokers' offset.metadata.max.bytes.
 	metadataMax = 4096
-	// originBytesMax limits the copies of the origin in one request. A broker writes the request as one batch, which
+	// maxOriginBytes limits the copies of the origin in one request. A broker writes the request as one batch, which
 	// message.max.bytes limits to 1 MB by default.
-	originBytesMax = 256 << 10
+	maxOriginBytes = 256 << 10
 )
 
 // memory has the origin that a member knows. It outlasts sessions, so that a failed commit doesn't move a start.
@@ -78,7 +78,7 @@ func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Pa
 		if len(startMark)+len(text) > metadataMax {
 			return kerr.OffsetMetadataTooLarge
 		}
-		carriers := all.first(originBytesMax / max(len(text), 1))
+		carriers := all.first(maxOriginBytes / max(len(text), 1))
 		return sendCommit(ctx, s.client, all, func(p feed.Partition) string {
 			metadata := startMark
 			if own.has(p.Topic, p.Number) {

@@ -77,7 +77,7 @@ func (s *Source) originHeaders(r feed.Rejection) []kgo.RecordHeader {
 		textHeader(HeaderOriginPartition, fmt.Sprint(r.Record.Partition.Number)),
 		textHeader(HeaderOriginOffset, fmt.Sprint(r.Record.Offset)),
 		textHeader(HeaderOriginGroup, s.cfg.Group),
-		textHeader("troupe-error", strings.ToValidUTF8(cause[:min(len(cause), deadLetterErrorMax)], "")),
+		textHeader("troupe-error", strings.ToValidUTF8(cause[:min(len(cause), maxDeadLetterError)], "")),
 	}
 }
 

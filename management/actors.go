@@ -49,7 +49,7 @@ func selectionOf(q url.Values) (*selection, error) {
 	var errs [3]error
 	s.depth, errs[0] = intParam(q, "depth", 0, 0, 1<<20)
 	s.offset, errs[1] = intParam(q, "offset", 0, 0, 1<<30)
-	s.limit, errs[2] = intParam(q, "limit", pageSize, 1, pageMax)
+	s.limit, errs[2] = intParam(q, "limit", pageSize, 1, maxPage)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}
@@ -167,7 +167,7 @@ func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil || i.State == nil:
 	case r.FormValue("partial") == "true":
-		body.State, body.StateNotes = render(i.State, stateMax)
+		body.State, body.StateNotes = render(i.State, maxState)
 	default:
 		body.State, err = encodeState(i.State)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-const askCyclesMax = 100
+const maxAskCycles = 100
 
 // askCycleLog keeps the latest asks that failed because actors would have waited for each other.
 type askCycleLog struct {
@@ -20,7 +20,7 @@ type askCycleLog struct {
 // askCycleLogOf returns the ask cycles of a system, and begins to collect them.
 func askCycleLogOf(sys *actor.System) (*askCycleLog, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*askCycleLog, error) {
-		c := &askCycleLog{sys: sys, ring: ring[adminapi.AskCycle]{max: askCyclesMax}}
+		c := &askCycleLog{sys: sys, ring: ring[adminapi.AskCycle]{max: maxAskCycles}}
 		return c, actor.Subscribe[actor.CallCycle](sys, sys.NewRef("/management/ask-cycles", c))
 	})
 }
@@ -37,5 +37,5 @@ func (c *askCycleLog) Deliver(event any, _ actor.PID) error {
 func (c *askCycleLog) list(w http.ResponseWriter, _ *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	writeJSON(w, http.StatusOK, adminapi.AskCycles{AskCycles: c.ring.latest(askCyclesMax)})
+	writeJSON(w, http.StatusOK, adminapi.AskCycles{AskCycles: c.ring.latest(maxAskCycles)})
 }

@@ -18,7 +18,7 @@ import (
 const (
 	// busiestInterval is the time over which rates are measured.
 	busiestInterval = time.Second
-	busiestMax      = 20
+	maxBusiest      = 20
 )
 
 // busiestDuration allows for two walks through millions of actors.
@@ -89,7 +89,7 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 			Type: e.typ, Shard: e.shard, ID: validText(e.id), Path: a.Path, PerSecond: float64(handled) / seconds, Waiting: a.Waiting,
 		}
 		entities = append(entities, load)
-		if len(entities) == pageMax {
+		if len(entities) == maxPage {
 			entities = busiest(entities)
 		}
 		e.id = ""
@@ -109,5 +109,5 @@ func busiest(all []adminapi.Load) []adminapi.Load {
 		return cmp.Or(cmp.Compare(b.PerSecond+float64(b.Waiting), a.PerSecond+float64(a.Waiting)), cmp.Compare(a.Type, b.Type),
 			cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.ID, b.ID))
 	})
-	return all[:min(len(all), busiestMax)]
+	return all[:min(len(all), maxBusiest)]
 }

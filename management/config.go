@@ -81,7 +81,7 @@ type Config struct {
 
 const (
 	listenDefault = "127.0.0.1:8558"
-	tokenMin      = 16
+	minToken      = 16
 )
 
 func (c Config) listen() string              { return cmp.Or(c.Listen, listenDefault) }
@@ -100,8 +100,8 @@ func (c Config) Validate() error {
 		}
 	}
 	switch {
-	case c.Token != "" && len(c.Token) < tokenMin:
-		return fmt.Errorf("Token has %d bytes; choose at least %d, at random", len(c.Token), tokenMin)
+	case c.Token != "" && len(c.Token) < minToken:
+		return fmt.Errorf("Token has %d bytes; choose at least %d, at random", len(c.Token), minToken)
 	case strings.TrimSpace(c.Token) != c.Token:
 		return fmt.Errorf("Token begins or ends with white space, which no client can send; if it comes from a file, use strings.TrimSpace")
 	case len(c.Certificates) > 0 && (c.Token == "" || c.TLS == nil || c.TLS.ClientAuth < tls.VerifyClientCertIfGiven):

@@ -47,7 +47,7 @@ func (h dataHandler) get(w http.ResponseWriter, r *http.Request) {
 
 func keys(w http.ResponseWriter, r *http.Request, d *ddata.Data) {
 	q := r.URL.Query()
-	limit, err := intParam(q, "limit", pageSize, 1, pageMax)
+	limit, err := intParam(q, "limit", pageSize, 1, maxPage)
 	if err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
@@ -75,8 +75,8 @@ func (h dataHandler) value(w http.ResponseWriter, r *http.Request, d *ddata.Data
 	}
 	body := adminapi.Value{Key: adminapi.Key{Key: key, Type: found[0].Type, Bytes: found[0].Bytes}}
 	var err error
-	if body.Bytes > stateMax {
-		err = fmt.Errorf("it has more than %d bytes", stateMax)
+	if body.Bytes > maxState {
+		err = fmt.Errorf("it has more than %d bytes", maxState)
 	} else if value, unknown := d.Value(key); unknown != nil {
 		err = unknown
 	} else {

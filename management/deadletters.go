@@ -86,7 +86,7 @@ func (l *deadLetterLog) latest(limit int) (all []adminapi.DeadLetter, skipped ui
 }
 
 func (l *deadLetterLog) list(w http.ResponseWriter, r *http.Request) {
-	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, pageMax)
+	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, maxPage)
 	if err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return

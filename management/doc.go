@@ -55,7 +55,7 @@ package management
 // Read config.go, server.go, handler.go and routes.go for the path of a request; http.go, form.go,
 // router.go, guard.go, socket.go, stream.go, names.go, isolated.go, ring.go and walker.go for what handlers share; peers.go,
 // askmembers.go and responder.go for forwarding. Then the resources: health.go, liveness.go, findings.go,
-// metric.go, metrics.go, metrics_admission.go, metrics_followers.go, metrics_http.go, metrics_stores.go, metrics_outboxes.go,
+// metric.go, metrics.go, metrics_loadshed.go, metrics_followers.go, metrics_http.go, metrics_stores.go, metrics_outboxes.go,
 // exposition.go, members.go, events.go, history.go, nodes.go, shards.go,
 // entitypaths.go, entities.go, entityquery.go, entitydetails.go, entitystored.go, erased.go, entityhost.go, rendering.go, layout.go,
 // busiest.go, remembered.go, singletons.go, ddata.go, projections.go, feeds.go,

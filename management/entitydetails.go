@@ -160,7 +160,7 @@ func readPart[T any](p *partReader, name string, part **T, read func(context.Con
 	p.running.Go(func() {
 		body, err := isolated(p.ctx, p.reads[name], func() (T, error) { return read(p.ctx, p.query) })
 		if err != nil {
-			fail(&body, clip(err.Error(), 4*noteMax))
+			fail(&body, clip(err.Error(), 4*maxNote))
 		}
 		*part = &body
 	})

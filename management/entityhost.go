@@ -36,8 +36,8 @@ func (h detailsHandler) host(ctx context.Context, region sharding.Region, q enti
 	return body, errors.New(problem.Detail)
 }
 
-// receiversMax is in how many stuck receivers' queues the messages from an entity are looked for.
-const receiversMax = 20
+// maxReceivers is in how many stuck receivers' queues the messages from an entity are looked for.
+const maxReceivers = 20
 
 // stuck returns the durable messages that wait for an entity, and those from the entity that wait for others.
 func (h detailsHandler) stuck(ctx context.Context, q entityQuery) (adminapi.EntityMessages, error) {
@@ -76,20 +76,20 @@ type stuckSearch struct {
 }
 
 func (s *stuckSearch) note(format string, args ...any) {
-	text := clip(fmt.Sprintf(format, args...), noteMax)
-	if len(s.found.Notes) < notesMax && !slices.Contains(s.found.Notes, text) {
+	text := clip(fmt.Sprintf(format, args...), maxNote)
+	if len(s.found.Notes) < maxNotes && !slices.Contains(s.found.Notes, text) {
 		s.found.Notes = append(s.found.Notes, text)
 	}
 }
 
 func (s *stuckSearch) searchSent(ctx context.Context, o adminapi.Outbox) {
-	for _, r := range o.Stuck[:min(len(o.Stuck), receiversMax)] {
+	for _, r := range o.Stuck[:min(len(o.Stuck), maxReceivers)] {
 		if r.Receiver != s.entity {
 			s.search(ctx, o.Courier, r.Receiver)
 		}
 	}
-	if o.StuckReceivers > receiversMax {
-		s.note("only the oldest %d of %d stuck receivers were searched for messages from the entity; see troupe outbox list", receiversMax, o.StuckReceivers)
+	if o.StuckReceivers > maxReceivers {
+		s.note("only the oldest %d of %d stuck receivers were searched for messages from the entity; see troupe outbox list", maxReceivers, o.StuckReceivers)
 	}
 }
 
@@ -113,7 +113,7 @@ func (s *stuckSearch) search(ctx context.Context, c adminapi.Courier, receiver s
 			s.note("only the first %d of %d messages from %s to %s were read", len(queue.Messages), queue.Stuck.Messages, c.Senders, receiver)
 		}
 		for _, m := range queue.Messages {
-			s.add(adminapi.StuckMessage{DurableMessage: m, Cause: clip(queue.Stuck.Cause, noteMax)})
+			s.add(adminapi.StuckMessage{DurableMessage: m, Cause: clip(queue.Stuck.Cause, maxNote)})
 		}
 	}
 }

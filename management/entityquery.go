@@ -19,8 +19,8 @@ const (
 	entityTimeout = 5 * time.Second
 	// impliedTimeout is how long a state may take that the client hasn't asked for.
 	impliedTimeout = 500 * time.Millisecond
-	// partReadsMax is how many reads of one part may run at the same time.
-	partReadsMax = 8
+	// maxPartReads is how many reads of one part may run at the same time.
+	maxPartReads = 8
 )
 
 // The values of the parameter include.
@@ -82,7 +82,7 @@ type detailsHandler struct {
 func newDetailsHandler(cl *cluster.Cluster, peers *peers, journal persistence.EventReader) detailsHandler {
 	h := detailsHandler{cl, peers, journal, map[string]chan struct{}{}, &erasureFinder{journal: journal}}
 	for _, part := range entityParts() {
-		h.reads[part] = make(chan struct{}, partReadsMax)
+		h.reads[part] = make(chan struct{}, maxPartReads)
 	}
 	return h
 }
@@ -92,7 +92,7 @@ func (h detailsHandler) queryOf(r *http.Request) (q entityQuery, err error) {
 	var errs [4]error
 	q.at, errs[0] = eventParam(r.Form, "at")
 	q.before, errs[1] = eventParam(r.Form, "before")
-	q.limit, errs[2] = intParam(r.Form, "limit", pageSize, 1, pageMax)
+	q.limit, errs[2] = intParam(r.Form, "limit", pageSize, 1, maxPage)
 	switch include := strings.Join(r.Form["include"], ","); {
 	case include == "all":
 		q.parts = entityParts()

@@ -17,10 +17,10 @@ import (
 
 // Limits of a page of history. With two states, an answer stays below what nodes pass on.
 const (
-	historyEventMax = 256 << 10 // bytes of JSON
-	historyBytesMax = 512 << 10
+	maxHistoryEvent = 256 << 10 // bytes of JSON
+	maxHistoryBytes = 512 << 10
 	historyWindow   = 64     // records that are read at once
-	historyScanMax  = 10_000 // records that are read for one page
+	maxHistoryScan  = 10_000 // records that are read for one page
 )
 
 // highest returns the number of the last record of an entity in the journal that clients may read.
@@ -76,7 +76,7 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 		if err != nil {
 			return body, err
 		}
-		body.State, body.Notes = render(shown, stateMax)
+		body.State, body.Notes = render(shown, maxState)
 	}
 	return body, nil
 }
@@ -106,8 +106,8 @@ func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adm
 	if q.before > 0 {
 		next = min(next, q.before-1)
 	}
-	full := func() bool { return len(body.Events) == q.limit || size >= historyBytesMax }
-	for scanned := 0; next > 0 && err == nil && !full() && scanned < historyScanMax; scanned += historyWindow {
+	full := func() bool { return len(body.Events) == q.limit || size >= maxHistoryBytes }
+	for scanned := 0; next > 0 && err == nil && !full() && scanned < maxHistoryScan; scanned += historyWindow {
 		from := next - min(next, historyWindow) + 1
 		var window []persistence.Event
 		window, err = h.window(ctx, q, from, next)
@@ -160,10 +160,10 @@ func (h detailsHandler) event(q entityQuery, e persistence.Event) adminapi.Store
 	shown := headOf(e)
 	content, ok, err := contentOf(h.cl.System(), q.name(), e)
 	if err != nil {
-		shown.EventError = clip(err.Error(), noteMax)
+		shown.EventError = clip(err.Error(), maxNote)
 	}
 	if ok {
-		shown.Event, _ = render(content, historyEventMax)
+		shown.Event, _ = render(content, maxHistoryEvent)
 	}
 	return shown
 }

@@ -13,7 +13,7 @@ import (
 
 const (
 	erasureWindow      = 1024 // records that a search reads at once
-	erasureSearchesMax = 64   // searches that are remembered
+	maxErasureSearches = 64   // searches that are remembered
 )
 
 // erasureFinder finds the events that an entity has deleted, but that the journal still holds
@@ -117,5 +117,5 @@ func (f *erasureFinder) remember(search erasureSearch) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	others := slices.DeleteFunc(f.searches, func(s erasureSearch) bool { return s.id == search.id })
-	f.searches = append(others[max(0, len(others)+1-erasureSearchesMax):], search)
+	f.searches = append(others[max(0, len(others)+1-maxErasureSearches):], search)
 }

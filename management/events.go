@@ -38,7 +38,7 @@ func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	types := r.URL.Query()["type"]
-	texts := make(chan string, eventsBufferMax)
+	texts := make(chan string, maxEventsBuffer)
 	go func() {
 		defer close(texts)
 		first := true

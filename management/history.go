@@ -27,7 +27,7 @@ func (h *eventHistory) add(now time.Time, e adminapi.Event) {
 }
 
 func (h *eventHistory) list(w http.ResponseWriter, r *http.Request) {
-	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, pageMax)
+	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, maxPage)
 	if err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return

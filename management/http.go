@@ -17,7 +17,7 @@ import (
 // Limits of a page.
 const (
 	pageSize = 100
-	pageMax  = 1000
+	maxPage  = 1000
 )
 
 func intParam(q url.Values, name string, otherwise, least, most int) (int, error) {
@@ -53,11 +53,11 @@ func auditedForm(r *http.Request) string {
 	form := maps.Clone(r.Form)
 	form.Del("message")
 	text := form.Encode()
-	return text[:min(len(text), auditedFormMax)]
+	return text[:min(len(text), maxAuditedForm)]
 }
 
-// auditedFormMax limits the form in the log, in bytes.
-const auditedFormMax = 500
+// maxAuditedForm limits the form in the log, in bytes.
+const maxAuditedForm = 500
 
 // writeError says why a request isn't answered.
 func writeError(w http.ResponseWriter, r *http.Request, status int, text string) {
@@ -78,8 +78,8 @@ func writeJSONAs(w http.ResponseWriter, kind string, status int, body any) {
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
-// stateMax limits the state of an actor in an answer, in bytes.
-const stateMax = 1 << 20
+// maxState limits the state of an actor in an answer, in bytes.
+const maxState = 1 << 20
 
 // encodeState encodes a value of the program, whose methods may fail in any way.
 func encodeState(v any) (text json.RawMessage, err error) {
@@ -88,8 +88,8 @@ func encodeState(v any) (text json.RawMessage, err error) {
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("as JSON: %w", err)
-	case len(text) > stateMax:
-		return nil, fmt.Errorf("as JSON it has %d bytes, which is more than %d", len(text), stateMax)
+	case len(text) > maxState:
+		return nil, fmt.Errorf("as JSON it has %d bytes, which is more than %d", len(text), maxState)
 	}
 	return text, nil
 }

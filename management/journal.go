@@ -21,7 +21,7 @@ type journalHandler struct {
 }
 
 func newJournalHandler(sys *actor.System, reader persistence.EventReader) journalHandler {
-	return journalHandler{sys, reader, &erasureFinder{journal: reader}, make(chan struct{}, partReadsMax)}
+	return journalHandler{sys, reader, &erasureFinder{journal: reader}, make(chan struct{}, maxPartReads)}
 }
 
 // verify answers with what is wrong with the stored events, as far as this program can
@@ -36,7 +36,7 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusNotImplemented, "the journal can't be verified: it isn't a repair.Store")
 		return
 	}
-	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, pageMax)
+	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, maxPage)
 	if err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
@@ -59,8 +59,8 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// eventsBytesMax limits the events of a page, in bytes of JSON. One event always fits.
-const eventsBytesMax = 1 << 20
+// maxEventsBytes limits the events of a page, in bytes of JSON. One event always fits.
+const maxEventsBytes = 1 << 20
 
 // journal returns the journal that is shown. If there is none, it refuses the request.
 func (h journalHandler) journal(w http.ResponseWriter, r *http.Request) persistence.EventReader {
@@ -81,7 +81,7 @@ func (h journalHandler) listIDs(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	q := r.URL.Query()
-	limit, err := intParam(q, "limit", pageSize, 1, pageMax)
+	limit, err := intParam(q, "limit", pageSize, 1, maxPage)
 	if err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
@@ -106,7 +106,7 @@ func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	q, id := r.URL.Query(), pathRest(r)
-	limit, errLimit := intParam(q, "limit", pageSize, 1, pageMax)
+	limit, errLimit := intParam(q, "limit", pageSize, 1, maxPage)
 	from, errFrom := eventParam(q, "from")
 	if err := errors.Join(errLimit, errFrom, persistence.CheckID(id)); err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
@@ -148,7 +148,7 @@ func (h journalHandler) readEvents(r *http.Request, body *adminapi.StoredEvents,
 			body.Error = err.Error()
 			return
 		}
-		if len(body.Events) == limit || size >= eventsBytesMax {
+		if len(body.Events) == limit || size >= maxEventsBytes {
 			body.Next = e.Seq
 			return
 		}

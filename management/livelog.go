@@ -29,7 +29,7 @@ type (
 
 const (
 	tailInterval = time.Second
-	tailedMax    = 24 // nodes
+	maxTailed    = 24 // nodes
 )
 
 type liveLogHandler struct {
@@ -93,7 +93,7 @@ func (f *logTail) run(ctx context.Context, texts chan<- string) {
 // ask asks all nodes at once.
 func (f *logTail) ask(ctx context.Context) adminapi.LiveLog {
 	members := slices.DeleteFunc(knownNodes(f.cl), func(addr string) bool { return f.node != "" && addr != f.node })
-	members = members[:min(len(members), tailedMax)]
+	members = members[:min(len(members), maxTailed)]
 	answers, errs := make([]adminapi.Log, len(members)), make([]error, len(members))
 	var asked sync.WaitGroup
 	for i, addr := range members {

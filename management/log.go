@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	warningsMax = 200              // warnings and errors that are always kept
-	verboseMax  = 500              // other lines, which are kept only while somebody looks
+	maxWarnings = 200              // warnings and errors that are always kept
+	maxVerbose  = 500              // other lines, which are kept only while somebody looks
 	verboseFor  = 10 * time.Second // how long a request keeps them coming
-	fieldsMax   = 16 << 10         // bytes of a line
+	maxFields   = 16 << 10         // bytes of a line
 )
 
 // bufferedLine is a line with its number. The numbers of a restarted node go on higher than before.
@@ -48,7 +48,7 @@ type logBuffer struct {
 // logBufferOf returns the log of a system, and begins to collect its warnings and errors.
 func logBufferOf(sys *actor.System) (*logBuffer, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*logBuffer, error) {
-		l := &logBuffer{sys: sys, last: uint64(sys.Clock().Now().UnixMicro()), warnings: ring[bufferedLine]{max: warningsMax}}
+		l := &logBuffer{sys: sys, last: uint64(sys.Clock().Now().UnixMicro()), warnings: ring[bufferedLine]{max: maxWarnings}}
 		sys.FollowLog(zerolog.WarnLevel, func(line actor.LogLine) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -59,7 +59,7 @@ func logBufferOf(sys *actor.System) (*logBuffer, error) {
 }
 
 func (l *logBuffer) add(in *ring[bufferedLine], line actor.LogLine) {
-	if len(line.Fields) > fieldsMax {
+	if len(line.Fields) > maxFields {
 		line.Fields = fmt.Appendf(nil, `{"fields":"%d bytes, too many to show"}`, len(line.Fields))
 	}
 	l.last++
@@ -73,7 +73,7 @@ func (l *logBuffer) collectVerbose(from zerolog.Level, now time.Time) {
 	}
 	if l.stop == nil || from != l.from {
 		l.end()
-		l.from, l.verbose = from, ring[bufferedLine]{max: verboseMax}
+		l.from, l.verbose = from, ring[bufferedLine]{max: maxVerbose}
 		l.stop = l.sys.FollowLog(from, l.addVerbose)
 	}
 	l.until = now.Add(verboseFor)
@@ -117,7 +117,7 @@ func logQueryOf(r *http.Request) (q logQuery, err error) {
 			errAfter = fmt.Errorf("after is %.20q: want next from an earlier answer", after)
 		}
 	}
-	q.limit, errLimit = intParam(r.Form, "limit", pageSize, 1, pageMax)
+	q.limit, errLimit = intParam(r.Form, "limit", pageSize, 1, maxPage)
 	var known bool
 	q.from, known = levelOf(cmp.Or(r.FormValue("level"), "INFO"))
 	if !known {
@@ -131,10 +131,10 @@ func (l *logBuffer) latest(q logQuery) adminapi.Log {
 	l.mu.Lock()
 	l.collectVerbose(q.from, l.sys.Clock().Now())
 	body := adminapi.Log{Lines: []adminapi.LogLine{}, Next: l.last}
-	verbose := l.verbose.latest(verboseMax)
-	kept := append(l.warnings.latest(warningsMax), verbose...)
+	verbose := l.verbose.latest(maxVerbose)
+	kept := append(l.warnings.latest(maxWarnings), verbose...)
 	l.mu.Unlock()
-	if len(verbose) == verboseMax && q.after > 0 && q.after < verbose[verboseMax-1].number {
+	if len(verbose) == maxVerbose && q.after > 0 && q.after < verbose[maxVerbose-1].number {
 		body.Gap = true
 	}
 	slices.SortFunc(kept, func(a, b bufferedLine) int { return cmp.Compare(b.number, a.number) })

@@ -41,7 +41,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofOwners(cl)
 	all.ofSharding(cl.System())
 	all.ofAsks(askStatsOf(cl.System()))
-	all.ofAdmission(cl.System())
+	all.ofLoadShedding(cl.System())
 	all.ofPersistence(cl.System())
 	all.ofProjections(cl.System())
 	all.ofSagas(cl.System())

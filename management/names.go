@@ -56,8 +56,8 @@ func statusName(s membership.Status) string {
 
 func roles(x membership.Member) []string { return append([]string{}, x.Roles...) }
 
-// refMax limits a name, in bytes, because another node may have made up the path.
-const refMax = 512
+// maxRef limits a name, in bytes, because another node may have made up the path.
+const maxRef = 512
 
 func refName(p actor.PID) string {
 	if p.IsZero() {
@@ -67,8 +67,8 @@ func refName(p actor.PID) string {
 }
 
 func truncated(name string) string {
-	if len(name) > refMax {
-		name = strings.ToValidUTF8(name[:refMax], "") + "…"
+	if len(name) > maxRef {
+		name = strings.ToValidUTF8(name[:maxRef], "") + "…"
 	}
 	return name
 }

@@ -34,17 +34,17 @@ type (
 const (
 	responderName  = "management"
 	forwardTimeout = 3 * time.Second // more than inspectTimeout
-	responseMax    = 4 << 20
-	// responseBodyMax leaves room for the rest of a reply.
-	responseBodyMax = responseMax - 1<<10
-	peerRequestsMax = 16 // that a node answers at the same time
+	maxResponse    = 4 << 20
+	// maxResponseBody leaves room for the rest of a reply.
+	maxResponseBody = maxResponse - 1<<10
+	maxPeerRequests = 16 // that a node answers at the same time
 )
 
 func registerTypes(reg *codec.Registry) error {
 	return errors.Join(
 		codec.Register[peerRequest](reg, "troupe.management.Question.v1", codec.PermissionMember),
 		codec.Register[peerChange](reg, "troupe.management.Change.v1", codec.PermissionMember),
-		codec.Register[peerResponse](reg, "troupe.management.Reply.v1", codec.PermissionMember, codec.MaxSize(responseMax)),
+		codec.Register[peerResponse](reg, "troupe.management.Reply.v1", codec.PermissionMember, codec.MaxSize(maxResponse)),
 	)
 }
 

@@ -21,7 +21,7 @@ const (
 	profilesPath    = "/api/v1/profiles/"
 	profileSeconds  = 10 // by default
 	profileLongest  = 60
-	profileMax      = 64 << 20 // bytes
+	maxProfile      = 64 << 20 // bytes
 	mutexFraction   = 10       // one of so many waits for a mutex is recorded
 	blockedRate     = 10000    // a blocked time is recorded once for so many nanoseconds
 	profileKindText = "choose cpu, heap, goroutine, mutex, block or trace"
@@ -55,7 +55,7 @@ func (h profilesHandler) record(w http.ResponseWriter, r *http.Request) {
 	}
 	h.sys.Log().Warn().Str("from", cmp.Or(clientOf(r), "another node")).Str("profile", pathRest(r)).Int("seconds", seconds).
 		Msg("management: a client records a profile")
-	out := &limitedBuffer{max: profileMax}
+	out := &limitedBuffer{max: maxProfile}
 	if err = record(r.Context(), out, time.Duration(seconds)*time.Second); err == nil && out.full {
 		err = errProfileTooLarge
 	}

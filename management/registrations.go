@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	refsMax             = 100
+	maxRefs             = 100
 	receptionistTimeout = 2 * time.Second // the receptionist may take to answer
 )
 
@@ -83,7 +83,7 @@ func (h registrationsHandler) topics(w http.ResponseWriter, r *http.Request) {
 // refNames returns the paths of the first refs, with their nodes.
 func (h registrationsHandler) refNames(refs []actor.PID) []string {
 	names := []string{}
-	for _, ref := range refs[:min(len(refs), refsMax)] {
+	for _, ref := range refs[:min(len(refs), maxRefs)] {
 		at := ref.Location()
 		names = append(names, truncated(nodeName(h.cl, at.Addr)+at.Path))
 	}

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	renderDepthMax = 64
-	notesMax       = 10
-	noteMax        = 500 // bytes
+	maxRenderDepth = 64
+	maxNotes       = 10
+	maxNote        = 500 // bytes
 )
 
 // render returns a value of the program as encoding/json does, in about limit bytes at most. Unlike encoding/json, it
@@ -43,8 +43,8 @@ type reference struct {
 }
 
 func (r *renderer) note(format string, args ...any) {
-	text := clip(fmt.Sprintf(format, args...), noteMax)
-	if len(r.notes) < notesMax && !slices.Contains(r.notes, text) {
+	text := clip(fmt.Sprintf(format, args...), maxNote)
+	if len(r.notes) < maxNotes && !slices.Contains(r.notes, text) {
 		r.notes = append(r.notes, text)
 	}
 }
@@ -64,7 +64,7 @@ func (r *renderer) text(s string) {
 
 // substitute writes a text in place of a value.
 func (r *renderer) substitute(format string, args ...any) {
-	text := "(" + clip(fmt.Sprintf(format, args...), noteMax) + ")"
+	text := "(" + clip(fmt.Sprintf(format, args...), maxNote) + ")"
 	r.text(text)
 	r.note("%s stands for a part that can't be shown", text)
 }
@@ -75,8 +75,8 @@ func (r *renderer) value(v reflect.Value, depth int) {
 	switch {
 	case !v.IsValid() || isNil(v) && (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface):
 		r.out = append(r.out, "null"...)
-	case depth > renderDepthMax:
-		r.substitute("more than %d levels", renderDepthMax)
+	case depth > maxRenderDepth:
+		r.substitute("more than %d levels", maxRenderDepth)
 	case v.Kind() == reflect.Interface:
 		r.value(v.Elem(), depth)
 	case encodesItself(v.Type()):
@@ -113,7 +113,7 @@ func (r *renderer) leaf(v reflect.Value) {
 		r.noteCut()
 		return
 	}
-	if plain && v.Kind() == reflect.Slice && v.Len() > max(r.room(), noteMax) {
+	if plain && v.Kind() == reflect.Slice && v.Len() > max(r.room(), maxNote) {
 		r.substitute("%d bytes", v.Len())
 		return
 	}
@@ -125,7 +125,7 @@ func (r *renderer) leaf(v reflect.Value) {
 		r.substitute("%v", v.Type())
 	case err != nil:
 		r.substitute("%v: %v", v.Type(), err)
-	case len(text) > max(r.room(), noteMax):
+	case len(text) > max(r.room(), maxNote):
 		r.substitute("%v of %d bytes", v.Type(), len(text))
 	default:
 		r.out = append(r.out, text...)
@@ -204,7 +204,7 @@ func (r *renderer) members(all []member, unlisted, depth int) {
 			break
 		}
 		r.separate()
-		r.text(clip(m.name, noteMax))
+		r.text(clip(m.name, maxNote))
 		r.out = append(r.out, ':')
 		start := len(r.out)
 		r.value(m.value, depth+1)
@@ -236,9 +236,9 @@ func (r *renderer) entries(v reflect.Value, depth int) {
 // key returns the name for a key of a map. A key that JSON has no name for, such as a struct, is named by its JSON.
 func (r *renderer) key(k reflect.Value, depth int) string {
 	if k.Kind() == reflect.String && !encodesItself(k.Type()) {
-		return clip(k.String(), noteMax)
+		return clip(k.String(), maxNote)
 	}
-	inner := renderer{limit: noteMax, open: r.open, layouts: r.layouts, notes: r.notes}
+	inner := renderer{limit: maxNote, open: r.open, layouts: r.layouts, notes: r.notes}
 	inner.value(k, depth+1)
 	r.notes = inner.notes
 	name := string(inner.out)

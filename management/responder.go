@@ -62,7 +62,7 @@ func (a *responder) Receive(ctx *actor.Context) {
 
 // respond handles a request outside of the actor's turn, because an inspection takes time.
 func (a *responder) respond(ctx *actor.Context, method string, q peerRequest) {
-	if a.busy == peerRequestsMax {
+	if a.busy == maxPeerRequests {
 		ctx.Reply(peerResponse{Status: http.StatusServiceUnavailable, Kind: "text/plain", Body: []byte("too many nodes ask at the same time")})
 		return
 	}
@@ -73,9 +73,9 @@ func (a *responder) respond(ctx *actor.Context, method string, q peerRequest) {
 		if err != nil {
 			r = peerResponse{Status: http.StatusInternalServerError, Kind: "text/plain", Body: []byte(err.Error())}
 		}
-		if len(r.Body) > responseBodyMax {
+		if len(r.Body) > maxResponseBody {
 			why := fmt.Sprintf("the answer has %d bytes, and nodes pass on %d at most: ask the management of that node itself",
-				len(r.Body), responseBodyMax)
+				len(r.Body), maxResponseBody)
 			r = peerResponse{Status: http.StatusInsufficientStorage, Kind: "text/plain", Body: []byte(why)}
 		}
 		ctx.Reply(r)

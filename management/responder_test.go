@@ -27,7 +27,7 @@ func TestAnswersOfOtherNodesThatMakeNoSense(t *testing.T) {
 		require.NoError(t, registerTypes(c.System().Registry()))
 
 		p := &peers{cl: a}
-		for range peerRequestsMax + 1 { // none of them stays busy permanently
+		for range maxPeerRequests + 1 { // none of them stays busy permanently
 			r, err := p.ask(t.Context(), "b:1", peerRequest{Path: "/x"})
 			require.NoError(t, err)
 			require.Equal(t, http.StatusInternalServerError, r.Status)

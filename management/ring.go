@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// ring keeps the latest values: at most max of them, or ringMax if that is 0.
+// ring keeps the latest values: at most max of them, or maxRing if that is 0.
 type ring[T any] struct {
 	max  int
 	all  []T
 	next int // where the next one goes, once the ring is full
 }
 
-const ringMax = 1000
+const maxRing = 1000
 
 func (r *ring[T]) add(v T) {
-	most := cmp.Or(r.max, ringMax)
+	most := cmp.Or(r.max, maxRing)
 	if len(r.all) < most {
 		r.all = append(r.all, v)
 		return

@@ -69,7 +69,7 @@ func (d *dependencies) applicationRoutes() routeTable {
 	entities, details := entitiesHandler{d.cl, d.peers, messages}, newDetailsHandler(d.cl, d.peers, d.cfg.Journal)
 	remembered, registrations := rememberedHandler{d.cl}, registrationsHandler{d.cl}
 	data, journal, projections := dataHandler{d.sys, d.cfg.Values}, newJournalHandler(d.sys, d.cfg.Journal), projectionsHandler{d.cl, d.peers}
-	sagas, feeds := sagasHandler{d.cl, d.peers, d.cfg.Journal != nil, make(chan struct{}, partReadsMax)}, feedsHandler{d.cl, d.peers}
+	sagas, feeds := sagasHandler{d.cl, d.peers, d.cfg.Journal != nil, make(chan struct{}, maxPartReads)}, feedsHandler{d.cl, d.peers}
 	outboxes := outboxesHandler{d.cl, d.peers}
 	return routeTable{
 		{path: "/api/v1/actors", handlers: handlers{get: actors.list}, perNode: true, duration: walkDuration},

@@ -184,7 +184,7 @@ func (h sagasHandler) forward(w http.ResponseWriter, r *http.Request, name strin
 }
 
 func listSagas(ctx context.Context, t *saga.Type, form url.Values) (adminapi.Sagas, error) {
-	limit, err := intParam(form, "limit", pageSize, 1, pageMax)
+	limit, err := intParam(form, "limit", pageSize, 1, maxPage)
 	if err != nil {
 		return adminapi.Sagas{}, badSagaRequest(err.Error())
 	}
@@ -220,7 +220,7 @@ func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.
 	}
 	text, err := isolated(ctx, h.reads, func() (json.RawMessage, error) {
 		shown, err := kind.JSON(stored)
-		text, _ := render(shown, stateMax)
+		text, _ := render(shown, maxState)
 		return text, err
 	})
 	if err != nil {

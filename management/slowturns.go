@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	slowTurnsMax = 100
-	stackMax     = 8 << 10 // bytes
+	maxSlowTurns = 100
+	maxStack     = 8 << 10 // bytes
 )
 
 // slowTurnLog keeps the latest turns that took too long.
@@ -25,7 +25,7 @@ type slowTurnLog struct {
 // slowTurnLogOf returns the slow turns of a system, and begins to collect them.
 func slowTurnLogOf(sys *actor.System) (*slowTurnLog, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*slowTurnLog, error) {
-		s := &slowTurnLog{sys: sys, ring: ring[adminapi.SlowTurn]{max: slowTurnsMax}}
+		s := &slowTurnLog{sys: sys, ring: ring[adminapi.SlowTurn]{max: maxSlowTurns}}
 		return s, actor.Subscribe[actor.SlowTurn](sys, sys.NewRef("/management/slow-turns", s))
 	})
 }
@@ -36,7 +36,7 @@ func (s *slowTurnLog) Deliver(event any, _ actor.PID) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.ring.add(adminapi.SlowTurn{
-			Time: s.sys.Clock().Now().UTC(), Actor: refName(e.Actor), For: e.For.String(), Stack: e.Stack[:min(len(e.Stack), stackMax)],
+			Time: s.sys.Clock().Now().UTC(), Actor: refName(e.Actor), For: e.For.String(), Stack: e.Stack[:min(len(e.Stack), maxStack)],
 		})
 	}
 	return nil
@@ -45,5 +45,5 @@ func (s *slowTurnLog) Deliver(event any, _ actor.PID) error {
 func (s *slowTurnLog) list(w http.ResponseWriter, _ *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	writeJSON(w, http.StatusOK, adminapi.SlowTurns{SlowTurns: s.ring.latest(slowTurnsMax)})
+	writeJSON(w, http.StatusOK, adminapi.SlowTurns{SlowTurns: s.ring.latest(maxSlowTurns)})
 }

@@ -8,7 +8,7 @@ import (
 
 // Limits of a stream of events.
 const (
-	eventsBufferMax   = 1000             // a client that falls this far behind is dropped
+	maxEventsBuffer   = 1000             // a client that falls this far behind is dropped
 	writeTimeout      = 10 * time.Second // so is one that accepts no data for this long
 	keepAliveInterval = 10 * time.Second // proxies close silent streams
 )

@@ -238,7 +238,7 @@ func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 
 // DecodeSnapshot returns the state in a snapshot, as a recovery would read it today.
 func (a *Adapters) DecodeSnapshot(s codec.Scope, snap Snapshot) (any, error) {
-	snap, _, err := unwrap(snap)
+	snap, _, err := unwrapMessage(snap)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
 	}

@@ -6,14 +6,14 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
 // append appends events and calls then with the result on a turn of the actor. Messages wait
 // meanwhile. Pass the error to [inDoubtIfSilent]. call is unused memory, which may be part of a larger object.
 func (s *storage) append(ctx *actor.Context, call *submission, events []Event, then func(any, error)) {
-	access.Turn(ctx).WaitsIn(admission.InJournal)
+	access.Turn(ctx).WaitsIn(loadshed.InJournal)
 	journal, ok := s.cfg.Journal.(Submitter)
 	if !ok {
 		actor.Await(ctx, func(c context.Context) (any, error) { return s.appendAndWait(c, events) }, then)

@@ -22,7 +22,7 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	failed := func(err error) (snapshotContent, error) {
 		return snapshotContent{}, fmt.Errorf("snapshot of event %d: %w", stored.Seq, err)
 	}
-	snap, outcomes, err := unwrap(stored)
+	snap, outcomes, err := unwrapMessage(stored)
 	if err != nil {
 		return failed(err)
 	}

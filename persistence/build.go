@@ -101,12 +101,12 @@ func (e *entity) checkLimits(w *write) error {
 	return e.checkWithJournal(w)
 }
 
-// outcomeMax is the longest stored outcome of a command. A reply's name has a byte or more, and its two lengths add at most two
+// maxOutcome is the longest stored outcome of a command. A reply's name has a byte or more, and its two lengths add at most two
 // bytes for each byte of the reply.
-const outcomeMax = IDMax + 3*binary.MaxVarintLen64 + 3*answersMax
+const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers
 
 // outcomeFiller stands in for an outcome whose replies are still unknown.
-var outcomeFiller = make([]byte, outcomeMax)
+var outcomeFiller = make([]byte, maxOutcome)
 
 // checkWithJournal applies the journal's own limits. The replies of a remembered command are made after Evolve, when it is too
 // late to refuse the command, so they count with their greatest size.
@@ -167,8 +167,8 @@ func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	return e.encode(ctx, w, events[last:])
 }
 
-// deletionEventsMax is the most events that layOutDeletion adds.
-const deletionEventsMax = 4
+// maxDeletionEvents is the most events that layOutDeletion adds.
+const maxDeletionEvents = 4
 
 // layOutDeletion adds the deletion, followed by what recognises redeliveries.
 func (e *entity) layOutDeletion(w *write) {
@@ -214,7 +214,7 @@ func (e *entity) encode(ctx *actor.Context, w *write, events []any) error {
 }
 
 // The room that an event gets before it is encoded, in bytes: for the first event of an incarnation, and at most.
-const roomFirst, roomMax = 128, 4096
+const roomFirst, maxRoom = 128, 4096
 
 // payloadOf returns the stored form of an event.
 func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload []byte, err error) {
@@ -224,7 +224,7 @@ func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload 
 	if err != nil {
 		return "", nil, fmt.Errorf("encode event: %w", err)
 	}
-	e.room = min(len(payload), roomMax)
+	e.room = min(len(payload), maxRoom)
 	if rewriter, ok := store.hooks.(fields.Rewriter); ok {
 		payload = rewriter.RewritePayload(payload)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -15,15 +15,15 @@ import (
 const (
 	// changesWait is how long AwaitChanges waits for a change.
 	changesWait = time.Second
-	// heldMax is how long an open transaction may hold back later events before readers look at their ids directly.
-	heldMax = time.Second
+	// maxHeld is how long an open transaction may hold back later events before readers look at their ids directly.
+	maxHeld = time.Second
 )
 
 // AwaitChanges implements [states.Cursor]. Its reads are bounded: beyond eventsMax new events, it moves to the end of the journal and
 // reports that all ids may have changed. So a few followers don't read all events of a busy kind.
 func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error) {
 	s, deadline := c.store, c.store.sys.Clock().Now().Add(changesWait)
-	journal, readable := behind.Breakers(s.cfg.Journal).(ReadJournal)
+	journal, readable := unwrap.Breakers(s.cfg.Journal).(ReadJournal)
 	if !readable {
 		return states.Changes{All: true}, await.Sleep(ctx, s.sys, PollEvery)
 	}
@@ -84,7 +84,7 @@ func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.
 			return scanned{blind: true}, nil
 		}
 		found.Next = states.Position{Known: true, Commit: page.Reached.Commit, Index: page.Reached.Index}
-		found.blind = !page.Held.IsZero() && s.sys.Clock().Now().Sub(page.Held) > heldMax
+		found.blind = !page.Held.IsZero() && s.sys.Clock().Now().Sub(page.Held) > maxHeld
 		if request.Skip {
 			found.IDs, found.All = nil, true
 			return found, nil

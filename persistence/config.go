@@ -126,8 +126,8 @@ func (c *settings) validate() error {
 		return fmt.Errorf("%w: SnapshotEvery is %d; it can't be negative", ErrInvalid, c.SnapshotEvery)
 	case c.SnapshotEvery > 0 && c.Snapshots == nil:
 		return fmt.Errorf("%w: SnapshotEvery is set without Snapshots; set Config.Snapshots%s", ErrInvalid, inEntityConfig)
-	case c.RememberCommands < 0 || c.RememberCommands > rememberMax:
-		return fmt.Errorf("%w: RememberCommands is %d; choose 1 to %d, or 0 for none", ErrInvalid, c.RememberCommands, rememberMax)
+	case c.RememberCommands < 0 || c.RememberCommands > maxRemember:
+		return fmt.Errorf("%w: RememberCommands is %d; choose 1 to %d, or 0 for none", ErrInvalid, c.RememberCommands, maxRemember)
 	case c.SkipRecovery && (c.RecoverTo > 0 || c.RememberCommands > 0):
 		return fmt.Errorf("%w: SkipRecovery is set for %q, so RecoverTo and RememberCommands can't work; leave them out", ErrInvalid, c.ID)
 	case c.SkipRecovery && c.Reminders != Reminders{}:

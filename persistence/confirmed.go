@@ -35,8 +35,8 @@ const refusedSuffix = "!"
 const (
 	// deliveryPrefix and the digest of a delivery's key name the log of that delivery.
 	deliveryPrefix = "\x00delivery"
-	// deliveriesMax limits the logs of deliveries, which must not evict those of feeds.
-	deliveriesMax = positionsMax / 4
+	// maxDeliveries limits the logs of deliveries, which must not evict those of feeds.
+	maxDeliveries = maxPositions / 4
 )
 
 func deliveryPosition(id CommandID) logPosition {
@@ -47,7 +47,7 @@ func (p logPosition) isDelivery() bool { return strings.HasPrefix(p.log, deliver
 
 // trimDeliveries removes the oldest positions of deliveries that exceed the limit for remembered commands. It reuses p.
 func (c *settings) trimDeliveries(p positions) positions {
-	surplus := -min(c.RememberCommands, deliveriesMax)
+	surplus := -min(c.RememberCommands, maxDeliveries)
 	for _, one := range p {
 		if one.isDelivery() {
 			surplus++

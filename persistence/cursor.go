@@ -269,7 +269,7 @@ func gone(seq uint64) error {
 // findDeletion notes whether the snapshot of a recovery was saved after a deletion, with no event in between.
 func (r *recovery) findDeletion() error {
 	cfg := &r.store.cfg
-	for e, err := range cfg.Journal.Replay(r.limit, cfg.ID, r.snapshot-min(r.snapshot-1, deletionEventsMax), r.snapshot) {
+	for e, err := range cfg.Journal.Replay(r.limit, cfg.ID, r.snapshot-min(r.snapshot-1, maxDeletionEvents), r.snapshot) {
 		if err != nil && !errors.Is(err, ErrCorrupt) { // the state doesn't need a damaged event before its snapshot
 			return err
 		}
@@ -287,7 +287,7 @@ func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	// damaged, so they are read only if the last event is a record.
 	last, newest, err := s.lastChangeIn(l, seq, to)
 	if err == nil && last.Seq == 0 {
-		last, newest, err = s.lastChangeIn(l, seq-min(seq, deletionEventsMax)+1, to)
+		last, newest, err = s.lastChangeIn(l, seq-min(seq, maxDeletionEvents)+1, to)
 	}
 	if err != nil {
 		return nil, err

@@ -62,10 +62,10 @@ const (
 	// erasedKey is the key of the outcome that lists the commands before a deletion. It is also the prefix of their
 	// keys in a window.
 	erasedKey = "\x00troupe.erased"
-	// rememberMax limits Config.RememberCommands, so that all of them fit into a snapshot.
-	rememberMax = 10_000
-	// answersMax is how many bytes of answers are stored for one command.
-	answersMax = 4 << 10
+	// maxRemember limits Config.RememberCommands, so that all of them fit into a snapshot.
+	maxRemember = 10_000
+	// maxAnswers is how many bytes of answers are stored for one command.
+	maxAnswers = 4 << 10
 )
 
 // dedupWindow has the last commands that led to events, by key. It depends only on the journal: a
@@ -201,8 +201,8 @@ func encodeAnswers(s codec.Scope, replies []any) (answers []answer, err error) {
 			return nil, err
 		}
 		size += len(name) + len(payload)
-		if size > answersMax {
-			return nil, fmt.Errorf("%T: more than %d bytes", msg, answersMax)
+		if size > maxAnswers {
+			return nil, fmt.Errorf("%T: more than %d bytes", msg, maxAnswers)
 		}
 		answers = append(answers, answer{name, payload})
 	}

@@ -34,13 +34,13 @@ func (s *storage) fingerprintAt(l *idleTimeout, seq uint64) (states.Fingerprint,
 }
 
 // Limits of the events that fingerprintsFrom reads.
-const runEventsMax, runBytesMax = 32, 64 << 10
+const maxRunEvents, maxRunBytes = 32, 64 << 10
 
 // fingerprintsFrom reads the fingerprints of the event seq and of some events after it. It stops at
 // a damaged event.
 func (s *storage) fingerprintsFrom(l *idleTimeout, seq uint64) (run []states.Fingerprint, _ error) {
 	bytes := 0
-	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, seq, seq+runEventsMax-1) {
+	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, seq, seq+maxRunEvents-1) {
 		if err != nil && !errors.Is(err, ErrCorrupt) {
 			return nil, err
 		}
@@ -48,7 +48,7 @@ func (s *storage) fingerprintsFrom(l *idleTimeout, seq uint64) (run []states.Fin
 			break
 		}
 		run, bytes = append(run, s.fingerprint(e)), bytes+len(e.Payload)
-		if len(run) > 1 && bytes >= runBytesMax {
+		if len(run) > 1 && bytes >= maxRunBytes {
 			break
 		}
 		l.progress()

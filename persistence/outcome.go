@@ -56,8 +56,8 @@ func wrap(s Snapshot, outcomes []outcome) Snapshot {
 	return s
 }
 
-// unwrap returns the snapshot that was given to wrap, and the commands in it, oldest first.
-func unwrap(s Snapshot) (Snapshot, []outcome, error) {
+// unwrapMessage returns the snapshot that was given to wrap, and the commands in it, oldest first.
+func unwrapMessage(s Snapshot) (Snapshot, []outcome, error) {
 	if s.Name != rememberingName {
 		return s, nil, nil
 	}

@@ -73,7 +73,7 @@ func refusal(err error) (p plan) {
 
 //go:noinline
 func (p *plan) add(kind sideEffectKind, value, request any) {
-	if len(p.then) < copiedMax {
+	if len(p.then) < maxCopied {
 		p.then = slices.Clip(p.then)
 	} else {
 		p.reserve()
@@ -81,8 +81,8 @@ func (p *plan) add(kind sideEffectKind, value, request any) {
 	p.then = append(p.then, sideEffect{kind, value, request})
 }
 
-// copiedMax is the number of side effects below which adding one simply copies the others.
-const copiedMax = 16
+// maxCopied is the number of side effects below which adding one simply copies the others.
+const maxCopied = 16
 
 // reserve makes it safe to append one side effect. Several effects may be derived from the same
 // effect, and then share its spare capacity. The first one to advance the shared counter may use

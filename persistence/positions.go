@@ -14,9 +14,9 @@ const (
 	// positionsKey is the key of an outcome that has positions in place of answers. In a checkpoint, the outcome's number
 	// is the last event of a postponed erasure.
 	positionsKey = outbox.PositionsKey
-	// positionsMax is how many logs an actor has positions for. It forgets the log that has been silent the
+	// maxPositions is how many logs an actor has positions for. It forgets the log that has been silent the
 	// longest.
-	positionsMax = 4096
+	maxPositions = 4096
 )
 
 // positions has, for each log of a feed, the last record that was dealt with; the most recent comes last.
@@ -43,7 +43,7 @@ func (p positions) merge(newer positions) positions {
 	for _, n := range newer {
 		p = append(slices.DeleteFunc(p, func(one logPosition) bool { return one.log == n.log }), n)
 	}
-	surplus := len(p) - positionsMax
+	surplus := len(p) - maxPositions
 	if surplus <= 0 {
 		return p
 	}

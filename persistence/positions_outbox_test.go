@@ -13,12 +13,12 @@ import (
 func TestFeedsDoNotEvictThePositionsOfDurableMessages(t *testing.T) {
 	at := outbox.Offset{Commit: 1<<63 - 1, Index: 7}
 	p := append(offsetPositions("log", at), logPosition{log: senderLog})
-	for i := range positionsMax + 10 {
+	for i := range maxPositions + 10 {
 		p = p.merge(positions{{fmt.Sprint("feed", i), relay.Position{}}})
 	}
 	p = readPositions(p.record())
 
-	require.Len(t, p, positionsMax)
+	require.Len(t, p, maxPositions)
 	require.False(t, p.includes("feed0", relay.Position{}))
 	require.True(t, p.hasSent())
 	require.True(t, p.includesOffset("log", at))

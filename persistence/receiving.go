@@ -127,13 +127,13 @@ func (e *entity) failMessage(ctx *actor.Context, c *command, err *Error) {
 // returnsMessage reports whether the command sends the IfRefused of a durable message back.
 func (c *command) returnsMessage() bool { return c.refuses && c.record.Durable().IfRefused.Name != "" }
 
-// reasonMax limits the text of a refusal, in bytes.
-const reasonMax = 1 << 10
+// maxReason limits the text of a refusal, in bytes.
+const maxReason = 1 << 10
 
 // refusalOf returns the message that reports the refusal of m.
 func refusalOf(m *outbox.Posted, cause error, carried wire.Carried) outbox.Message {
 	reason := cause.Error()
-	reason = strings.ToValidUTF8(reason[:min(len(reason), reasonMax)], "")
+	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
 	if m.IfRefused.Name == "" {
 		return outbox.Message{Purpose: outbox.Dead, To: m.From, Command: outbox.Encoded{Name: m.Command.Name}, Reason: reason}
 	}

@@ -104,7 +104,7 @@ func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func
 		return
 	}
 	var known tokens // those to look for in the store; a reminder that was confirmed without events leaves its token
-	if len(r.current) >= min(max(64, 2*r.pruned), remindersMax) {
+	if len(r.current) >= min(max(64, 2*r.pruned), maxReminders) {
 		known = maps.Clone(r.current)
 	}
 	rows := r.store.reminderStore()
@@ -113,8 +113,8 @@ func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func
 		maps.Copy(changes, added)
 		if known != nil && err == nil {
 			r.pruned = len(known.apply(changes.record()))
-			if r.pruned > remindersMax {
-				err = badData(fmt.Errorf("%w: the actor has %d reminders, which is the limit; cancel some", ErrInvalid, remindersMax))
+			if r.pruned > maxReminders {
+				err = badData(fmt.Errorf("%w: the actor has %d reminders, which is the limit; cancel some", ErrInvalid, maxReminders))
 			}
 		}
 		if err != nil && !errors.Is(err, ErrInvalid) && !isBadData(err) {
@@ -128,8 +128,8 @@ func (r *reminderSet) check(p *plan, sets int) error {
 	switch {
 	case r.store.reminderStore() == nil:
 		return fmt.Errorf("%w: the effect changes a reminder; %s", ErrInvalid, r.adviceWithoutStore())
-	case len(p.reminders) > reminderChangesMax+1: // one may be the reminder that is being delivered
-		return badData(fmt.Errorf("%w: the effect changes %d reminders, at most %d are allowed", ErrInvalid, len(p.reminders), reminderChangesMax))
+	case len(p.reminders) > maxReminderChanges+1: // one may be the reminder that is being delivered
+		return badData(fmt.Errorf("%w: the effect changes %d reminders, at most %d are allowed", ErrInvalid, len(p.reminders), maxReminderChanges))
 	case sets > 0 && (p.deletes || r.store.readOnly()):
 		return fmt.Errorf("%w: neither a deletion nor an actor with Config.RecoverTo can set a reminder", ErrInvalid)
 	}
@@ -244,8 +244,8 @@ func (r *reminderSet) erasureEnded(ctx *actor.Context, err error) {
 	}
 }
 
-// outdatedMax is how many outdated reminders may wait for their removal. Further rows are dropped when they are due.
-const outdatedMax = 4096
+// maxOutdated is how many outdated reminders may wait for their removal. Further rows are dropped when they are due.
+const maxOutdated = 4096
 
 // removeRows removes reminders that aren't current, in the background. One removal runs at a time, so a slow
 // store doesn't cost a goroutine for each command.
@@ -255,7 +255,7 @@ func (r *reminderSet) removeRows(ctx *actor.Context, outdated []string) {
 		return
 	}
 	if r.removing {
-		r.outdated = append(r.outdated, outdated[:min(len(outdated), outdatedMax-len(r.outdated))]...)
+		r.outdated = append(r.outdated, outdated[:min(len(outdated), maxOutdated-len(r.outdated))]...)
 		return
 	}
 	r.removing = true

@@ -33,8 +33,8 @@ type reminderChange struct {
 
 // Limits of the reminders of one effect and of one entity.
 const (
-	reminderChangesMax = 100
-	remindersMax       = 10_000
+	maxReminderChanges = 100
+	maxReminders       = 10_000
 )
 
 // Remind sets a reminder together with the events of the effect: it is delivered if and only if they are

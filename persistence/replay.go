@@ -48,7 +48,7 @@ type recovery struct {
 
 	// These serve beginBefore.
 	passed      uint64 // the newest snapshot that is usable, but lacks the effect of known fields
-	startMin    uint64 // the last event that an earlier pass couldn't replay
+	minStart    uint64 // the last event that an earlier pass couldn't replay
 	undecodable bool   // the event after seq can't be decoded
 }
 
@@ -65,11 +65,11 @@ func (r *recovery) restore() error {
 		err := r.restoreOnce()
 		isPermanent := r.undecodable || r.evolving != "" || errors.Is(err, ErrCorrupt)
 		failed := r.seq + 1
-		if !isPermanent || failed > r.passed || failed <= r.startMin {
+		if !isPermanent || failed > r.passed || failed <= r.minStart {
 			return err
 		}
 		*r = *newRecovery(r.store, r.limit, r.highest)
-		r.startMin, r.lostBy = failed, err
+		r.minStart, r.lostBy = failed, err
 	}
 }
 
@@ -139,7 +139,7 @@ func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	if err != nil && !errors.Is(err, ErrCorrupt) { // the replay finds a damaged event again
 		return err
 	}
-	earliest = max(earliest, r.startMin)
+	earliest = max(earliest, r.minStart)
 	r.passed = seq
 	for to := seq - 1; to > 0 && len(content.regained) > 0; {
 		r.limit.progress()

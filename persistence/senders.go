@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/retention"
 )
@@ -64,7 +64,7 @@ func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) erro
 	if last == 0 {
 		return nil
 	}
-	reader, ok := behind.Breakers(u.journal).(ReadJournal)
+	reader, ok := unwrap.Breakers(u.journal).(ReadJournal)
 	if !ok {
 		return errUndelivered
 	}

@@ -25,7 +25,7 @@ func (r *recovery) skip() error {
 	if r.highest == 0 {
 		return nil
 	}
-	for e, err := range r.tail(deletionEventsMax) {
+	for e, err := range r.tail(maxDeletionEvents) {
 		if errors.Is(err, ErrCorrupt) { // this actor doesn't need its events
 			break
 		}
@@ -53,11 +53,11 @@ func (r *recovery) tail(count uint64) iter.Seq2[Event, error] {
 func (r *recovery) lastState() (iter.Seq2[Event, error], error) {
 	count := uint64(2)
 	if r.window != nil {
-		count = deletionEventsMax // as many as a state with its commands and its checkpoint
+		count = maxDeletionEvents // as many as a state with its commands and its checkpoint
 	}
 	tail, err := r.lastEvents(count)
 	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName && tail[1].Name == HandledName {
-		tail, err = r.lastEvents(deletionEventsMax) // commands were remembered until now
+		tail, err = r.lastEvents(maxDeletionEvents) // commands were remembered until now
 	}
 	r.seq = r.highest - 1
 	if len(tail) > 0 {

@@ -234,7 +234,7 @@ func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 			return err
 		}
 		l.progress()
-		_, outcomes, _ := unwrap(older) // a snapshot that can't be read stays
+		_, outcomes, _ := unwrapMessage(older) // a snapshot that can't be read stays
 		if listed, _ := cutIgnored(outcomes, ignoredNumber); len(listed) == 0 {
 			break
 		}

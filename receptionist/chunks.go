@@ -14,11 +14,11 @@ import (
 )
 
 // A node keeps its entries in chunks: keys of the distributed data that only this node writes, with
-// at most chunkMax elements. A change then costs every node constant time, and an entry that ends
+// at most maxChunk elements. A change then costs every node constant time, and an entry that ends
 // frees its place for another, whereas a key for each topic would stay for ever.
 const (
 	chunkPrefix = "node/"
-	chunkMax    = 64
+	maxChunk    = 64
 )
 
 // The kinds of elements in a chunk. Unknown kinds are ignored.
@@ -102,7 +102,7 @@ func (o *ownChunks) place(element string) *chunk {
 	}
 	c := o.spare[len(o.spare)-1]
 	c.size++
-	if c.size == chunkMax {
+	if c.size == maxChunk {
 		o.spare = o.spare[:len(o.spare)-1]
 	}
 	o.note(c, element, true)
@@ -116,7 +116,7 @@ func (o *ownChunks) remove(element string) {
 		return
 	}
 	delete(o.places, element)
-	if p.chunk.size == chunkMax {
+	if p.chunk.size == maxChunk {
 		o.spare = append(o.spare, p.chunk)
 	}
 	p.chunk.size--

@@ -13,7 +13,7 @@ import (
 // until it registers something. A probe asks the member for its actors: such a legacy node has a
 // replicator and no relay. Members without a receptionist are asked again, because they may start one.
 const (
-	probeBackoffMin, probeBackoffMax = 50 * time.Millisecond, 5 * time.Second
+	minProbeBackoff, maxProbeBackoff = 50 * time.Millisecond, 5 * time.Second
 	probeTimeout                     = 5 * time.Second
 	// otherZoneProbeDelay lets the chunks of another zone arrive first, which saves a connection.
 	otherZoneProbeDelay = 2 * time.Second
@@ -89,7 +89,7 @@ func (r *replicator) sendProbe(ctx *actor.Context, uid uint64, path string) {
 
 func (r *replicator) probeLater(ctx *actor.Context, uid uint64) {
 	p := r.probes[uid]
-	p.backoff = min(max(2*p.backoff, probeBackoffMin), probeBackoffMax)
+	p.backoff = min(max(2*p.backoff, minProbeBackoff), maxProbeBackoff)
 	ctx.After(p.backoff, probeDue{uid})
 }
 

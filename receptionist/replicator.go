@@ -23,7 +23,7 @@ const (
 	// maintainEvery is the interval of the clean-up, and of the search for proxies that have started.
 	maintainEvery = time.Second
 	// The bounds of the backoff with which a node that is Up checks whether it has the data.
-	readyCheckMin, readyCheckMax = 2 * time.Millisecond, 250 * time.Millisecond
+	minReadyCheck, maxReadyCheck = 2 * time.Millisecond, 250 * time.Millisecond
 )
 
 // Messages to the replicator from its own node.
@@ -121,12 +121,12 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		}
 	case cluster.Change:
 		r.setMembers(ctx, m.View)
-		r.checkReady(ctx, readyCheckMin)
+		r.checkReady(ctx, minReadyCheck)
 	case suspicion.Set:
 		r.setSuspects(m)
 	case readyCheck:
 		r.checking = false
-		r.checkReady(ctx, min(2*m.after, readyCheckMax))
+		r.checkReady(ctx, min(2*m.after, maxReadyCheck))
 	case maintainDue:
 		r.announceProxies(ctx)
 		r.writeChunks(ctx)

@@ -31,11 +31,11 @@ type pin struct {
 	Hold bool
 }
 
-const relayMax = 64 << 20
+const maxRelay = 64 << 20
 
 func registerTypes(reg *codec.Registry) error {
 	err := errors.Join(
-		codec.Register[relay](reg, "troupe.receptionist.Relay.v1", codec.PermissionMember, codec.MaxSize(relayMax)),
+		codec.Register[relay](reg, "troupe.receptionist.Relay.v1", codec.PermissionMember, codec.MaxSize(maxRelay)),
 		codec.Register[registration](reg, "troupe.receptionist.Entering.v1", codec.PermissionMember),
 		codec.Register[pin](reg, "troupe.receptionist.Pin.v1", codec.PermissionMember),
 	)

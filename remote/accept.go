@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	unknownMax  = 512 // connections that haven't completed the handshake
+	maxUnknown  = 512 // connections that haven't completed the handshake
 	unknownHost = 64  // of them from one host
 )
 
@@ -96,7 +96,7 @@ func (a *acceptor) oldestUnknown(host string) *inbound {
 	switch {
 	case same.count > unknownHost:
 		return same.oldest
-	case all.count > unknownMax:
+	case all.count > maxUnknown:
 		return all.oldest
 	}
 	return nil
@@ -201,7 +201,7 @@ func (a *acceptor) admitLifeline(i *inbound) bool {
 			others++
 		}
 	}
-	return others < peersMax
+	return others < maxPeers
 }
 
 func (a *acceptor) refuse(conn uint64, no proto.Refusal) {

@@ -60,7 +60,7 @@ func TestUnknownsAreCountedByHost(t *testing.T) {
 // TestLastPlacesAreForMembers: clients that claim more and more addresses don't keep members out.
 func TestLastPlacesAreForMembers(t *testing.T) {
 	r := guarded(t, Config{})
-	known := make([]*peer, 0, peersMax)
+	known := make([]*peer, 0, maxPeers)
 	bring := func(class Class) bool {
 		p, ok := r.peer(fmt.Sprintf("10.0.0.1:%d", len(known)), class)
 		if ok {
@@ -70,13 +70,13 @@ func TestLastPlacesAreForMembers(t *testing.T) {
 	}
 	for bring(Client) {
 	}
-	require.Len(t, known, nonMembersMax)
+	require.Len(t, known, maxNonMembers)
 	require.False(t, bring(Observer))
 	_, ok := r.peer("10.0.0.1:0", Client)
 	require.True(t, ok, "a known client is still let in")
 	for bring(Member) {
 	}
-	require.Len(t, known, peersMax)
+	require.Len(t, known, maxPeers)
 	runtime.KeepAlive(known)
 }
 

@@ -58,8 +58,8 @@ func checkDialable(addr string) error {
 	return nil
 }
 
-// labelMax is how many bytes a host name may have between two dots.
-const labelMax = 63
+// maxLabel is how many bytes a host name may have between two dots.
+const maxLabel = 63
 
 // checkHostName returns an error if a host can't be looked up.
 func checkHostName(addr, host string) error {
@@ -71,7 +71,7 @@ func checkHostName(addr, host string) error {
 	}
 	labels := strings.Split(strings.TrimSuffix(host, "."), ".")
 	for _, label := range labels {
-		if label == "" || len(label) > labelMax || strings.ContainsFunc(label, func(r rune) bool { return !isHostRune(r) }) {
+		if label == "" || len(label) > maxLabel || strings.ContainsFunc(label, func(r rune) bool { return !isHostRune(r) }) {
 			return bad("is no host name")
 		}
 	}

@@ -323,16 +323,16 @@ func (i *inbound) stalled() {
 	i.kill()
 }
 
-// skippedMax limits the frames of unknown kinds on a connection.
-const skippedMax = 1000
+// maxSkipped limits the frames of unknown kinds on a connection.
+const maxSkipped = 1000
 
 // skip ignores a frame of an unknown kind, which a newer version may send. Nodes use the
 // highest version that both speak, so a peer that sends many of them isn't a real node.
 func (i *inbound) skip(kind proto.Kind) error {
 	i.node.stats.skipped.Add(1)
 	i.skipped++
-	if i.skipped > skippedMax {
-		return fmt.Errorf("%w: more than %d of unknown kinds, the last of kind %d", proto.ErrMalformed, skippedMax, kind)
+	if i.skipped > maxSkipped {
+		return fmt.Errorf("%w: more than %d of unknown kinds, the last of kind %d", proto.ErrMalformed, maxSkipped, kind)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (l *link) init(p *peer, to *actor.Location) {
 
 // Send encodes the message and puts it into the queue of its connection. If the encoding
 // for that connection changes meanwhile, it encodes again.
-func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, err error) {
+func (l *link) Send(msg any, from actor.PID, mayBlock bool) (retry *actor.Latch, err error) {
 	p := l.peer
 	r := p.node
 	var d draft // a composite literal would be built elsewhere, and copied
@@ -62,7 +62,7 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 	if err := l.draft(&d, msg, from); err != nil {
 		return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 	}
-	mode := l.modeOf(&d, patient)
+	mode := l.modeOf(&d, mayBlock)
 	s := r.scratch()
 	defer r.release(s)
 	for {
@@ -92,12 +92,12 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 }
 
 // modeOf returns how a message competes for room. No sender waits for the control lane.
-func (l *link) modeOf(d *draft, patient bool) (mode queue.Mode) {
+func (l *link) modeOf(d *draft, mayBlock bool) (mode queue.Mode) {
 	if d.kind == proto.LaneControl {
 		return 0
 	}
-	if patient {
-		mode |= queue.Patient
+	if mayBlock {
+		mode |= queue.MayBlock
 	}
 	if d.timeout != 0 || l.toAsk {
 		mode |= queue.Ask

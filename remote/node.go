@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	warnedMax  = 1000
-	scratchMax = 2 * proto.FrameMaxDefault
+	maxWarned  = 1000
+	maxScratch = 2 * proto.FrameMaxDefault
 )
 
 // node has what every part of remoting needs of this node.
@@ -71,7 +71,7 @@ func newNode(sys *actor.System, cfg Config) *node {
 	if n.transport == nil {
 		n.transport = &transport.TCP{}
 	}
-	n.warned, _ = lru.New[string, struct{}](warnedMax) // it fails for sizes below 1 only
+	n.warned, _ = lru.New[string, struct{}](maxWarned) // it fails for sizes below 1 only
 	n.secrets.Store(newSecretTable(&cfg))
 	return n
 }
@@ -101,7 +101,7 @@ func (n *node) scratch() *scratchBuffer {
 }
 
 func (n *node) release(s *scratchBuffer) {
-	if cap(s.buf) <= scratchMax && cap(s.packed) <= scratchMax {
+	if cap(s.buf) <= maxScratch && cap(s.packed) <= maxScratch {
 		n.buffers.Put(s)
 	}
 }

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// patternsMax is how many patterns of paths a setting may have.
-const patternsMax = 64
+// maxPatterns is how many patterns of paths a setting may have.
+const maxPatterns = 64
 
 // checkPatterns returns an error if a pattern matches no path, or there are too many.
 func checkPatterns(patterns []string) error {
-	if len(patterns) > patternsMax {
-		return fmt.Errorf("%d patterns, at most %d", len(patterns), patternsMax)
+	if len(patterns) > maxPatterns {
+		return fmt.Errorf("%d patterns, at most %d", len(patterns), maxPatterns)
 	}
 	for _, p := range patterns {
 		if !strings.HasPrefix(p, "/") {

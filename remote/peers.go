@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	peersMax      = 10_000      // addresses
-	nonMembersMax = 7_500       // addresses, if a client or an observer brings a new one
+	maxPeers      = 10_000      // addresses
+	maxNonMembers = 7_500       // addresses, if a client or an observer brings a new one
 	evictEvery    = time.Minute // between two attempts to make room
 )
 
-var errTooManyPeers = fmt.Errorf("%d addresses are known already, which is the limit", peersMax)
+var errTooManyPeers = fmt.Errorf("%d addresses are known already, which is the limit", maxPeers)
 
 // peers are the other nodes that this one knows, by address.
 type peers struct {
@@ -41,9 +41,9 @@ func (d *peers) peer(addr string, class Class) (*peer, bool) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	most := peersMax
+	most := maxPeers
 	if class != Member {
-		most = nonMembersMax
+		most = maxNonMembers
 	}
 	if d.all.Len() >= most && d.all.Get(addr) == nil {
 		d.makeRoom()

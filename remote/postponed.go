@@ -1,13 +1,13 @@
 package remote
 
-// postponedMax is how many notices wait for the handshake with one peer. Further notices are lost.
-const postponedMax = 1024
+// maxPostponed is how many notices wait for the handshake with one peer. Further notices are lost.
+const maxPostponed = 1024
 
 // postponed has the functions that send notices once the features of a peer are known. Only the peer's runner uses it.
 type postponed []func()
 
 func (p *postponed) add(send func()) {
-	if len(*p) < postponedMax {
+	if len(*p) < maxPostponed {
 		*p = append(*p, send)
 	}
 }

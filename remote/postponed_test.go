@@ -67,10 +67,10 @@ func TestAFailureReachesAnAskerThatHasNotBeenMet(t *testing.T) {
 func TestPostponedNoticesAreBounded(t *testing.T) {
 	var p postponed
 	sent := 0
-	for range postponedMax + 1 {
+	for range maxPostponed + 1 {
 		p.add(func() { sent++ })
 	}
 	p.run()
 	p.run()
-	require.Equal(t, postponedMax, sent)
+	require.Equal(t, maxPostponed, sent)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-const replyBufferMax = 64 << 10 // bytes that may wait to be written
+const maxReplyBuffer = 64 << 10 // bytes that may wait to be written
 
 // replyStream is the direction of an inbound connection that carries answers. It is safe for
 // concurrent use.
@@ -30,7 +30,7 @@ func (w *replyStream) reply(frames []byte) bool {
 		w.greeted = true
 		w.back = append(w.back, proto.Magic...)
 	}
-	room := len(w.back)+len(frames) <= replyBufferMax
+	room := len(w.back)+len(frames) <= maxReplyBuffer
 	if room {
 		w.back = append(w.back, frames...)
 	}

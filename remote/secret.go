@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	secretMin      = 16 // bytes
+	minSecret      = 16 // bytes
 	secretDistinct = 6  // different bytes
-	secretsMax     = 2
+	maxSecrets     = 2
 )
 
 // Secret is known to all nodes of a cluster and to no one else. It is never printed:
@@ -32,8 +32,8 @@ type Secret struct {
 // shorter, or has fewer than six different bytes. Nodes whose secrets differ only in white space or a
 // byte order mark at the ends accept each other.
 func NewSecret(b []byte) (Secret, error) {
-	if len(b) < secretMin {
-		return Secret{}, fmt.Errorf("secret of %d bytes: at least %d are needed; take 32 random ones", len(b), secretMin)
+	if len(b) < minSecret {
+		return Secret{}, fmt.Errorf("secret of %d bytes: at least %d are needed; take 32 random ones", len(b), minSecret)
 	}
 	distinct := map[byte]struct{}{}
 	for _, c := range b {
@@ -87,8 +87,8 @@ func (Secret) MarshalText() ([]byte, error) { return []byte(hidden), nil }
 func (s Secret) IsZero() bool { return s.material == nil }
 
 func checkSecrets(secrets []Secret) error {
-	if len(secrets) > secretsMax {
-		return fmt.Errorf("%d secrets: at most %d at a time, the one to use and the one still or already accepted", len(secrets), secretsMax)
+	if len(secrets) > maxSecrets {
+		return fmt.Errorf("%d secrets: at most %d at a time, the one to use and the one still or already accepted", len(secrets), maxSecrets)
 	}
 	if slices.ContainsFunc(secrets, Secret.IsZero) {
 		return errors.New("a secret is the zero value: make it with NewSecret or ReadSecret")

@@ -11,8 +11,8 @@ import (
 
 // Offer implements [Remote.Offer].
 func (r *endpoint) Offer(kind string, construct Constructor, opts ...actor.SpawnOption) error {
-	if kind == "" || len(kind) > kindMax || construct == nil {
-		return fmt.Errorf("offer %.40q: a name of 1 to %d bytes and a constructor are needed", kind, kindMax)
+	if kind == "" || len(kind) > maxKind || construct == nil {
+		return fmt.Errorf("offer %.40q: a name of 1 to %d bytes and a constructor are needed", kind, maxKind)
 	}
 	r.offers.mu.Lock()
 	defer r.offers.mu.Unlock()

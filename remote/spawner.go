@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	spawnedMax = 10_000 // live actors that other nodes have started
-	kindMax    = 255    // bytes of the name of a kind
+	maxSpawned = 10_000 // live actors that other nodes have started
+	maxKind    = 255    // bytes of the name of a kind
 )
 
 // SpawnRequest asks another node to start an actor, for [Remote.Spawn].
@@ -47,8 +47,8 @@ func (r SpawnRequest) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 func (r *SpawnRequest) DecodeWire(s codec.Scope, b []byte) (err error) {
 	in := wire.NewReader(b)
 	r.Kind = in.String()
-	if len(r.Kind) > kindMax {
-		return fmt.Errorf("the name of a kind has %d bytes, not at most %d", len(r.Kind), kindMax)
+	if len(r.Kind) > maxKind {
+		return fmt.Errorf("the name of a kind has %d bytes, not at most %d", len(r.Kind), maxKind)
 	}
 	in.Part(func(b []byte) ([]byte, error) { return r.Owner.Decode(s, b) })
 	if err := in.Err(); err != nil {
@@ -103,8 +103,8 @@ func (s *spawner) spawn(ctx *actor.Context, o SpawnRequest) (actor.PID, error) {
 	if !ok {
 		return actor.PID{}, errors.New("that kind is not offered here")
 	}
-	if len(s.alive) >= spawnedMax {
-		return actor.PID{}, fmt.Errorf("%d actors started by other nodes live here, which is the limit", spawnedMax)
+	if len(s.alive) >= maxSpawned {
+		return actor.PID{}, fmt.Errorf("%d actors started by other nodes live here, which is the limit", maxSpawned)
 	}
 	factory, err := constructed(found.construct, o.Args)
 	if err != nil {
@@ -144,7 +144,7 @@ func constructed(c Constructor, args any) (factory func() actor.Actor, err error
 // they have finished their work.
 func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 	for _, child := range s.owned[who] {
-		ctx.Tell(child, lifecycle.Drain{Within: workWaitMax})
+		ctx.Tell(child, lifecycle.Drain{Within: maxWorkWait})
 	}
 	delete(s.owned, who)
 	owner, ok := s.alive[who]
@@ -173,9 +173,9 @@ func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 }
 
 const (
-	// workWaitMax is how long an actor whose owner has ended may take for its stash and for the work
+	// maxWorkWait is how long an actor whose owner has ended may take for its stash and for the work
 	// that it has started with actor.Go, once it has handled its mailbox.
-	workWaitMax = 30 * time.Second
+	maxWorkWait = 30 * time.Second
 	// lastMessagesWait is how long a stopping node waits before it probes an owner. An owner that
 	// doesn't know of the stop, or has only just learned of it, may still send during that time.
 	lastMessagesWait = 200 * time.Millisecond
@@ -225,7 +225,7 @@ func stopOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error 
 		return err
 	}
 	for _, child := range owned {
-		child.pid.Tell(lifecycle.Drain{Within: workWaitMax})
+		child.pid.Tell(lifecycle.Drain{Within: maxWorkWait})
 	}
 	for _, child := range owned {
 		if err := transit.AwaitTermination(ctx, sys, child.pid); err != nil {

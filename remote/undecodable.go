@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	undecodableMax     = 100         // undecodable messages a second; more end the connection
-	throttleMin        = time.Second // how long the peer is then kept away, the first time
-	throttleMax        = time.Minute // and at most
+	maxUndecodable     = 100         // undecodable messages a second; more end the connection
+	minThrottle        = time.Second // how long the peer is then kept away, the first time
+	maxThrottle        = time.Minute // and at most
 	throttleResetAfter = time.Minute // without another violation
 )
 
@@ -30,13 +30,13 @@ func (q *undecodableQuota) take(now time.Time, uid uint64) (wait time.Duration, 
 	if q.uid != uid {
 		*q = undecodableQuota{uid: uid}
 	}
-	if q.spent.take(now, undecodableMax) {
+	if q.spent.take(now, maxUndecodable) {
 		return 0, false
 	}
 	if now.Sub(q.until) >= throttleResetAfter {
 		q.violations = 0
 	}
-	wait = actor.Backoff{Min: throttleMin, Max: throttleMax}.Delay(q.violations, nil)
+	wait = actor.Backoff{Min: minThrottle, Max: maxThrottle}.Delay(q.violations, nil)
 	q.violations++
 	q.until, q.spent = now.Add(wait), bucket{}
 	return wait, true

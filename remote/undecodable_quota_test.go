@@ -49,19 +49,19 @@ func TestGarbageQuota(t *testing.T) {
 	c, now := undecodableQuota{}, time.Unix(1000, 0)
 	var longest time.Duration
 	for range 20 {
-		for range undecodableMax + 1 {
+		for range maxUndecodable + 1 {
 			longest, _ = c.take(now, one)
 		}
 		now = c.until
 	}
-	require.Equal(t, throttleMax, longest)
+	require.Equal(t, maxThrottle, longest)
 }
 
 func TestGarbageIsCountedByLane(t *testing.T) {
 	var c undecodableQuotas
 	now := time.Unix(1000, 0)
 	require.False(t, c.isThrottled(now, 7, proto.LaneOrdinary))
-	for range undecodableMax + 1 {
+	for range maxUndecodable + 1 {
 		c.take(now, 7, proto.LaneOrdinary)
 	}
 	require.True(t, c.isThrottled(now, 7, proto.LaneOrdinary))
@@ -70,7 +70,7 @@ func TestGarbageIsCountedByLane(t *testing.T) {
 
 func TestUnknownTypesAreNoEvidence(t *testing.T) {
 	d := &delivery{} // only unregistered types get by without the other fields
-	for range 10 * undecodableMax {
+	for range 10 * maxUndecodable {
 		require.NoError(t, d.countUndecodable(fmt.Errorf("inside: %w", &codec.UnregisteredError{Name: "x"})))
 	}
 }

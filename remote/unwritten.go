@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// writeMax is about how many bytes the transport gets at once. Its next request shows that a slow peer still reads.
-const writeMax = 128 << 10
+// maxWrite is about how many bytes the transport gets at once. Its next request shows that a slow peer still reads.
+const maxWrite = 128 << 10
 
 // unwritten has what a stream has taken from its queue, and the transport hasn't got yet.
 type unwritten struct {
@@ -28,11 +28,11 @@ func (u *unwritten) next(take func() [][]byte) (pieces [][]byte, size int) {
 		u.chunks = chunks
 	}
 	clear(u.pieces)
-	for u.pieces = u.pieces[:0]; len(u.chunks) > 0 && size < writeMax; {
+	for u.pieces = u.pieces[:0]; len(u.chunks) > 0 && size < maxWrite; {
 		piece := u.chunks[0][u.at:]
-		if len(piece) > writeMax {
-			piece = piece[:writeMax]
-			u.at += writeMax
+		if len(piece) > maxWrite {
+			piece = piece[:maxWrite]
+			u.at += maxWrite
 		} else {
 			u.chunks, u.at = u.chunks[1:], 0
 		}

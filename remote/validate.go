@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// clusterMax is how many bytes the name of a cluster may have.
-const clusterMax = 255
+// maxCluster is how many bytes the name of a cluster may have.
+const maxCluster = 255
 
 // Validate returns an error that names every setting that is wrong, and the fix.
 func (c Config) Validate() error {
@@ -93,8 +93,8 @@ func (c Config) checkTransport() error {
 
 // checkAccess returns an error for what is wrong with the rules that keep untrusted peers out.
 func (c Config) checkAccess() error {
-	if !proto.IsPlain(c.Cluster, clusterMax) {
-		return fmt.Errorf("Cluster %.40q: at most %d visible ASCII characters", c.Cluster, clusterMax)
+	if !proto.IsPlain(c.Cluster, maxCluster) {
+		return fmt.Errorf("Cluster %.40q: at most %d visible ASCII characters", c.Cluster, maxCluster)
 	}
 	if err := checkSecrets(c.Secrets); err != nil {
 		return err

@@ -34,7 +34,7 @@ func (r *routingRef) buffer(e ref.Envelope) (retry *actor.Latch, err error) {
 	if !r.buffering {
 		return nil, r.actor.TellFrom(e.Msg, e.From)
 	}
-	return r.buffered.Push(e, e.Patient)
+	return r.buffered.Push(e, e.MayBlock)
 }
 
 // startBuffering makes messages wait in the routing ref instead of the router actor's mailbox.

@@ -38,7 +38,7 @@ func (a *routerActor) newPicker(ctx *actor.Context, routees []actor.PID) Picker 
 // routeOnTurn is route on the turn of the router actor. A message whose key function or picker
 // ends the goroutine becomes a dead letter, and the default supervision resumes the router.
 func (r *routingRef) routeOnTurn(t *table, e ref.Envelope, c courier) {
-	e.Patient, e.AtOnce = true, false
+	e.MayBlock, e.AtOnce = true, false
 	returned := false
 	defer func() {
 		if !returned {

@@ -53,13 +53,13 @@ type ConsistentHash struct {
 
 const (
 	virtualNodesDefault = 100
-	virtualNodesMax     = 10_000
+	maxVirtualNodes     = 10_000
 )
 
 func (c ConsistentHash) check(bool) error {
-	if c.VirtualNodes < 0 || c.VirtualNodes > virtualNodesMax {
+	if c.VirtualNodes < 0 || c.VirtualNodes > maxVirtualNodes {
 		return fmt.Errorf("ConsistentHash.VirtualNodes is %d: must be 1 to %d, or 0 for %d",
-			c.VirtualNodes, virtualNodesMax, virtualNodesDefault)
+			c.VirtualNodes, maxVirtualNodes, virtualNodesDefault)
 	}
 	return nil
 }

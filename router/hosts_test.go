@@ -20,10 +20,10 @@ type ofWorkers struct {
 
 // workerPool starts a pool of one worker that reports to routers, and returns the pool's actor.
 func workerPool(sys *actor.System, name string) actor.PID {
-	proven := &actor.Latch{}
-	proven.Open()
+	wasReady := &actor.Latch{}
+	wasReady.Open()
 	cfg := config{n: 1, routee: func() actor.Actor { return &labourer{&done{}} }}
-	opts := []Option{ofWorkers{RouteeOptions{}, workpool.Config{Name: name, ToFreeWorker: true, Proven: proven}}}
+	opts := []Option{ofWorkers{RouteeOptions{}, workpool.Config{Name: name, ToFreeWorker: true, WasReady: wasReady}}}
 	pool := testkit.Must(spawn(sys, name, cfg, opts))
 	synctest.Wait()
 	return pool.actor

@@ -21,8 +21,8 @@ type outlet struct {
 	queue  *forward.Queue[ref.Envelope]
 }
 
-// outletMax is how many messages wait in an outlet before the router actor waits itself.
-const outletMax = 100_000
+// maxOutlet is how many messages wait in an outlet before the router actor waits itself.
+const maxOutlet = 100_000
 
 // courier returns the courier for the messages in the router actor's mailbox.
 func (a *routerActor) courier() courier {
@@ -69,7 +69,7 @@ func (o *outlets) insist(to actor.PID, e ref.Envelope) error {
 func (o *outlets) add(routee actor.PID) (queue *forward.Queue[ref.Envelope]) {
 	sys := o.router.sys
 	queue = forward.New(forward.Config[ref.Envelope]{
-		System: sys, Max: outletMax, Drop: o.router.refuse,
+		System: sys, Max: maxOutlet, Drop: o.router.refuse,
 		Resume: func() { sys.Executor().Go(func() { queue.Flush() }) }, // an entity's mailbox may block
 	})
 	o.all = append(o.all, outlet{routee, queue})

@@ -495,7 +495,7 @@ func TestRoutersThatCannotBe(t *testing.T) {
 		want  string
 	}{
 		{"no routees", func() (actor.PID, error) { return Pool(sys, "a", 0, newEcho, RoundRobin{}) }, "pool of 0 routees"},
-		{"too many", func() (actor.PID, error) { return Pool(sys, "a", routeesMax+1, newEcho, RoundRobin{}) }, "must be 1 to"},
+		{"too many", func() (actor.PID, error) { return Pool(sys, "a", maxRoutees+1, newEcho, RoundRobin{}) }, "must be 1 to"},
 		{"no factory", func() (actor.PID, error) { return Pool(sys, "a", 1, nil, RoundRobin{}) }, "no factory"},
 		{"no logic", func() (actor.PID, error) { return Pool(sys, "a", 1, newEcho, nil) }, "no logic"},
 		{"a pointer to a logic", func() (actor.PID, error) { return Pool(sys, "a", 1, newEcho, &RoundRobin{}) }, "not a pointer"},

@@ -286,7 +286,7 @@ func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
 		r.queue.poison()
 		return nil
 	}
-	e.Patient = e.Patient && !e.AtOnce
+	e.MayBlock = e.MayBlock && !e.AtOnce
 	var first error
 	for _, to := range t.routees {
 		retry, err := c.pass(to, e)

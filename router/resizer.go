@@ -82,8 +82,8 @@ func (r Resize) check() error {
 
 func checkBounds(name string, r Resizer) error {
 	lower, upper := r.bounds()
-	if lower < 1 || upper < lower || upper > routeesMax {
-		return fmt.Errorf("%s.Lower and Upper are %d and %d: must be 1 <= Lower <= Upper <= %d", name, lower, upper, routeesMax)
+	if lower < 1 || upper < lower || upper > maxRoutees {
+		return fmt.Errorf("%s.Lower and Upper are %d and %d: must be 1 <= Lower <= Upper <= %d", name, lower, upper, maxRoutees)
 	}
 	return nil
 }

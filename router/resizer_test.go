@@ -82,7 +82,7 @@ func TestSettingsOfResizersAreChecked(t *testing.T) {
 		{Resize{Lower: -1}, "Lower and Upper"},
 		{Resize{Lower: 5, Upper: 4}, "Lower and Upper"},
 		{Resize{Lower: 11}, "Lower and Upper"},
-		{Resize{Upper: routeesMax + 1}, "Lower and Upper"},
+		{Resize{Upper: maxRoutees + 1}, "Lower and Upper"},
 		{Resize{RampUp: -0.1}, "RampUp"},
 		{Resize{BackoffBelow: 1.1}, "BackoffBelow"},
 		{Resize{Backoff: 1.1}, "Backoff"},

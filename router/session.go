@@ -18,8 +18,8 @@ const (
 	everyDefault  = 10 * time.Millisecond
 )
 
-// sessionsMax limits how many questions a router may have open.
-const sessionsMax = 10_000
+// maxSessions limits how many questions a router may have open.
+const maxSessions = 10_000
 
 // openSession starts an actor that asks the routees on behalf of the sender of the current
 // message.
@@ -35,8 +35,8 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		refuse(a.ref.emptyError())
 		return
 	}
-	if a.ref.sessions.Load() >= sessionsMax {
-		refuse(fmt.Errorf("%w: %d are open", ErrBusy, sessionsMax))
+	if a.ref.sessions.Load() >= maxSessions {
+		refuse(fmt.Errorf("%w: %d are open", ErrBusy, maxSessions))
 		return
 	}
 	s := &session{ref: a.ref, msg: a.table.forRoutee(msg), carried: access.Turn(ctx).Carried(), asker: asker, routees: a.table.candidates}

@@ -168,7 +168,7 @@ func TestScatterGatherWithoutAnAsker(t *testing.T) {
 func TestOpenQuestionsAreBounded(t *testing.T) {
 	sys := testkit.New(t)
 	group, f := spawned(t, sys, config{source: Refs(echoes(sys, "a")), logic: ScatterGather{}})
-	f.sessions.Add(sessionsMax)
+	f.sessions.Add(maxSessions)
 	_, _, err := ask(sys, group)
 	require.ErrorIs(t, err, ErrBusy)
 	f.sessions.Add(-1)

@@ -57,13 +57,13 @@ type Config[S any] struct {
 // Limits of a config and of a saga.
 const (
 	nameMax     = 32
-	stepNameMax = 64
-	stepsMax    = 256
-	attemptsMax = 10_000
+	maxStepName = 64
+	maxSteps    = 256
+	maxAttempts = 10_000
 	visitsMax   = 10_000
-	idMax       = 170
-	stateMax    = 256 << 10
-	signalMax   = 64 << 10
+	maxID       = 170
+	maxState    = 256 << 10
+	maxSignal   = 64 << 10
 )
 
 // Validate returns an error for the first field that is missing or out of range. It wraps
@@ -106,8 +106,8 @@ func (c *settings) check() error {
 	switch {
 	case !validName(c.Name, nameMax):
 		return fmt.Errorf("the Name is %.100q; want 1 to %d letters, digits, - and _", c.Name, nameMax)
-	case len(c.Steps) == 0 || len(c.Steps) > stepsMax:
-		return fmt.Errorf("there are %d Steps; want 1 to %d", len(c.Steps), stepsMax)
+	case len(c.Steps) == 0 || len(c.Steps) > maxSteps:
+		return fmt.Errorf("there are %d Steps; want 1 to %d", len(c.Steps), maxSteps)
 	case !slices.ContainsFunc(c.Steps, func(s step) bool { return !s.Inactive }):
 		return errors.New("all Steps are Inactive; want at least one for new sagas")
 	case c.Deadline < 0 || c.KeepFor < 0:
@@ -169,8 +169,8 @@ func (c *settings) checkFinally() error {
 func (s step) check() error {
 	backoff := s.Retry.Backoff
 	switch {
-	case !validName(s.Name, stepNameMax):
-		return fmt.Errorf("want a Name of 1 to %d letters, digits, - and _", stepNameMax)
+	case !validName(s.Name, maxStepName):
+		return fmt.Errorf("want a Name of 1 to %d letters, digits, - and _", maxStepName)
 	case s.kind == kindAction && s.Do == nil:
 		return errors.New("the action Do is missing")
 	case s.kind != kindAction && (s.Do != nil || s.Compensate != nil || s.Timeout != 0 || s.Retry != Retry{}):
@@ -179,8 +179,8 @@ func (s step) check() error {
 		return errors.New("only an Await with a timeout can have OnTimeout")
 	case s.Timeout < 0:
 		return fmt.Errorf("the Timeout is %v; want more than 0, or 0 for the default", s.Timeout)
-	case s.Retry.Attempts < 0 || s.Retry.Attempts > attemptsMax:
-		return fmt.Errorf("Retry.Attempts is %d; want 1 to %d, or 0 for the default", s.Retry.Attempts, attemptsMax)
+	case s.Retry.Attempts < 0 || s.Retry.Attempts > maxAttempts:
+		return fmt.Errorf("Retry.Attempts is %d; want 1 to %d, or 0 for the default", s.Retry.Attempts, maxAttempts)
 	case backoff.Min < 0 || backoff.Max < 0 || backoff.Max > 0 && backoff.Max < backoff.Min:
 		return fmt.Errorf("Retry.Backoff is %v to %v; neither can be negative, and the first can't exceed the second", backoff.Min, backoff.Max)
 	}
@@ -194,8 +194,8 @@ func validName(name string, most int) bool {
 }
 
 func checkID(id string) error {
-	if id == "" || len(id) > idMax || !utf8.ValidString(id) || strings.Contains(id, "\x00") {
-		return fmt.Errorf("%w: %w: want an id of 1 to %d bytes of text", persistence.ErrInvalid, sharding.ErrInvalidID, idMax)
+	if id == "" || len(id) > maxID || !utf8.ValidString(id) || strings.Contains(id, "\x00") {
+		return fmt.Errorf("%w: %w: want an id of 1 to %d bytes of text", persistence.ErrInvalid, sharding.ErrInvalidID, maxID)
 	}
 	return nil
 }

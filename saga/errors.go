@@ -62,14 +62,14 @@ type failure struct {
 
 // Limits of a failure.
 const (
-	failureTextMax  = 1024
-	failureNamesMax = 16
+	maxFailureText  = 1024
+	maxFailureNames = 16
 )
 
 func failureOf(reg *codec.Registry, err error) *failure {
 	text := fmt.Sprint(err) // fmt survives an Error method that panics
 	names, _ := guarded(func() ([]string, error) { return reg.ErrorNames(err), nil })
-	return &failure{Text: strings.ToValidUTF8(text[:min(len(text), failureTextMax)], "?"), Names: names[:min(len(names), failureNamesMax)]}
+	return &failure{Text: strings.ToValidUTF8(text[:min(len(text), maxFailureText)], "?"), Names: names[:min(len(names), maxFailureNames)]}
 }
 
 // text returns the text of f, which may be nil.

@@ -13,7 +13,7 @@ const (
 	// failingLasts is how long a saga counts as failing after its next attempt should have begun or ended.
 	// The saga may have moved to another node.
 	failingLasts = 30 * time.Second
-	failingMax   = 10_000
+	maxFailing   = 10_000
 )
 
 // failing counts the sagas of a node that keep failing, also while they are out of memory.
@@ -33,7 +33,7 @@ func (f *failing) observe(e *entity, events []event) {
 			if f.until == nil {
 				f.until = map[string]time.Time{}
 			}
-			if _, known := f.until[e.id]; known || len(f.until) < failingMax {
+			if _, known := f.until[e.id]; known || len(f.until) < maxFailing {
 				f.until[e.id] = ev.until().Add(failingLasts)
 			}
 			f.last = fmt.Sprintf("step %s: %s", ev.Step, ev.Failure.text())

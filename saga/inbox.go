@@ -34,12 +34,12 @@ type receipt struct {
 }
 
 const (
-	// unreadMax is how many values of one signal can wait for their visits. Consecutive equal values
+	// maxUnread is how many values of one signal can wait for their visits. Consecutive equal values
 	// share their memory, and count as one. This matters for a wait that only looks like a loop
 	// because a Choose follows it: a caller's repetitions must not fill its inbox.
-	unreadMax = 16
-	// unreadCopiesMax limits the unread values of one signal, including the equal ones.
-	unreadCopiesMax = 256
+	maxUnread = 16
+	// maxUnreadCopies limits the unread values of one signal, including the equal ones.
+	maxUnreadCopies = 256
 )
 
 func (b inbox) with(l letter, token string) inbox {
@@ -70,7 +70,7 @@ func (b inbox) hasReceived(token string) bool {
 // fits reports whether the inbox stays within its limits if l is added.
 func (b inbox) fits(l letter) bool {
 	values := append(b.values(l.signal), l.value)
-	return len(values) <= unreadCopiesMax && len(slices.CompactFunc(values, bytes.Equal)) <= unreadMax
+	return len(values) <= maxUnreadCopies && len(slices.CompactFunc(values, bytes.Equal)) <= maxUnread
 }
 
 // without removes the oldest unread value of a signal, if there is one.
@@ -121,7 +121,7 @@ func (p progress) receive(l letter, token string, distinct bool) ([]event, error
 	case inLoop:
 		return nil, errInboxFull
 	}
-	return nil, fmt.Errorf("%w: the saga waits for this signal only once, and has %d earlier values of it", ErrStatus, unreadMax)
+	return nil, fmt.Errorf("%w: the saga waits for this signal only once, and has %d earlier values of it", ErrStatus, maxUnread)
 }
 
 // inboxFullSuffix ends the text of a refusal by a full inbox. It must not change: a host of release

@@ -29,7 +29,7 @@ type Page struct {
 	Next string
 }
 
-const pageMax = 1000
+const maxPage = 1000
 
 // List returns a page of the sagas of all nodes, in memory or not. The pages have each saga at most once, and
 // may miss one whose status changes meanwhile. A saga whose events can't be read has only an ID and an Error.
@@ -38,10 +38,10 @@ const pageMax = 1000
 // arbitrary, and List fails while a node of the role doesn't answer. For the other queries, List reads up to 1000
 // sagas in the order of their ids, and the journal must be a persistence.IDReader.
 func (t *Type) List(ctx context.Context, q Query) (page Page, err error) {
-	q.Limit, q.Status = min(cmp.Or(q.Limit, 100), pageMax), Status(strings.ToLower(strings.TrimSpace(string(q.Status))))
+	q.Limit, q.Status = min(cmp.Or(q.Limit, 100), maxPage), Status(strings.ToLower(strings.TrimSpace(string(q.Status))))
 	switch {
 	case q.Limit < 0:
-		err = fmt.Errorf("%w: the Limit is %d; want 1 to %d, or 0 for the default", persistence.ErrInvalid, q.Limit, pageMax)
+		err = fmt.Errorf("%w: the Limit is %d; want 1 to %d, or 0 for the default", persistence.ErrInvalid, q.Limit, maxPage)
 	case q.After != "" && checkID(q.After) != nil:
 		err = fmt.Errorf("%w: After isn't the Next of a page", persistence.ErrInvalid)
 	case q.Status == "" || q.Status.finished():
@@ -64,7 +64,7 @@ func (t *Type) scan(ctx context.Context, q Query) (page Page, err error) {
 		return page, fmt.Errorf("%w: a %T can't list its ids, so only unfinished sagas can be listed; ask for one of their statuses", persistence.ErrInvalid, t.journal)
 	}
 	limited, end := t.limited(ctx, storeTimeout)
-	ids, err := reader.IDs(limited, t.persistenceID(""), t.persistenceID(q.After), pageMax+1)
+	ids, err := reader.IDs(limited, t.persistenceID(""), t.persistenceID(q.After), maxPage+1)
 	end()
 	if err != nil {
 		return page, err
@@ -72,7 +72,7 @@ func (t *Type) scan(ctx context.Context, q Query) (page Page, err error) {
 	for i := range ids {
 		ids[i] = strings.TrimPrefix(ids[i], t.persistenceID(""))
 	}
-	return t.fill(ctx, q, ids, pageMax, nil)
+	return t.fill(ctx, q, ids, maxPage, nil)
 }
 
 // listUnfinished lists the sagas that are in memory or in the index. A saga that leaves memory is in the index

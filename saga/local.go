@@ -29,12 +29,12 @@ type completion struct {
 }
 
 const (
-	// completionsMax limits the completions, because the entry of a saga that moves to another node stays.
-	completionsMax = 1 << 14
-	// callsMax limits the concurrent calls of the store of reminders, and so its connections.
-	callsMax = 16
-	// writeRetryMax is the longest pause before an entity repeats a call of that store.
-	writeRetryMax = 10 * time.Second
+	// maxCompletions limits the completions, because the entry of a saga that moves to another node stays.
+	maxCompletions = 1 << 14
+	// maxCalls limits the concurrent calls of the store of reminders, and so its connections.
+	maxCalls = 16
+	// maxWriteRetry is the longest pause before an entity repeats a call of that store.
+	maxWriteRetry = 10 * time.Second
 )
 
 func (l *local) set(e *entity, s Status) {
@@ -70,7 +70,7 @@ func (l *local) setCompletion(id string, c completion) {
 		delete(l.completions, id)
 	case l.completions == nil:
 		l.completions = map[string]completion{id: c}
-	case len(l.completions) < completionsMax:
+	case len(l.completions) < maxCompletions:
 		l.completions[id] = c
 	}
 }
@@ -124,7 +124,7 @@ func (l *local) exclude(sys *actor.System, id string) (end func()) {
 func (l *local) submit(sys *actor.System, call func()) {
 	l.mu.Lock()
 	l.queue = append(l.queue, call)
-	start := l.calling < callsMax
+	start := l.calling < maxCalls
 	if start {
 		l.calling++
 	}
@@ -161,7 +161,7 @@ func (l *local) writeFailed(now time.Time, err error) {
 func (l *local) err(now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Sub(l.failedAt) > writeRetryMax+storeTimeout {
+	if now.Sub(l.failedAt) > maxWriteRetry+storeTimeout {
 		return nil
 	}
 	return l.writeErr

@@ -31,10 +31,10 @@ type foundLocal struct {
 
 const (
 	countEvery = 10 * time.Second
-	// countMax is where a count stops.
-	countMax = 10_000
-	// checksMax is how many entries a count compares with the journal, so that outdated ones disappear.
-	checksMax = 10
+	// maxCount is where a count stops.
+	maxCount = 10_000
+	// maxChecks is how many entries a count compares with the journal, so that outdated ones disappear.
+	maxChecks = 10
 )
 
 // PreStart counts at once.
@@ -66,13 +66,13 @@ func (m *monitor) Receive(ctx *actor.Context, msg any) {
 func (m *monitor) countParked(ctx context.Context) (n int, err error) {
 	ctx, end := m.limited(ctx, storeTimeout)
 	defer end()
-	entries, err := m.index.after(ctx, Parked, "", countMax)
+	entries, err := m.index.after(ctx, Parked, "", maxCount)
 	if err != nil {
 		return 0, err
 	}
 	checks, from, last := 0, m.checked, ""
 	for _, e := range entries {
-		if checks < checksMax && compareIDs(e.id, from) > 0 {
+		if checks < maxChecks && compareIDs(e.id, from) > 0 {
 			checks, m.checked = checks+1, e.id
 			if p, err := m.read(ctx, e.id, nil); (err == nil || errors.Is(err, ErrNotFound)) && m.removeOutdated(ctx, e, p) {
 				continue
@@ -82,7 +82,7 @@ func (m *monitor) countParked(ctx context.Context) (n int, err error) {
 			n, last = n+1, e.id
 		}
 	}
-	if checks < checksMax {
+	if checks < maxChecks {
 		m.checked = ""
 	}
 	return n, nil

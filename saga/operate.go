@@ -16,7 +16,7 @@ func (t *Type) Name() string { return t.name }
 // before, it does nothing. For one that has completed or has only its final action left, the error is [ErrStatus]. While a last step without a compensation
 // is running, Cancel waits for the attempt: if the attempt succeeds, the saga completes.
 func (t *Type) Cancel(ctx context.Context, id, reason string) error {
-	_, err := t.ask(ctx, id, request{Op: opCancel, Text: cmp.Or(reason[:min(len(reason), failureTextMax)], "no reason given")})
+	_, err := t.ask(ctx, id, request{Op: opCancel, Text: cmp.Or(reason[:min(len(reason), maxFailureText)], "no reason given")})
 	return t.wrap("cancel", id, err)
 }
 

@@ -160,7 +160,7 @@ func TestEachVisitTakesOneSignal(t *testing.T) {
 	require.False(t, w.send(t, "no", "1"), "a repeated request")
 	require.True(t, w.send(t, "no", "2"))
 	require.True(t, w.send(t, "no", "3"), "another call with an equal value")
-	for i := range unreadMax - 1 {
+	for i := range maxUnread - 1 {
 		require.True(t, w.send(t, fmt.Sprint(i), ""))
 	}
 	value, _ := w.signal()
@@ -175,7 +175,7 @@ func TestEachVisitTakesOneSignal(t *testing.T) {
 func TestEqualSignalsAreBoundedInALoopAndIgnoredOutside(t *testing.T) {
 	loop := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal, Chooses: true}}}, "")
 	once := newWalk(route{Steps: []planned{{Name: "wait", Kind: kindSignal}, {Name: "poll", Next: "poll"}}}, "")
-	for i := range unreadCopiesMax {
+	for i := range maxUnreadCopies {
 		require.True(t, loop.send(t, "yes", fmt.Sprint(i)))
 		require.Equal(t, i == 0, once.send(t, "yes", fmt.Sprint(i)))
 	}

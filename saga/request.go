@@ -62,22 +62,22 @@ const (
 	// waitFor is how long an entity keeps a waiter, who then asks again. So a waiter notices a crash, and the
 	// entity forgets waiters that have given up.
 	waitFor = 2 * time.Second
-	// waitersMax is how many waiters an entity keeps. Further ones poll.
-	waitersMax = 1024
+	// maxWaiters is how many waiters an entity keeps. Further ones poll.
+	maxWaiters = 1024
 )
 
 // handle carries out a request, answers it and advances.
 func (e *entity) handle(ctx *actor.Context, r request) {
 	asker := ctx.Sender()
 	reply := func() {
-		if (r.Op == opRun || r.Op == opWait) && len(e.waiters) < waitersMax {
+		if (r.Op == opRun || r.Op == opWait) && len(e.waiters) < maxWaiters {
 			e.waiters = append(e.waiters, waiter{asker, ctx.Now().Add(waitFor)})
 			return
 		}
 		ctx.Tell(asker, answer{})
 	}
 	if r.Op == opCancel && e.interrupt(cancellation(r)) {
-		if len(e.attempt.cancellers) < waitersMax { // the others ask again after their timeout
+		if len(e.attempt.cancellers) < maxWaiters { // the others ask again after their timeout
 			e.attempt.cancellers = append(e.attempt.cancellers, asker)
 		}
 		return

@@ -23,11 +23,11 @@ const (
 	// stayFor is the longest wait that an entity spends in memory, with a timer. A saga that ends without a waiter also stays
 	// that long for the first request, which would otherwise cost a recovery.
 	stayFor = 2 * time.Second
-	// replayMax is the number of events up to which a saga leaves memory between two attempts. Each return reads all events, so
+	// maxReplay is the number of events up to which a saga leaves memory between two attempts. Each return reads all events, so
 	// without a limit the work would grow with the square of the attempts.
-	replayMax = 32
-	// recheckMin and recheckMax limit the time between two checks whether a compatible release runs.
-	recheckMin, recheckMax = 10 * time.Second, time.Hour
+	maxReplay = 32
+	// minRecheck and maxRecheck limit the time between two checks whether a compatible release runs.
+	minRecheck, maxRecheck = 10 * time.Second, time.Hour
 )
 
 // rows is what a saga outside of memory has in the store of reminders.
@@ -81,12 +81,12 @@ func (e *entity) wanted(now time.Time) rows {
 
 // recheckAt returns the first time after a given one in a series with growing intervals.
 func recheckAt(parked, after time.Time) time.Time {
-	pause, passed := recheckMin, after.Sub(parked)
-	for pause <= passed && pause < recheckMax {
+	pause, passed := minRecheck, after.Sub(parked)
+	for pause <= passed && pause < maxRecheck {
 		pause *= 2
 	}
 	if pause <= passed {
-		pause = passed.Truncate(recheckMax) + recheckMax
+		pause = passed.Truncate(maxRecheck) + maxRecheck
 	}
 	return parked.Add(pause)
 }
@@ -134,7 +134,7 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 	case e.parking != "" && !stored: // the index counts the saga even while a waiter keeps it in memory
 		e.storeRows(ctx, want)
 	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
-	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > replayMax:
+	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > maxReplay:
 	case r.unasked && r.used.Add(stayFor).After(now):
 		return earliest(next, r.used.Add(stayFor))
 	case r.used.Add(lingerFor).After(now):
@@ -208,7 +208,7 @@ func (e *entity) restStored(ctx *actor.Context, m restStored) {
 	if m.err != nil {
 		e.local.writeFailed(ctx.Now(), m.err)
 		e.logStoreFailure(ctx, m.err)
-		r.retry = ctx.Now().Add(actor.Backoff{Min: 500 * time.Millisecond, Max: writeRetryMax}.Delay(r.failures, nil))
+		r.retry = ctx.Now().Add(actor.Backoff{Min: 500 * time.Millisecond, Max: maxWriteRetry}.Delay(r.failures, nil))
 		r.failures++
 		return
 	}

@@ -18,7 +18,7 @@ func (s *Sagas[S]) Begin(ctx context.Context, id string, state S) error {
 }
 
 func (t *Type) begin(ctx context.Context, id string, state any) error {
-	first, err := encode(state, stateMax)
+	first, err := encode(state, maxState)
 	if err == nil {
 		_, err = t.ask(ctx, id, request{Op: opBegin, JSON: first})
 	}
@@ -46,7 +46,7 @@ func (s *Sagas[S]) Run(ctx context.Context, id string, state S) (last S, err err
 }
 
 func (t *Type) run(ctx context.Context, id string, state, into any) error {
-	first, err := encode(state, stateMax)
+	first, err := encode(state, maxState)
 	if err == nil {
 		err = t.await(ctx, id, request{Op: opRun, JSON: first}, into)
 	}

@@ -40,7 +40,7 @@ func SendWithKey[S, T any](ctx context.Context, to *Sagas[S], id string, signal 
 }
 
 func (t *Type) sendSignal(ctx context.Context, id, signal string, value any, key string) error {
-	stored, err := encode(value, signalMax)
+	stored, err := encode(value, maxSignal)
 	if err == nil && !slices.Contains(t.release.signals, signal) {
 		err = fmt.Errorf("%w: no step waits for this signal; add one with Await", persistence.ErrInvalid)
 	}

@@ -118,7 +118,7 @@ func load(typ reflect.Type, stored []byte, omittable []string) (*loaded, error) 
 
 // changed returns the JSON of the state, or nil if that is stored already.
 func (l *loaded) changed() ([]byte, error) {
-	next, err := encode(l.value, stateMax)
+	next, err := encode(l.value, maxState)
 	if fields := l.foreign; err == nil && fields != nil {
 		maps.Copy(fields, objectOf(next))
 		next, err = json.Marshal(fields)

@@ -64,9 +64,9 @@ const (
 	askTimeout   = 5 * time.Second
 	// callTimeout limits all tries of a request.
 	callTimeout = 30 * time.Second
-	// recoveriesMax is above the default of package persistence, because each new saga begins with a
+	// maxRecoveries is above the default of package persistence, because each new saga begins with a
 	// recovery that only claims its id, and a journal commits concurrent claims together.
-	recoveriesMax = 256
+	maxRecoveries = 256
 )
 
 // Start starts one type of sagas on this node. The node runs sagas if it has the role in cfg.Sharding, and
@@ -89,7 +89,7 @@ func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 	t := &Type{
 		guard: crashloop.Of(cl.System()),
 		name:  cfg.Name, release: releaseOf(cfg), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
-		journal: cfg.Journal, permits: persistence.NewPermits(recoveriesMax), index: index{kind, cfg.Reminders},
+		journal: cfg.Journal, permits: persistence.NewPermits(maxRecoveries), index: index{kind, cfg.Reminders},
 		limiter: limiter{most: cfg.MaxConcurrentSteps},
 	}
 	found, err := types.Start(cfg.Name, started.Settings{Messages: cfg.state}, func() (*Type, error) {

@@ -34,7 +34,7 @@ func startWallets(t *testing.T, seeds ...string) (*cluster.Cluster, *sharding.Sh
 
 // The test isn't parallel, because it counts the allocations of the whole process. Under the race detector, pools drop items.
 func TestAllocationsOfAnAskToARemoteEntity(t *testing.T) {
-	const allocationsMax = 10
+	const maxAllocations = 10
 	host, _ := startWallets(t)
 	_, wallets := startWallets(t, host.Self().Addr)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -47,8 +47,8 @@ func TestAllocationsOfAnAskToARemoteEntity(t *testing.T) {
 	}
 	// The nodes also gossip and exchange name tables. The smallest of several measurements has the least of that.
 	least := testing.AllocsPerRun(200, ask)
-	for n := 0; least > allocationsMax && n < 100; n++ {
+	for n := 0; least > maxAllocations && n < 100; n++ {
 		least = min(least, testing.AllocsPerRun(200, ask))
 	}
-	require.LessOrEqual(t, least, float64(allocationsMax), "on both nodes together")
+	require.LessOrEqual(t, least, float64(maxAllocations), "on both nodes together")
 }

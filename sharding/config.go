@@ -267,7 +267,7 @@ func (c settings) inForce() Config[any] {
 // Limits on the values of a Config.
 const (
 	nameMax   = 64
-	shardsMax = 1 << 16
+	maxShards = 1 << 16
 )
 
 // validate is [Config.Validate].
@@ -278,8 +278,8 @@ func (c settings) validate(hasFactory bool) error {
 	}) {
 		errs = append(errs, fmt.Errorf("Name %q: want 1 to %d letters, digits, - and _", c.Name, nameMax))
 	}
-	if c.Shards < 0 || c.Shards > shardsMax {
-		errs = append(errs, fmt.Errorf("Shards %d: want 1 to %d, or 0 for the default", c.Shards, shardsMax))
+	if c.Shards < 0 || c.Shards > maxShards {
+		errs = append(errs, fmt.Errorf("Shards %d: want 1 to %d, or 0 for the default", c.Shards, maxShards))
 	}
 	if !hasFactory && !c.ProxyOnly {
 		errs = append(errs, errors.New("New: want the factory of entities, or ProxyOnly"))

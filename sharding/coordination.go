@@ -27,8 +27,8 @@ type coordination struct {
 	retired   []membership.Node
 }
 
-// retiredMax limits how many retired regions are remembered.
-const retiredMax = 1024
+// maxRetired limits how many retired regions are remembered.
+const maxRetired = 1024
 
 // retire remembers that a region has promised to host nothing any more.
 func (c *coordination) retire(n membership.Node) {
@@ -37,7 +37,7 @@ func (c *coordination) retire(n membership.Node) {
 	if !slices.Contains(c.retired, n) {
 		c.retired = append(c.retired, n)
 	}
-	if len(c.retired) > retiredMax {
+	if len(c.retired) > maxRetired {
 		c.retired = slices.Delete(c.retired, 0, 1)
 	}
 }

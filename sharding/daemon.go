@@ -69,8 +69,8 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 		return nil, fmt.Errorf("start daemon %q: %w", cfg.Name, err)
 	}
 	switch {
-	case cfg.Count < 1 || cfg.Count > workersMax:
-		return fail(fmt.Errorf("Count %d: want 1 to %d", cfg.Count, workersMax))
+	case cfg.Count < 1 || cfg.Count > maxWorkers:
+		return fail(fmt.Errorf("Count %d: want 1 to %d", cfg.Count, maxWorkers))
 	case cfg.New == nil:
 		return fail(errors.New("New: want the factory of workers"))
 	case cfg.KeepAliveEvery < 0:
@@ -78,7 +78,7 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	}
 	cfg.KeepAliveEvery = cmp.Or(cfg.KeepAliveEvery, 10*time.Second)
 	e, err := startEngine(cl, cfg.Count, Config[M]{
-		Name: cfg.Name, Role: cfg.Role, Shards: workersMax, PassivateAfter: -1, Placement: LeastShards{Relative: 0.5},
+		Name: cfg.Name, Role: cfg.Role, Shards: maxWorkers, PassivateAfter: -1, Placement: LeastShards{Relative: 0.5},
 		ShardOf: func(id string) int {
 			_, index, err := parseWorker(id)
 			if err != nil {
@@ -130,7 +130,7 @@ func (d *daemon) ref(index int) actor.PID {
 	}
 	w := d.workers
 	pid := ref.New(w.sys, workerPrefix(w.name)+strconv.Itoa(index), &workerRef{w, index, d.accepts})
-	if index < 0 || index >= workersMax {
+	if index < 0 || index >= maxWorkers {
 		return pid
 	}
 	known, _ := d.refs.LoadOrStore(index, pid)
@@ -153,8 +153,8 @@ func (d *Daemon[M]) Rescale(ctx context.Context, count int) error {
 }
 
 func (d *daemon) rescale(ctx context.Context, count int) error {
-	if count < 1 || count > workersMax {
-		return fmt.Errorf("rescale daemon %q to %d workers: want 1 to %d", d.workers.name, count, workersMax)
+	if count < 1 || count > maxWorkers {
+		return fmt.Errorf("rescale daemon %q to %d workers: want 1 to %d", d.workers.name, count, maxWorkers)
 	}
 	s, err := actor.AskAs[scale](ctx, d.keeper, any(rescale{Count: count}))
 	if err == nil { // so that Count is the new number from here on

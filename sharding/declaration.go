@@ -52,7 +52,7 @@ func shardOfFingerprint(h *host.Host, shards int) string {
 	for _, id := range sampleIDs() {
 		shard, err := h.IsolatedShardOf(id)
 		if err != nil {
-			shard = shardsMax
+			shard = maxShards
 		}
 		isDefault = isDefault && shard == host.HashShard(id, shards)
 		results = binary.BigEndian.AppendUint32(results, shard)

@@ -74,7 +74,7 @@ func (e *engine) newRegion() *region {
 	r.core = core.NewRegion(core.RegionSettings{
 		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Weight: uint32(c.Weight),
 		Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil, Failover: c.LeaseFailover,
-		Margin: c.RemovalMargin, Unproven: !c.ProxyOnly, Measures: measures, Journal: journalid.Of(e.sys, e.name),
+		Margin: c.RemovalMargin, NeverReady: !c.ProxyOnly, Measures: measures, Journal: journalid.Of(e.sys, e.name),
 	})
 	return r
 }

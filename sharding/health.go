@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 )
 
-// coordinatorLostMax is how long a host may be without a coordinator before it counts as not
+// maxCoordinatorLost is how long a host may be without a coordinator before it counts as not
 // ready: longer than it takes to replace a coordinator that has crashed.
-const coordinatorLostMax = time.Minute
+const maxCoordinatorLost = time.Minute
 
 // ready returns an error that says what keeps this node from doing its part, or nil.
 func (e *engine) ready() error {
@@ -29,7 +29,7 @@ func (e *engine) ready() error {
 	if e.config.ProxyOnly || !e.cluster.State().SelfMember().HasRole(e.config.Role) || at.registered {
 		return nil // nodes that only send can't do anything about a missing coordinator
 	}
-	if at.lostAt.IsZero() || e.sys.Clock().Now().Sub(at.lostAt) > coordinatorLostMax {
+	if at.lostAt.IsZero() || e.sys.Clock().Now().Sub(at.lostAt) > maxCoordinatorLost {
 		return at.missing(e.name)
 	}
 	return nil

@@ -25,8 +25,8 @@ const (
 const (
 	// keeperRetry is the time between repeats of the keeper's unanswered messages.
 	keeperRetry = time.Second
-	// rescalesMax is how many requests for a change wait for the keeper.
-	rescalesMax = 64
+	// maxRescales is how many requests for a change wait for the keeper.
+	maxRescales = 64
 )
 
 type keepAlive struct{}
@@ -81,7 +81,7 @@ func (k *keeper) Receive(ctx *actor.Context, msg any) {
 		k.poll(ctx)
 		k.halt(ctx)
 	case rescale:
-		if m.Count < 1 || len(k.requests) >= rescalesMax {
+		if m.Count < 1 || len(k.requests) >= maxRescales {
 			ctx.Reply(actor.Failure{Err: fmt.Errorf("refused, with %d other changes waiting; try again", len(k.requests))})
 			return
 		}

@@ -71,8 +71,8 @@ const failoverTTL = 3 * time.Second
 // storeMax is how long the store of leases may take to answer.
 const storeMax = 5 * time.Second
 
-// leaselessMax is how long a host may fail to get its lease before it counts as not ready.
-const leaselessMax = 10 * time.Second
+// maxLeaseless is how long a host may fail to get its lease before it counts as not ready.
+const maxLeaseless = 10 * time.Second
 
 func newLeases(n *node, store lease.Store) *leases {
 	limit := storeMax

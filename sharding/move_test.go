@@ -307,12 +307,12 @@ func TestAnEntityThatNeverRestsIsNamedUntilItHasFollowed(t *testing.T) {
 		state, err := b.sh.State(t.Context())
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(state.Regions), `not yet at rest on a:1: "e"`)
-		faults := condition.Of(a.System()).Faults(condition.EntitiesRestless)
+		faults := condition.Of(a.System()).Faults(condition.EntitiesNeverIdle)
 		require.Len(t, faults, 1)
 		require.Contains(t, faults[0].Reason, `"e"`)
 
 		w.pass(30 * time.Second)
-		require.Empty(t, condition.Of(a.System()).Faults(condition.EntitiesRestless))
+		require.Empty(t, condition.Of(a.System()).Faults(condition.EntitiesNeverIdle))
 	})
 }
 

@@ -59,8 +59,8 @@ type region struct {
 	membersAt  time.Time // of the latest change of the members
 	busyAt     time.Time // of the latest look for busy shards
 
-	restlessAt  time.Time // of the latest look for entities that have lingered for long
-	hasRestless bool
+	neverIdleAt  time.Time // of the latest look for entities that have lingered for long
+	hasNeverIdle bool
 
 	handOff    core.BeginHandOff                          // the latest of this node's own shards
 	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated
@@ -195,10 +195,10 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 			r.leaves.Moved() // the entities get their time from now on, however many shards were before them
 		}
 		r.host.StopShard(ctx, e.Shard, e.Now, e.ByEntity, r.drained || r.leaves.Waiting())
-	case core.HurryRemnant:
-		r.hurryRemnant(ctx, e)
-	case core.ReleaseRemnant:
-		r.host.ReleaseRemnant(ctx, e.Remnant.Shard, e.Remnant.Epoch)
+	case core.HurryLingerGroup:
+		r.hurryLingerGroup(ctx, e)
+	case core.ReleaseLingerGroup:
+		r.host.ReleaseLingerGroup(ctx, e.LingerGroup.Shard, e.LingerGroup.Epoch)
 	case core.ResumeShard:
 		r.host.ResumeShard(ctx, e.Shard)
 	case core.ShardCountMismatch:
@@ -267,8 +267,8 @@ func (r *region) shardCountMismatch(theirs uint32) error {
 func (r *region) startShard(ctx *actor.Context, e core.StartShard) {
 	granted := e.Grant
 	g := host.Grant{Shard: granted.Shard, Epoch: granted.Epoch}
-	for _, remnant := range e.Remnants {
-		g.Remnants = append(g.Remnants, host.Former{Region: r.regionAt(remnant.Node), Epoch: remnant.Epoch})
+	for _, lingerGroup := range e.LingerGroups {
+		g.LingerGroups = append(g.LingerGroups, host.Former{Region: r.regionAt(lingerGroup.Node), Epoch: lingerGroup.Epoch})
 	}
 	if former := r.granted.Former; r.granted.Grant == granted && former != (core.Home{}) {
 		g.Former = host.Former{Region: r.regionAt(former.Node), Epoch: former.Epoch}
@@ -299,25 +299,25 @@ func (r *region) attachLease(g *host.Grant) error {
 	return err
 }
 
-func (r *region) hurryRemnant(ctx *actor.Context, e core.HurryRemnant) {
+func (r *region) hurryLingerGroup(ctx *actor.Context, e core.HurryLingerGroup) {
 	g := e.Grant
 	switch e.Urgency {
 	case core.Soon:
 		r.leaves.Moved() // the entities get their time from now on
-		r.host.HurryRemnant(ctx, g.Shard, g.Epoch)
+		r.host.HurryLingerGroup(ctx, g.Shard, g.Epoch)
 	case core.Forced:
-		r.host.ForceRemnant(ctx, g.Shard, g.Epoch)
+		r.host.ForceLingerGroup(ctx, g.Shard, g.Epoch)
 	case core.Void:
-		r.host.StopRemnant(ctx, g.Shard, g.Epoch)
+		r.host.StopLingerGroup(ctx, g.Shard, g.Epoch)
 	}
 }
 
-// otherHandOffsMax is how long a leaving coordinator waits for the hand-offs of other nodes. Only whole shards take longer, and
+// maxOtherHandOffs is how long a leaving coordinator waits for the hand-offs of other nodes. Only whole shards take longer, and
 // those must not use up this node's stop budget.
-const otherHandOffsMax = time.Second
+const maxOtherHandOffs = time.Second
 
 func (r *region) awaitsOtherHandOffs(now time.Time) bool {
-	return now.Sub(r.leftAt) < otherHandOffsMax && r.core.CoordinatesHandOffs()
+	return now.Sub(r.leftAt) < maxOtherHandOffs && r.core.CoordinatesHandOffs()
 }
 
 // askWhoDeduplicates finds out to which hosts commands may be sent again. Every release answers getCounts.

@@ -32,8 +32,8 @@ func (r *region) PreStart(ctx *actor.Context) error {
 	for _, h := range r.core.Hosted() {
 		r.releaseShard(ctx, h.Shard)
 	}
-	for _, g := range r.core.Remnants() {
-		r.core.RemnantStopped(ctx.Now(), g)
+	for _, g := range r.core.LingerGroups() {
+		r.core.LingerGroupStopped(ctx.Now(), g)
 	}
 	r.cluster.Subscribe(ctx.Self())
 	suspicion.Of(r.sys).Subscribe(ctx.Self())
@@ -84,7 +84,7 @@ func (r *region) Receive(ctx *actor.Context) {
 	case core.Retired:
 		r.retire(m.From)
 		r.toCoordinator(ctx)
-	case core.Query, core.Registered, core.Refused, core.HandOff, core.LastSent, core.RemnantsOver, core.Released:
+	case core.Query, core.Registered, core.Refused, core.HandOff, core.LastSent, core.LingerGroupsOver, core.Released:
 		r.core.Receive(now, m)
 	case core.Homes:
 		r.learnHomes(now, m)
@@ -123,7 +123,7 @@ func (r *region) Receive(ctx *actor.Context) {
 
 func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.observe(now)
-	r.reportRestless(ctx, now)
+	r.reportNeverIdle(ctx, now)
 	r.core.Tick(now)
 	r.noteTransit(now)
 	r.reviewHeld(ctx, now)
@@ -209,6 +209,6 @@ func (r *region) counts() (c counts) {
 		}
 	}
 	c.Deduplicates = r.host.Commands().Deduplicated
-	c.Restless = r.host.Restless(r.sys.Clock().Now())
+	c.NeverIdle = r.host.NeverIdle(r.sys.Clock().Now())
 	return c
 }

@@ -67,7 +67,7 @@ func (r *region) acquireLease(ctx *actor.Context) {
 			return
 		}
 		l.nextAt, l.failed = ctx.Now().Add(r.leaseRetry()), cmp.Or(l.failed, ctx.Now())
-		r.registration.storeDown.Store(ctx.Now().Sub(l.failed) >= leaselessMax)
+		r.registration.storeDown.Store(ctx.Now().Sub(l.failed) >= maxLeaseless)
 		r.registration.leaseErr.Store(&err)
 		if !ctx.Now().Before(l.logAt) {
 			l.logAt = ctx.Now().Add(r.config.RetryEvery)
@@ -139,7 +139,7 @@ func (r *region) leaseLost(ctx *actor.Context, m leaseLost) {
 	if r.config.LeaseFailover {
 		r.leases.nextAt = time.Time{}
 		for _, h := range r.core.Hosted() {
-			r.host.Forfeit(h.Shard)
+			r.host.RecordLeaseLoss(h.Shard)
 		}
 	}
 	r.core.Lease(ctx.Now(), 0)

@@ -33,8 +33,8 @@ func (r *region) observe(now time.Time) {
 // checkFitness proves a node that has been ready. It also proves a node whose readiness depends on its shards, which
 // would else never get either.
 func (r *region) checkFitness(now time.Time) {
-	if r.core.Unproven && (fitness.Latch(r.cluster).IsOpen() || r.need.IsNeeded()) {
-		r.core.Prove(now)
+	if r.core.NeverReady && (fitness.Latch(r.cluster).IsOpen() || r.need.IsNeeded()) {
+		r.core.MarkReady(now)
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// workersMax is the maximum number of workers. Each has its own shard.
-const workersMax = 1024
+// maxWorkers is the maximum number of workers. Each has its own shard.
+const maxWorkers = 1024
 
 // generation is a set of workers. The revision grows with every change of their number.
 type generation struct {
@@ -51,7 +51,7 @@ func parseWorker(id string) (s generation, index int, err error) {
 	s.Revision, errs[0] = strconv.ParseUint(parts[0], 10, 64)
 	s.Count, errs[1] = strconv.Atoi(parts[1])
 	index, errs[2] = strconv.Atoi(parts[2])
-	if err := errors.Join(errs[:]...); err != nil || index < 0 || index >= s.Count || s.Count > workersMax {
+	if err := errors.Join(errs[:]...); err != nil || index < 0 || index >= s.Count || s.Count > maxWorkers {
 		return s, 0, fmt.Errorf("%.40q is no worker", id)
 	}
 	return s, index, nil
@@ -87,7 +87,7 @@ func (s *scale) DecodeWire(_ codec.Scope, b []byte) error {
 
 func readCount(r *wire.Reader) int {
 	n := r.Uvarint()
-	if n > workersMax {
+	if n > maxWorkers {
 		r.Fail("%d workers", n)
 	}
 	return int(n)

@@ -136,7 +136,7 @@ func (e *engine) start(declaration cluster.Declaration) error {
 		if !region.IsZero() {
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
-			defer e.sys.Clock().AfterFunc(abortStartMax, cancel).Stop()
+			defer e.sys.Clock().AfterFunc(maxAbortStart, cancel).Stop()
 			_ = actor.GracefulStop(ctx, region) // frees the name for another attempt
 		}
 	}
@@ -163,5 +163,5 @@ func (r *region) coordinatorMargin() time.Duration {
 	return r.config.RemovalMargin
 }
 
-// abortStartMax is how long a failed start waits for its region to stop.
-const abortStartMax = 5 * time.Second
+// maxAbortStart is how long a failed start waits for its region to stop.
+const maxAbortStart = 5 * time.Second

@@ -149,7 +149,7 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 		if !unreachable[l.Node] {
 			if c, err := actor.AskAs[counts](ctx, e.regionAt(l.Node), any(getCounts{})); err == nil {
 				r.count(c)
-				explainRestless(why, l.Node, c)
+				explainNeverIdle(why, l.Node, c)
 			}
 		}
 		state.Regions = append(state.Regions, r)
@@ -163,9 +163,9 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 	return state, nil
 }
 
-// explainRestless adds the entities that linger on a node to the explanations of their shards.
-func explainRestless(why map[uint32]string, on membership.Node, c counts) {
-	for _, entities := range c.Restless {
+// explainNeverIdle adds the entities that linger on a node to the explanations of their shards.
+func explainNeverIdle(why map[uint32]string, on membership.Node, c counts) {
+	for _, entities := range c.NeverIdle {
 		if account, known := why[entities.Shard]; known {
 			why[entities.Shard] = fmt.Sprintf("%s; not yet at rest on %s: %v", account, on.Addr, entities)
 		}

@@ -27,9 +27,9 @@ type (
 	getCounts struct{}
 	// counts answers getCounts: the number of entities in each shard.
 	counts struct {
-		Shards   []uint32
-		Entities []uint32
-		Restless []host.Restless // releases before 0.6 neither send nor read them
+		Shards    []uint32
+		Entities  []uint32
+		NeverIdle []host.NeverIdle // releases before 0.6 neither send nor read them
 		// Deduplicates says that the entities recognise a command that comes again. Releases before 0.6 don't say so.
 		Deduplicates bool
 	}
@@ -48,7 +48,7 @@ func Register(reg *codec.Registry) error {
 	for _, err := range []error{
 		relay.Register(reg),
 		// The inner message has already been checked against its own limit.
-		codec.Register[host.Envelope](reg, "troupe.sharding.Envelope.v1", codec.PermissionMember, codec.MaxSize(envelopeMax)),
+		codec.Register[host.Envelope](reg, "troupe.sharding.Envelope.v1", codec.PermissionMember, codec.MaxSize(maxEnvelope)),
 		codec.Register[host.Flush](reg, "troupe.sharding.Flush.v1", codec.PermissionMember),
 		codec.Register[getAllocation](reg, "troupe.sharding.GetAllocation.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[allocation](reg, "troupe.sharding.Allocation.v1", codec.PermissionMember, codec.HighPriority),
@@ -63,8 +63,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[rescale](reg, "troupe.sharding.Rescale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[host.Woken](reg, "troupe.sharding.Woken.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[host.GetStates](reg, "troupe.sharding.GetStates.v1", codec.PermissionMember, codec.Control),
-		codec.Register[host.Collect](reg, "troupe.sharding.Collect.v1", codec.PermissionMember, codec.MaxSize(lingeringMax)),
-		codec.Register[host.Lingering](reg, "troupe.sharding.Lingering.v1", codec.PermissionMember, codec.MaxSize(lingeringMax)),
+		codec.Register[host.Collect](reg, "troupe.sharding.Collect.v1", codec.PermissionMember, codec.MaxSize(maxLingering)),
+		codec.Register[host.Lingering](reg, "troupe.sharding.Lingering.v1", codec.PermissionMember, codec.MaxSize(maxLingering)),
 		codec.Register[host.States](reg, "troupe.sharding.States.v1", codec.PermissionMember, codec.MaxSize(2*warm.ShardSizeMax)),
 	} {
 		if err != nil {
@@ -75,8 +75,8 @@ func Register(reg *codec.Registry) error {
 }
 
 const (
-	envelopeMax  = 64 << 20
-	lingeringMax = 2*warm.ShardSizeMax + 4<<20 // the states and the ids of a remnant
+	maxEnvelope  = 64 << 20
+	maxLingering = 2*warm.ShardSizeMax + 4<<20 // the states and the ids of a remnant
 )
 
 func (getAllocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
@@ -96,7 +96,7 @@ func (a allocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	}
 	b = wire.AppendUvarint(append(b, 1), uint64(len(a.Accounts)))
 	for _, s := range a.Accounts {
-		b = appendNumbers(b, []uint32{s.Shard, uint32(s.Reason), uint32(s.Obstacle), s.Remnants, s.Load})
+		b = appendNumbers(b, []uint32{s.Shard, uint32(s.Reason), uint32(s.Obstacle), s.LingerGroups, s.Load})
 	}
 	return b, nil
 }
@@ -116,7 +116,7 @@ func (a *allocation) DecodeWire(_ codec.Scope, b []byte) error {
 	for n := r.Count(1 + accountNumbers); n > 0 && r.Err() == nil; n-- {
 		var v [accountNumbers]uint32
 		copy(v[:], readNumbers(r))
-		a.Accounts = append(a.Accounts, core.Account{Shard: v[0], Reason: core.Reason(v[1]), Obstacle: core.Obstacle(v[2]), Remnants: v[3], Load: v[4]})
+		a.Accounts = append(a.Accounts, core.Account{Shard: v[0], Reason: core.Reason(v[1]), Obstacle: core.Obstacle(v[2]), LingerGroups: v[3], Load: v[4]})
 	}
 	return r.Err()
 }
@@ -130,11 +130,11 @@ func (*getCounts) DecodeWire(codec.Scope, []byte) error { return nil }
 
 func (c counts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = appendNumbers(appendNumbers(b, c.Shards), c.Entities)
-	if len(c.Restless) == 0 && !c.Deduplicates {
+	if len(c.NeverIdle) == 0 && !c.Deduplicates {
 		return b, nil
 	}
-	b = wire.AppendUvarint(append(b, 1), uint64(len(c.Restless)))
-	for _, some := range c.Restless {
+	b = wire.AppendUvarint(append(b, 1), uint64(len(c.NeverIdle)))
+	for _, some := range c.NeverIdle {
 		b = some.Append(b)
 	}
 	if c.Deduplicates {
@@ -153,7 +153,7 @@ func (c *counts) DecodeWire(_ codec.Scope, b []byte) error {
 		return r.Err()
 	}
 	for n := r.Count(3); n > 0 && r.Err() == nil; n-- {
-		c.Restless = append(c.Restless, host.ReadRestless(r))
+		c.NeverIdle = append(c.NeverIdle, host.ReadNeverIdle(r))
 	}
 	c.Deduplicates = r.Len() > 0 && r.Byte() == 1
 	return r.Err()

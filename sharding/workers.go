@@ -18,8 +18,8 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// workersBufferMax is how many messages wait on a node for the number of a daemon's workers.
-const workersBufferMax = 10_000
+// maxWorkersBuffer is how many messages wait on a node for the number of a daemon's workers.
+const maxWorkersBuffer = 10_000
 
 // workers is a daemon on one node. It knows the newest scale, which decides the workers that may
 // start here and those that messages go to. The region's turn updates the scale; the other methods
@@ -47,7 +47,7 @@ type workerMessage struct {
 func (w *workers) attach(h *host.Host) {
 	w.host = h
 	w.waiting = forward.New(forward.Config[workerMessage]{
-		System: w.sys, Max: workersBufferMax, Drop: w.drop, Gauges: h.Gauges(),
+		System: w.sys, Max: maxWorkersBuffer, Drop: w.drop, Gauges: h.Gauges(),
 		// Senders wait for a rescale while the former workers finish their work.
 		Stall: backpressure.NewStall(w.sys.Clock(), forward.StallAfter, h.Progress),
 	})
@@ -65,7 +65,7 @@ func (r *workerRef) Send(e ref.Envelope) (*actor.Latch, error) {
 	if !r.takes(e.Plain()) {
 		return nil, r.workers.refuse(m, actor.DropRefused, fmt.Errorf("%T is no message of the workers", e.Plain()))
 	}
-	return r.workers.waiting.Send(m, e.Patient)
+	return r.workers.waiting.Send(m, e.MayBlock)
 }
 
 func (r *workerRef) Traits() ref.Traits { return ref.Traits{Locator: r} }
@@ -123,7 +123,7 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 		return
 	}
 	// The keeper has stopped the former workers, unless it is of an older release.
-	for shard := range uint32(workersMax) {
+	for shard := range uint32(maxWorkers) {
 		for _, id := range w.host.EntityIDs(shard) {
 			if w.isOutdated(id) {
 				_ = w.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
@@ -132,7 +132,7 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 	}
 	w.routable.Store(&s.generation)
 	w.waiting.Open(func(m workerMessage, queued bool) (*actor.Latch, error) {
-		m.Patient = m.Patient || queued
+		m.MayBlock = m.MayBlock || queued
 		return host.Retry(w.route(s.generation, m))
 	})
 }

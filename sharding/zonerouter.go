@@ -26,8 +26,8 @@ const (
 	// is the time after which a node that hasn't confirmed one is asked again.
 	probeTimeout = 2 * time.Second
 	reprobeAfter = 10 * time.Second
-	// zoneQueueMax is how many messages wait for a zone before patient senders wait instead.
-	zoneQueueMax = 1000
+	// maxZoneQueue is how many messages wait for a zone before patient senders wait instead.
+	maxZoneQueue = 1000
 	// zoneSlots is the number of groups of entities that share a gateway into a zone.
 	zoneSlots = 256
 	// toldFor is how long a tell counts as being on its way through a gateway. Connections give up earlier.
@@ -155,10 +155,10 @@ func isUnreachable(view membership.View, n membership.Node) bool {
 // buffer puts a message into the queue of its zone. The caller holds the lock.
 func (z *zoneRouter) buffer(zone string, m host.Message) (*actor.Latch, error) {
 	if z.buffered[zone] == nil {
-		z.buffered[zone] = z.newQueue(zoneQueueMax, z.stall)
+		z.buffered[zone] = z.newQueue(maxZoneQueue, z.stall)
 	}
 	z.retryLater()
-	return z.buffered[zone].Push(m, m.Patient)
+	return z.buffered[zone].Push(m, m.MayBlock)
 }
 
 // park puts a message into the queue of its slot. The caller holds the lock.
@@ -167,17 +167,17 @@ func (z *zoneRouter) park(slot zoneSlot, m host.Message) (*actor.Latch, error) {
 		z.parked[slot] = z.newQueue(0, z.parkedStall)
 	}
 	z.retryLater()
-	return z.parked[slot].Push(m, m.Patient)
+	return z.parked[slot].Push(m, m.MayBlock)
 }
 
-func (z *zoneRouter) newQueue(patientMax int, stall *backpressure.Stall) *messageQueue {
+func (z *zoneRouter) newQueue(blockThreshold int, stall *backpressure.Stall) *messageQueue {
 	resume := func() {
 		z.mu.Lock()
 		defer z.mu.Unlock()
 		z.flush()
 	}
 	return forward.New(forward.Config[host.Message]{
-		System: z.sys, Room: z.host.NewRoom(), Drop: z.host.Drop, PatientMax: patientMax, Stall: stall, Resume: resume,
+		System: z.sys, Room: z.host.NewRoom(), Drop: z.host.Drop, BlockThreshold: blockThreshold, Stall: stall, Resume: resume,
 	})
 }
 
@@ -304,7 +304,7 @@ func (z *zoneRouter) forward(slot zoneSlot, m host.Message) (*actor.Latch, error
 	if err == nil && gateway == (membership.Node{}) {
 		return nil, forward.ErrHold
 	}
-	m.Patient = true
+	m.MayBlock = true
 	return z.pass(slot.zone, gateway, err, m)
 }
 

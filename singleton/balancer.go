@@ -11,17 +11,17 @@ import (
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// The pause before a survey begins at surveyMin after a change of the members, and doubles while surveys move nothing.
-const surveyMin, surveyMax = 3 * time.Second, 30 * time.Second
+// The pause before a survey begins at minSurvey after a change of the members, and doubles while surveys move nothing.
+const minSurvey, maxSurvey = 3 * time.Second, 30 * time.Second
 
 // balancer moves the instance of a spread singleton to a host with less load; see package spread. The first host surveys
 // the other hosts, claims a place on the best host, and moves the instance if that host agrees. The balancer runs on the
 // turn of the manager. A nil balancer does nothing.
 type balancer struct {
-	name   string
-	core   *core.Core
-	tally  *spread.Tally
-	proven *actor.Latch
+	name     string
+	core     *core.Core
+	tally    *spread.Tally
+	wasReady *actor.Latch
 
 	first    bool      // the tally counts the instance
 	moving   bool      // the instance stops in order to move
@@ -62,14 +62,14 @@ func (b *balancer) receive(ctx *actor.Context) {
 }
 
 func (b *balancer) load(now time.Time) spread.Load {
-	return spread.Load{Instances: b.tally.Instances(now), Proven: b.proven.IsOpen()}
+	return spread.Load{Instances: b.tally.Instances(now), WasReady: b.wasReady.IsOpen()}
 }
 
 // pause ends the current survey, and plans the next.
 func (b *balancer) pause(now time.Time) {
 	b.offers, b.claimed = nil, membership.Node{}
 	b.tally.EndTurn(b.name)
-	b.dueAt = now.Add(actor.Backoff{Min: surveyMin, Max: surveyMax}.Delay(b.attempts, nil))
+	b.dueAt = now.Add(actor.Backoff{Min: minSurvey, Max: maxSurvey}.Delay(b.attempts, nil))
 }
 
 func (b *balancer) tick(ctx *actor.Context) {
@@ -86,7 +86,7 @@ func (b *balancer) tick(ctx *actor.Context) {
 
 func (b *balancer) survey(ctx *actor.Context) {
 	now, hosts := ctx.Now(), b.core.Destinations()
-	own, ideal := b.load(now), spread.Load{Proven: true}
+	own, ideal := b.load(now), spread.Load{WasReady: true}
 	if len(hosts) == 0 || !ideal.Relieves(own) {
 		b.pause(now)
 		return
@@ -105,7 +105,7 @@ func (b *balancer) answerClaim(ctx *actor.Context, m core.Claim) {
 		return
 	}
 	own := b.load(ctx.Now())
-	agreed := b.tally.Expect(ctx.Now(), b.name, own.Proven, m.Load)
+	agreed := b.tally.Expect(ctx.Now(), b.name, own.WasReady, m.Load)
 	b.send(ctx, m.From, core.Offer{From: b.core.Self, Load: own, Agreed: agreed})
 }
 

@@ -26,7 +26,7 @@ func TestWhatWasSentBeforeThePauseIsHandled(t *testing.T) {
 		var got []any
 		c := core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Minute, Backoff: actor.Backoff{Min: time.Second, Max: time.Second}})
 		s := &setup{
-			name: "clerk", core: c, bufferMax: 10, stopMax: time.Second,
+			name: "clerk", core: c, bufferMax: 10, maxStop: time.Second,
 			factory: func(actor.Epoch) incarnation {
 				return incarnation{Actor: actor.Func(func(ctx *actor.Context) { got = append(got, ctx.Message()) })}
 			},
@@ -54,7 +54,7 @@ func TestAHostWithoutAnInstanceKeepsItsBufferFromASilentSuccessor(t *testing.T) 
 		synctest.Test(t, func(t *testing.T) {
 			c := core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Second, Backoff: actor.Backoff{Min: time.Hour, Max: time.Hour}})
 			m := newManager(&setup{
-				name: "clerk", core: c, bufferMax: 10, stopMax: time.Second,
+				name: "clerk", core: c, bufferMax: 10, maxStop: time.Second,
 				factory: func(actor.Epoch) incarnation {
 					return incarnation{Actor: actor.Func(func(ctx *actor.Context) { ctx.Stop(ctx.Self()) })}
 				},

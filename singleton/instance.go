@@ -132,8 +132,8 @@ func (i *instance) PostStop(ctx *actor.Context) {
 	i.life.state = state
 }
 
-// Salvage keeps the messages that the instance hasn't handled for the next instance.
-func (i *instance) Salvage(end lifecycle.End[actor.PID]) {
+// TakeUnhandled keeps the messages that the instance hasn't handled for the next instance.
+func (i *instance) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	for n, m := range end.Messages {
 		if msg, _ := wire.Untrace(m.Msg); i.passes != nil && i.passes(msg) {
 			i.life.unhandled = append(i.life.unhandled, envelope{msg: m.Msg, from: m.From})

@@ -119,8 +119,8 @@ func (m *manager) PostStop(ctx *actor.Context) {
 	m.front.close()
 }
 
-// Salvage ends the waits whose requests are still in the mailbox.
-func (m *manager) Salvage(end lifecycle.End[actor.PID]) {
+// TakeUnhandled ends the waits whose requests are still in the mailbox.
+func (m *manager) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	for i, left := range end.Messages {
 		switch msg := left.Msg.(type) {
 		case *lookup:
@@ -225,7 +225,7 @@ func (m *manager) tick(ctx *actor.Context, now time.Time) {
 // forceStop stops an instance that hasn't finished its work in time.
 func (m *manager) forceStop(ctx *actor.Context) {
 	if m.proxy.life != nil {
-		ctx.Log().Warn().Str("singleton", m.name).Stringer("after", m.stopMax).
+		ctx.Log().Warn().Str("singleton", m.name).Stringer("after", m.maxStop).
 			Msg("instance has not stopped in time; stopping it without handling its queued messages")
 		m.stop(ctx, true)
 	}
@@ -441,9 +441,9 @@ func (m *manager) stop(ctx *actor.Context, now bool) {
 		if l.disposable.Load() {
 			l.pid.Tell(actor.PoisonPill{})
 		} else {
-			l.pid.Tell(lifecycle.Drain{StashWithin: m.stopMax / 2})
+			l.pid.Tell(lifecycle.Drain{StashWithin: m.maxStop / 2})
 		}
-		ctx.AfterKey(forceStop{}, m.stopMax, forceStop{})
+		ctx.AfterKey(forceStop{}, m.maxStop, forceStop{})
 	}
 }
 
@@ -544,7 +544,7 @@ func (m *manager) succeeded(ctx *actor.Context, err error) {
 
 // noteTransit makes a hand-over wait longer while its messages move between nodes. It is called at each tick.
 func (m *manager) noteTransit(ctx *actor.Context) {
-	if !m.proxy.located() && ctx.Now().Sub(m.pausedAt) < m.stopMax {
+	if !m.proxy.located() && ctx.Now().Sub(m.pausedAt) < m.maxStop {
 		m.front.moved.Add(1) // senders wait while the instance of another node finishes its work
 	}
 	pausing := m.core.Accepting() && len(m.core.Pausing()) > 0

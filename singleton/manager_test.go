@@ -49,7 +49,7 @@ func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 		defer func() { require.NoError(t, sys.Stop(t.Context())) }()
 		m.sys = sys
 		s := &setup{
-			name: "clerk", bufferMax: 10, stopMax: time.Second,
+			name: "clerk", bufferMax: 10, maxStop: time.Second,
 			core: core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Second, Backoff: actor.Backoff{Min: time.Second, Max: time.Second}}),
 			factory: func(epoch actor.Epoch) incarnation {
 				assert.False(t, epoch.IsZero())

@@ -21,8 +21,8 @@ type lookup struct {
 	epoch actor.Epoch
 }
 
-// lookupsMax is how many lookups wait for an answer. When there are more, the oldest gets none.
-const lookupsMax = 100
+// maxLookups is how many lookups wait for an answer. When there are more, the oldest gets none.
+const maxLookups = 100
 
 // proxy routes messages to the instance, and buffers them while its location is unknown. It runs
 // on the turn of the manager.
@@ -63,9 +63,9 @@ func resume(manager actor.PID, msg any) {
 // connectionFree tells the manager that the connection to the instance's node has room.
 type connectionFree struct{}
 
-// startBufferMax is how many messages may wait for an instance on this node that is still in
+// maxStartBuffer is how many messages may wait for an instance on this node that is still in
 // PreStart, for a full connection, or for a hand-over, if BufferMax is lower.
-const startBufferMax = 100_000
+const maxStartBuffer = 100_000
 
 func (p *proxy) deliver(ctx *actor.Context, e envelope) {
 	if p.buffer.Len() > 0 {
@@ -102,7 +102,7 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 	}
 	limit := p.bufferMax
 	if p.life != nil || paced || p.hostLeaves && limit > 0 {
-		limit = max(limit, startBufferMax)
+		limit = max(limit, maxStartBuffer)
 	}
 	p.buffer.SetMax(limit)
 	if _, err := p.buffer.Push(e, false); err == nil { // a drop is counted
@@ -282,7 +282,7 @@ func (p *proxy) close(ctx *actor.Context) {
 // lookUp answers l as soon as the instance is located.
 func (p *proxy) lookUp(ctx *actor.Context, l *lookup) {
 	p.lookups = append(p.lookups, l)
-	if len(p.lookups) > lookupsMax {
+	if len(p.lookups) > maxLookups {
 		p.lookups[0].done.Open()
 		p.lookups = p.lookups[1:]
 	}

@@ -37,7 +37,7 @@ func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true
 
 // Send passes a message to the manager. A patient sender waits while the buffer is full.
 func (f *front) Send(e ref.Envelope) (retry *actor.Latch, err error) {
-	if e.Patient {
+	if e.MayBlock {
 		retry = f.admit()
 	}
 	if retry != nil {

@@ -16,7 +16,7 @@ type setup struct {
 	core       *core.Core // a restarted manager must continue to count its instances
 	bufferMax  int
 	connection remote.Config // in force
-	stopMax    time.Duration
+	maxStop    time.Duration
 	silence    time.Duration // how long a hand-over waits at least for a node that doesn't answer
 	lease      *owner.Client // nil: no lease needed
 	// epoch is the epoch of the instance on this node; nil if there is none.

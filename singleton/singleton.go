@@ -182,7 +182,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	s.silence = transit.Silence(sys, actor.PhaseClusterExiting)
 	s.core.PauseMax, s.core.PauseLimit = max(s.core.Retry, s.silence), transit.Limit(sys)
 	if tally := spread.Of(sys); tally.Has(c.Name) {
-		s.balancer = &balancer{name: c.Name, core: s.core, tally: tally, proven: readiness.Latch(cl)}
+		s.balancer = &balancer{name: c.Name, core: s.core, tally: tally, wasReady: readiness.Latch(cl)}
 	}
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
@@ -223,7 +223,7 @@ func (s *setup) describeStuck() string {
 // inForce returns the settings with what setup has filled in. New and Options are left out.
 func (c Config[M]) inForce(s *setup) Config[any] {
 	return Config[any]{
-		Name: c.Name, Role: c.Role, BufferMax: s.bufferMax, StopTimeout: s.stopMax, Backoff: s.core.Backoff,
+		Name: c.Name, Role: c.Role, BufferMax: s.bufferMax, StopTimeout: s.maxStop, Backoff: s.core.Backoff,
 		RemovalMargin: s.core.Margin, Lease: c.Lease, RetryEvery: s.core.Retry,
 	}
 }
@@ -266,7 +266,7 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	retry := cmp.Or(c.RetryEvery, time.Second)
 	options, minBackoffForAsks := instanceOptions(cl.System(), c.Options, backoff)
 	return &setup{
-		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
+		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), maxStop: c.StopTimeout,
 		core: core.New(core.Settings{
 			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin,
 			Backoff: actor.Backoff(backoff), BackoffChosen: restart.Backoff(c.Backoff).IsChosen(minBackoffForAsks), MinBackoffForAsks: minBackoffForAsks,

@@ -35,7 +35,7 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
 	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true, Survey: true}, "03613a3100000000000000020101"},
 	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}, For: wireNode}, "03613a310000000000000002030403613a310000000000000002"},
-	{"troupe.singleton.Claim.v1", core.Claim{From: wireNode, Load: spread.Load{Instances: 5, Proven: true}}, "03613a3100000000000000020501"},
+	{"troupe.singleton.Claim.v1", core.Claim{From: wireNode, Load: spread.Load{Instances: 5, WasReady: true}}, "03613a3100000000000000020501"},
 	{"troupe.singleton.Offer.v1", core.Offer{From: wireNode, Load: spread.Load{Instances: 5}, Agreed: true}, "03613a310000000000000002050001"},
 }
 

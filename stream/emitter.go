@@ -41,8 +41,8 @@ type EmitterConfig struct {
 
 const (
 	emitterBuffer = 1024
-	// emitterBytesMin is what a buffer may hold even while other queues fill the node's account.
-	emitterBytesMin = 64 << 10
+	// minEmitterBytes is what a buffer may hold even while other queues fill the node's account.
+	minEmitterBytes = 64 << 10
 )
 
 // Emitter is a stream into which an actor pushes elements from its own turns, such as a live feed. Its
@@ -271,7 +271,7 @@ func (e *Emitter[T]) makeRoom() {
 func (e *Emitter[T]) room(capacity int) int {
 	room := max(0, capacity-len(e.buffer))
 	if e.size > 0 {
-		allowance := max(e.account.Allowance(&e.queue), min(e.account.Limit()/64, emitterBytesMin))
+		allowance := max(e.account.Allowance(&e.queue), min(e.account.Limit()/64, minEmitterBytes))
 		fit := min((allowance-e.queue.Held())/e.size, int64(room))
 		room = min(room, max(int(fit), e.promised, 1-len(e.buffer), 0))
 	}

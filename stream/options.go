@@ -30,7 +30,7 @@ type ExpireAfter time.Duration
 const (
 	windowElements = 1 << 14
 	windowBytes    = 1 << 20
-	windowBytesMin = 4 << 10 // of a default window on a node with many streams
+	minWindowBytes = 4 << 10 // of a default window on a node with many streams
 	expiryDefault  = 30 * time.Second
 )
 
@@ -58,7 +58,7 @@ func (o streamOptions) with(opts []Option) (streamOptions, error) {
 // bytes; 0 means no limit. The windows of 10,000 streams add up to less than a third of the limit, or to their minimum.
 func (o streamOptions) windowWithin(limit, open int64) flow.Window {
 	if limit > 0 && !o.fixedBytes {
-		o.window.Bytes = min(o.window.Bytes, uint64(max(limit/32/max(open, 1), windowBytesMin)))
+		o.window.Bytes = min(o.window.Bytes, uint64(max(limit/32/max(open, 1), minWindowBytes)))
 	}
 	return o.window
 }

@@ -137,13 +137,13 @@ func (h *Harness) Step() []Effect {
 // RunAll runs the actor until its mailbox is empty. Time stands still.
 func (h *Harness) RunAll() []Effect {
 	h.t.Helper()
-	for range stepsMax {
+	for range maxSteps {
 		h.exec.settle()
 		if !h.exec.turn() {
 			return h.take()
 		}
 	}
-	h.t.Fatalf("the actor keeps sending itself messages: %d turns, and it isn't done", stepsMax)
+	h.t.Fatalf("the actor keeps sending itself messages: %d turns, and it isn't done", maxSteps)
 	return nil
 }
 

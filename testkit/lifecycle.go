@@ -215,7 +215,7 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 			v.stage = failed
 		}
 	case actor.ActivityHandled:
-		if v := l.lives[a.Actor]; v != nil && v.stage != alive && a.Message != (lifecycle.Salvaged{}) {
+		if v := l.lives[a.Actor]; v != nil && v.stage != alive && a.Message != (lifecycle.HandedToHost{}) {
 			l.violation("%v: a message comes to an actor that is %v: %s", a.Actor, v.stage, show(a.Message))
 		}
 		if m, ok := a.Message.(actor.Terminated); ok && a.Own {

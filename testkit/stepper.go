@@ -24,8 +24,8 @@ type stepper struct {
 	stalled string
 }
 
-// stepsMax is the number of tasks after which a run counts as endless.
-const stepsMax = 100_000
+// maxSteps is the number of tasks after which a run counts as endless.
+const maxSteps = 100_000
 
 func (e *stepper) Schedule(t actor.Task) {
 	e.mu.Lock()
@@ -45,7 +45,7 @@ func (e *stepper) Go(f func()) {
 
 // Wait runs tasks until the latch is open. If there are none, it lets time pass.
 func (e *stepper) Wait(g *actor.Latch) {
-	for range stepsMax {
+	for range maxSteps {
 		if g.IsOpen() {
 			return
 		}
@@ -54,7 +54,7 @@ func (e *stepper) Wait(g *actor.Latch) {
 			return
 		}
 	}
-	e.stall(fmt.Sprintf("still waits after %d steps", stepsMax))
+	e.stall(fmt.Sprintf("still waits after %d steps", maxSteps))
 }
 
 // stall fails the test. In a turn, which doesn't run on the test's goroutine, it leaves
@@ -109,12 +109,12 @@ func (e *stepper) turn() bool {
 
 // settle runs everything but the actor.
 func (e *stepper) settle() {
-	for range stepsMax {
+	for range maxSteps {
 		if !e.other() {
 			return
 		}
 	}
-	e.fail("the rest of the system still has work after %d steps", stepsMax)
+	e.fail("the rest of the system still has work after %d steps", maxSteps)
 }
 
 func (e *stepper) run(f func(), turn bool) {

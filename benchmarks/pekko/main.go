@@ -30,8 +30,8 @@ const (
 	troupeName = "Troupe"
 )
 
-// warmUpMax is how long a workload is repeated for one sample.
-const warmUpMax = 5 * time.Minute
+// maxWarmUp is how long a workload is repeated for one sample.
+const maxWarmUp = 5 * time.Minute
 
 // contender is a program with its first arguments.
 type contender struct {
@@ -174,8 +174,8 @@ func (o *options) sample(d *deployment, w workload, cold bool) (compare.Figures,
 		if warm {
 			return figures, nil
 		}
-		if time.Since(begun) > warmUpMax {
-			return nil, fmt.Errorf("the compilers still take %.0f %% after %v; use an idle machine, or raise -compilers", compiling, warmUpMax)
+		if time.Since(begun) > maxWarmUp {
+			return nil, fmt.Errorf("the compilers still take %.0f %% after %v; use an idle machine, or raise -compilers", compiling, maxWarmUp)
 		}
 	}
 }

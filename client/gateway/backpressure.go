@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	// stallMax is how long a client with a full buffer may read nothing.
-	stallMax = 5 * time.Second
-	// bufferMin is how many bytes may wait for a client, however short the node is of memory.
-	bufferMin = 16 << 10
-	// overdraftMax is how many bytes of small frames may go into a full buffer.
-	overdraftMax = 1 << 20
-	// tunnelMailboxMax is how many messages may wait for one actor or subscription of a client behind a full buffer.
-	tunnelMailboxMax = 100_000
-	// backlogMax is how many bytes of a client's frames may wait behind a message whose way is full.
-	backlogMax = 2 * core.WindowMax
+	// maxStall is how long a client with a full buffer may read nothing.
+	maxStall = 5 * time.Second
+	// minBuffer is how many bytes may wait for a client, however short the node is of memory.
+	minBuffer = 16 << 10
+	// maxOverdraft is how many bytes of small frames may go into a full buffer.
+	maxOverdraft = 1 << 20
+	// maxTunnelMailbox is how many messages may wait for one actor or subscription of a client behind a full buffer.
+	maxTunnelMailbox = 100_000
+	// maxBacklog is how many bytes of a client's frames may wait behind a message whose way is full.
+	maxBacklog = 2 * core.WindowMax
 )
 
 var errAborted = errors.New("a decoder or another function of the program has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
@@ -42,7 +42,7 @@ func (g *Gateway) counter() func(change int) {
 
 // bufferMax returns how many bytes may wait for one client now: its part of what the node has room for.
 func (g *Gateway) bufferMax() int {
-	return int(min(int64(g.cfg.BufferMax), max(g.account.Allowance(&g.buffers)/max(g.waiting.Load(), 1), bufferMin)))
+	return int(min(int64(g.cfg.BufferMax), max(g.account.Allowance(&g.buffers)/max(g.waiting.Load(), 1), minBuffer)))
 }
 
 // awaitRoom returns nil if the buffer for the client has room, and otherwise a latch that opens when it is worth
@@ -70,7 +70,7 @@ func (s *session) send(f core.Frame) {
 	b := f.Append(nil)
 	if s.awaitRoom() == nil {
 		s.overdraft.Store(0)
-	} else if s.overdraft.Add(int64(len(b))) > overdraftMax {
+	} else if s.overdraft.Add(int64(len(b))) > maxOverdraft {
 		s.conn.Close(errSlow)
 		return
 	}
@@ -105,7 +105,7 @@ func (q *backlog) add(frame []byte) (first bool, room *actor.Latch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.frames, q.bytes = append(q.frames, bytes.Clone(frame)), q.bytes+backlogSize(frame)
-	if q.bytes > backlogMax {
+	if q.bytes > maxBacklog {
 		q.room = &actor.Latch{}
 	}
 	return len(q.frames) == 1, q.room
@@ -119,7 +119,7 @@ func (q *backlog) next(done bool) []byte {
 		q.bytes -= backlogSize(q.frames[0])
 		q.frames[0], q.frames = nil, q.frames[1:]
 	}
-	if q.room != nil && q.bytes <= backlogMax/2 {
+	if q.room != nil && q.bytes <= maxBacklog/2 {
 		q.room.Open()
 		q.room = nil
 	}

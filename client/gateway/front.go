@@ -10,9 +10,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// tellWaitMax is how long Tell waits for the mailbox of a tunnel to get shorter. The limit keeps a very slow client, or senders
+// maxTellWait is how long Tell waits for the mailbox of a tunnel to get shorter. The limit keeps a very slow client, or senders
 // that refill the mailbox, from blocking an actor. A client that doesn't read at all is disconnected earlier.
-const tellWaitMax = time.Minute
+const maxTellWait = time.Minute
 
 // front is this node's ref to an actor of a client. It passes all messages to the tunnel, and makes
 // Tell wait before the tunnel's mailbox would drop them. It is safe for concurrent use.
@@ -37,7 +37,7 @@ func (f *front) Explain(any) ref.Explanation { return ref.Explained(f.tunnel, ni
 
 // Send passes a message to the tunnel. A patient sender waits while the client is behind, unless the gateway drops.
 func (f *front) Send(e ref.Envelope) (*actor.Latch, error) {
-	if !e.Patient {
+	if !e.MayBlock {
 		return nil, f.tunnel.TellFrom(e.Msg, e.From)
 	}
 	g := f.session.gateway
@@ -64,7 +64,7 @@ func (f *front) room(size int64, atOnce bool) (retry *actor.Latch, hasRoom bool)
 		f.lag.waited = 0
 	}
 	// The mailbox is taken to hold messages of this size. Half of its bound stays free for senders that can't wait.
-	if queued == 0 || queued < tunnelMailboxMax/2 && int64(queued+1)*size <= g.account.Allowance(&overload.Queue{}) {
+	if queued == 0 || queued < maxTunnelMailbox/2 && int64(queued+1)*size <= g.account.Allowance(&overload.Queue{}) {
 		f.since = time.Time{}
 		return nil, true
 	}
@@ -73,10 +73,10 @@ func (f *front) room(size int64, atOnce bool) (retry *actor.Latch, hasRoom bool)
 	}
 	clock := g.sys.Clock()
 	now := clock.Now()
-	if queued < f.shortest || now.Sub(f.since) >= 2*tellWaitMax { // senders that gave up wait again later
+	if queued < f.shortest || now.Sub(f.since) >= 2*maxTellWait { // senders that gave up wait again later
 		f.shortest, f.since = queued, now
 	}
-	retry = f.senders.Wait(&f.mu, backpressure.Idle(clock, tellWaitMax-now.Sub(f.since), nil))
+	retry = f.senders.Wait(&f.mu, backpressure.Idle(clock, maxTellWait-now.Sub(f.since), nil))
 	if retry != nil && !atOnce { // a topic gets a latch only to pick another member of a group
 		f.lag.beginWait(f.session, now)
 	}

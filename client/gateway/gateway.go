@@ -206,8 +206,8 @@ func (g *Gateway) sessions() []*session {
 	return slices.Concat(g.handshaking, slices.SortedFunc(maps.Keys(g.clients), byAge))
 }
 
-// handshakingMax is how many connections may be open that haven't said hello yet.
-const handshakingMax = 512
+// maxHandshaking is how many connections may be open that haven't said hello yet.
+const maxHandshaking = 512
 
 // accept begins a session. If too many connections haven't said hello, it closes the oldest of
 // them.
@@ -219,7 +219,7 @@ func (g *Gateway) accept(stream transport.Conn) {
 		g.handshaking = append(g.handshaking, s)
 	}
 	var oldest *session
-	if len(g.handshaking) > handshakingMax {
+	if len(g.handshaking) > maxHandshaking {
 		oldest = g.handshaking[0]
 	}
 	g.mu.Unlock()

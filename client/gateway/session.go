@@ -29,18 +29,18 @@ import (
 
 const (
 	helloTimeout = 5 * time.Second       // how long a new connection may take to say hello
-	pingMin      = 25 * time.Millisecond // the shortest and the longest time between pings
-	pingMax      = 10 * time.Second      //
-	silentMax    = 20                    // times between pings after which a silent client is gone
-	refusalsMax  = 10                    // refusals on one connection that are logged and reported
-	actorsMax    = 1000                  // actors of one client that can be answered, and as many subscriptions
+	minPing      = 25 * time.Millisecond // the shortest and the longest time between pings
+	maxPing      = 10 * time.Second      //
+	maxSilent    = 20                    // times between pings after which a silent client is gone
+	maxRefusals  = 10                    // refusals on one connection that are logged and reported
+	maxActors    = 1000                  // actors of one client that can be answered, and as many subscriptions
 )
 
 var (
 	errNoHello = errors.New("it hasn't said hello in time")
 	errSilent  = errors.New("the client is silent")
 	errSlow    = errors.New("the client reads too slowly")
-	errMany    = limitError(fmt.Sprintf("more than %d actors of this client have sent or subscribed lately; each open stream counts as one", actorsMax))
+	errMany    = limitError(fmt.Sprintf("more than %d actors of this client have sent or subscribed lately; each open stream counts as one", maxActors))
 )
 
 // limitError is an actor.ErrOverloaded that a limit for one client causes, and not the memory of the node.
@@ -98,7 +98,7 @@ type replyTunnel struct {
 	ref     actor.PID // that programs get for pid
 	used    uint64
 	idle    int  // checks since it was last used
-	idleMax int  // the number of idle checks after which it ends
+	maxIdle int  // the number of idle checks after which it ends
 	stream  bool // it leads to the endpoint of a stream
 }
 
@@ -107,14 +107,14 @@ func newSession(g *Gateway, addr string) *session {
 		gateway: g, addr: addr, scope: g.sys.Scope().WithDialect(codec.DialectCurrent),
 		asks: map[uint64]openAsk{}, tunnels: map[string]*replyTunnel{}, subscriptions: map[string]actor.PID{}, watchers: map[uint64]actor.PID{},
 	}
-	s.askers, _ = simplelru.NewLRU[string, struct{}](actorsMax, nil) // fails only for a size below 1
+	s.askers, _ = simplelru.NewLRU[string, struct{}](maxActors, nil) // fails only for a size below 1
 	s.scope.System = refs{s}
 	s.scope.Denied = codec.PermissionMember | codec.PermissionStop | codec.PermissionSelect | codec.PermissionSpawn
 	s.conn = framing.New(core.HelloMax, s)
 	if g.account.Limit() > 0 {
 		s.conn.Counted = g.counter()
 	}
-	s.stall = backpressure.Idle(g.sys.Clock(), stallMax, func() uint64 { return s.conn.Sent() + s.clientRead.Load() })
+	s.stall = backpressure.Idle(g.sys.Clock(), maxStall, func() uint64 { return s.conn.Sent() + s.clientRead.Load() })
 	return s
 }
 
@@ -141,7 +141,7 @@ func (s *session) tick() {
 	} else {
 		s.silent++
 	}
-	silent := s.silent >= silentMax && !s.saidGoodbye // a client that has said goodbye only waits for answers
+	silent := s.silent >= maxSilent && !s.saidGoodbye // a client that has said goodbye only waits for answers
 	s.mu.Unlock()
 	switch {
 	case every == 0:
@@ -247,7 +247,7 @@ func (s *session) handshake(f core.Frame) error {
 	s.conn.Limit(core.FrameMax)
 	s.send(core.Frame{Kind: core.Welcome})
 	s.announce()
-	every := min(max(f.Within, pingMin), pingMax)
+	every := min(max(f.Within, minPing), maxPing)
 	s.mu.Lock()
 	s.pingEvery = every
 	s.timer.Stop()
@@ -345,7 +345,7 @@ func (r route) pass(m envelope) (err error) {
 // refuse reports a message, a subscription or a watch that the gateway refuses.
 func (s *session) refuse(t core.Target, err error) {
 	s.refusals++
-	if s.refusals > refusalsMax {
+	if s.refusals > maxRefusals {
 		return
 	}
 	s.gateway.sys.Log().Warn().Str("client", s.addr).Stringer("target", t).Err(err).Msg("refused a message of a client")
@@ -363,7 +363,7 @@ func (s *session) subscribe(f core.Frame) error {
 	if !s.subscriptions[key].IsZero() || s.ended {
 		return nil
 	}
-	if len(s.subscriptions) >= actorsMax {
+	if len(s.subscriptions) >= maxActors {
 		return errMany
 	}
 	pid, err := s.spawn("", &tunnel{session: s, to: bytes.Clone(f.Actor), topic: f.Target})
@@ -388,15 +388,15 @@ func (s *session) unsubscribe(f core.Frame) {
 
 // tunnel returns the ref that stands for an actor of the client. It lasts until it wasn't used
 // for so many idle checks.
-func (s *session) tunnel(to string, idleMax int) (actor.PID, error) {
+func (s *session) tunnel(to string, maxIdle int) (actor.PID, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.tunnels[to]; l != nil {
 		l.used++
-		l.idleMax = max(l.idleMax, idleMax)
+		l.maxIdle = max(l.maxIdle, maxIdle)
 		return l.ref, nil
 	}
-	if len(s.tunnels) >= actorsMax || s.ended {
+	if len(s.tunnels) >= maxActors || s.ended {
 		return actor.PID{}, errMany
 	}
 	name := core.ProxyName(s.gateway.tunnels.Add(1), []byte(to))
@@ -409,7 +409,7 @@ func (s *session) tunnel(to string, idleMax int) (actor.PID, error) {
 	if err != nil {
 		return pid, err
 	}
-	l := &replyTunnel{pid: pid, ref: pid, used: 1, idleMax: idleMax, stream: stream}
+	l := &replyTunnel{pid: pid, ref: pid, used: 1, maxIdle: maxIdle, stream: stream}
 	s.tunnels[to] = l
 	if stream {
 		s.streams++
@@ -430,7 +430,7 @@ func (s *session) forgetTunnel(key string) {
 }
 
 func (s *session) spawn(name string, t *tunnel) (actor.PID, error) {
-	return s.gateway.sys.Internal().Spawn(name, func() actor.Actor { return t }, actor.Bounded(tunnelMailboxMax))
+	return s.gateway.sys.Internal().Spawn(name, func() actor.Actor { return t }, actor.Bounded(maxTunnelMailbox))
 }
 
 // expire ends a tunnel that wasn't used for too long. It was used if busy is true, or if the
@@ -446,7 +446,7 @@ func (s *session) expire(key string, seen uint64, busy bool) (used uint64, ended
 	if busy || l.used != seen {
 		l.idle = 0
 	}
-	if l.idle >= l.idleMax {
+	if l.idle >= l.maxIdle {
 		s.forgetTunnel(key)
 		return 0, true
 	}

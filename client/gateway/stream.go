@@ -22,7 +22,7 @@ type streams struct {
 	nodes *simplelru.LRU[string, struct{}] // addresses of endpoints that clients were given; nil: none
 }
 
-const streamNodesMax = 4096
+const maxStreamNodes = 4096
 
 // usesStreams registers the frames when the first stream passes, so that a node without streams keeps its schema.
 func (g *Gateway) usesStreams() {
@@ -43,7 +43,7 @@ func (r refs) EndpointSent(endpoint actor.PID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.nodes == nil {
-		s.nodes, _ = simplelru.NewLRU[string, struct{}](streamNodesMax, nil) // fails only for a size below 1
+		s.nodes, _ = simplelru.NewLRU[string, struct{}](maxStreamNodes, nil) // fails only for a size below 1
 	}
 	s.nodes.Add(at.Addr, struct{}{})
 }

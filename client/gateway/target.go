@@ -50,8 +50,8 @@ type envelope struct {
 	msg     any
 	from    actor.PID
 	carried wire.Carried
-	// patient says that the session keeps the message while the way to the target is full; see wayFull.
-	patient bool
+	// mayBlock says that the session keeps the message while the way to the target is full; see wayFull.
+	mayBlock bool
 }
 
 // Parts implements forward.Message.
@@ -152,7 +152,7 @@ func send[M any](to actor.Ref[M], m envelope) error {
 	if err != nil {
 		return err
 	}
-	if !m.patient {
+	if !m.mayBlock {
 		return to.PID().TellFrom(m.carried.On(msg), m.from)
 	}
 	retry, err := actor.TellOrRetry(to.PID(), m.carried.On(msg), m.from, false)
@@ -179,8 +179,8 @@ type providers[M any] struct {
 	waiting *forward.Queue[envelope] // for the first listing
 }
 
-// waitingMax is how many messages may wait for the first listing of a service.
-const waitingMax = 1000
+// maxWaiting is how many messages may wait for the first listing of a service.
+const maxWaiting = 1000
 
 var (
 	errNoProvider   = errors.New("no actor offers this service at the moment")
@@ -190,7 +190,7 @@ var (
 func newProviders[M any](sys *actor.System) *providers[M] {
 	gauges := &forward.Gauges{}
 	return &providers[M]{sys: sys, waiting: forward.New(forward.Config[envelope]{
-		System: sys, Max: waitingMax, Gauges: gauges, Stall: gauges.Stall(sys),
+		System: sys, Max: maxWaiting, Gauges: gauges, Stall: gauges.Stall(sys),
 		Drop: func(envelope, actor.DropReason) error { return notSent{errNotListedYet} }, // the session counts the message
 	})}
 }
@@ -199,7 +199,7 @@ func (p *providers[M]) send(m envelope) error {
 	if _, err := narrow[M](m.msg); err != nil {
 		return err
 	}
-	retry, err := p.waiting.Send(m, m.patient)
+	retry, err := p.waiting.Send(m, m.mayBlock)
 	if retry != nil {
 		return wayFull{retry}
 	}
@@ -215,7 +215,7 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 		}
 		return nil, notSent{errNoProvider}
 	}
-	e := ref.Envelope{Msg: m.carried.On(m.msg), From: m.from, Patient: m.patient || queued}
+	e := ref.Envelope{Msg: m.carried.On(m.msg), From: m.from, MayBlock: m.mayBlock || queued}
 	first := int(p.turn.Add(1) % uint64(len(refs)))
 	retry, err = ref.Pass(refs[first].PID(), e)
 	if retry == nil {

@@ -127,8 +127,8 @@ func afterFlush(tunnels []actor.PID, f func()) {
 	f()
 }
 
-// Salvage ends the waits of senders, and answers the flushes that are still in the mailbox.
-func (t *tunnel) Salvage(end lifecycle.End[actor.PID]) {
+// TakeUnhandled ends the waits of senders, and answers the flushes that are still in the mailbox.
+func (t *tunnel) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	t.releaseSenders()
 	for i, left := range end.Messages {
 		if f, ok := left.Msg.(flush); ok {

@@ -65,7 +65,7 @@ func (s *session) spawnWatcher(number uint64, ref actor.PID) error {
 	if !s.watchers[number].IsZero() || s.ended {
 		return nil
 	}
-	if len(s.watchers) >= actorsMax {
+	if len(s.watchers) >= maxActors {
 		return errMany
 	}
 	pid, err := s.gateway.sys.Internal().Spawn("", func() actor.Actor { return &watcher{s, number, ref} })

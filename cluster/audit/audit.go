@@ -77,7 +77,7 @@ func (a *Audit) reports(round uint64) (all []report) {
 	sources := slices.Clone(a.sources)
 	a.mu.Unlock()
 	for _, s := range sources {
-		for part := range slices.Chunk(s.claims(), reportMax) {
+		for part := range slices.Chunk(s.claims(), maxReport) {
 			all = append(all, report{From: a.self, Round: round, What: s.what, Claims: part})
 		}
 	}

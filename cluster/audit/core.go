@@ -14,10 +14,10 @@ const (
 	// alarmAfter is how long two nodes must run the same thing before it is an alarm. A singleton that
 	// notices an older one and stops again may take some seconds.
 	alarmAfter = 30 * time.Second
-	// alarmsMax limits the alarms of one round. The others follow in later rounds.
-	alarmsMax = 10
-	// claimsMax limits what the auditor compares in one round.
-	claimsMax = 1 << 20
+	// maxAlarms limits the alarms of one round. The others follow in later rounds.
+	maxAlarms = 10
+	// maxClaims limits what the auditor compares in one round.
+	maxClaims = 1 << 20
 )
 
 // Owner is a node that runs something under an epoch.
@@ -74,7 +74,7 @@ func (c *core) receiveReport(r report) {
 	if r.Round != c.round {
 		return
 	}
-	for _, x := range r.Claims[:min(len(r.Claims), claimsMax-len(c.claims))] {
+	for _, x := range r.Claims[:min(len(r.Claims), maxClaims-len(c.claims))] {
 		c.claims = append(c.claims, claimed{r.What, x.Shard, Owner{r.From, x.Epoch}})
 	}
 }
@@ -88,7 +88,7 @@ func (c *core) next(now time.Time, counts func(membership.Node) bool) (alarms []
 		if !known {
 			s.since = now
 		}
-		if !s.told && c.began.Sub(s.since) >= alarmAfter && len(alarms) < alarmsMax {
+		if !s.told && c.began.Sub(s.since) >= alarmAfter && len(alarms) < maxAlarms {
 			s.told = true
 			alarms = append(alarms, twice)
 		}

@@ -93,7 +93,7 @@ func TestManyAlarms(t *testing.T) {
 		}
 		now = now.Add(roundEvery)
 		alarms := core.next(now, func(membership.Node) bool { return true })
-		require.LessOrEqual(t, len(alarms), alarmsMax)
+		require.LessOrEqual(t, len(alarms), maxAlarms)
 		for _, x := range alarms {
 			told[x.Shard]++
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// reportMax is how many claims a message has at most.
-const reportMax = 4096
+// maxReport is how many claims a message has at most.
+const maxReport = 4096
 
 type (
 	// question asks a node what it owns.
@@ -61,8 +61,8 @@ func (m *report) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(reset)
 	*m = report{From: from, Round: r.Uvarint(), What: r.String()}
 	n := r.Count(1 + 8 + 1 + 1)
-	if n > reportMax {
-		r.Fail("%d claims, at most %d are allowed", n, reportMax)
+	if n > maxReport {
+		r.Fail("%d claims, at most %d are allowed", n, maxReport)
 		return r.Err()
 	}
 	m.Claims = make([]Claim, n)

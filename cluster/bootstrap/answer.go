@@ -15,8 +15,8 @@ import (
 // Path is where contact points answer, as in Akka Management.
 const Path = "/bootstrap/seed-nodes"
 
-// seedsMax is how many members an answer names.
-const seedsMax = 5
+// maxSeeds is how many members an answer names.
+const maxSeeds = 5
 
 // answerBody has the fields of Akka Management, and after them those that only this package
 // uses.
@@ -78,7 +78,7 @@ func (b *Bootstrap) body(v membership.View) answerBody {
 	}
 	for _, m := range append([]membership.Member{v.SelfMember()}, v.Members()...) {
 		status, ok := joinable[m.Status]
-		if ok && len(body.SeedNodes) < seedsMax && (m.Node != self || len(body.SeedNodes) == 0) {
+		if ok && len(body.SeedNodes) < maxSeeds && (m.Node != self || len(body.SeedNodes) == 0) {
 			body.SeedNodes = append(body.SeedNodes, seedBody{name(m.Node), m.UID, status, append([]string{}, m.Roles...)})
 		}
 	}

@@ -59,7 +59,7 @@ type Config struct {
 	Transport http.RoundTripper
 }
 
-const tokenMin = 16
+const minToken = 16
 
 func (c Config) withDefaults() Config {
 	c.Required = cmp.Or(c.Required, 2)
@@ -90,7 +90,7 @@ func (c Config) Validate() error {
 	}
 	configErr(c.Discovery == nil, "Discovery is missing: choose one, such as Kubernetes or DNS")
 	configErr(c.Required < 0, "Required %d: want 1 or more, or 0 for the default", c.Required)
-	configErr(c.Token != "" && len(c.Token) < tokenMin, "Token has %d bytes: choose at least %d, at random", len(c.Token), tokenMin)
+	configErr(c.Token != "" && len(c.Token) < minToken, "Token has %d bytes: choose at least %d, at random", len(c.Token), minToken)
 	configErr(c.Listen != "" && c.TLS != nil && len(c.TLS.Certificates) == 0 && c.TLS.GetCertificate == nil && c.TLS.GetConfigForClient == nil,
 		"TLS has no certificate, and this node answers at %s: set Certificates or GetCertificate", c.Listen)
 	c = c.withDefaults()

@@ -16,8 +16,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
-// answerBytesMax is the size up to which an answer is read.
-const answerBytesMax = 1 << 20
+// maxAnswerBytes is the size up to which an answer is read.
+const maxAnswerBytes = 1 << 20
 
 // errLate is the cause of a context that has ended because of its time limit.
 var errLate = errors.New("no answer in time")
@@ -70,7 +70,7 @@ func (b *Bootstrap) ask(ctx context.Context, addr, own string) (core.Answer, err
 		return core.Answer{}, fmt.Errorf("answers %s", answer.Status)
 	}
 	var body answerBody
-	if err := json.NewDecoder(io.LimitReader(answer.Body, answerBytesMax)).Decode(&body); err != nil {
+	if err := json.NewDecoder(io.LimitReader(answer.Body, maxAnswerBytes)).Decode(&body); err != nil {
 		return core.Answer{}, fmt.Errorf("its answer can't be read: %w", reason(ctx, err))
 	}
 	return body.answer()

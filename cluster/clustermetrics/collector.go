@@ -18,11 +18,11 @@ const (
 	// lookEvery is the time between two looks at how late the collector gets its turn, and at how
 	// many actors wait for theirs.
 	lookEvery = 100 * time.Millisecond
-	// sampleMax is how long a sample may take until that is logged.
-	sampleMax = 10 * time.Second
+	// maxSample is how long a sample may take until that is logged.
+	maxSample = 10 * time.Second
 )
 
-var errStuck = fmt.Errorf("Config.Sample hasn't returned for %v; until it does, others see the last figures", sampleMax)
+var errStuck = fmt.Errorf("Config.Sample hasn't returned for %v; until it does, others see the last figures", maxSample)
 
 // Messages to the collector from its own node.
 type (
@@ -66,7 +66,7 @@ func (c *collector) Receive(ctx *actor.Context) {
 			c.publish()
 		}
 	case lookDue:
-		c.late += min(max(ctx.Now().Sub(m.At), 0), delayMax)
+		c.late += min(max(ctx.Now().Sub(m.At), 0), maxDelay)
 		c.queue += runQueue(c.m.dispatchers())
 		c.looks++
 		c.look(ctx)
@@ -74,7 +74,7 @@ func (c *collector) Receive(ctx *actor.Context) {
 		switch late := ctx.Now().Sub(c.sampling); {
 		case c.sampling.IsZero():
 			c.sample(ctx)
-		case late >= sampleMax:
+		case late >= maxSample:
 			c.logOnce(ctx, errStuck)
 		}
 	case cluster.Change:

@@ -12,8 +12,8 @@ const (
 	// fanOut is how many nodes are told after each sample. In a cluster of up to four, these
 	// are all; in larger ones, news takes some rounds.
 	fanOut = 3
-	// reportsMax is how many reports a message has at most.
-	reportsMax = 256
+	// maxReports is how many reports a message has at most.
+	maxReports = 256
 )
 
 // report is the load of a node as nodes tell each other.
@@ -64,9 +64,9 @@ func (c *core) some() []membership.Node {
 // picked at random.
 func (c *core) gossipPayload(own report) []report {
 	others := slices.DeleteFunc(slices.Clone(c.known), func(r report) bool { return r.Node == c.self })
-	if len(others) >= reportsMax {
+	if len(others) >= maxReports {
 		c.random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-		others = others[:reportsMax-1]
+		others = others[:maxReports-1]
 	}
 	return append([]report{own}, others...)
 }

@@ -81,7 +81,7 @@ func TestANodeTellsAFewOthersAtATime(t *testing.T) {
 			for _, r := range gossipPayload {
 				about[r.Node] = true
 			}
-			require.Len(t, about, min(n, reportsMax))
+			require.Len(t, about, min(n, maxReports))
 		}
 		require.NotContains(t, told, node(0))
 		require.GreaterOrEqual(t, len(told), min(n-1, 80), "always others")

@@ -32,13 +32,13 @@ type NodeLoad struct {
 }
 
 const (
-	// headroomMin is the free share that a full node still counts as having, so that full nodes
+	// minHeadroom is the free share that a full node still counts as having, so that full nodes
 	// differ by their other figures.
-	headroomMin = 0.01
+	minHeadroom = 0.01
 	// delayHalf is the delay with which a node counts as having half the room.
 	delayHalf = 100 * time.Millisecond
-	// delayMax limits what a single pause of the process adds to the average.
-	delayMax = time.Second
+	// maxDelay limits what a single pause of the process adds to the average.
+	maxDelay = time.Second
 	// queueMax does the same for a single burst of work.
 	queueMax = 1000
 )
@@ -51,10 +51,10 @@ const (
 func (l Load) Room() float64 { return l.FreeCPU() * l.FreeMemory() * l.Responsiveness() }
 
 // FreeCPU is the share of processor time that is free, but at least 0.01.
-func (l Load) FreeCPU() float64 { return max(1-l.CPU, headroomMin) }
+func (l Load) FreeCPU() float64 { return max(1-l.CPU, minHeadroom) }
 
 // FreeMemory is the share of the memory limit that is free, but at least 0.01.
-func (l Load) FreeMemory() float64 { return max(1-l.Memory, headroomMin) }
+func (l Load) FreeMemory() float64 { return max(1-l.Memory, minHeadroom) }
 
 // Responsiveness says how soon actors get their turns: 1 if at once, 0.5 with a Delay of 100 ms.
 // It ignores Queue, because a long queue of short turns delays nobody.
@@ -68,7 +68,7 @@ func (l Load) within() Load {
 		}
 		return 0
 	}
-	return Load{CPU: upTo(1, l.CPU), Memory: upTo(1, l.Memory), Delay: min(max(l.Delay, 0), delayMax), Queue: upTo(queueMax, l.Queue)}
+	return Load{CPU: upTo(1, l.CPU), Memory: upTo(1, l.Memory), Delay: min(max(l.Delay, 0), maxDelay), Queue: upTo(queueMax, l.Queue)}
 }
 
 // average returns the moving average after another sample. elapsed is the time since the

@@ -12,15 +12,15 @@ import (
 type gossip struct{ Reports []report }
 
 const (
-	gossipMax = 128 << 10 // bytes; more than reportsMax of the longest reports
-	reportMin = 31        // bytes
+	maxGossip = 128 << 10 // bytes; more than maxReports of the longest reports
+	minReport = 31        // bytes
 )
 
 // Register registers the messages of this package. [Start] calls it. Call it before the
 // node joins a cluster to avoid warnings about unknown messages. They travel on the control
 // connection, so that a busy node can still say that it is busy.
 func Register(reg *codec.Registry) error {
-	if err := codec.Register[gossip](reg, "troupe.clustermetrics.Gossip.v1", codec.PermissionMember, codec.Control, codec.MaxSize(gossipMax)); err != nil {
+	if err := codec.Register[gossip](reg, "troupe.clustermetrics.Gossip.v1", codec.PermissionMember, codec.Control, codec.MaxSize(maxGossip)); err != nil {
 		return fmt.Errorf("register the messages of cluster metrics: %w", err)
 	}
 	return nil
@@ -40,9 +40,9 @@ func (g gossip) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 
 func (g *gossip) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	n := r.Count(reportMin)
-	if n > reportsMax {
-		r.Fail("%d reports, at most %d are allowed", n, reportsMax)
+	n := r.Count(minReport)
+	if n > maxReports {
+		r.Fail("%d reports, at most %d are allowed", n, maxReports)
 	}
 	if r.Err() != nil {
 		return r.Err()

@@ -84,7 +84,7 @@ func TestReportsThatAreRefused(t *testing.T) {
 		"a negative delay":         {[]report{{a, 1, Load{Delay: -1}}}},
 		"an endless queue":         {[]report{{a, 1, Load{Queue: math.Inf(1)}}}},
 		"no incarnation":           {[]report{{membership.Node{Addr: "a:1"}, 1, Load{}}}},
-		"too many":                 {make([]report, reportsMax+1)},
+		"too many":                 {make([]report, maxReports+1)},
 	} {
 		_, b, err := s.Registry.Encode(s, nil, g)
 		require.NoError(t, err, title)
@@ -93,7 +93,7 @@ func TestReportsThatAreRefused(t *testing.T) {
 	}
 	// The largest message that nodes make.
 	largest := gossip{}
-	for range reportsMax {
+	for range maxReports {
 		largest.Reports = append(largest.Reports, report{membership.Node{Addr: strings.Repeat("a", 254) + ":65535", UID: 2}, math.MaxUint64, Load{Delay: time.Second, Queue: queueMax}})
 	}
 	_, b, err := s.Registry.Encode(s, nil, largest)

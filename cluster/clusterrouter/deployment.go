@@ -19,9 +19,9 @@ const (
 	// told, so that a pool of thousands starts with a few new routing tables and not with
 	// thousands.
 	publishDelay = 10 * time.Millisecond
-	// startWaitMax is how long the first routees wait for the others. A pool that began with some
+	// maxStartWait is how long the first routees wait for the others. A pool that began with some
 	// of its routees would broadcast to those only, and move most keys a moment later.
-	startWaitMax = 500 * time.Millisecond
+	maxStartWait = 500 * time.Millisecond
 )
 
 // deployment decides on which nodes the routees of a pool run. For each routee it has a
@@ -293,7 +293,7 @@ func (d *deployment) publishRoutees(ctx *actor.Context) {
 		d.publish(nil)
 	case starting && !d.published:
 		if !ctx.HasTimer(startOverdue{}) {
-			ctx.AfterKey(startOverdue{}, startWaitMax, startOverdue{})
+			ctx.AfterKey(startOverdue{}, maxStartWait, startOverdue{})
 		}
 	default:
 		d.published = true

@@ -16,8 +16,8 @@ const (
 	// probeTimeout is how long a node may take to say whether it has a routee. After that it is
 	// assumed to have one: the answer waits in the mailbox of a busy routee.
 	probeTimeout = 500 * time.Millisecond
-	// probeMin and probeMax limit the delay before a node without a routee is asked again.
-	probeMin, probeMax = 100 * time.Millisecond, 2 * time.Second
+	// minProbe and maxProbe limit the delay before a node without a routee is asked again.
+	minProbe, maxProbe = 100 * time.Millisecond, 2 * time.Second
 )
 
 // lookup is the actor that publishes the routees of a group whenever they change. It leaves out
@@ -101,7 +101,7 @@ func (l *lookup) identify(ctx *actor.Context, p *probe, paths []string) {
 			if missing {
 				p.presence = absent
 			}
-			ctx.After(actor.Backoff{Min: probeMin, Max: probeMax}.Delay(p.attempts, nil), probeDue{p})
+			ctx.After(actor.Backoff{Min: minProbe, Max: maxProbe}.Delay(p.attempts, nil), probeDue{p})
 			p.attempts++
 		}
 		if p.presence != before {

@@ -9,12 +9,12 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// retryMin and retryMax limit the pause before a routee is started again. It begins at
-// retryMin once a routee has lived for retryMax.
-const retryMin, retryMax = time.Second, 30 * time.Second
+// minRetry and maxRetry limit the pause before a routee is started again. It begins at
+// minRetry once a routee has lived for maxRetry.
+const minRetry, maxRetry = time.Second, 30 * time.Second
 
-// flushMax is how long a slot waits for its routee to reach the end of its mailbox.
-const flushMax = 30 * time.Second
+// maxFlush is how long a slot waits for its routee to reach the end of its mailbox.
+const maxFlush = 30 * time.Second
 
 // slot keeps one routee running on a node. It owns the routee: when the slot ends, for
 // whatever reason, the node stops the routee behind its mailbox.
@@ -47,7 +47,7 @@ func (s *slot) Receive(ctx *actor.Context) {
 		s.retire(ctx)
 	case actor.Terminated:
 		s.routee = actor.PID{}
-		if ctx.Now().Sub(s.since) >= retryMax {
+		if ctx.Now().Sub(s.since) >= maxRetry {
 			s.failures = 0
 		}
 		s.retry(ctx, false)
@@ -84,7 +84,7 @@ func (s *slot) retire(ctx *actor.Context) {
 		return
 	}
 	actor.AwaitCall(ctx, func(_ context.Context, done func(any, error)) {
-		flush := ctx.System().Promise(flushMax, done)
+		flush := ctx.System().Promise(maxFlush, done)
 		s.flush = &flush
 		if err := s.routee.Offer(actor.Identify{}, flush); err != nil {
 			flush.Fail(err)
@@ -100,7 +100,7 @@ func (s *slot) PostStop(*actor.Context) {
 
 // retry starts another routee after a pause, which it returns.
 func (s *slot) retry(ctx *actor.Context, failed bool) time.Duration {
-	pause := actor.Backoff{Min: retryMin, Max: retryMax}.Delay(s.failures, nil)
+	pause := actor.Backoff{Min: minRetry, Max: maxRetry}.Delay(s.failures, nil)
 	s.failures++
 	ctx.After(pause, startDue{})
 	ctx.Tell(ctx.Parent(), slotChanged{slot: ctx.Self(), failed: failed})

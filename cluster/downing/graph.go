@@ -20,10 +20,10 @@ type graph struct {
 	downed  []membership.Member // declared dead but not removed yet, so the other side may not know
 }
 
-// searchMax limits the steps of the search for the largest group. Beyond it, the survivors
+// maxSearch limits the steps of the search for the largest group. Beyond it, the survivors
 // can't be determined. A clean partition takes two steps, whatever its size, and ten
 // unrelated broken links take about a thousand.
-const searchMax = 1 << 17
+const maxSearch = 1 << 17
 
 // newGraph returns the graph of a view. A member of the role ("" for all) counts if it is
 // Up, Leaving, or waiting for the shutdown of the whole cluster.
@@ -130,7 +130,7 @@ type class struct {
 func (g *graph) largest(must, not []int) ([]bool, bool) {
 	s := &search{g: g, classes: g.classes(must, not)}
 	s.run(0, make([]bool, len(s.classes)), make([]bool, len(s.classes)), 0)
-	return s.best, s.steps <= searchMax && s.best != nil
+	return s.best, s.steps <= maxSearch && s.best != nil
 }
 
 // classes groups the members that may be in the result. It leaves out those that have a
@@ -186,7 +186,7 @@ type search struct {
 
 func (s *search) run(at int, in, barred []bool, weight int) {
 	s.steps++
-	if s.steps > searchMax {
+	if s.steps > maxSearch {
 		return
 	}
 	for at < len(s.classes) && (barred[at] || s.free(at, barred)) {

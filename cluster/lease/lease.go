@@ -44,8 +44,8 @@ func (s Settings) withDefaults() (Settings, error) {
 	err := ValidName(s.Name)
 	switch {
 	case err != nil:
-	case s.Owner == "" || len(s.Owner) > ownerMax:
-		err = fmt.Errorf("lease %s: owner %q: want 1 to %d bytes", s.Name, s.Owner, ownerMax)
+	case s.Owner == "" || len(s.Owner) > maxOwner:
+		err = fmt.Errorf("lease %s: owner %q: want 1 to %d bytes", s.Name, s.Owner, maxOwner)
 	case s.TTL < 0 || s.RenewEvery < 0 || s.Timeout < 0:
 		err = fmt.Errorf("lease %s: TTL %v, RenewEvery %v, Timeout %v: want positive times, or 0 for the default", s.Name, s.TTL, s.RenewEvery, s.Timeout)
 	case s.RenewEvery > s.TTL/3:

@@ -70,7 +70,7 @@ func (e *HeldError) Unwrap() error { return ErrHeld }
 // Limits for names and owners, so that every store can keep them.
 const (
 	nameMax  = 100
-	ownerMax = 300
+	maxOwner = 300
 )
 
 // ValidName returns an error if name isn't a valid name for a lease: 1 to 100 ASCII

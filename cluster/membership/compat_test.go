@@ -139,9 +139,9 @@ func TestAnAddedSettingIsComparedWithinTheLimits(t *testing.T) {
 	require.Empty(t, clash(Setting{"a", "east"}))
 	require.Equal(t, "setting a is east in the cluster, west on the joining node", clash(Setting{"a", "west"}))
 
-	for i := range settingsMax {
+	for i := range maxSettings {
 		member.Step(member.now, AddSetting{Setting{strconv.Itoa(i), "east"}})
 	}
 	require.NotEmpty(t, clash(Setting{"0", "west"}))
-	require.Empty(t, clash(Setting{strconv.Itoa(settingsMax - 1), "west"}), "other nodes would refuse a message with more settings")
+	require.Empty(t, clash(Setting{strconv.Itoa(maxSettings - 1), "west"}), "other nodes would refuse a message with more settings")
 }

@@ -11,8 +11,8 @@ import (
 
 // Limits for what a joining node may send.
 const (
-	settingsMax    = 128
-	settingSizeMax = 1024
+	maxSettings    = 128
+	maxSettingSize = 1024
 	nameMax        = 128
 )
 
@@ -166,8 +166,8 @@ func (c Config) Validate() error {
 	if c.FormQuorum < 0 || c.FormQuorum > max(len(c.Seeds), 1) {
 		errs = append(errs, fmt.Errorf("FormQuorum %d: want 0 to %d, the number of seeds", c.FormQuorum, len(c.Seeds)))
 	}
-	if c.CreatedAfter < 0 || c.CreatedAfter > createdMax {
-		errs = append(errs, fmt.Errorf("CreatedAfter %d: want 0 to %d", c.CreatedAfter, int64(createdMax)))
+	if c.CreatedAfter < 0 || c.CreatedAfter > maxCreated {
+		errs = append(errs, fmt.Errorf("CreatedAfter %d: want 0 to %d", c.CreatedAfter, int64(maxCreated)))
 	}
 	if c.Rand == nil {
 		errs = append(errs, errors.New("Rand is nil: pass a source of random numbers"))
@@ -202,12 +202,12 @@ func ValidSeeds(seeds []string) error {
 }
 
 func (c Config) settingErrors() (errs []error) {
-	if len(c.Settings) > settingsMax {
-		errs = append(errs, fmt.Errorf("Settings: %d of them, at most %d are allowed", len(c.Settings), settingsMax))
+	if len(c.Settings) > maxSettings {
+		errs = append(errs, fmt.Errorf("Settings: %d of them, at most %d are allowed", len(c.Settings), maxSettings))
 	}
 	for _, s := range c.Settings {
-		if s.Key == "" || len(s.Key)+len(s.Value) > settingSizeMax {
-			errs = append(errs, fmt.Errorf("Settings: %q: want a key, and at most %d bytes", s.Key, settingSizeMax))
+		if s.Key == "" || len(s.Key)+len(s.Value) > maxSettingSize {
+			errs = append(errs, fmt.Errorf("Settings: %q: want a key, and at most %d bytes", s.Key, maxSettingSize))
 		}
 	}
 	return errs

@@ -341,7 +341,7 @@ func (c *Core) endOldIncarnations() {
 	next := c.state
 	for _, m := range c.state.members {
 		if m.Addr == c.me.Addr && m.Node != c.me.Node && m.Status != Down {
-			next = next.outlived(c.me.Node, m)
+			next = next.withTerminated(c.me.Node, m)
 		}
 	}
 	if !next.equalValue(c.state) {
@@ -389,8 +389,8 @@ type silence struct {
 	since time.Time
 }
 
-// silentMax is how long a joining member may keep others waiting.
-const silentMax = 10 * time.Second
+// maxSilent is how long a joining member may keep others waiting.
+const maxSilent = 10 * time.Second
 
 // endSilent declares a joining member dead that keeps others from becoming Up, although it can
 // be reached: it answers heartbeats, and gossip doesn't get through to it.
@@ -401,9 +401,9 @@ func (c *Core) endSilent() {
 		c.silent = silence{}
 	case c.silent.who != m.Node:
 		c.silent = silence{m.Node, c.now}
-	case !c.now.Before(c.silent.since.Add(silentMax)):
+	case !c.now.Before(c.silent.since.Add(maxSilent)):
 		c.silent = silence{}
-		c.warn("%v answers heartbeats, but hasn't confirmed for %v that it joins, and others wait for it; it is declared dead and must join again. Does it accept messages as large as the others do?", m.Node, silentMax)
+		c.warn("%v answers heartbeats, but hasn't confirmed for %v that it joins, and others wait for it; it is declared dead and must join again. Does it accept messages as large as the others do?", m.Node, maxSilent)
 		c.change(c.state.apply(c.me.Node, []Change{{m.Node, m.Status, Down, 0}}, 0))
 		if !c.ended {
 			c.tell(m.Node)

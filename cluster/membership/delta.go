@@ -200,7 +200,7 @@ func (m *Delta) DecodeWire(_ codec.Scope, b []byte) error {
 	last := -1
 	for range n {
 		i := r.Uvarint()
-		if r.Err() != nil || i >= membersMax || int(i) <= last {
+		if r.Err() != nil || i >= maxMembers || int(i) <= last {
 			r.Fail("index %d of a removed member, after index %d", i, last)
 			break
 		}
@@ -217,8 +217,8 @@ func (m *Delta) DecodeWire(_ codec.Scope, b []byte) error {
 // readBits reads a seen table. It makes a copy because the buffer may be reused.
 func readBits(r *wire.Reader) []byte {
 	bits := r.Bytes()
-	if len(bits) > membersMax/8 {
-		r.Fail("seen table of %d bytes, at most %d are allowed", len(bits), membersMax/8)
+	if len(bits) > maxMembers/8 {
+		r.Fail("seen table of %d bytes, at most %d are allowed", len(bits), maxMembers/8)
 	}
 	if r.Err() != nil || len(bits) == 0 {
 		return nil
@@ -241,8 +241,8 @@ func (m *Recent) DecodeWire(_ codec.Scope, b []byte) error {
 	*m = Recent{}
 	m.From, m.To, m.Created = readHeader(r)
 	n := r.Count(8)
-	if n > trailMax+1 {
-		r.Fail("%d values, at most %d are allowed", n, trailMax+1)
+	if n > maxTrail+1 {
+		r.Fail("%d values, at most %d are allowed", n, maxTrail+1)
 	}
 	for range n {
 		if r.Err() != nil {

@@ -66,10 +66,10 @@ func TestTrail(t *testing.T) {
 	s := formed(Member{Node: a}, 7)
 	s.seen = nil
 	var tr trail
-	for i := range uint64(trailMax + 3) {
+	for i := range uint64(maxTrail + 3) {
 		tr.add(i, s)
 	}
-	require.Len(t, tr.values, trailMax, "the oldest are forgotten")
+	require.Len(t, tr.values, maxTrail, "the oldest are forgotten")
 	require.Negative(t, tr.find(2))
 	_, ok := tr.latestOf(a)
 	require.False(t, ok)
@@ -82,7 +82,7 @@ func TestTrail(t *testing.T) {
 	tr.add(9, s)
 	latest, _ = tr.latestOf(a)
 	require.Equal(t, uint64(9), latest.hash, "a value that comes again keeps its members")
-	require.Len(t, tr.values, trailMax)
+	require.Len(t, tr.values, maxTrail)
 }
 
 // answers passes a message to n and returns what n sends to that node.

@@ -288,16 +288,16 @@ func (c *Core) tellOf(to Node, s State, hash uint64) {
 		c.send(to, c.deltaSince(base, to, s, hash))
 		return
 	}
-	if len(s.members) <= wholeMax || !c.state.equalValue(s) {
+	if len(s.members) <= maxWhole || !c.state.equalValue(s) {
 		c.send(to, Gossip{c.me.Node, to, s})
 		return
 	}
 	c.sendDigest(to)
 }
 
-// wholeMax is the number of members up to which a state is sent whole to a member that may
+// maxWhole is the number of members up to which a state is sent whole to a member that may
 // need less. Such a state fits into one packet.
-const wholeMax = 16
+const maxWhole = 16
 
 // deltaSince returns the message that brings a member from base to s.
 func (c *Core) deltaSince(base past, to Node, s State, hash uint64) Message {

@@ -49,7 +49,7 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 
 const (
 	inviteEvery = 5 * time.Second // the minimum time between two invitations to the same incarnation
-	invitedMax  = 128
+	maxInvited  = 128
 	// lookEvery is the time between two checks of the first seed's address, by the cluster
 	// as a whole, while that seed isn't a member. It is much shorter than ListenFor: a
 	// restarted first seed must hear of the cluster before it forms another.
@@ -167,7 +167,7 @@ func (c *Core) invite(n Node) {
 	}
 	i := slices.IndexFunc(c.invited, func(i invitedNode) bool { return i.node.Addr == n.Addr })
 	switch {
-	case i < 0 && len(c.invited) >= invitedMax:
+	case i < 0 && len(c.invited) >= maxInvited:
 		c.invited = append(c.invited[:0], c.invited[1:]...)
 		c.invited = append(c.invited, invitedNode{n, c.now})
 	case i < 0:

@@ -12,8 +12,8 @@ type pendingJoin struct {
 }
 
 const (
-	// pendingMax limits the nodes that wait for the removal of an older incarnation.
-	pendingMax = 64
+	// maxPending limits the nodes that wait for the removal of an older incarnation.
+	maxPending = 64
 	// pendingFor is how long a node stays on that list without asking again.
 	pendingFor = 10 * time.Second
 )
@@ -52,7 +52,7 @@ func (c *Core) deferred(m Join) {
 		return
 	}
 	if old, ok := c.state.At(m.From.Addr); ok && !c.state.has(m.From) && c.mayReplace() {
-		c.outlive(old)
+		c.markTerminated(old)
 	}
 }
 
@@ -81,15 +81,15 @@ func (c *Core) replace(old Member, m Join) {
 	if i >= 0 {
 		c.pending = slices.Delete(c.pending, i, i+1)
 	}
-	if len(c.pending) < pendingMax {
+	if len(c.pending) < maxPending {
 		c.pending = append(c.pending, pendingJoin{m, c.now.Add(pendingFor)})
 	}
-	c.outlive(old)
+	c.markTerminated(old)
 }
 
-// outlive records that the process of a member has ended.
-func (c *Core) outlive(old Member) {
-	if next := c.state.outlived(c.me.Node, old); !next.equalValue(c.state) {
+// markTerminated records that the process of a member has ended.
+func (c *Core) markTerminated(old Member) {
+	if next := c.state.withTerminated(c.me.Node, old); !next.equalValue(c.state) {
 		c.change(next)
 	}
 }
@@ -101,10 +101,10 @@ func (c *Core) mayReplace() bool {
 	return c.View().SelfMember().works() || !slices.ContainsFunc(c.state.members, Member.works)
 }
 
-// outlived returns s after self has learned that the process of m has ended. m is declared
+// withTerminated returns s after self has learned that the process of m has ended. m is declared
 // dead, unless it was Exiting. In that case it has left: it keeps its status and is marked
 // as Terminated, and the leader removes it.
-func (s State) outlived(self Node, m Member) State {
+func (s State) withTerminated(self Node, m Member) State {
 	if m.Status == Exiting {
 		return s.withReach(s.reach.Change(self, m.Node, Terminated))
 	}

@@ -18,12 +18,12 @@ func TestAReplacedIncarnationIsDownUnlessItWasExiting(t *testing.T) {
 	} {
 		s := Assemble(5, []Member{{Node: self, Status: Up, UpNumber: 1}, {Node: old, Status: status, UpNumber: 2}})
 		before, _ := s.Member(old)
-		next := s.outlived(self, before)
+		next := s.withTerminated(self, before)
 		after, there := next.Member(old)
 		require.True(t, there)
 		require.Equal(t, want, after.Status, "%v", status)
 		require.Equal(t, Terminated, next.Reachability().Status(self, old), "%v", status)
-		require.True(t, next.outlived(self, after).equalValue(next), "a second time changes nothing")
+		require.True(t, next.withTerminated(self, after).equalValue(next), "a second time changes nothing")
 		actions := LeaderActions(ViewOf(next.seenBy(self), self), Minimum{})
 		require.Contains(t, actions, Change{Node: old, From: want, To: Removed}, "%v: it is removed as what it was", status)
 	}

@@ -8,8 +8,8 @@ import (
 
 // Limits for the roles of a member.
 const (
-	rolesMax    = 32
-	roleSizeMax = 64
+	maxRoles    = 32
+	maxRoleSize = 64
 )
 
 // Member is what a cluster knows about one node. It is a value, and its Roles must not be
@@ -91,12 +91,12 @@ func sameMember(a, b Member) bool {
 // or one has a bad length.
 func validRoles(roles []string) ([]string, error) {
 	sorted := slices.Compact(slices.Sorted(slices.Values(roles)))
-	if len(sorted) > rolesMax {
-		return nil, fmt.Errorf("%d roles: at most %d are allowed", len(sorted), rolesMax)
+	if len(sorted) > maxRoles {
+		return nil, fmt.Errorf("%d roles: at most %d are allowed", len(sorted), maxRoles)
 	}
 	for _, r := range sorted {
-		if r == "" || len(r) > roleSizeMax {
-			return nil, fmt.Errorf("role %q: want 1 to %d bytes", r, roleSizeMax)
+		if r == "" || len(r) > maxRoleSize {
+			return nil, fmt.Errorf("role %q: want 1 to %d bytes", r, maxRoleSize)
 		}
 	}
 	return sorted, nil

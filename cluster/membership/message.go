@@ -101,8 +101,8 @@ func (Seen) message()             {}
 func (ExitingConfirmed) message() {}
 func (Farewell) message()         {}
 
-// conflictMax is the maximum length of InitJoinAck.Clash in bytes.
-const conflictMax = 4 * settingSizeMax
+// maxConflict is the maximum length of InitJoinAck.Clash in bytes.
+const maxConflict = 4 * maxSettingSize
 
 // Register registers all messages with reg, under their names on the wire.
 func Register(reg *codec.Registry) error {
@@ -148,8 +148,8 @@ func appendSettings(b []byte, settings []Setting) []byte {
 
 func readSettings(r *wire.Reader) []Setting {
 	n := r.Count(2)
-	if n > settingsMax {
-		r.Fail("%d settings, at most %d are allowed", n, settingsMax)
+	if n > maxSettings {
+		r.Fail("%d settings, at most %d are allowed", n, maxSettings)
 	}
 	var out []Setting
 	for range n {
@@ -157,7 +157,7 @@ func readSettings(r *wire.Reader) []Setting {
 		if r.Err() != nil {
 			return nil
 		}
-		if s.Key == "" || len(s.Key)+len(s.Value) > settingSizeMax ||
+		if s.Key == "" || len(s.Key)+len(s.Value) > maxSettingSize ||
 			len(out) > 0 && compareSettings(out[len(out)-1], s) >= 0 {
 			r.Fail("setting of %d bytes, or out of order", len(s.Key)+len(s.Value))
 			return nil
@@ -170,7 +170,7 @@ func readSettings(r *wire.Reader) []Setting {
 // AppendWire appends the wire form.
 func (m InitJoinAck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendString(m.From.Append(b), m.Cluster)
-	b = wire.AppendString(b, m.Clash[:min(len(m.Clash), conflictMax)])
+	b = wire.AppendString(b, m.Clash[:min(len(m.Clash), maxConflict)])
 	return appendSettings(b, m.Settings), nil
 }
 
@@ -178,7 +178,7 @@ func (m InitJoinAck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *InitJoinAck) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = InitJoinAck{From: readNode(r), Cluster: readName(r), Clash: r.String(), Settings: readSettings(r)}
-	if len(m.Clash) > conflictMax {
+	if len(m.Clash) > maxConflict {
 		r.Fail("explanation of %d bytes", len(m.Clash))
 	}
 	return r.Err()
@@ -205,7 +205,7 @@ func (m Join) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads the wire form.
 func (m *Join) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	*m = Join{From: readNode(r), Cluster: readName(r), Roles: readStrings(r, rolesMax, roleSizeMax), AppVersion: readVersion(r)}
+	*m = Join{From: readNode(r), Cluster: readName(r), Roles: readStrings(r, maxRoles, maxRoleSize), AppVersion: readVersion(r)}
 	return r.Err()
 }
 

@@ -56,11 +56,11 @@ func (m *MetOtherCluster) DecodeWire(_ codec.Scope, b []byte) error {
 
 const (
 	otherClusterEvery = time.Minute // the minimum time between two reports about the same cluster
-	otherClustersMax  = 8
-	// contactsMax limits the members of another cluster that are asked whether they would admit this node.
-	contactsMax = 8
-	// rivalGapMax is the silence after which contact with a cluster counts as new.
-	rivalGapMax = 2 * otherClusterEvery
+	maxOtherClusters  = 8
+	// maxContacts limits the members of another cluster that are asked whether they would admit this node.
+	maxContacts = 8
+	// maxRivalGap is the silence after which contact with a cluster counts as new.
+	maxRivalGap = 2 * otherClusterEvery
 	// splitAfter is how long a removed node may take to notice its removal.
 	splitAfter = time.Minute
 )
@@ -77,7 +77,7 @@ type otherCluster struct {
 
 func (o *otherCluster) heardFrom(n Node) {
 	o.contacts = append(slices.DeleteFunc(o.contacts, func(old Node) bool { return old.Addr == n.Addr }), n)
-	o.contacts = o.contacts[max(len(o.contacts)-contactsMax, 0):]
+	o.contacts = o.contacts[max(len(o.contacts)-maxContacts, 0):]
 }
 
 // contact handles a node that belongs to another cluster with the same name. The two
@@ -135,7 +135,7 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 func (c *Core) learnOtherCluster(other Node, created int64) bool {
 	known := otherCluster{created: created}
 	if i := c.otherClusterAt(created); i >= 0 {
-		if c.now.Sub(c.otherClusters[i].latest) > rivalGapMax {
+		if c.now.Sub(c.otherClusters[i].latest) > maxRivalGap {
 			c.otherClusters[i].losing = time.Time{}
 		}
 		c.otherClusters[i].latest = c.now
@@ -144,7 +144,7 @@ func (c *Core) learnOtherCluster(other Node, created int64) bool {
 			return false
 		}
 		c.otherClusters = slices.Delete(c.otherClusters, i, i+1)
-	} else if len(c.otherClusters) >= otherClustersMax {
+	} else if len(c.otherClusters) >= maxOtherClusters {
 		c.otherClusters = slices.Delete(c.otherClusters, 0, 1)
 	}
 	known.told, known.latest = c.now, c.now

@@ -248,8 +248,8 @@ func (c *Core) formQuorum() int {
 	return c.cfg.FormQuorum
 }
 
-// createdMax is the largest CreatedAfter. It leaves room for larger stamps.
-const createdMax = math.MaxInt64 - 1_000_000
+// maxCreated is the largest CreatedAfter. It leaves room for larger stamps.
+const maxCreated = math.MaxInt64 - 1_000_000
 
 // form forms a new cluster with this node as its only member.
 func (c *Core) form() {

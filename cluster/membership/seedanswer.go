@@ -146,12 +146,12 @@ type inviter struct {
 	at time.Time
 }
 
-const invitersMax = 8
+const maxInviters = 8
 
 // invitedBy asks a member that has invited this node, as if it were a seed.
 func (c *Core) invitedBy(by Node) {
 	c.seeding.inviters = slices.DeleteFunc(c.seeding.inviters, func(i inviter) bool { return i.by.Addr == by.Addr })
-	if len(c.seeding.inviters) < invitersMax {
+	if len(c.seeding.inviters) < maxInviters {
 		c.seeding.inviters = append(c.seeding.inviters, inviter{by, c.now})
 		c.ask(by)
 	}

@@ -10,9 +10,9 @@ import (
 // Limits for a state that comes over the wire. Counts are also checked against the
 // remaining bytes before anything is allocated.
 const (
-	membersMax    = 4096
-	tombstonesMax = 4096
-	recordsMax    = 1 << 16
+	maxMembers    = 4096
+	maxTombstones = 4096
+	maxRecords    = 1 << 16
 )
 
 // digest returns a hash of s without its seen table.
@@ -118,14 +118,14 @@ func appendState(b []byte, s State, withSeen bool) []byte {
 func readState(r *wire.Reader) State {
 	s := State{Created: int64(r.Uint64()), LastUp: r.Uvarint(), Horizon: int64(r.Uint64()), Closing: r.Bool()}
 	words := words{
-		roles:    readStrings(r, rolesMax*membersMax, roleSizeMax),
-		versions: readStrings(r, membersMax, versionSizeMax),
+		roles:    readStrings(r, maxRoles*maxMembers, maxRoleSize),
+		versions: readStrings(r, maxMembers, maxVersionSize),
 	}
 	n := r.Count(18)
-	if n > membersMax {
-		r.Fail("%d members, at most %d are allowed", n, membersMax)
+	if n > maxMembers {
+		r.Fail("%d members, at most %d are allowed", n, maxMembers)
 	}
-	s.members = slices.Grow(s.members, min(n, membersMax))
+	s.members = slices.Grow(s.members, min(n, maxMembers))
 	for range n {
 		if r.Err() != nil {
 			return State{}
@@ -158,7 +158,7 @@ func readMember(r *wire.Reader, s *State, words words) {
 		r.Fail("member %v out of order", m.Node)
 	}
 	count := r.Count(1)
-	if count > rolesMax {
+	if count > maxRoles {
 		r.Fail("%d roles", count)
 		return
 	}
@@ -197,8 +197,8 @@ func readMember(r *wire.Reader, s *State, words words) {
 
 func readRecords(r *wire.Reader, s *State) {
 	n := r.Count(4)
-	if n > recordsMax {
-		r.Fail("%d records, at most %d are allowed", n, recordsMax)
+	if n > maxRecords {
+		r.Fail("%d records, at most %d are allowed", n, maxRecords)
 	}
 	for range n {
 		observer, subject := r.Uvarint(), r.Uvarint()
@@ -223,8 +223,8 @@ func readRecords(r *wire.Reader, s *State) {
 
 func readTombstones(r *wire.Reader, s *State) {
 	n := r.Count(17)
-	if n > tombstonesMax {
-		r.Fail("%d tombstones, at most %d are allowed", n, tombstonesMax)
+	if n > maxTombstones {
+		r.Fail("%d tombstones, at most %d are allowed", n, maxTombstones)
 	}
 	for range n {
 		t := Tombstone{Node: readNode(r), At: int64(r.Uint64()), number: r.Uvarint(), given: r.Bool()}
@@ -255,12 +255,12 @@ func appendStrings(b []byte, list []string) []byte {
 	return b
 }
 
-// readStrings reads a sorted list without duplicates: at most countMax non-empty strings
+// readStrings reads a sorted list without duplicates: at most maxCount non-empty strings
 // of at most sizeMax bytes.
-func readStrings(r *wire.Reader, countMax, sizeMax int) []string {
+func readStrings(r *wire.Reader, maxCount, sizeMax int) []string {
 	n := r.Count(2)
-	if n > countMax {
-		r.Fail("%d strings, at most %d are allowed", n, countMax)
+	if n > maxCount {
+		r.Fail("%d strings, at most %d are allowed", n, maxCount)
 	}
 	var out []string
 	for range n {

@@ -12,9 +12,9 @@ type trail struct {
 	values []past // newest last
 }
 
-// trailMax is the number of values kept. A member that is further behind gets the whole
+// maxTrail is the number of values kept. A member that is further behind gets the whole
 // state.
-const trailMax = 16
+const maxTrail = 16
 
 // add keeps a value. If it is already there, add only merges the seen tables.
 func (h *trail) add(hash uint64, s State) {
@@ -23,9 +23,9 @@ func (h *trail) add(hash uint64, s State) {
 		h.values[i].state = s
 		return
 	}
-	if len(h.values) == trailMax {
+	if len(h.values) == maxTrail {
 		copy(h.values, h.values[1:])
-		h.values = h.values[:trailMax-1]
+		h.values = h.values[:maxTrail-1]
 	}
 	h.values = append(h.values, past{hash, s})
 }

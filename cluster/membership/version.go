@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// versionSizeMax is the maximum length of an application version in bytes.
-const versionSizeMax = 64
+// maxVersionSize is the maximum length of an application version in bytes.
+const maxVersionSize = 64
 
 // appVersion is a parsed version: up to three numbers, the number after "+", and the rest.
 type appVersion struct {
@@ -42,8 +42,8 @@ func CompareVersions(a, b string) int {
 
 // ValidVersion returns an error if s isn't a valid version of an application.
 func ValidVersion(s string) error {
-	if len(s) > versionSizeMax {
-		return fmt.Errorf("version of %d bytes: at most %d are allowed", len(s), versionSizeMax)
+	if len(s) > maxVersionSize {
+		return fmt.Errorf("version of %d bytes: at most %d are allowed", len(s), maxVersionSize)
 	}
 	_, err := parseVersion(s)
 	return err

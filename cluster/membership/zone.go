@@ -22,8 +22,8 @@ type Zone struct {
 // View returns the zone as seen by one of its members.
 func (z Zone) View() View { return ViewOf(z.State, Node{}) }
 
-// zoneSizeMax is the maximum length of the name of a zone in bytes.
-const zoneSizeMax = 63
+// maxZoneSize is the maximum length of the name of a zone in bytes.
+const maxZoneSize = 63
 
 // ValidZone returns an error if name isn't empty and doesn't consist of 1 to 63 letters,
 // digits, - and _.
@@ -31,8 +31,8 @@ func ValidZone(name string) error {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_'
 	}
-	if len(name) > zoneSizeMax || slices.ContainsFunc([]rune(name), func(r rune) bool { return !plain(r) }) {
-		return fmt.Errorf("zone %.80q: want at most %d letters, digits, - and _", name, zoneSizeMax)
+	if len(name) > maxZoneSize || slices.ContainsFunc([]rune(name), func(r rune) bool { return !plain(r) }) {
+		return fmt.Errorf("zone %.80q: want at most %d letters, digits, - and _", name, maxZoneSize)
 	}
 	return nil
 }
@@ -98,8 +98,8 @@ func zoneText(name string) string {
 	return "zone " + name
 }
 
-// observersMax is how many members of each zone talk to the other zones.
-const observersMax = 5
+// maxObservers is how many members of each zone talk to the other zones.
+const maxObservers = 5
 
 // Observers returns the members of the role ("" for all) that talk to the other zones, oldest
 // first: the five oldest that can be reached and aren't about to go.
@@ -107,7 +107,7 @@ func (v View) Observers(role string) []Node {
 	unreachable := v.Unreachable()
 	var out []Node
 	for _, m := range v.ByAge(role) {
-		if m.Status < Exiting && !containsNode(unreachable, m.Node) && len(out) < observersMax {
+		if m.Status < Exiting && !containsNode(unreachable, m.Node) && len(out) < maxObservers {
 			out = append(out, m.Node)
 		}
 	}

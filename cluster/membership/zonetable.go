@@ -16,10 +16,10 @@ const (
 	zoneSeekEvery = 5 * time.Second
 	// zoneLostAfter is the silence after which a zone counts as unreachable.
 	zoneLostAfter = 10 * time.Second
-	// zonesMax is how many other zones and contacts a table has.
-	zonesMax = 64
-	// zoneRelaysMax is how many nodes with news are remembered until the next round.
-	zoneRelaysMax = 8
+	// maxZones is how many other zones and contacts a table has.
+	maxZones = 64
+	// maxZoneRelays is how many nodes with news are remembered until the next round.
+	maxZoneRelays = 8
 )
 
 // ZoneConfig configures a [ZoneTable]. Self and Rand are required.
@@ -81,8 +81,8 @@ func (c ZoneConfig) Validate() error {
 	if err := ValidSeeds(c.Contacts); err != nil {
 		errs = append(errs, fmt.Errorf("addresses in other zones: %w", err))
 	}
-	if len(c.Contacts) > zonesMax {
-		errs = append(errs, fmt.Errorf("%d addresses in other zones: at most %d are allowed", len(c.Contacts), zonesMax))
+	if len(c.Contacts) > maxZones {
+		errs = append(errs, fmt.Errorf("%d addresses in other zones: at most %d are allowed", len(c.Contacts), maxZones))
 	}
 	return errors.Join(errs...)
 }
@@ -267,11 +267,11 @@ func (t *ZoneTable) Asked(now time.Time, q ZoneQuestion) []Effect {
 		return name == t.cfg.Zone || slices.ContainsFunc(t.zones, func(z knownZone) bool { return z.Name == name && !z.Unreachable })
 	}
 	news := slices.ContainsFunc(q.Known, func(m ZoneMark) bool { return !known(m.Zone) })
-	if news && len(t.zoneRelays) < zoneRelaysMax && !slices.Contains(t.zoneRelays, q.From) {
+	if news && len(t.zoneRelays) < maxZoneRelays && !slices.Contains(t.zoneRelays, q.From) {
 		t.zoneRelays = append(t.zoneRelays, q.From)
 	}
 	a := ZoneAnswer{From: t.cfg.Self, To: q.From, Sent: q.Sent}
-	room := membersMax
+	room := maxMembers
 	report := func(name string, silent time.Duration, s State, hash uint64) {
 		if name == q.Zone {
 			return
@@ -326,7 +326,7 @@ func (t *ZoneTable) Told(now time.Time, a ZoneAnswer) []Effect {
 func (t *ZoneTable) learn(change *ZonesChanged, now, heard time.Time, r ZoneReport) {
 	i, ok := slices.BinarySearchFunc(t.zones, r.Zone, func(z knownZone, name string) int { return cmp.Compare(z.Name, name) })
 	switch {
-	case !ok && (r.State.IsZero() || len(t.zones) >= zonesMax):
+	case !ok && (r.State.IsZero() || len(t.zones) >= maxZones):
 		return
 	case !ok:
 		t.zones = slices.Insert(t.zones, i, knownZone{Zone: Zone{Name: r.Zone, Unreachable: true}})

@@ -115,8 +115,8 @@ func (m *ZoneAnswer) DecodeWire(_ codec.Scope, b []byte) error {
 // readZones reads how many zones follow.
 func readZones(r *wire.Reader, sizeMin int) int {
 	n := r.Count(sizeMin)
-	if n > zonesMax+1 {
-		r.Fail("%d zones, at most %d are allowed", n, zonesMax+1)
+	if n > maxZones+1 {
+		r.Fail("%d zones, at most %d are allowed", n, maxZones+1)
 		return 0
 	}
 	return n

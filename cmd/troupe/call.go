@@ -84,7 +84,7 @@ func (c *call) findToken() error {
 	return nil
 }
 
-const answerMax = 64 << 20
+const maxAnswer = 64 << 20
 
 // about adds the member that a request is about to its path, unless that is the node itself.
 func (c *call) about(method, path string) (string, error) {
@@ -131,7 +131,7 @@ func (c *call) send(method, path string, form url.Values) (status int, body []by
 		return 0, nil, exit{exitUnreachable, err}
 	}
 	defer answer.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(answer.Body, answerMax))
+	body, err = io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 	if err != nil {
 		return 0, nil, exit{exitUnreachable, fmt.Errorf("read the answer: %w", err)}
 	}

@@ -92,12 +92,12 @@ func (t *table) addStored(s adminapi.EntityState, showsItself bool) {
 	}
 }
 
-// stateLineMax is the length up to which a state stays on one line.
-const stateLineMax = 100
+// maxStateLine is the length up to which a state stays on one line.
+const maxStateLine = 100
 
 func (t *table) addState(name string, state json.RawMessage, notes []string) {
 	text := bytes.NewBuffer(state)
-	if len(state) > stateLineMax {
+	if len(state) > maxStateLine {
 		text = new(bytes.Buffer)
 		_ = json.Indent(text, state, "", "  ") // the state was read as JSON
 	}

@@ -50,7 +50,7 @@ func (c *call) stream(path string, print func(data string) error) error {
 	defer answer.Body.Close()
 	headerTimeout.Stop()
 	if answer.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(io.LimitReader(answer.Body, answerMax)) // without a body, the status has to do
+		body, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // without a body, the status has to do
 		return c.refusal(path, answer.StatusCode, body)
 	}
 	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {

@@ -25,8 +25,8 @@ var soak = flag.Duration("soak", 0, "how long TestNothingGrows observes the serv
 
 const (
 	soakToken = "a token of the soak test"
-	// growthMax is how much a process may grow in ten minutes, as a share of its size.
-	growthMax = 0.01
+	// maxGrowth is how much a process may grow in ten minutes, as a share of its size.
+	maxGrowth = 0.01
 	// judgedFrom is the shortest run that says whether something grows. In less time, garbage
 	// collections alone look like a trend.
 	judgedFrom = 10 * time.Minute
@@ -104,8 +104,8 @@ func TestNothingGrows(t *testing.T) {
 		if *soak < judgedFrom {
 			continue
 		}
-		assert.LessOrEqual(t, live[i].growth(), growthMax, "the live heap of %s grows", p.Name())
-		assert.LessOrEqual(t, routines[i].growth(), growthMax, "the goroutines of %s grow", p.Name())
+		assert.LessOrEqual(t, live[i].growth(), maxGrowth, "the live heap of %s grows", p.Name())
+		assert.LessOrEqual(t, routines[i].growth(), maxGrowth, "the goroutines of %s grow", p.Name())
 	}
 	if *soak < judgedFrom {
 		t.Logf("everything works, but only runs of at least %v tell whether something grows", judgedFrom)
@@ -210,6 +210,6 @@ func TestTrend(t *testing.T) {
 		flat.add(x, 1000+noise)
 		rising.add(x, 1000+30*x+noise)
 	}
-	require.LessOrEqual(t, flat.growth(), growthMax)
-	require.Greater(t, rising.growth(), growthMax)
+	require.LessOrEqual(t, flat.growth(), maxGrowth)
+	require.Greater(t, rising.growth(), maxGrowth)
 }

@@ -18,7 +18,7 @@ import (
 const (
 	answerWithin = 5 * time.Second // then an order is repeated
 	patience     = 2 * time.Minute // then something is wrong
-	amountMax    = 100
+	maxAmount    = 100
 )
 
 // tellers move money between accounts, and know what each of them should have.
@@ -66,7 +66,7 @@ func (t *tellers) work(ctx context.Context, number int) error {
 func (t *tellers) teller(ctx context.Context, name string) error {
 	for number := uint64(1); ctx.Err() == nil; number++ {
 		from, to := t.ids[rand.IntN(len(t.ids))], t.ids[rand.IntN(len(t.ids))]
-		order := Order{Teller: name, Number: number, To: to, Amount: 1 + rand.IntN(amountMax)}
+		order := Order{Teller: name, Number: number, To: to, Amount: 1 + rand.IntN(maxAmount)}
 		asked := time.Now()
 		got, err := insist(t.accounts.Ref(from), order)
 		if err != nil || got.Order != number {

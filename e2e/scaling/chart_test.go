@@ -10,7 +10,7 @@ import (
 const (
 	plotLeft, plotRight = 50, 790
 	plotTop, plotBottom = 50, 270
-	rateMax             = 250
+	maxRate             = 250
 	chartStep           = 2 * time.Second
 )
 
@@ -21,12 +21,12 @@ func (s *service) chart() []byte {
 	x := func(at time.Time) float64 {
 		return plotLeft + (plotRight-plotLeft)*max(0, float64(at.Sub(from)))/float64(to.Sub(from))
 	}
-	y := func(rate float64) float64 { return plotBottom - (plotBottom-plotTop)*rate/rateMax }
+	y := func(rate float64) float64 { return plotBottom - (plotBottom-plotTop)*rate/maxRate }
 	var svg bytes.Buffer
 	add := func(format string, args ...any) { fmt.Fprintf(&svg, format+"\n", args...) }
 	add(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 800 320" font-family="sans-serif" font-size="12" fill="#333">`)
 	add(`<rect width="800" height="320" fill="#fff"/><text x="8" y="16">writes a second</text>`)
-	for rate := 0.0; rate <= rateMax; rate += 50 {
+	for rate := 0.0; rate <= maxRate; rate += 50 {
 		add(`<path d="M%d %.0fH%d" stroke="#eee"/><text x="44" y="%.0f" text-anchor="end">%.0f</text>`, plotLeft, y(rate), plotRight, y(rate)+4, rate)
 	}
 	for _, p := range phases {

@@ -57,7 +57,7 @@ type phase struct {
 	name       string
 	overloaded bool
 	from, to   time.Time
-	shardsMax  int // of any host after any step
+	maxShards  int // of any host after any step
 }
 
 // change is a moment at which the number of hosts has changed.
@@ -101,7 +101,7 @@ func (s *service) settle() {
 			return fmt.Errorf("the members are %v", members)
 		}
 		current := &s.phases[len(s.phases)-1]
-		current.shardsMax = max(current.shardsMax, slices.Max(shares))
+		current.maxShards = max(current.maxShards, slices.Max(shares))
 		return nil
 	})
 	time.Sleep(s.rest)
@@ -166,7 +166,7 @@ func (s *service) report() {
 			assert.GreaterOrEqual(s.t, share, s.answered, "%s: answered writes", p.name)
 		}
 		if p.name == "update" || p.name == "rollback" {
-			assert.LessOrEqual(s.t, p.shardsMax, 64, "%s: twice the share of a host", p.name)
+			assert.LessOrEqual(s.t, p.maxShards, 64, "%s: twice the share of a host", p.name)
 		}
 	}
 }

@@ -28,8 +28,8 @@ var (
 const (
 	// drillPatience bounds every wait. It is generous, because the machine may be busy.
 	drillPatience = 3 * time.Minute
-	// takeOverMax is how long a fault lasts if the other nodes don't take over.
-	takeOverMax = time.Minute
+	// maxTakeOver is how long a fault lasts if the other nodes don't take over.
+	maxTakeOver = time.Minute
 	// After slowRecovery, clients back off and the load pauses. Otherwise a machine without processor time
 	// to spare never works off the backlog of a fault.
 	slowRecovery = 15 * time.Second
@@ -114,7 +114,7 @@ func (d *shopDrill) scheduled(faults []drillFault, times int) (all []drill.Fault
 
 func (d *shopDrill) awaitTakeOver(e *drill.Episode) {
 	d.probe = d.clients.probe(e.Others)
-	for time.Since(e.Began) < takeOverMax && !slices.ContainsFunc(e.Others, d.HasEnded) && !(d.probe.ended() && d.areMembers(e.Others)) {
+	for time.Since(e.Began) < maxTakeOver && !slices.ContainsFunc(e.Others, d.HasEnded) && !(d.probe.ended() && d.areMembers(e.Others)) {
 		time.Sleep(drillPoll)
 	}
 }

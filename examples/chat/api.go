@@ -47,10 +47,10 @@ func (a api) handle(serve func(http.ResponseWriter, turnRequest)) http.HandlerFu
 	}
 }
 
-const promptMax = 16 << 10
+const maxPrompt = 16 << 10
 
 func prompt(w http.ResponseWriter, r turnRequest) {
-	r.Body = http.MaxBytesReader(w, r.Body, promptMax)
+	r.Body = http.MaxBytesReader(w, r.Body, maxPrompt)
 	text := r.PostFormValue("text")
 	if text == "" {
 		http.Error(w, "send the prompt as the form field text, of at most 16 KiB", http.StatusBadRequest)

@@ -54,8 +54,8 @@ var (
 	errNoDay   = errors.New("the station knows nothing about that day")
 )
 
-// daysMax is how many days a station remembers. The readings stay in the journal.
-const daysMax = 366
+// maxDays is how many days a station remembers. The readings stay in the journal.
+const maxDays = 366
 
 // messages names everything that travels between nodes or is stored.
 func messages() []codec.Registration {
@@ -106,7 +106,7 @@ func (Station) Evolve(w Weather, r Reading) Weather {
 	day.High, day.Low = max(day.High, r.Celsius), min(day.Low, r.Celsius)
 	day.Rain = tenths(day.Rain + r.Rain)
 	day.Readings++
-	return Weather{Last: r.At, Days: days[max(0, len(days)-daysMax):]}
+	return Weather{Last: r.At, Days: days[max(0, len(days)-maxDays):]}
 }
 
 // tenths rounds to what instruments show.

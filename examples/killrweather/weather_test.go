@@ -33,10 +33,10 @@ func TestStationDecides(t *testing.T) {
 
 func TestOldDaysAreForgotten(t *testing.T) {
 	var w Weather
-	for i := range daysMax + 10 {
+	for i := range maxDays + 10 {
 		w = Station{}.Evolve(w, Reading{At: time.Unix(0, 0).AddDate(0, 0, i)})
 	}
-	require.Len(t, w.Days, daysMax)
+	require.Len(t, w.Days, maxDays)
 	require.Equal(t, "1970-01-11", w.Days[0].Date)
 }
 

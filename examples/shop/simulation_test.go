@@ -38,7 +38,7 @@ func TestTheShopSurvivesChaos(t *testing.T) {
 }
 
 // At this price, the provider declines an order of 12 pieces.
-const price, piecesMax = 10_000, 12
+const price, maxPieces = 10_000, 12
 
 var products, customers = []string{"pen", "ink", "pad"}, []string{"ada", "bob", "eve"}
 
@@ -113,7 +113,7 @@ func (p simulatedProvider) Refund(ctx context.Context, r payments.Refund) error 
 // operate is what one client does: it orders, delivers, or reads the stock.
 func (s *simulation) operate(c *simtest.Client) {
 	r := c.Rand()
-	product, customer, pieces := products[r.IntN(len(products))], customers[r.IntN(len(customers))], 1+r.Int64N(piecesMax)
+	product, customer, pieces := products[r.IntN(len(products))], customers[r.IntN(len(customers))], 1+r.Int64N(maxPieces)
 	switch r.IntN(4) {
 	case 0:
 		s.deliver(c, fmt.Sprint("delivery-", c.Number()), delivery{product, 2 * pieces})

@@ -17,8 +17,8 @@ const (
 	pollEvery = 50 * time.Millisecond
 	// sessionTimeout is the silence after which a member is evicted.
 	sessionTimeout = 5 * time.Second
-	// fetchMax is how many records of a partition one fetch has.
-	fetchMax = 1000
+	// maxFetch is how many records of a partition one fetch has.
+	maxFetch = 1000
 )
 
 var errDown = errors.New("the broker is down")
@@ -193,7 +193,7 @@ func (m *member) visitPartition(p int32, v *visit) {
 	default:
 		f := feed.Fetch{Partition: t.partition(p), TopicID: fmt.Sprint(t.generation), End: int64(len(t.logs[p]))}
 		if !m.paused[p] {
-			f.Records = slices.Clone(t.logs[p][m.next[p]:min(m.next[p]+fetchMax, f.End)])
+			f.Records = slices.Clone(t.logs[p][m.next[p]:min(m.next[p]+maxFetch, f.End)])
 			m.next[p] += int64(len(f.Records))
 			v.more = v.more || m.next[p] < f.End
 		}

@@ -32,10 +32,10 @@ const (
 )
 
 const (
-	// standbyWaitMax limits the wait for standbys after a commit.
-	standbyWaitMax = 10 * time.Second
-	// standbyPollMax is the longest pause between two queries for their state.
-	standbyPollMax = 100 * time.Millisecond
+	// maxStandbyWait limits the wait for standbys after a commit.
+	maxStandbyWait = 10 * time.Second
+	// maxStandbyPoll is the longest pause between two queries for their state.
+	maxStandbyPoll = 100 * time.Millisecond
 	// settingsMaxAge is how long Exec relies on the answer that there is no synchronous standby.
 	settingsMaxAge = 50 * time.Millisecond
 )
@@ -77,10 +77,10 @@ func (w *Writer) confirm(ctx context.Context, conn *sql.Conn, s server) (err err
 
 // awaitStandbys waits until the synchronous standbys have what conn has committed on the server with this id.
 func awaitStandbys(ctx context.Context, conn *sql.Conn, serverID string) error {
-	ctx, cancel := context.WithTimeout(ctx, standbyWaitMax)
+	ctx, cancel := context.WithTimeout(ctx, maxStandbyWait)
 	defer cancel()
 	var lsn string
-	for pause := time.Millisecond; ; pause = min(2*pause, standbyPollMax) {
+	for pause := time.Millisecond; ; pause = min(2*pause, maxStandbyPoll) {
 		var answering string
 		var needed, hidden, confirmed int
 		err := conn.QueryRowContext(ctx, standbysSQL, lsn).Scan(&lsn, &answering, &needed, &hidden, &confirmed)

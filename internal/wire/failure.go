@@ -3,15 +3,15 @@ package wire
 import "strings"
 
 const (
-	errorTextMax = 4 << 10
-	// factsMax bounds the number of facts about an error that are read.
-	factsMax = 32
+	maxErrorText = 4 << 10
+	// maxFacts bounds the number of facts about an error that are read.
+	maxFacts = 32
 )
 
 // BoundedErrorText cuts the text of an error to the length that travels.
 func BoundedErrorText(text string) string {
-	if len(text) > errorTextMax {
-		return strings.ToValidUTF8(text[:errorTextMax], "")
+	if len(text) > maxErrorText {
+		return strings.ToValidUTF8(text[:maxErrorText], "")
 	}
 	return text
 }
@@ -55,7 +55,7 @@ type Outcome struct{ Refused, Handled bool }
 
 // Facts reads the facts of a failure, and calls other for each fact that isn't part of the outcome.
 func (r *Reader) Facts(other func(kind byte, value []byte)) (o Outcome) {
-	for n := 0; n < factsMax && r.Len() > 0 && r.Err() == nil; n++ {
+	for n := 0; n < maxFacts && r.Len() > 0 && r.Err() == nil; n++ {
 		switch kind, value := r.Byte(), r.Bytes(); {
 		case r.Err() != nil:
 		case kind == FactRefused:

@@ -214,15 +214,15 @@ func (r *Reader) Bytes() []byte {
 	return r.take(int(n))
 }
 
-// Count reads the number of elements that follow. Each element takes at least elementMin
+// Count reads the number of elements that follow. Each element takes at least minElement
 // bytes (1 if less is given), so a count that the rest of the input can't hold is refused
 // before the caller allocates for it.
-func (r *Reader) Count(elementMin int) int {
+func (r *Reader) Count(minElement int) int {
 	n := r.Uvarint()
 	if r.err != nil {
 		return 0
 	}
-	if n > uint64(r.Len()/max(elementMin, 1)) {
+	if n > uint64(r.Len()/max(minElement, 1)) {
 		r.Fail("count %d in %d bytes", n, r.Len())
 		return 0
 	}

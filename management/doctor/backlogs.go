@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// backlogMin is the number of waiting messages from which on an actor is tracked, and backlogsMax
+	// minBacklog is the number of waiting messages from which on an actor is tracked, and maxBacklogs
 	// the number of tracked actors.
-	backlogMin, backlogsMax = 10, 100
+	minBacklog, maxBacklogs = 10, 100
 	// An actor is overloaded if it has had a backlog for overloadedAfter, and needs at least
 	// overloadDelay for the messages that wait now.
 	overloadedAfter, overloadDelay = 4 * time.Second, 2 * time.Second
@@ -38,11 +38,11 @@ func fullestMailboxes(sys *actor.System) []actor.ActorInfo {
 	var all []actor.ActorInfo
 	keepFullest := func() {
 		slices.SortStableFunc(all, byWaiting)
-		all = all[:min(len(all), backlogsMax)]
+		all = all[:min(len(all), maxBacklogs)]
 	}
-	for a := range sys.Backlogs(backlogMin) {
+	for a := range sys.Backlogs(minBacklog) {
 		all = append(all, a)
-		if len(all) == 2*backlogsMax {
+		if len(all) == 2*maxBacklogs {
 			keepFullest()
 		}
 	}
@@ -73,7 +73,7 @@ func (b *backlogs) track(fullest []actor.ActorInfo, now time.Time) {
 func (b backlogs) classify(sys *actor.System, now time.Time, blocked []string) (_, overloaded []string) {
 	var all []actor.ActorInfo
 	for pid := range b {
-		if a, _ := sys.Info(pid); a.Waiting >= backlogMin {
+		if a, _ := sys.Info(pid); a.Waiting >= minBacklog {
 			all = append(all, a)
 		} else {
 			delete(b, pid)

@@ -29,7 +29,7 @@ func (s suspect) inSameTurn(sys *actor.System) (actor.ActorInfo, bool) {
 }
 
 const (
-	suspectsMax = 100
+	maxSuspects = 100
 	// blockedAfter is how long an actor may take before the doctor mentions it.
 	blockedAfter = 10 * time.Second
 )
@@ -46,7 +46,7 @@ func (b *blocked) Deliver(event any, _ actor.PID) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.all = slices.DeleteFunc(b.all, func(s suspect) bool { return s.actor == e.Actor })
-	if len(b.all) < suspectsMax {
+	if len(b.all) < maxSuspects {
 		b.all = append(b.all, suspect{e.Actor, b.sys.Clock().Now().Add(-e.For), info.Processed})
 	}
 	return nil

@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 )
 
 // bottlenecks lists the overloaded types that more nodes would relieve, or those that more nodes wouldn't.
@@ -19,7 +19,7 @@ func bottlenecks(what string, scales bool) func(*facts) string {
 	}
 }
 
-func subjectOf(r admission.Report) string {
+func subjectOf(r loadshed.Report) string {
 	if r.Class == "" {
 		return r.Name
 	}
@@ -29,12 +29,12 @@ func subjectOf(r admission.Report) string {
 // declareClass is the advice for asks that are refused although they don't need the bottleneck.
 const declareClass = "; if only some requests need the bottleneck, declare their class, or a fixed limit, in actor.RequestTraits"
 
-var waitingPlaces = map[admission.Place]string{
-	admission.InHandler:  "they wait in handlers",
-	admission.InJournal:  "they wait for the journal",
-	admission.InRecovery: "they wait for entities to start and recover",
-	admission.InWork:     "they wait for work in actor.Go",
-	admission.InActor:    "they wait in actors that answer later",
-	admission.InMailbox:  "they wait in mailboxes",
-	admission.AtLimit:    "their RequestTraits.OpenMax is reached",
+var waitingPlaces = map[loadshed.Place]string{
+	loadshed.InHandler:  "they wait in handlers",
+	loadshed.InJournal:  "they wait for the journal",
+	loadshed.InRecovery: "they wait for entities to start and recover",
+	loadshed.InWork:     "they wait for work in actor.Go",
+	loadshed.InActor:    "they wait in actors that answer later",
+	loadshed.InMailbox:  "they wait in mailboxes",
+	loadshed.AtLimit:    "their RequestTraits.OpenMax is reached",
 }

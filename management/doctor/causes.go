@@ -32,8 +32,8 @@ var causes = []cause{
 const (
 	// noticedWithin is how much later than its consequences a cause may be noticed. An older finding has another cause.
 	noticedWithin = 30 * time.Second
-	// recoveryMax is how long a consequence may outlast its cause, because of a backoff, before it is a finding of its own.
-	recoveryMax = crashGapMax
+	// maxRecovery is how long a consequence may outlast its cause, because of a backoff, before it is a finding of its own.
+	maxRecovery = maxCrashGap
 )
 
 // attribution says that a finding is the consequence of a cause.
@@ -55,7 +55,7 @@ func attribute(findings []Finding, f *facts, before map[string]attribution) map[
 			at := slices.IndexFunc(findings, func(other Finding) bool { return other.Rule == c.rule })
 			if at >= 0 && (found.Rule == "not-ready" || findings[at].Since.Sub(found.Since) <= noticedWithin) {
 				all[found.Rule] = attribution{c.rule, f.now}
-			} else if last := before[found.Rule]; last.cause == c.rule && f.now.Sub(last.seen) < recoveryMax {
+			} else if last := before[found.Rule]; last.cause == c.rule && f.now.Sub(last.seen) < maxRecovery {
 				all[found.Rule] = last
 			}
 		}

@@ -60,9 +60,9 @@ func TestConsequencesGetTimeToRecover(t *testing.T) {
 	m, after := new(monitor), healthy(three...)
 	m.judge(outage(), nil)
 	after.work.reminderStores = outage().work.reminderStores
-	after.now = now.Add(recoveryMax - time.Second)
+	after.now = now.Add(maxRecovery - time.Second)
 	require.Empty(t, m.judge(after, nil))
-	after.now = now.Add(recoveryMax)
+	after.now = now.Add(maxRecovery)
 	require.Equal(t, []string{"reminder-store-down"}, rulesOf(m.judge(after, nil)))
 }
 

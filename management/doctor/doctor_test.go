@@ -18,8 +18,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 	"github.com/troupe-go/troupe/management/internal/health"
@@ -140,7 +140,7 @@ var violations = map[string]func(f *facts){
 		f.work.deletions = errors.New(`3 deletions of events wait, because projection orders hasn't handled event 7 of "order/1"`)
 	},
 	"entities-lingering": func(f *facts) {
-		f.work.restlessEntities = []string{`export (not at rest for 1m0s: "7")`}
+		f.work.neverIdleEntities = []string{`export (not at rest for 1m0s: "7")`}
 	},
 	"feed-behind": func(f *facts) {
 		f.work.feedsBehind = []string{"payments (partition payments/1 is 200000 records behind)"}
@@ -173,9 +173,9 @@ var violations = map[string]func(f *facts){
 	},
 	"receptionist-missing": func(f *facts) { f.work.unreplicated = "topic news string" },
 	"mailboxes-unlimited":  func(f *facts) { f.work.unbounded = true },
-	"nodes-too-few":        func(f *facts) { f.work.bottlenecks = []admission.Report{{Name: "order", Demand: 2, Scales: true}} },
+	"nodes-too-few":        func(f *facts) { f.work.bottlenecks = []loadshed.Report{{Name: "order", Demand: 2, Scales: true}} },
 	"bottleneck": func(f *facts) {
-		f.work.bottlenecks = []admission.Report{{Name: "order", Demand: 2, Place: admission.InJournal}}
+		f.work.bottlenecks = []loadshed.Report{{Name: "order", Demand: 2, Place: loadshed.InJournal}}
 	},
 	"work-refused":   func(f *facts) { f.work.refusals.Asks, f.work.refusals.Target = 3, "/user/hot" },
 	"mailboxes-full": func(f *facts) { f.work.mailboxDrops = 12 },

@@ -17,8 +17,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifeline"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/clustered/courier"
@@ -93,7 +93,7 @@ type work struct {
 	leasesInDatabase bool // the lease stores that fail are stores of package persistence
 
 	refusals    overload.Episode // zero: nothing is refused
-	bottlenecks []admission.Report
+	bottlenecks []loadshed.Report
 
 	parkedSagas, overdueSteps map[string]int // by the type of the sagas
 
@@ -101,7 +101,7 @@ type work struct {
 	absent                                              []string // components that don't run where they should
 	deletions                                           error    // why deletions of events wait
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
-	failingSagas, failingReminders, restlessEntities    []string // likewise
+	failingSagas, failingReminders, neverIdleEntities   []string // likewise
 	routers, workers, producers                         []string // likewise
 }
 
@@ -149,7 +149,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, condition.FeedSourceDown), faultsOf(board, condition.FeedStopped)
 	f.work.workers = faultsOf(board, condition.WorkersFailing)
-	f.work.restlessEntities = faultsOf(board, condition.EntitiesRestless)
+	f.work.neverIdleEntities = faultsOf(board, condition.EntitiesNeverIdle)
 	f.work.feedsBehind = faultsOf(board, condition.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// An actor is in a crash loop after crashesMin failures, each within crashGapMax of the previous
+	// An actor is in a crash loop after minCrashes failures, each within maxCrashGap of the previous
 	// one. The gap allows for the longest default backoff.
-	crashesMin, crashGapMax = 5, 45 * time.Second
+	minCrashes, maxCrashGap = 5, 45 * time.Second
 	// The loop has ended if the actor hasn't failed for three of its last gaps, but at least for
-	// crashQuietMin and at most for crashGapMax.
-	crashQuietMin = 10 * time.Second
-	// So many failures within crashQuietMin are a loop even if each is that of another actor.
-	massFailuresMin = 20
+	// minCrashQuiet and at most for maxCrashGap.
+	minCrashQuiet = 10 * time.Second
+	// So many failures within minCrashQuiet are a loop even if each is that of another actor.
+	minMassFailures = 20
 )
 
 // crashLoops describes the actors that keep failing. failures are in the order of time.
@@ -38,20 +38,20 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 			path = path[:at] + "/$*" // the replacement of an actor without a name has another path
 		}
 		next := streak{count: 1, last: f}
-		if s, ok := streaks[path]; ok && f.Time.Sub(s.last.Time) <= crashGapMax {
+		if s, ok := streaks[path]; ok && f.Time.Sub(s.last.Time) <= maxCrashGap {
 			next.count, next.gap = s.count+1, f.Time.Sub(s.last.Time)
 		}
 		streaks[path] = next
-		if now.Sub(f.Time) < crashQuietMin {
+		if now.Sub(f.Time) < minCrashQuiet {
 			recent++
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(streaks)) {
-		if s := streaks[path]; s.count >= crashesMin && now.Sub(s.last.Time) < min(max(3*s.gap, crashQuietMin), crashGapMax) {
+		if s := streaks[path]; s.count >= minCrashes && now.Sub(s.last.Time) < min(max(3*s.gap, minCrashQuiet), maxCrashGap) {
 			all = append(all, fmt.Sprintf("%s (%s)", s.last.Path, excerpt(fmt.Sprint(s.last.Err))))
 		}
 	}
-	if all == nil && recent >= massFailuresMin {
+	if all == nil && recent >= minMassFailures {
 		last := failures[len(failures)-1]
 		return []string{fmt.Sprintf("many different ones, last %s (%s)", last.Path, excerpt(fmt.Sprint(last.Err)))}
 	}
@@ -103,7 +103,7 @@ func (j *journalFailures) reason(now time.Time) string {
 	successes := j.countSuccesses()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.err == nil || successes > j.successes || now.Sub(j.at) > crashGapMax {
+	if j.err == nil || successes > j.successes || now.Sub(j.at) > maxCrashGap {
 		j.err = nil
 		return ""
 	}

@@ -26,8 +26,8 @@ const (
 	episodeEnd = 30 * time.Second
 	// duplicatesEnd is the same for owners that ran twice, which an operator must not miss.
 	duplicatesEnd = 10 * time.Minute
-	// waitingMax is how long messages may wait for entities without a break.
-	waitingMax = 5 * time.Second
+	// maxWaiting is how long messages may wait for entities without a break.
+	maxWaiting = 5 * time.Second
 )
 
 // monitor keeps the history that tells a lasting condition from a moment. A system has one.
@@ -144,7 +144,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 			delete(m.waiting, name)
 		case since.IsZero():
 			m.waiting[name] = now
-		case now.Sub(since) >= waitingMax:
+		case now.Sub(since) >= maxWaiting:
 			w.waiting[name] = waiting
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// A database should have this many connections free. A further node needs at least connectionsFreeMin.
-const connectionsFreePercent, connectionsFreeMin = 15, 4
+// A database should have this many connections free. A further node needs at least minConnectionsFree.
+const connectionsFreePercent, minConnectionsFree = 15, 4
 
 // nodeRules judge the current state of the node and of its connections.
 var nodeRules = []rule{
@@ -42,7 +42,7 @@ var nodeRules = []rule{
 	{"database-connections", false, "lower store.connectionsMax on all nodes, raise the server's limit, or put a pooler in between",
 		func(f *facts) string {
 			usage := f.database
-			if usage.Open == 0 || usage.Limit-usage.Open >= max(usage.Limit*connectionsFreePercent/100, connectionsFreeMin) {
+			if usage.Open == 0 || usage.Limit-usage.Open >= max(usage.Limit*connectionsFreePercent/100, minConnectionsFree) {
 				return ""
 			}
 			return fmt.Sprintf("the database has %d of at most %d connections open", usage.Open, usage.Limit)

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// messageWaitMax is how long a durable message may wait without a finding. A failover and the next attempt take less time.
-const messageWaitMax = 30 * time.Second
+// maxMessageWait is how long a durable message may wait without a finding. A failover and the next attempt take less time.
+const maxMessageWait = 30 * time.Second
 
 // outboxRules judge the couriers that run on the node.
 var outboxRules = []rule{
@@ -52,7 +52,7 @@ func outboxes(what string, describe func(courier.Status) []string) func(*facts) 
 func stuckReceivers(s courier.Status) (all []string) {
 	for _, r := range s.Stuck {
 		ageUnknown := r.Age == 0 && r.Parked > 0 && r.Failures > 0 // the first message is damaged
-		if r.Age > messageWaitMax || ageUnknown {
+		if r.Age > maxMessageWait || ageUnknown {
 			cause := cmp.Or(excerpt(r.Cause), "the receiver is slow, or is catching up")
 			all = append(all, fmt.Sprintf("%v (%d from %s, for %v: %s)", r.Address, r.Messages, s.Senders, r.Age.Round(time.Second), cause))
 		}
@@ -62,7 +62,7 @@ func stuckReceivers(s courier.Status) (all []string) {
 
 func lagOfOutbox(s courier.Status) []string {
 	refuses := s.LagMax > 0 && s.Lag > s.LagMax
-	if s.Trouble != "" || s.Lag <= messageWaitMax && !refuses {
+	if s.Trouble != "" || s.Lag <= maxMessageWait && !refuses {
 		return nil
 	}
 	text := s.Lag.Round(time.Second).String()

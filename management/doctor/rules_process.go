@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// openFilesMin is how many open files a node with a hundred members and some clients needs.
-const openFilesMin = 4096
+// minOpenFiles is how many open files a node with a hundred members and some clients needs.
+const minOpenFiles = 4096
 
 var processRules = []rule{
 	{"threads", false, "don't set GOMAXPROCS; Go then follows the limit", func(f *facts) string {
@@ -46,7 +46,7 @@ var processRules = []rule{
 		return "GOGC is off without GOMEMLIMIT: garbage is never collected"
 	}},
 	{"open-files", false, "raise the limit (ulimit -n, or LimitNOFILE)", func(f *facts) string {
-		if n := f.process.openFiles; n > 0 && n < openFilesMin {
+		if n := f.process.openFiles; n > 0 && n < minOpenFiles {
 			return fmt.Sprintf("the process may have %d files and connections open; when there are no more, nobody can connect", n)
 		}
 		return ""

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// projectionLagMax is also the limit of the alert TroupeProjectionBehind.
-const projectionLagMax = 5 * time.Minute
+// maxProjectionLag is also the limit of the alert TroupeProjectionBehind.
+const maxProjectionLag = 5 * time.Minute
 
 // workRules judge what the node does at the moment.
 var workRules = []rule{
@@ -45,7 +45,7 @@ var workRules = []rule{
 	{"projection-behind", false, "resume it if it is paused; otherwise make its handler faster, or split it into more parts",
 		projections("projections are behind", func(s projection.Status) string {
 			switch {
-			case s.Trouble != "" || s.Behind <= projectionLagMax:
+			case s.Trouble != "" || s.Behind <= maxProjectionLag:
 				return ""
 			case s.Paused:
 				return "paused, " + s.Behind.Round(time.Minute).String()
@@ -117,7 +117,7 @@ var workRules = []rule{
 		}},
 	{"entities-lingering", false, "let the work end, or set LingerTimeout to cancel it; troupe shard why names the entities of each shard",
 		func(f *facts) string {
-			return listed("busy entities haven't followed their shards", f.work.restlessEntities)
+			return listed("busy entities haven't followed their shards", f.work.neverIdleEntities)
 		}},
 	{"deletions-waiting", false, "repair or resume the projection; troupe projection list shows its state", func(f *facts) string {
 		if f.work.deletions == nil {

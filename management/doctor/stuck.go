@@ -33,7 +33,7 @@ func (s *stuckShards) Deliver(event any, _ actor.PID) error {
 		return err
 	}
 	for _, pid := range entities.Matches() {
-		if info, _ := s.sys.Info(pid); info.Busy && len(stuck.entities) < suspectsMax {
+		if info, _ := s.sys.Info(pid); info.Busy && len(stuck.entities) < maxSuspects {
 			stuck.entities = append(stuck.entities, suspect{actor: pid, processed: info.Processed})
 		}
 	}

@@ -100,7 +100,7 @@ func (a *appending) run(ctx context.Context) error {
 			return err
 		}
 	}
-	for range swapsMax {
+	for range maxSwaps {
 		finish, err := a.announce(waiting)
 		if err != nil {
 			return s.waitError(ctx, err)
@@ -153,7 +153,7 @@ func (a *appending) announce(ctx context.Context) (finish func(), err error) {
 // write appends the events. If they aren't stored and there is no error, the append needs new tickets.
 func (a *appending) write(ctx context.Context) (stored bool, err error) {
 	t := a.granted[0] // the write is atomic, so all tickets share the outcome of the first
-	for range swapsMax {
+	for range maxSwaps {
 		outcome, err := a.s.db.Swap(ctx, a.statements()...)
 		if outcome == cql.Applied || err != nil {
 			return err == nil, err
@@ -193,7 +193,7 @@ func (a *appending) statements() (all []cql.Statement) {
 		for _, e := range p.events {
 			e.PersistenceID, e.Epoch = a.id, p.epoch
 			all = append(all, cql.New(appendMoreCQL, eventArgs(e, a.granted[i].OffsetOf(e.Seq))...))
-			if sizeOf(&e) > smallMax {
+			if sizeOf(&e) > maxSmall {
 				large = true
 			}
 		}
@@ -207,7 +207,7 @@ func (a *appending) statements() (all []cql.Statement) {
 		conditions := []any{int64(first.First - 1), encodeEpoch(a.parts[0].epoch), int64(first.Time())}
 		all[0] = cql.New(appendCQL, slices.Concat(head, all[0].Args, conditions)...)
 	}
-	if first.First == 1 && sizeOf(&a.parts[0].events[0]) > smallMax {
+	if first.First == 1 && sizeOf(&a.parts[0].events[0]) > maxSmall {
 		all = append(all, cql.New(frontRowCQL, a.id))
 	}
 	return all

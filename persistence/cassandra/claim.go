@@ -32,7 +32,7 @@ func (s *Store) claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	}
 	h, err := s.readHead(ctx, id)
 	now := s.announcer.now()
-	for range swapsMax {
+	for range maxSwaps {
 		if err == nil {
 			_, err = h.Claim(id, epoch)
 		}
@@ -77,8 +77,8 @@ func (s *Store) confirm(ctx context.Context, id string, epoch actor.Epoch) error
 }
 
 const (
-	// releasesMax is how many heads may wait for their removal. Further heads stay, which costs only their space.
-	releasesMax = 1 << 14
+	// maxReleases is how many heads may wait for their removal. Further heads stay, which costs only their space.
+	maxReleases = 1 << 14
 	releasers   = 4
 )
 

@@ -55,9 +55,9 @@ type Config struct {
 }
 
 const (
-	ownerMax = 1024
-	// appendBytesMin admits the largest event.
-	appendBytesMin = persistence.PayloadMax + 16<<10
+	maxOwner = 1024
+	// minAppendBytes admits the largest event.
+	minAppendBytes = persistence.PayloadMax + 16<<10
 )
 
 func (c Config) timeout() time.Duration { return cmp.Or(c.Timeout, 10*time.Second) }
@@ -76,14 +76,14 @@ func (c Config) Validate() error {
 	switch {
 	case c.timeout() < 100*time.Millisecond:
 		return fmt.Errorf("Timeout is %v; choose at least 100ms, or 0 for the default", c.Timeout)
-	case c.appendBytesMax() < appendBytesMin:
-		return fmt.Errorf("AppendBytesMax is %d; choose at least %d, or 0 for the default", c.AppendBytesMax, appendBytesMin)
+	case c.appendBytesMax() < minAppendBytes:
+		return fmt.Errorf("AppendBytesMax is %d; choose at least %d, or 0 for the default", c.AppendBytesMax, minAppendBytes)
 	case c.WritesMax < 0 || c.WritesMax > 1<<14:
 		return fmt.Errorf("WritesMax is %d; choose 1 to %d, or 0 for the default", c.WritesMax, 1<<14)
 	case c.TrimEvery != 0 && c.TrimEvery < time.Second:
 		return fmt.Errorf("TrimEvery is %v; choose at least 1s, usually 24h, or 0 for no automatic trimming", c.TrimEvery)
-	case len(c.Owner) > ownerMax || !utf8.ValidString(c.Owner):
-		return fmt.Errorf("Owner has %d bytes; choose a text of at most %d", len(c.Owner), ownerMax)
+	case len(c.Owner) > maxOwner || !utf8.ValidString(c.Owner):
+		return fmt.Errorf("Owner has %d bytes; choose a text of at most %d", len(c.Owner), maxOwner)
 	case c.TakeOverFrom != "" && c.Owner == "":
 		return errors.New("TakeOverFrom is set without Owner; say who takes the journal over")
 	}

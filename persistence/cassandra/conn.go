@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// silenceMin exceeds the interval of the driver's heartbeats, which a healthy server answers even during a slow statement.
-const silenceMin = 8 * time.Second
+// minSilence exceeds the interval of the driver's heartbeats, which a healthy server answers even during a slow statement.
+const minSilence = 8 * time.Second
 
 // watchedConn is a connection that ends when the server has been silent for too long after a request. After a partition, TCP would otherwise
 // wait for its next retransmission, which can be minutes away.
 type watchedConn struct {
 	net.Conn
-	silenceMax time.Duration
+	maxSilence time.Duration
 	forget     func() bool
 
 	mu       sync.Mutex
@@ -23,9 +23,9 @@ type watchedConn struct {
 }
 
 // watchConn returns a connection that also ends with ctx.
-func watchConn(ctx context.Context, conn net.Conn, silenceMax time.Duration) net.Conn {
+func watchConn(ctx context.Context, conn net.Conn, maxSilence time.Duration) net.Conn {
 	end := func() { _ = conn.Close() } // its reader reports the end
-	c := &watchedConn{Conn: conn, silenceMax: silenceMax, forget: context.AfterFunc(ctx, end), timer: time.AfterFunc(silenceMax, end)}
+	c := &watchedConn{Conn: conn, maxSilence: maxSilence, forget: context.AfterFunc(ctx, end), timer: time.AfterFunc(maxSilence, end)}
 	c.timer.Stop()
 	return c
 }
@@ -36,7 +36,7 @@ func (c *watchedConn) await(awaiting bool) {
 	switch {
 	case awaiting == c.awaiting:
 	case awaiting:
-		c.timer.Reset(c.silenceMax)
+		c.timer.Reset(c.maxSilence)
 	default:
 		c.timer.Stop()
 	}

@@ -13,7 +13,7 @@ import (
 func TestAConnectionEndsWhenItsServerStaysSilentAfterARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
-		conn, buffer := watchConn(t.Context(), client, silenceMin), []byte{1}
+		conn, buffer := watchConn(t.Context(), client, minSilence), []byte{1}
 		go func() {
 			_, _ = io.CopyN(server, server, 1) // answers the first request only
 			_, _ = io.Copy(io.Discard, server)
@@ -28,6 +28,6 @@ func TestAConnectionEndsWhenItsServerStaysSilentAfterARequest(t *testing.T) {
 		time.Sleep(time.Hour)
 		began := time.Now()
 		require.ErrorIs(t, ask(), io.ErrClosedPipe)
-		require.Equal(t, silenceMin, time.Since(began))
+		require.Equal(t, minSilence, time.Since(began))
 	})
 }

@@ -16,7 +16,7 @@ import (
 type dialer struct {
 	tcp        gocql.Dialer
 	timeout    time.Duration
-	silenceMax time.Duration
+	maxSilence time.Duration
 	tls        tlsParameters
 	base       *tls.Config
 	names      []string // the hosts of the URL that aren't IP addresses
@@ -28,7 +28,7 @@ type dialer struct {
 
 func newDialer(at location, cfg Config, cluster *gocql.ClusterConfig, failures *failures) *dialer {
 	d := &dialer{tcp: cluster.Dialer, timeout: cluster.ConnectTimeout, tls: at.tls, base: cfg.TLS, failures: failures}
-	d.silenceMax = max(cfg.timeout(), silenceMin)
+	d.maxSilence = max(cfg.timeout(), minSilence)
 	if d.tcp == nil {
 		d.tcp = &net.Dialer{KeepAlive: cluster.SocketKeepalive}
 	}
@@ -111,5 +111,5 @@ func (d *dialer) dialTCP(ctx context.Context, address string) (net.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	return watchConn(d.open, conn, d.silenceMax), nil
+	return watchConn(d.open, conn, d.maxSilence), nil
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// failuresMax limits the remembered addresses, because servers can change their addresses.
-const failuresMax = 1024
+// maxFailures limits the remembered addresses, because servers can change their addresses.
+const maxFailures = 1024
 
 // failures remembers why the latest connection to each server has failed. The driver reconnects in
 // the background, and tells statements only that it has no connection.
@@ -29,7 +29,7 @@ type failures struct {
 }
 
 func newFailures(encrypted bool) *failures {
-	byAddress, _ := lru.New[string, error](failuresMax) // fails only for a size below 1
+	byAddress, _ := lru.New[string, error](maxFailures) // fails only for a size below 1
 	return &failures{encrypted: encrypted, byAddress: byAddress}
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// fetchEventsMin is how many events a fetch reads at once, even for a smaller page, because the filter may drop some.
-const fetchEventsMin = 16
+// minFetchEvents is how many events a fetch reads at once, even for a smaller page, because the filter may drop some.
+const minFetchEvents = 16
 
 // fetching fills one page of events.
 type fetching struct {
@@ -57,7 +57,7 @@ func (x *fetching) fetchTickets(ctx context.Context, pages []tickets.Page) error
 
 // nextBatch cuts off as many events as the page has room for. It may divide a ticket.
 func (x *fetching) nextBatch(wanted []tickets.Resolution) (batch []*tickets.Resolution, rest []tickets.Resolution) {
-	events, bytes := uint64(min(max(x.events, fetchEventsMin), historyEventsMax)), min(x.bytes, storekit.PageBytes)
+	events, bytes := uint64(min(max(x.events, minFetchEvents), maxHistoryEvents)), min(x.bytes, storekit.PageBytes)
 	for len(wanted) > 0 && events > 0 && (bytes > 0 || len(batch) == 0) {
 		r := wanted[0]
 		r.To = min(r.To, r.From+events-1)

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// idPagesMax is the length of a range, in pages, from which a reader of one id no longer follows the tickets.
-const idPagesMax = 128
+// maxIDPages is the length of a range, in pages, from which a reader of one id no longer follows the tickets.
+const maxIDPages = 128
 
 // fetchID adds the events of the filter's id. A short range is read by its tickets, which writes nothing. For a long range, it is faster
 // to settle all of the id's tickets at once, and to read its partition. That leaves a head even for an id without events.
@@ -23,7 +23,7 @@ func (x *fetching) fetchID(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case len(short) < idPagesMax:
+	case len(short) < maxIDPages:
 		return x.fetchTickets(ctx, short)
 	}
 	h, err := x.settle(ctx, id, tickets.Time(x.end.Commit))
@@ -33,13 +33,13 @@ func (x *fetching) fetchID(ctx context.Context) error {
 	return x.fetchPartition(ctx, id, h)
 }
 
-// nextPages returns the first idPagesMax pages of the range.
+// nextPages returns the first maxIDPages pages of the range.
 func (x *fetching) nextPages(ctx context.Context) (next []tickets.Page, err error) {
 	err = x.pages.scan(ctx, tickets.Time(x.after.Commit), func(p tickets.Page) (bool, error) {
 		if x.after.Before(p.End()) {
 			next = append(next, p)
 		}
-		return p.End().Before(x.end) && len(next) < idPagesMax, nil
+		return p.End().Before(x.end) && len(next) < maxIDPages, nil
 	})
 	return next, err
 }
@@ -66,7 +66,7 @@ func (x *fetching) fetchPartition(ctx context.Context, id string, h tickets.Head
 	from, err := x.firstAfter(ctx, id, h)
 	for err == nil && !x.full {
 		var events []tickets.Event
-		_, events, err = x.readHistory(ctx, id, from, h.Highest, max(x.events, fetchEventsMin))
+		_, events, err = x.readHistory(ctx, id, from, h.Highest, max(x.events, minFetchEvents))
 		if len(events) == 0 {
 			break
 		}

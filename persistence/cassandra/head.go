@@ -55,7 +55,7 @@ func (s *Store) getHead(ctx context.Context, id string, get getter) (h tickets.H
 // settle makes sure that no append to id with a ticket up to a time can happen any more, and returns the head from then. Readers of any owner
 // may call it: it changes no event, and a writer whose ticket it voids takes a new ticket.
 func (s *Store) settle(ctx context.Context, id string, t tickets.Time) (tickets.Head, error) {
-	for range swapsMax {
+	for range maxSwaps {
 		h, err := s.readHeadSerially(ctx, id)
 		switch {
 		case err != nil || h.Excludes(t):

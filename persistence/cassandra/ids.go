@@ -26,7 +26,7 @@ const (
 	nodeIDs = 4096
 	// countsPerNode is about how often a node is counted while it fills, however many processes fill it.
 	countsPerNode = 32
-	fullNodesMax  = 1 << 14
+	maxFullNodes  = 1 << 14
 )
 
 // idIndex lists every id that has had an event, and some that haven't.
@@ -37,7 +37,7 @@ type idIndex struct {
 }
 
 func newIDIndex(db *cql.Session) *idIndex {
-	full, _ := lru.New[string, struct{}](fullNodesMax) // fails only for a size below 1
+	full, _ := lru.New[string, struct{}](maxFullNodes) // fails only for a size below 1
 	return &idIndex{db: db, capacity: nodeIDs, full: full}
 }
 

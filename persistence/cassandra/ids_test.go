@@ -65,8 +65,8 @@ func TestIDsAreListedInOrderFromBoundedPartitions(t *testing.T) {
 		require.NoError(t, err)
 		what := fmt.Sprintf("prefix %q, after %q, limit %d", prefix, after, limit)
 		require.Equal(t, strings.Join(want[:min(limit, len(want))], " "), strings.Join(got, " "), what)
-		const depthMax = 8
-		require.LessOrEqual(t, queries.Load(), int64(2*(2*depthMax+limit)), what)
+		const maxDepth = 8
+		require.LessOrEqual(t, queries.Load(), int64(2*(2*maxDepth+limit)), what)
 	}
 	check("", "", 5000)
 	check("", "", 0)

@@ -11,9 +11,9 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// importEventsMax is how many events Import writes together. They may all belong to one id, and then
+// maxImportEvents is how many events Import writes together. They may all belong to one id, and then
 // must fit into one conditional write.
-const importEventsMax = 1000
+const maxImportEvents = 1000
 
 // Import appends events of any persistence ids, so that readers get them in the given order. It
 // writes to the ids concurrently. Each event has its PersistenceID and Epoch, and is checked as by
@@ -45,7 +45,7 @@ func (s *Store) importBatchSize(events []persistence.Event) int {
 	bytes := 0
 	for i := range events {
 		bytes += appendSize(events[i].PersistenceID, events[i:i+1])
-		if i == importEventsMax || i > 0 && bytes > s.cfg.appendBytesMax() {
+		if i == maxImportEvents || i > 0 && bytes > s.cfg.appendBytesMax() {
 			return i
 		}
 	}

@@ -19,8 +19,8 @@ const (
 	lastPageCQL  = `SELECT time, log, tickets FROM @pages WHERE bucket = ? AND time <= ? ORDER BY time DESC, log DESC LIMIT 1`
 )
 
-// The queries of a lane grow from pagesFirst to pagesMax pages, which have 4 MiB at most.
-const pagesFirst, pagesMax = 16, 128
+// The queries of a lane grow from pagesFirst to maxPages pages, which have 4 MiB at most.
+const pagesFirst, maxPages = 16, 128
 
 // pages is the table of the pages of tickets.
 type pages struct {
@@ -70,7 +70,7 @@ func (t *pages) refill(ctx context.Context, l *lane) (err error) {
 		l.limit = 0
 		return err
 	}
-	l.after, l.limit = l.pages[len(l.pages)-1], min(2*l.limit, pagesMax)
+	l.after, l.limit = l.pages[len(l.pages)-1], min(2*l.limit, maxPages)
 	return err
 }
 
@@ -143,8 +143,8 @@ func (t *pages) query(ctx context.Context, st cql.Statement) (found []tickets.Pa
 	return found, nil
 }
 
-// queriesMax is how many queries one call has under way.
-const queriesMax = 32
+// maxQueries is how many queries one call has under way.
+const maxQueries = 32
 
 // forEach calls f for the numbers from 0 to count-1, concurrently, and returns the first error.
 func forEach(ctx context.Context, count int, f func(ctx context.Context, i int) error) error {
@@ -152,7 +152,7 @@ func forEach(ctx context.Context, count int, f func(ctx context.Context, i int) 
 		return f(ctx, 0)
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(queriesMax)
+	group.SetLimit(maxQueries)
 	for i := range count {
 		group.Go(func() error { return f(ctx, i) })
 	}

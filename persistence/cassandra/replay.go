@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// historyEventsMax is how many events one query reads. So many small events fit into a page.
-const historyEventsMax = storekit.PageBytes / smallMax
+// maxHistoryEvents is how many events one query reads. So many small events fit into a page.
+const maxHistoryEvents = storekit.PageBytes / maxSmall
 
 // Replay implements [persistence.EventReader].
 func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
@@ -38,7 +38,7 @@ func (s *Store) readHistory(ctx context.Context, id string, from, to uint64, mos
 	h, err := s.readHead(ctx, id)
 	for serial := false; err == nil; serial = true {
 		first := max(from, h.DeletedTo+1)
-		last := min(to, h.Highest, first+uint64(min(most, historyEventsMax))-1)
+		last := min(to, h.Highest, first+uint64(min(most, maxHistoryEvents))-1)
 		if first > last {
 			return h, nil, nil
 		}
@@ -74,12 +74,12 @@ func (s *Store) readRun(ctx context.Context, id string, first, last uint64, larg
 	return events, 0, nil
 }
 
-// sizesMax is how many sizes lastOfPage reads at once. The servers read the payloads too, although they don't send them.
-const sizesMax = 128
+// maxSizes is how many sizes lastOfPage reads at once. The servers read the payloads too, although they don't send them.
+const maxSizes = 128
 
 // lastOfPage returns the event with which the events from first on fill a page.
 func (s *Store) lastOfPage(ctx context.Context, id string, first, last uint64) (uint64, error) {
-	last = min(last, first+sizesMax-1)
+	last = min(last, first+maxSizes-1)
 	err := s.db.Read(ctx, cql.New(readSizesCQL, id, int64(first), int64(last)), func(rows cql.Rows) {
 		var seq uint64
 		for size, room := 0, storekit.PageBytes; room > 0 && rows.Scan(&seq, &size); {

@@ -27,8 +27,8 @@ const (
 const (
 	// rowOverhead is about what the keys and the numbers of an event add to a request.
 	rowOverhead = 200
-	// smallMax is the size of the largest event that doesn't make its id large; see tickets.Head.
-	smallMax = 4 << 10
+	// maxSmall is the size of the largest event that doesn't make its id large; see tickets.Head.
+	maxSmall = 4 << 10
 )
 
 // sizeOf returns about how many bytes an event takes in a request or a result.

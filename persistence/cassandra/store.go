@@ -91,7 +91,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	}
 	s := &Store{
 		cfg: cfg, db: db, health: health{onChange: cfg.OnChange}, pages: &pages{db: db, index: index{db: db}},
-		permits: semaphore.NewWeighted(int64(cfg.writesMax())), releases: make(chan release, releasesMax), appended: make(chan struct{}, 1),
+		permits: semaphore.NewWeighted(int64(cfg.writesMax())), releases: make(chan release, maxReleases), appended: make(chan struct{}, 1),
 	}
 	s.keyspace, s.tls, s.ids, s.offsets = at.keyspace, at.tls, newIDIndex(db), newOffsets(s)
 	s.hasUser, s.failures = at.login.user != "", failures
@@ -233,13 +233,13 @@ func (s *Store) change(ctx context.Context, id string, write func() error) error
 	return write()
 }
 
-// swapsMax is how often a call repeats a conditional write that a concurrent write has outdated.
-const swapsMax = 32
+// maxSwaps is how often a call repeats a conditional write that a concurrent write has outdated.
+const maxSwaps = 32
 
 // swapUntilApplied repeats a conditional write to the partition of id, which must do no harm if it is applied twice.
 func (s *Store) swapUntilApplied(id string, swap func() (cql.Outcome, error)) (err error) {
 	doubt := false
-	for range swapsMax {
+	for range maxSwaps {
 		var outcome cql.Outcome
 		outcome, err = swap()
 		doubt = doubt || outcome == cql.RefusedInDoubt

@@ -83,10 +83,10 @@ func (r *reader) rescue(ctx context.Context, v *survey) (*survey, error) {
 }
 
 const (
-	// heldPagesMax is how many pages beyond the horizon a survey inspects.
-	heldPagesMax = pagesFirst
-	// surveyPagesMax limits the pages of a range, which may have few tickets or none.
-	surveyPagesMax = 4096
+	// maxHeldPages is how many pages beyond the horizon a survey inspects.
+	maxHeldPages = pagesFirst
+	// maxSurveyPages limits the pages of a range, which may have few tickets or none.
+	maxSurveyPages = 4096
 )
 
 // survey collects the pages of one range.
@@ -128,7 +128,7 @@ func (v *survey) visit(p tickets.Page) bool {
 		return true
 	case p.Time > v.horizon.Time:
 		return v.visitHeld(p)
-	case v.events >= v.window || len(v.pages) >= surveyPagesMax:
+	case v.events >= v.window || len(v.pages) >= maxSurveyPages:
 		v.More = true
 		return false
 	}
@@ -148,7 +148,7 @@ func (v *survey) visitHeld(p tickets.Page) bool {
 			v.Held = t.Since()
 		}
 	}
-	return v.Held.IsZero() && v.beyond < heldPagesMax
+	return v.Held.IsZero() && v.beyond < maxHeldPages
 }
 
 // findEnd completes a survey without a window, which has stopped at its first page.
@@ -174,8 +174,8 @@ func (r *reader) neverIssued(ctx context.Context, after persistence.Offset) erro
 	return storekit.NeverIssued(after, common)
 }
 
-// quietMax is how long readers rely on a [quietEnd]. It bounds the delay if a log is sealed without having raised the top.
-const quietMax = 3 * time.Second
+// maxQuiet is how long readers rely on a [quietEnd]. It bounds the delay if a log is sealed without having raised the top.
+const maxQuiet = 3 * time.Second
 
 // quietEnd is the end of a journal without open logs. While the register stays the same, the journal has no new pages.
 type quietEnd struct {
@@ -187,7 +187,7 @@ type quietEnd struct {
 // atEnd lets the poll of a quiet journal take one query.
 func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (bool, error) {
 	quiet := s.quiet.Load()
-	if quiet == nil || quiet.end != after || time.Since(quiet.at) > quietMax {
+	if quiet == nil || quiet.end != after || time.Since(quiet.at) > maxQuiet {
 		return false, nil
 	}
 	h, err := s.horizon(ctx)

@@ -31,7 +31,7 @@ func TestAllocationsOfAWriteInABatch(t *testing.T) {
 					answered++
 				}))
 			}
-			batches = append(batches, w.queue.Collect(nil, batchSize, batchBytesMax))
+			batches = append(batches, w.queue.Collect(nil, batchSize, maxBatchBytes))
 		}
 		perBatch := math.Inf(1)
 		for range runs { // the minimum leaves out the store's background work

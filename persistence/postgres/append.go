@@ -92,8 +92,8 @@ type call struct {
 	params [11][]byte
 }
 
-// reuseMax is the size of a call, in bytes, above which its memory isn't kept for the next one.
-const reuseMax = 1 << 20
+// maxReuse is the size of a call, in bytes, above which its memory isn't kept for the next one.
+const maxReuse = 1 << 20
 
 // call calls the function in the database.
 func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
@@ -116,7 +116,7 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 		end(result.CommandTag, result.Err)
 		return result.Err
 	})
-	if size > reuseMax {
+	if size > maxReuse {
 		*c, w.scratch = call{}, scratchBuffer{}
 	}
 	c.events.reset()

@@ -341,7 +341,7 @@ func TestClaimsAreBoundedAndKeepWhatIsInUse(t *testing.T) {
 	var c claims
 	c.put("busy", claim{fence: epoch, highest: 1})
 	c.put("idle", claim{fence: epoch, highest: 1})
-	for i := range uint64(3 * claimsMax) {
+	for i := range uint64(3 * maxClaims) {
 		next := &write{id: "busy", epoch: epoch, events: []persistence.Event{{Seq: i + 2}}}
 		c.beginBatch()
 		require.True(t, c.covers(next))
@@ -349,6 +349,6 @@ func TestClaimsAreBoundedAndKeepWhatIsInUse(t *testing.T) {
 		c.appended(next)
 		c.put(fmt.Sprint(i), claim{fence: epoch, highest: 1})
 	}
-	require.Less(t, len(c.recent.all)+len(c.older.all), 2*claimsMax)
+	require.Less(t, len(c.recent.all)+len(c.older.all), 2*maxClaims)
 	require.False(t, c.covers(appendingOne(t, "idle", 2).Write))
 }

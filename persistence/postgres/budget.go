@@ -18,8 +18,8 @@ type shares struct {
 
 var defaultShares = shares{writers: 4, readers: 4, listener: 1, runtime: 4, application: 8}
 
-// budgetMin gives each use one connection, except the listener.
-const budgetMin = 4
+// minBudget gives each use one connection, except the listener.
+const minBudget = 4
 
 // shares returns the limits that are in force.
 func (c Config) shares() shares {
@@ -32,14 +32,14 @@ func (c Config) shares() shares {
 }
 
 func checkBudget(budget int) error {
-	if budget != 0 && budget < budgetMin {
+	if budget != 0 && budget < minBudget {
 		return fmt.Errorf("%w: ConnectionsMax is %d; choose at least %d, or 0 for no limit; for fewer connections to the server, put a pooler in between",
-			persistence.ErrInvalid, budget, budgetMin)
+			persistence.ErrInvalid, budget, minBudget)
 	}
 	return nil
 }
 
-// within divides a budget of at least budgetMin connections among the uses, in turns. No use gets more than it has in s.
+// within divides a budget of at least minBudget connections among the uses, in turns. No use gets more than it has in s.
 func (s shares) within(budget int) shares {
 	var got shares
 	type use struct {

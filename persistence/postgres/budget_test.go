@@ -26,7 +26,7 @@ func TestABudgetIsDividedAmongAllUses(t *testing.T) {
 		require.NoError(t, err)
 		return cfg.shares()
 	}
-	for budget := budgetMin; budget < 30; budget++ {
+	for budget := minBudget; budget < 30; budget++ {
 		s := sharesOf(Driver{ConnectionsMax: 100}, budget)
 		require.Equal(t, min(budget, 21), s.writers+s.readers+s.listener+s.runtime+s.application)
 		require.Positive(t, min(s.writers, s.readers, s.runtime, s.application))
@@ -35,7 +35,7 @@ func TestABudgetIsDividedAmongAllUses(t *testing.T) {
 	require.Equal(t, shares{writers: 1, readers: 2, listener: 1, runtime: 1, application: 2}, sharesOf(Driver{ConnectionsMax: 7}, 0))
 	require.Equal(t, shares{writers: 1, readers: 4, listener: 1, runtime: 4, application: 20},
 		sharesOf(Driver{Connections: 50, Config: Config{Writers: 1}}, 30))
-	for _, budget := range []int{-1, budgetMin - 1} {
+	for _, budget := range []int{-1, minBudget - 1} {
 		_, err := Driver{ConnectionsMax: budget}.OpenStore(t.Context(), persistence.Location{})
 		require.ErrorContains(t, err, "choose at least 4")
 	}
@@ -43,7 +43,7 @@ func TestABudgetIsDividedAmongAllUses(t *testing.T) {
 
 func TestTheApplicationCannotTakeMoreThanItsShare(t *testing.T) {
 	t.Parallel()
-	ctx, at := t.Context(), persistence.Location{URL: limitedUser(t, "10"), ConnectionsMax: budgetMin}
+	ctx, at := t.Context(), persistence.Location{URL: limitedUser(t, "10"), ConnectionsMax: minBudget}
 	d := Driver{Config: Config{Timeout: time.Minute}}
 	store, err := d.OpenStore(ctx, at)
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestTheApplicationCannotTakeMoreThanItsShare(t *testing.T) {
 	work.Wait()
 	open, limit, err := s.ServerConnections(ctx)
 	assert.NoError(t, err)
-	assert.Equal(t, []int{budgetMin, 10}, []int{open, limit})
+	assert.Equal(t, []int{minBudget, 10}, []int{open, limit})
 	require.NoError(t, held.Close())
 	queries.Wait()
 }

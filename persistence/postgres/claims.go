@@ -2,15 +2,15 @@ package postgres
 
 import "github.com/troupe-go/troupe/actor"
 
-// claimsMax is how many heads each generation of a writer's claims has. An id that the writer has forgotten
+// maxClaims is how many heads each generation of a writer's claims has. An id that the writer has forgotten
 // costs its next append a transaction with two round trips.
-const claimsMax = 1 << 15
+const maxClaims = 1 << 15
 
 // claims has the heads whose writer this one is: it may append to them without reading them. They are
 // valid while the writer has its row in the database. Two generations take half the memory of an LRU list.
 type claims struct {
 	recent, older generation // a claim in recent hides one to the same head in older
-	most          int        // in a generation; 0: claimsMax
+	most          int        // in a generation; 0: maxClaims
 	batch         uint64     // the number of the current batch
 }
 
@@ -57,7 +57,7 @@ func (c *claims) put(id string, head claim) {
 		return
 	}
 	c.recent.add(id, head)
-	if len(c.recent.all) >= max(c.most, claimsMax) {
+	if len(c.recent.all) >= max(c.most, maxClaims) {
 		c.recent, c.older = generation{}, c.recent
 	}
 }

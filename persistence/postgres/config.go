@@ -77,9 +77,9 @@ type Config struct {
 }
 
 const (
-	ownerMax = 1024
-	// batchBytesMax limits the events and snapshots of one transaction. A single write may exceed it.
-	batchBytesMax = 8 << 20
+	maxOwner = 1024
+	// maxBatchBytes limits the events and snapshots of one transaction. A single write may exceed it.
+	maxBatchBytes = 8 << 20
 )
 
 func (c Config) schema() string            { return cmp.Or(c.Schema, "troupe") }
@@ -108,8 +108,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf("QueueMax is %d; choose 1 to %d, or 0 for the default", c.QueueMax, 1<<20)
 	case c.BatchMax < 0 || c.BatchMax > 1<<16:
 		return fmt.Errorf("BatchMax is %d; choose 1 to %d, or 0 for the default", c.BatchMax, 1<<16)
-	case len(c.Owner) > ownerMax || !utf8.ValidString(c.Owner):
-		return fmt.Errorf("Owner has %d bytes; choose a text of at most %d", len(c.Owner), ownerMax)
+	case len(c.Owner) > maxOwner || !utf8.ValidString(c.Owner):
+		return fmt.Errorf("Owner has %d bytes; choose a text of at most %d", len(c.Owner), maxOwner)
 	case c.TakeOverFrom != "" && c.Owner == "":
 		return errors.New("TakeOverFrom is set without Owner; say who takes the journal over")
 	}

@@ -40,8 +40,8 @@ const (
 	// holds a lock that exists once per server until it has committed. So the transactions
 	// that write events have none, and all writers of a store share one of its own.
 	announceEvery = 20 * time.Millisecond
-	// silenceMax is how long nothing may be heard before the connection is checked.
-	silenceMax = 30 * time.Second
+	// maxSilence is how long nothing may be heard before the connection is checked.
+	maxSilence = 30 * time.Second
 	// announceSQL doesn't wait for the disk, because the hint isn't stored.
 	announceSQL = "SELECT set_config('synchronous_commit', 'off', true), pg_notify($1, $2)"
 )
@@ -132,7 +132,7 @@ func (h *hints) receive() (connected, pooled bool) {
 	h.listening.Store(true)
 	defer h.listening.Store(false)
 	for {
-		ctx, cancel := context.WithTimeout(listening, silenceMax)
+		ctx, cancel := context.WithTimeout(listening, maxSilence)
 		hint, err := conn.WaitForNotification(ctx)
 		cancel()
 		switch {

@@ -9,8 +9,8 @@ const (
 	stallAfter = 250 * time.Millisecond
 	// If even the fastest commit takes slowCommit, the writer waits for the disk or the network, and commits should overlap.
 	slowCommit = 2 * time.Millisecond
-	// commitsMin is how many commits it takes to judge a load.
-	commitsMin = 8
+	// minCommits is how many commits it takes to judge a load.
+	minCommits = 8
 )
 
 // load describes the recent commits.
@@ -32,9 +32,9 @@ func (l *load) add(writes int, took time.Duration, delaying bool) {
 // first commits of a new connection are slow on any server.
 func (l load) sufficient(split bool, now time.Time) bool {
 	if split {
-		return l.commits >= commitsMin && now.Sub(l.since) >= mergeAfter
+		return l.commits >= minCommits && now.Sub(l.since) >= mergeAfter
 	}
-	return l.commits >= commitsMin && l.busy >= splitAfter
+	return l.commits >= minCommits && l.busy >= splitAfter
 }
 
 // needsSplit reports whether a load is for several writers, given whether several have carried it.
@@ -46,20 +46,20 @@ func (l load) needsSplit(split bool, fastest time.Duration, batchMax int) bool {
 	return 2*l.delaying >= l.commits && (full || fastest >= slowCommit)
 }
 
-// windowedMin is the shortest duration of the last minute or two.
-type windowedMin struct {
+// minWindowed is the shortest duration of the last minute or two.
+type minWindowed struct {
 	since           time.Time
 	recent, earlier time.Duration
 }
 
-func (m *windowedMin) add(now time.Time, took time.Duration) {
+func (m *minWindowed) add(now time.Time, took time.Duration) {
 	if m.since.IsZero() {
 		m.recent = took
 	}
 	if now.Sub(m.since) >= time.Minute {
-		*m = windowedMin{since: now, recent: took, earlier: m.recent}
+		*m = minWindowed{since: now, recent: took, earlier: m.recent}
 	}
 	m.recent = min(m.recent, took)
 }
 
-func (m windowedMin) duration() time.Duration { return min(m.recent, m.earlier) }
+func (m minWindowed) duration() time.Duration { return min(m.recent, m.earlier) }

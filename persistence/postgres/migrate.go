@@ -95,8 +95,8 @@ func explainMigration(err error) error {
 // the first attempt gives up before an append does. The last ones outlast the server's default
 // deadlock_timeout, after which the server cancels an autovacuum that is in the way.
 const (
-	lockWaitMin = 50 * time.Millisecond
-	lockWaitMax = 1500 * time.Millisecond
+	minLockWait = 50 * time.Millisecond
+	maxLockWait = 1500 * time.Millisecond
 )
 
 type migrator struct {
@@ -250,7 +250,7 @@ func (m migrator) apply(ctx context.Context, conn *pgx.Conn, scripts []migration
 // run runs steps in one transaction, and retries while tables are locked, until shortly before the
 // deadline of ctx. The transaction is a single message, so a process that freezes holds no lock.
 func (m migrator) run(ctx context.Context, conn *pgx.Conn, what string, steps ...step) error {
-	for wait := lockWaitMin; ; wait = min(2*wait, lockWaitMax) {
+	for wait := minLockWait; ; wait = min(2*wait, maxLockWait) {
 		left := m.timeLeft(ctx)
 		_, err := conn.PgConn().Exec(ctx, m.transactionSQL(steps, max(min(wait, left/2), time.Millisecond), max(left, time.Millisecond))).ReadAll()
 		if err == nil {

@@ -52,7 +52,7 @@ func (m migrator) awaitOlder(ctx context.Context, conn *pgx.Conn) (err error) {
 		if err != nil || !m.breaksOlder(st) {
 			return err
 		}
-		if time.Now().After(until) && !migrating || !sleep(ctx, lockWaitMin) {
+		if time.Now().After(until) && !migrating || !sleep(ctx, minLockWait) {
 			return permanentError{errors.Join(fmt.Errorf("%w: this upgrade makes running processes of the earlier release fail, and %d connections with application_name %q are open; "+
 				"stop those processes and start again. If the connections belong to another schema or to a connection pooler, migrate manually",
 				persistence.ErrUnavailable, others, name), m.mismatch(st))}

@@ -146,11 +146,11 @@ func (m migrator) upgradeSQL(from int) (string, error) {
 	if from < 0 || from > len(m.scripts) {
 		return "", fmt.Errorf("version %d: this program knows 0 to %d", from, len(m.scripts))
 	}
-	return m.transactionSQL(append(m.baseSteps(from), m.scriptSteps(migration.Expand, from)...), lockWaitMax, 0), nil
+	return m.transactionSQL(append(m.baseSteps(from), m.scriptSteps(migration.Expand, from)...), maxLockWait, 0), nil
 }
 
 func (m migrator) finalizeSQL() string {
-	return m.transactionSQL(append(m.baseSteps(len(m.scripts)), m.scriptSteps(migration.Contract, 0)...), lockWaitMax, 0)
+	return m.transactionSQL(append(m.baseSteps(len(m.scripts)), m.scriptSteps(migration.Contract, 0)...), maxLockWait, 0)
 }
 
 // transactionSQL returns a transaction of steps. A statement waits for the lock of a table for lockWait,

@@ -72,7 +72,7 @@ func (w *writer) unpark(blocked map[string]bool) {
 		return
 	}
 	for len(again) > 0 {
-		n := groupcommit.Fit(again, w.cfg.batchMax(), batchBytesMax)
+		n := groupcommit.Fit(again, w.cfg.batchMax(), maxBatchBytes)
 		w.transact(again[:n], time.Now().Add(w.cfg.timeout()))
 		again = again[n:]
 	}

@@ -19,8 +19,8 @@ const (
 	preemptAfter = 700 * time.Millisecond
 	// surplusAfter is how long a connection of Troupe's pools is unused before a refusal of another pool closes it.
 	surplusAfter = time.Second
-	// reserveWaitMax is how long a new connection of the application waits for those of Troupe's pools.
-	reserveWaitMax = time.Second
+	// maxReserveWait is how long a new connection of the application waits for those of Troupe's pools.
+	maxReserveWait = time.Second
 )
 
 // poolGroup has the pools of one node, and shares the connections of a full server among them:
@@ -114,7 +114,7 @@ func (g *poolGroup) startReservation() <-chan struct{} {
 		return g.ctx.Done()
 	}
 	if g.reservation == nil {
-		waiting, endWait := context.WithTimeout(g.ctx, reserveWaitMax)
+		waiting, endWait := context.WithTimeout(g.ctx, maxReserveWait)
 		g.reservation = waiting.Done()
 		g.running.Go(func() {
 			defer endWait()

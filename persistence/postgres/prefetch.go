@@ -15,11 +15,11 @@ import (
 // so a recovery with a short history needs no round trip of its own. The limits are low because other
 // writes wait for the transaction. A recovery reads what is missing in the ordinary way.
 const (
-	prefetchIDsMax           = 64   // that have had events, in one transaction; the others return no rows
-	prefetchRowsMax          = 1024 // events in one transaction
-	prefetchEventsMax        = 64   // of one id
-	prefetchEventBytesMax    = 2 << 10
-	prefetchSnapshotBytesMax = 32 << 10
+	maxPrefetchIDs           = 64   // that have had events, in one transaction; the others return no rows
+	maxPrefetchRows          = 1024 // events in one transaction
+	maxPrefetchEvents        = 64   // of one id
+	maxPrefetchEventBytes    = 2 << 10
+	maxPrefetchSnapshotBytes = 32 << 10
 
 	prefetchSnapshotsSQL = `SELECT wanted.id, s.* FROM unnest($1::text[]) AS wanted(id) CROSS JOIN LATERAL
 		(SELECT seq, epoch, name, CASE WHEN octet_length(payload) <= $2 THEN payload END, at, crc
@@ -56,7 +56,7 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 		}
 		p.snapshot, p.tail = nil, paging.Page{}
 		h := tx.heads[w.id]
-		if h.prefetch != nil || h.Highest > 0 && withHistory == prefetchIDsMax {
+		if h.prefetch != nil || h.Highest > 0 && withHistory == maxPrefetchIDs {
 			continue
 		}
 		if h.Highest > 0 {
@@ -80,10 +80,10 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 		}
 	}
 	if len(snapshotIDs) > 0 {
-		b.Queue(tx.sql(prefetchSnapshotsSQL), snapshotIDs, prefetchSnapshotBytesMax).Query(tx.scanPrefetchedSnapshots)
+		b.Queue(tx.sql(prefetchSnapshotsSQL), snapshotIDs, maxPrefetchSnapshotBytes).Query(tx.scanPrefetchedSnapshots)
 	}
 	if len(eventIDs) > 0 {
-		b.Queue(tx.sql(prefetchEventsSQL), eventIDs, first, last, afterSnapshot, prefetchEventsMax, prefetchEventBytesMax, prefetchRowsMax).
+		b.Queue(tx.sql(prefetchEventsSQL), eventIDs, first, last, afterSnapshot, maxPrefetchEvents, maxPrefetchEventBytes, maxPrefetchRows).
 			Query(tx.scanPrefetchedEvents)
 	}
 }

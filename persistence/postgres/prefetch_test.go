@@ -53,14 +53,14 @@ func TestAClaimReadsAShortHistoryForItsRecovery(t *testing.T) {
 		reads                             int64  // round trips after the claim
 	}{
 		"new":                  {},
-		"short":                {events: prefetchEventsMax},
-		"long":                 {events: prefetchEventsMax + 1, reads: 1},
+		"short":                {events: maxPrefetchEvents},
+		"long":                 {events: maxPrefetchEvents + 1, reads: 1},
 		"short after snapshot": {events: 200, snapshot: 190},
 		"only a snapshot":      {events: 3, snapshot: 3},
 		"snapshot ahead":       {snapshot: 3},
 		"durable state":        {events: 200, lastOnly: true},
-		"large events":         {events: 2, eventBytes: prefetchEventBytesMax + 1, reads: 1},
-		"large snapshot":       {events: 3, snapshot: 2, snapshotBytes: prefetchSnapshotBytesMax + 1, reads: 1},
+		"large events":         {events: 2, eventBytes: maxPrefetchEventBytes + 1, reads: 1},
+		"large snapshot":       {events: 3, snapshot: 2, snapshotBytes: maxPrefetchSnapshotBytes + 1, reads: 1},
 		"damaged event":        {events: 3, damage: "event", reads: 1},
 		"damaged snapshot":     {events: 3, snapshot: 2, damage: "snapshot", reads: 3},
 	} {
@@ -94,7 +94,7 @@ func TestATransactionReadsForAllNewIDsButOnlyForSomeHistories(t *testing.T) {
 	t.Parallel()
 	tx := &transaction{heads: map[string]*head{}}
 	var writes []*write
-	for i := range 6 * prefetchIDsMax {
+	for i := range 6 * maxPrefetchIDs {
 		id := strconv.Itoa(i)
 		tx.heads[id] = &head{Head: persistence.Head{Highest: uint64(i % 2)}}
 		writes = append(writes, &write{id: id, prefetch: &prefetched{id: id, request: &prefetch.Request{Snapshot: true}}})
@@ -106,7 +106,7 @@ func TestATransactionReadsForAllNewIDsButOnlyForSomeHistories(t *testing.T) {
 			read[tx.heads[w.id].Highest]++
 		}
 	}
-	require.Equal(t, [2]int{3 * prefetchIDsMax, prefetchIDsMax}, read)
+	require.Equal(t, [2]int{3 * maxPrefetchIDs, maxPrefetchIDs}, read)
 }
 
 func TestAWriteDuringARecoveryDiscardsWhatTheClaimHasRead(t *testing.T) {

@@ -24,7 +24,7 @@ type scheduler struct {
 	active  int        // dedicated writers that are writing or have parked requests
 	pending []*request // that the shared writer is writing or has parked
 	load    load
-	fastest windowedMin // of commits; a burst slows all commits on a server with few processors, where further writers only add work
+	fastest minWindowed // of commits; a burst slows all commits on a server with few processors, where further writers only add work
 }
 
 // startScheduler starts the goroutines of the writers, which end when their queues are closed.
@@ -33,7 +33,7 @@ func startScheduler(cfg Config, shared *writer, dedicated []*writer) *scheduler 
 		dedicated: dedicated, shared: shared, wake: make(chan int), stopped: make(chan struct{}),
 		fixed: cfg.Writers > 0, split: cfg.Writers > 0, load: load{since: time.Now()},
 	}
-	shared.claims.most = len(dedicated) * claimsMax
+	shared.claims.most = len(dedicated) * maxClaims
 	go s.runShared()
 	for own := range dedicated {
 		go s.runDedicated(own)
@@ -72,7 +72,7 @@ func (s *scheduler) runShared() {
 func (s *scheduler) collectAll(first int) []*request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	batch, most, room := s.shared.collected[:0], s.shared.cfg.batchMax(), batchBytesMax
+	batch, most, room := s.shared.collected[:0], s.shared.cfg.batchMax(), maxBatchBytes
 	for i := 0; !s.split && i < len(s.dedicated) && len(batch) < most && room > 0; i++ {
 		from := s.dedicated[(first+i)%len(s.dedicated)]
 		if from.queue.Len() == 0 {
@@ -104,7 +104,7 @@ func (s *scheduler) runDedicated(own int) {
 	w := s.dedicated[own]
 	defer w.queue.Ended()
 	commit := func(blocked map[string]bool) {
-		w.collected = w.queue.Collect(w.collected, w.cfg.batchMax(), batchBytesMax)
+		w.collected = w.queue.Collect(w.collected, w.cfg.batchMax(), maxBatchBytes)
 		s.commit(w, w.parkBlocked(w.collected, blocked))
 	}
 	var retry <-chan time.Time

@@ -31,7 +31,7 @@ func TestFurtherWritersWorkOnlyWhileOneIsNotEnough(t *testing.T) {
 		"split, and small fast commits":  {writes: 8, took: fast, delaying: true, split: true},
 	} {
 		var l load
-		for range commitsMin {
+		for range minCommits {
 			l.add(c.writes, c.took, c.delaying)
 		}
 		require.Equal(t, c.want, l.needsSplit(c.split, c.took, 512), title)
@@ -41,7 +41,7 @@ func TestFurtherWritersWorkOnlyWhileOneIsNotEnough(t *testing.T) {
 func TestTheSlowFirstCommitsOfAnIdleStoreCauseNoSplit(t *testing.T) {
 	l := load{since: time.Now()}
 	later := l.since.Add(time.Hour)
-	for range 2 * commitsMin {
+	for range 2 * minCommits {
 		l.add(64, 5*time.Millisecond, true)
 	}
 	require.False(t, l.sufficient(false, later))
@@ -52,7 +52,7 @@ func TestTheSlowFirstCommitsOfAnIdleStoreCauseNoSplit(t *testing.T) {
 }
 
 func TestAFastCommitIsRememberedForAMinuteOrTwo(t *testing.T) {
-	var f windowedMin
+	var f minWindowed
 	began := time.Now()
 	f.add(began, time.Millisecond)
 	for minutes, want := range []time.Duration{time.Millisecond, time.Millisecond, time.Second} {

@@ -146,7 +146,7 @@ func TestTheApplicationYieldsConnectionsToItsNode(t *testing.T) {
 func TestTroupesPoolsConnectBeforeTheApplication(t *testing.T) {
 	t.Parallel()
 	database := limitedUser(t, "-1")
-	n, user := openNodePools(t, Driver{ConnectionsMax: budgetMin + 1}, database), roleOf(t, database)
+	n, user := openNodePools(t, Driver{ConnectionsMax: minBudget + 1}, database), roleOf(t, database)
 	for _, moment := range []string{"start", "failover"} {
 		held, err := n.application.Conn(t.Context())
 		require.NoError(t, err)
@@ -154,7 +154,7 @@ func TestTroupesPoolsConnectBeforeTheApplication(t *testing.T) {
 		require.Eventually(t, func() bool {
 			var open int
 			err := user.admin.QueryRow(t.Context(), "SELECT count(*) FROM pg_stat_activity WHERE usename = $1", user.name).Scan(&open)
-			return err == nil && open >= budgetMin
+			return err == nil && open >= minBudget
 		}, time.Minute, lockRetry, moment)
 		require.Eventually(t, n.store.group.reservationEnded, time.Minute, lockRetry)
 		user.disconnect(t)

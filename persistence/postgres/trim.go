@@ -12,7 +12,7 @@ import (
 // A burst fills a pool, and the server has few connections for many nodes. The driver's own limit for idle connections
 // either closes the last one too, or reconnects all the time, which keeps a serverless database awake.
 const (
-	surplusIdleMax = 15 * time.Second
+	maxSurplusIdle = 15 * time.Second
 	trimEvery      = 5 * time.Second
 	// pingAfter is the time without use after which a connection is tested before it is handed out.
 	pingAfter = time.Second
@@ -70,7 +70,7 @@ func startTrimming(cfg Config, kept int, pools ...*connPool) (stop func()) {
 	u := &maintenance{cfg: cfg, stop: cancel}
 	u.every(ctx, trimEvery, func(ctx context.Context) {
 		for _, pool := range pools {
-			trim(ctx, pool, kept, time.Now().Add(-surplusIdleMax))
+			trim(ctx, pool, kept, time.Now().Add(-maxSurplusIdle))
 		}
 	})
 	return u.close

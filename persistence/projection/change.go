@@ -18,13 +18,13 @@ type change struct {
 	delayed bool // see retry
 }
 
-// changesMax limits how many changes may wait.
-const changesMax = 1000
+// maxChanges limits how many changes may wait.
+const maxChanges = 1000
 
 // request queues an operator's command, and ends the pause after a failure.
 func (p *projection) request(ctx *actor.Context, command Command) {
 	c := change{command: command, who: ctx.Sender()}
-	if len(p.changes) >= changesMax {
+	if len(p.changes) >= maxChanges {
 		access.Turn(ctx).Release()
 		p.answer(ctx, c, fmt.Errorf("%w: %d other commands wait", persistence.ErrUnavailable, len(p.changes)))
 		return

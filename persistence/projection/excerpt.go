@@ -22,9 +22,9 @@ type excerpt struct {
 	confirmed bool
 }
 
-// sharedHoldMax is how long a projection reports an event that waits behind the horizon as its own, although
+// maxSharedHold is how long a projection reports an event that waits behind the horizon as its own, although
 // only another member may select that event.
-const sharedHoldMax = time.Second
+const maxSharedHold = time.Second
 
 // excerpt returns what the pages have for a reader. It reports false if they can't replace a read of the journal.
 func (t *tail) excerpt(r reader) (excerpt, bool) {
@@ -36,7 +36,7 @@ func (t *tail) excerpt(r reader) (excerpt, bool) {
 		return excerpt{}, false
 	case from.Before(t.pages[0].after) || last.end().Before(from):
 		return excerpt{}, false
-	case !last.Held.IsZero() && filter != t.cover && last.at.Sub(last.heldSince) >= sharedHoldMax:
+	case !last.Held.IsZero() && filter != t.cover && last.at.Sub(last.heldSince) >= maxSharedHold:
 		return excerpt{}, false
 	}
 	e := excerpt{

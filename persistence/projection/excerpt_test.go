@@ -59,8 +59,8 @@ func TestOnlyAShortHoldIsReportedToAllMembers(t *testing.T) {
 		return ok
 	}
 	require.True(t, served(persistence.Filter{Kind: "pen"}, 0))
-	require.False(t, served(persistence.Filter{Kind: "pen"}, sharedHoldMax))
-	require.True(t, served(persistence.Filter{}, sharedHoldMax), "the member selects all that the tail does")
+	require.False(t, served(persistence.Filter{Kind: "pen"}, maxSharedHold))
+	require.True(t, served(persistence.Filter{}, maxSharedHold), "the member selects all that the tail does")
 }
 
 func TestATailIsBounded(t *testing.T) {

@@ -24,8 +24,8 @@ type notices struct {
 }
 
 const (
-	// heldMax is how long an event may wait behind the horizon before that counts as trouble.
-	heldMax = 10 * time.Second
+	// maxHeld is how long an event may wait behind the horizon before that counts as trouble.
+	maxHeld = 10 * time.Second
 	// noticeFor is how long a notice lasts, and the shortest time between two equal lines in the log.
 	noticeFor = time.Minute
 
@@ -58,7 +58,7 @@ func (p *projection) heldBack(ctx *actor.Context, at time.Time) {
 	switch {
 	case at.IsZero() || !at.Equal(n.heldAt):
 		n.heldAt, n.heldSince, n.heldLong = at, ctx.Now(), false
-	case !n.heldLong && ctx.Now().Sub(n.heldSince) >= heldMax:
+	case !n.heldLong && ctx.Now().Sub(n.heldSince) >= maxHeld:
 		n.heldLong = true
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Msg(heldText)
 	}

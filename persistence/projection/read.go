@@ -97,8 +97,8 @@ func (p *projection) sharingReader(ctx *actor.Context, most int) reader {
 
 func (p *projection) seeking() bool { return p.cfg.startsLate() && p.status.Offset.IsZero() }
 
-// seekMax is how many events one read drops on its way to the start, if the journal doesn't drop them.
-const seekMax = 16_384
+// maxSeek is how many events one read drops on its way to the start, if the journal doesn't drop them.
+const maxSeek = 16_384
 
 // errUnclaimed makes a projection claim its progress again, now that its journal has said which one it is.
 var errUnclaimed = errors.New("the journal has identified itself only after the progress was claimed")
@@ -156,7 +156,7 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 		b.reached = e.Offset
 		// A journal that obeys the scan ends by itself, and then says what it has covered.
 		obeys := s.Yielded == received && received <= s.Events
-		if full := b.stored >= r.most || bytes >= s.Bytes || received-b.stored >= seekMax; full && !obeys {
+		if full := b.stored >= r.most || bytes >= s.Bytes || received-b.stored >= maxSeek; full && !obeys {
 			b.more, b.plain = true, s.Diverted
 			return b, nil
 		}
@@ -217,8 +217,8 @@ func (r reader) decode(e persistence.Event) ([]any, error) {
 	return r.cfg.Adapters.Decode(r.sys.Scope(), e)
 }
 
-// A batch that has fewEvents is likely to fill up, and reserves memory for up to reserveMax events at once.
-const fewEvents, reserveMax = 32, 1024
+// A batch that has fewEvents is likely to fill up, and reserves memory for up to maxReserve events at once.
+const fewEvents, maxReserve = 32, 1024
 
 func (b *batch) add(r reader, e persistence.Envelope) error {
 	values, err := r.decode(e.Event)
@@ -229,7 +229,7 @@ func (b *batch) add(r reader, e persistence.Envelope) error {
 		b.first = e.Time
 	}
 	if b.stored == fewEvents {
-		b.events = slices.Grow(b.events, max(min(r.most, reserveMax)-fewEvents, 0))
+		b.events = slices.Grow(b.events, max(min(r.most, maxReserve)-fewEvents, 0))
 	}
 	b.stored, b.last = b.stored+1, e
 	for _, value := range values {

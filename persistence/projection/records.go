@@ -59,12 +59,12 @@ func (o *recordOffsets) Save(ctx context.Context, name string, epoch actor.Epoch
 	return err
 }
 
-// swapsMax is how often a change is repeated after concurrent changes.
-const swapsMax = 32
+// maxSwaps is how often a change is repeated after concurrent changes.
+const maxSwaps = 32
 
 // change replaces a record with what decide makes of it, and returns the new progress. An empty source keeps the recorded source.
 func (o *recordOffsets) change(ctx context.Context, name string, epoch actor.Epoch, decide func(Record) (record, error)) (Progress, error) {
-	for range swapsMax {
+	for range maxSwaps {
 		old, err := o.store.Get(ctx, name)
 		if err != nil {
 			return Progress{}, err

@@ -69,8 +69,8 @@ const (
 	pageEvents, pageBytes = 500, 1 << 20
 	// Limits of all pages of a tail. A member that is further behind reads alone.
 	tailPages, tailEvents, tailBytes, tailAge = 256, 4096, 8 << 20, 5 * time.Second
-	// flightMax is how long after its beginning members wait for the read of a page.
-	flightMax = time.Second
+	// maxFlight is how long after its beginning members wait for the read of a page.
+	maxFlight = time.Second
 	// readCost is about how many events cost the database as much as one more read.
 	readCost = 100
 	// tailPause is how long the members read alone after sharing has failed, or has cost more than it saved.
@@ -117,7 +117,7 @@ func (t *tail) serve(ctx context.Context, r reader) (excerpt, bool) {
 	case own:
 		t.fly(ctx, f, r.journal)
 	case f != nil:
-		if !await.Within(ctx, r.sys, &f.done, f.began.Add(flightMax).Sub(now)) {
+		if !await.Within(ctx, r.sys, &f.done, f.began.Add(maxFlight).Sub(now)) {
 			return excerpt{}, false
 		}
 	}

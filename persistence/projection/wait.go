@@ -29,10 +29,10 @@ type search struct {
 }
 
 const (
-	// waitersMax limits how many actors may wait for events.
-	waitersMax = 10_000
-	// searchesMax is how often an event is looked for that a journal has stored but doesn't yield yet.
-	searchesMax = 240
+	// maxWaiters limits how many actors may wait for events.
+	maxWaiters = 10_000
+	// maxSearches is how often an event is looked for that a journal has stored but doesn't yield yet.
+	maxSearches = 240
 )
 
 var errNotYet = fmt.Errorf("%w: the journal doesn't yield it yet", persistence.ErrUnavailable)
@@ -44,7 +44,7 @@ func (p *projection) wait(ctx *actor.Context, event *persistence.Position) {
 	s.until, _ = ctx.Deadline()
 	now := ctx.Now()
 	p.waiting = slices.DeleteFunc(p.waiting, func(w waiter) bool { return !w.until.IsZero() && w.until.Before(now) })
-	if others := len(p.waiting) + len(p.searching); others >= waitersMax {
+	if others := len(p.waiting) + len(p.searching); others >= maxWaiters {
 		s.refuse(ctx, fmt.Errorf("%w: %d others wait", persistence.ErrUnavailable, others))
 		return
 	}
@@ -100,7 +100,7 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 		return l.event(c, *s.event)
 	}, func(at persistence.Offset, err error) {
 		s.tries++
-		if errors.Is(err, errNotYet) && s.tries < searchesMax {
+		if errors.Is(err, errNotYet) && s.tries < maxSearches {
 			ctx.After(persistence.PollEvery, locateAgain{s})
 			return
 		}

@@ -18,7 +18,7 @@ import (
 const (
 	lanesPerNode     = 4
 	witnessesPerLane = 2
-	witnessesMax     = 64
+	maxWitnesses     = 64
 )
 
 // witnessed returns the witnesses after a batch, newest first.
@@ -26,7 +26,7 @@ func witnessed(before []scan.Witness, events []Event) []scan.Witness {
 	var all []scan.Witness
 	perLane := map[uint16]int{}
 	add := func(w scan.Witness) {
-		if len(all) < witnessesMax && perLane[w.Lane] < witnessesPerLane && !slices.ContainsFunc(all, w.SameCommit) {
+		if len(all) < maxWitnesses && perLane[w.Lane] < witnessesPerLane && !slices.ContainsFunc(all, w.SameCommit) {
 			perLane[w.Lane]++
 			all = append(all, w)
 		}

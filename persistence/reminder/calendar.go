@@ -22,9 +22,9 @@ type calendar struct {
 }
 
 const (
-	// cronMax and zoneMax are lengths in bytes with which an envelope fits into headMax.
-	cronMax = 400
-	zoneMax = 64
+	// maxCron and maxZone are lengths in bytes with which an envelope fits into maxHead.
+	maxCron = 400
+	maxZone = 64
 	// searchYears is the longest wait for a fifth Monday in February, or any other date that exists.
 	searchYears = 41
 	// allHours has a bit for each hour of the day.
@@ -35,8 +35,8 @@ const cronForm = `want five fields (minute, hour, day of month, month, day of we
 
 // parseCalendar accepts the zone in front of the expression too, as in "CRON_TZ=Asia/Tokyo 0 9 * * *".
 func parseCalendar(expression, zone string) (c calendar, err error) {
-	if len(expression) > cronMax || len(zone) > zoneMax {
-		return c, fmt.Errorf("Cron has %d bytes and Zone %d; want at most %d and %d", len(expression), len(zone), cronMax, zoneMax)
+	if len(expression) > maxCron || len(zone) > maxZone {
+		return c, fmt.Errorf("Cron has %d bytes and Zone %d; want at most %d and %d", len(expression), len(zone), maxCron, maxZone)
 	}
 	fields := strings.Fields(expression)
 	if len(fields) > 0 && (strings.HasPrefix(fields[0], "TZ=") || strings.HasPrefix(fields[0], "CRON_TZ=")) {
@@ -138,13 +138,13 @@ type calendarCache interface {
 	Add(key [2]string, parsed calendar) (evicted bool)
 }
 
-const calendarsMax = 1024
+const maxCalendars = 1024
 
 func (c *calendars) get(expression, zone string) (found calendar, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.parsed == nil {
-		if c.parsed, err = simplelru.NewLRU[[2]string, calendar](calendarsMax, nil); err != nil {
+		if c.parsed, err = simplelru.NewLRU[[2]string, calendar](maxCalendars, nil); err != nil {
 			return found, err
 		}
 	}

@@ -100,8 +100,8 @@ func TestEnvelopeFormat(t *testing.T) {
 	require.Equal(t, "016e06406461696c79035554430174ff", hex.EncodeToString(r.Payload))
 	require.Equal(t, "troupe-replaced-1b16b1df538ba12dc3f97edbb85caa70", replacedKey(Key{Name: "n"}).Name)
 
-	long := envelope{strings.Repeat("n", idMax), strings.Repeat("c", cronMax), strings.Repeat("z", zoneMax), ""}
-	require.LessOrEqual(t, len(long.wrap(Record{Type: strings.Repeat("t", 255)}).Payload), headMax)
+	long := envelope{strings.Repeat("n", maxID), strings.Repeat("c", maxCron), strings.Repeat("z", maxZone), ""}
+	require.LessOrEqual(t, len(long.wrap(Record{Type: strings.Repeat("t", 255)}).Payload), maxHead)
 }
 
 func FuzzEnvelope(f *testing.F) {

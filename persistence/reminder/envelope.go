@@ -24,8 +24,8 @@ const (
 	envelopeType = "troupe.reminder.Envelope.v1"
 	// effectType is an envelope with the name from an effect in place of a replaced one.
 	effectType = "troupe.reminder.Effect.v1"
-	// headMax is a number of bytes at the beginning of a payload that contains any envelope.
-	headMax = 1024
+	// maxHead is a number of bytes at the beginning of a payload that contains any envelope.
+	maxHead = 1024
 )
 
 // wrap returns r with the envelope. An empty envelope isn't stored.

@@ -12,9 +12,9 @@ import (
 const (
 	// failingAfter is the number of failed deliveries in a row from which a reminder counts as failing.
 	failingAfter = 3
-	// failingMax is where the count of a worker stops, and causeMax limits the text for each reminder, in bytes.
-	failingMax = 2000
-	causeMax   = 400
+	// maxFailing is where the count of a worker stops, and maxCause limits the text for each reminder, in bytes.
+	maxFailing = 2000
+	maxCause   = 400
 )
 
 // failing has the reminders of a worker that fail again and again. Any node may cancel a reminder, so only the store can
@@ -50,7 +50,7 @@ type failingSummary struct {
 // track returns the entry of a reminder, or nil if there is no room.
 func (f *failing) track(r Record) *failure {
 	id := occurrenceOf(r)
-	if f.all[id] == nil && len(f.all) < failingMax {
+	if f.all[id] == nil && len(f.all) < maxFailing {
 		if f.all == nil {
 			f.all = map[occurrenceID]*failure{}
 		}
@@ -68,7 +68,7 @@ func (f *failing) failed(r Record, cause error) {
 		f.failures++
 		text := fmt.Sprintf("%q of %q: %v", nameOf(r), r.Entity, cause)
 		entry.next, entry.number = core.Latest(), f.failures
-		entry.text = strings.Clone(strings.ToValidUTF8(text[:min(len(text), causeMax)], ""))
+		entry.text = strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxCause)], ""))
 	}
 }
 
@@ -115,7 +115,7 @@ func (f *failing) read(items []core.Item, most int) (s failingSummary) {
 	if len(f.all) == 0 {
 		f.all = nil // a map keeps the memory of a burst
 	}
-	s.count, s.atLeast = len(f.all), len(f.all) == failingMax
+	s.count, s.atLeast = len(f.all), len(f.all) == maxFailing
 	return s
 }
 

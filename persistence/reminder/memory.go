@@ -26,8 +26,8 @@ func earlier(a, b *Record) int {
 	return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Name, b.Name))
 }
 
-// blockMax is the most records in a block of a schedule.
-const blockMax = 256
+// maxBlock is the most records in a block of a schedule.
+const maxBlock = 256
 
 // find returns where a record is or belongs. The schedule must not be empty.
 func (s *schedule) find(r *Record) (block, at int) {
@@ -60,8 +60,8 @@ func (s *schedule) set(r Record) {
 	block, at := s.find(&r)
 	b := slices.Insert(s.byTime[block], at, &r)
 	s.byTime[block] = b
-	if len(b) > blockMax {
-		s.byTime = slices.Replace(s.byTime, block, block+1, slices.Clone(b[:blockMax/2]), slices.Clone(b[blockMax/2:]))
+	if len(b) > maxBlock {
+		s.byTime = slices.Replace(s.byTime, block, block+1, slices.Clone(b[:maxBlock/2]), slices.Clone(b[maxBlock/2:]))
 	}
 }
 

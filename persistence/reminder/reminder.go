@@ -35,8 +35,8 @@ type Reminder struct {
 	Zone string
 }
 
-// idMax is the longest name of a reminder, and the longest id of an entity, in bytes.
-const idMax = 170
+// maxID is the longest name of a reminder, and the longest id of an entity, in bytes.
+const maxID = 170
 
 // payloadMax is the longest encoded value in bytes. A worker reads many at once.
 const payloadMax = 64 << 10
@@ -47,9 +47,9 @@ func (r Reminder) check() error {
 	what := ""
 	switch {
 	case !storable(r.Entity):
-		what = fmt.Sprintf("Entity is %.200q; want 1 to %d bytes of text", r.Entity, idMax)
+		what = fmt.Sprintf("Entity is %.200q; want 1 to %d bytes of text", r.Entity, maxID)
 	case !storable(r.Name):
-		what = fmt.Sprintf("Name is %.200q; want 1 to %d bytes of text", r.Name, idMax)
+		what = fmt.Sprintf("Name is %.200q; want 1 to %d bytes of text", r.Name, maxID)
 	case r.At.Before(time.Unix(0, 0)) || r.At.After(core.Latest()):
 		what = fmt.Sprintf("At is %v; want a time from 1970 to 2261", r.At)
 	case r.Every < 0 || r.Every > 0 && r.Every < time.Second:
@@ -68,7 +68,7 @@ func (r Reminder) check() error {
 
 // storable reports whether all databases store the text.
 func storable(text string) bool {
-	return text != "" && len(text) <= idMax && utf8.ValidString(text) && !strings.Contains(text, "\x00")
+	return text != "" && len(text) <= maxID && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
 // Delivery is what an entity gets when a reminder is due. Embed it in a message type of the

@@ -113,7 +113,7 @@ func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Re
 // heads is Next with only the beginnings of the payloads, because most reminders that a worker reads
 // aren't due, or are being delivered.
 func (s *SQL) heads(ctx context.Context, kind string, in Slices, most int) ([]head, error) {
-	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", headMax), first, kind, in.From, in.To, most)
+	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", maxHead), first, kind, in.From, in.To, most)
 }
 
 func (s *SQL) records(ctx context.Context, condition, kind string, args ...any) (found []Record, err error) {

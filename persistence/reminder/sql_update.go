@@ -30,7 +30,7 @@ WHERE t.kind = $1 AND t.entity = free.entity AND t.name = free.name AND (t.entit
 	unchangedRows = withChanges + " SELECT r.entity, r.name " + changedRows +
 		" AND (r.due_ns, r.at_ns, r.tries) <> (was.next_ns, was.at_ns, was.tries)"
 
-	rowsMax = 100 // in one statement
+	maxRows = 100 // in one statement
 )
 
 // lockedError says that Update has stored all changes except those of some records.
@@ -140,7 +140,7 @@ func (s *SQL) statements(ctx context.Context, text, kind string, changes []Chang
 		return nil, err
 	}
 	const row = "(CAST($%d AS TEXT), CAST($%d AS TEXT), CAST($%d AS TEXT), CAST($%d AS BIGINT), CAST($%d AS BIGINT), CAST($%d AS BIGINT), CAST($%d AS INTEGER))"
-	for some := range slices.Chunk(changes, rowsMax) {
+	for some := range slices.Chunk(changes, maxRows) {
 		list, args := make([]string, len(some)), []any{kind}
 		for i, c := range some {
 			n := len(args)

@@ -55,8 +55,8 @@ const (
 	// lead is how long before its time a delivery may be marked as begun, so that the write
 	// doesn't delay it.
 	lead = 100 * time.Millisecond
-	// inFlightBytesMax limits the encoded values of the deliveries that are under way.
-	inFlightBytesMax = 8 << 20
+	// maxInFlightBytes limits the encoded values of the deliveries that are under way.
+	maxInFlightBytes = 8 << 20
 )
 
 // The keys of the worker's timers.
@@ -70,7 +70,7 @@ func (w *worker) PreStart(ctx *actor.Context) error {
 	w.guard, w.started, w.attempts = crashloop.Of(ctx.System()), ctx.Now(), map[string]*crashloop.Attempt{}
 	random := ctx.System().Rand("reminders " + w.kind)
 	w.scheduler = core.New(core.Config{
-		Slots: w.inFlightMax, Bytes: inFlightBytesMax, ReadEvery: w.readInterval(), Lead: lead,
+		Slots: w.inFlightMax, Bytes: maxInFlightBytes, ReadEvery: w.readInterval(), Lead: lead,
 		Delay: func(failures int) time.Duration { return w.retry.Delay(failures, random) },
 	})
 	w.step(ctx, core.Tick{})

@@ -72,8 +72,8 @@ func (c *copier) selects(id string) bool {
 	return strings.HasPrefix(id, c.prefix) && !outbox.IsOwnID(id)
 }
 
-// groupMax is about how many ids are prepared or completed together.
-const groupMax = 512
+// maxGroup is about how many ids are prepared or completed together.
+const maxGroup = 512
 
 // eachGroup calls f with all ids that are copied, a group at a time.
 func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, group []string) error) error {
@@ -85,7 +85,7 @@ func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, grou
 		if err != nil {
 			return copyError(id, err)
 		}
-		if len(group) >= groupMax {
+		if len(group) >= maxGroup {
 			if err := f(ctx, group); err != nil {
 				return err
 			}
@@ -206,7 +206,7 @@ func (c *copier) copySnapshotAndFence(ctx context.Context, id string, h headPair
 // one of a few slots, and a large snapshot keeps its slot for as long as it is in memory.
 const (
 	snapshotSlots    = 4
-	smallSnapshotMax = 256 << 10
+	maxSmallSnapshot = 256 << 10
 )
 
 // withMissingSnapshot calls f with the latest snapshot of id, unless the copy needs none.
@@ -218,7 +218,7 @@ func (c *copier) withMissingSnapshot(ctx context.Context, id string, source pers
 	if err != nil || snap.Seq == 0 {
 		return err
 	}
-	if len(snap.Payload) <= smallSnapshotMax {
+	if len(snap.Payload) <= maxSmallSnapshot {
 		release()
 	}
 	there, err := c.to.LoadSnapshot(ctx, id, source.Highest)

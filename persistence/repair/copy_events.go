@@ -12,11 +12,11 @@ import (
 // Limits of a batch: events, and bytes of their payloads. A single event may exceed the latter.
 const (
 	batchMax      = 1000
-	batchBytesMax = 4 << 20
+	maxBatchBytes = 4 << 20
 )
 
-// rangesMax limits how many ids the copier remembers. One that it has forgotten costs two reads.
-const rangesMax = 1 << 16
+// maxRanges limits how many ids the copier remembers. One that it has forgotten costs two reads.
+const maxRanges = 1 << 16
 
 // copyRange says which events of an id are still to be copied.
 type copyRange struct{ next, last uint64 }
@@ -73,7 +73,7 @@ func (c *copier) copyMissing(ctx context.Context, events []persistence.Event) er
 
 // loadRanges makes sure that c.ranges has the ids of the events.
 func (c *copier) loadRanges(ctx context.Context, events []persistence.Event) error {
-	if len(c.ranges) >= rangesMax {
+	if len(c.ranges) >= maxRanges {
 		clear(c.ranges)
 	}
 	var unknown []string
@@ -137,7 +137,7 @@ type batch struct {
 }
 
 func (b *batch) add(ctx context.Context, e persistence.Event) error {
-	if len(b.events) == batchMax || b.size+len(e.Payload) > batchBytesMax {
+	if len(b.events) == batchMax || b.size+len(e.Payload) > maxBatchBytes {
 		if err := b.flush(ctx); err != nil {
 			return err
 		}

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// workersMax is how many ids a copy to a database works on at a time. Each id needs several round
+// maxWorkers is how many ids a copy to a database works on at a time. Each id needs several round
 // trips, which would otherwise decide how long the copy takes.
-const workersMax = 64
+const maxWorkers = 64
 
 // forEach calls f for each id and its index, concurrently if the destination is an importer. After a
 // failure it starts no further call, and returns the error of the first id that has failed.
@@ -29,7 +29,7 @@ func (c *copier) forEach(ids []string, f func(i int, id string) error) error {
 	}
 	var workers sync.WaitGroup
 	if _, ok := c.to.(importer); ok {
-		for range min(len(ids), workersMax) - 1 {
+		for range min(len(ids), maxWorkers) - 1 {
 			workers.Go(work)
 		}
 	}

@@ -118,10 +118,10 @@ type verification struct {
 	found   []Problem
 }
 
-const foundMax = 100
+const maxFound = 100
 
 func (v *verification) report(p Problem) {
-	if len(v.found) < foundMax {
+	if len(v.found) < maxFound {
 		v.found = append(v.found, p)
 	}
 }

@@ -190,7 +190,7 @@ func (r *replica[S, C, E]) pull(l Log, from string) {
 func (r *replica[S, C, E]) publish(s codec.Scope, l Log, entries []Entry) {
 	var page []Entry
 	bytes := 0
-	for i, e := range entries[:min(len(entries), entriesMax)] {
+	for i, e := range entries[:min(len(entries), maxEntries)] {
 		_, payload, err := s.Registry.Encode(s, nil, e)
 		bytes += 2 * len(payload)
 		if err != nil || bytes > bytesMax {

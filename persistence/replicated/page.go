@@ -10,7 +10,7 @@ import (
 
 // Limits of a message: entries, and bytes of payloads. A single event may exceed the latter.
 const (
-	entriesMax = 100
+	maxEntries = 100
 	bytesMax   = 256 << 10
 )
 
@@ -59,7 +59,7 @@ func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Messag
 			continue
 		}
 		bytes += len(stored.Payload)
-		if len(m.Entries) == entriesMax || len(m.Entries) > 0 && bytes > bytesMax {
+		if len(m.Entries) == maxEntries || len(m.Entries) > 0 && bytes > bytesMax {
 			m.More, m.Position = true, stored.Seq-1
 			break
 		}

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// backupWaitMin is how long a backup waits for the journal's write lock if BusyTimeout is shorter.
-	backupWaitMin = 30 * time.Second
+	// minBackupWait is how long a backup waits for the journal's write lock if BusyTimeout is shorter.
+	minBackupWait = 30 * time.Second
 	// backupStep is the number of pages that are copied between two looks at the context.
 	backupStep = 1024
 )
@@ -57,7 +57,7 @@ func (d Driver) backup(ctx context.Context, at persistence.Location, dir string)
 		return fmt.Errorf("%w; the parent of %s must exist and be writable", err, dir)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(partial)) }() // without effect after the renaming
-	j.cfg.BusyTimeout = max(j.cfg.busyTimeout(), backupWaitMin)
+	j.cfg.BusyTimeout = max(j.cfg.busyTimeout(), minBackupWait)
 	set := backupSet{main: &source{journalFile: j}}
 	if err := set.copyAll(ctx, partial); err != nil {
 		return err

@@ -79,12 +79,12 @@ type Config struct {
 	OnChange func(err error)
 }
 
-// ownerMax is the longest owner in bytes.
-const ownerMax = 1024
+// maxOwner is the longest owner in bytes.
+const maxOwner = 1024
 
-// batchBytesMax limits the payloads of one transaction, so that the lock is held only
+// maxBatchBytes limits the payloads of one transaction, so that the lock is held only
 // briefly and the write-ahead log stays small. A single write may exceed it.
-const batchBytesMax = 8 << 20
+const maxBatchBytes = 8 << 20
 
 func (c Config) busyTimeout() time.Duration { return cmp.Or(c.BusyTimeout, 5*time.Second) }
 func (c Config) queueMax() int              { return cmp.Or(c.QueueMax, 4096) }
@@ -104,8 +104,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf("BatchMax is %d; choose 1 to %d, or 0 for the default", c.BatchMax, 1<<16)
 	case c.Readers < 0 || c.Readers > 1024:
 		return fmt.Errorf("Readers is %d; choose 1 to 1024, or 0 for the default", c.Readers)
-	case len(c.Owner) > ownerMax || !utf8.ValidString(c.Owner):
-		return fmt.Errorf("Owner has %d bytes; choose a text of at most %d", len(c.Owner), ownerMax)
+	case len(c.Owner) > maxOwner || !utf8.ValidString(c.Owner):
+		return fmt.Errorf("Owner has %d bytes; choose a text of at most %d", len(c.Owner), maxOwner)
 	case c.TakeOverFrom != "" && c.Owner == "":
 		return errors.New("TakeOverFrom is set without Owner; say who takes the file over")
 	}

@@ -98,7 +98,7 @@ func (tx *transaction) unpurged(id string) (unpurged bool, err error) {
 // purgeStep is purge.Store.Step. Removed rows leave nothing behind that a step would have to skip.
 func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (uint64, bool, error) {
 	var last, deletedTo uint64
-	err := s.write(ctx, id, batchBytesMax, func(tx *transaction) error {
+	err := s.write(ctx, id, maxBatchBytes, func(tx *transaction) error {
 		row, _, err := tx.head(id)
 		if err != nil {
 			return err

@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	// noteWaitMax is how long the commit of the first row waits for the journal's write lock. The holder of that lock
+	// maxNoteWait is how long the commit of the first row waits for the journal's write lock. The holder of that lock
 	// may be a backup, or the committing transaction itself.
-	noteWaitMax = 500 * time.Millisecond
+	maxNoteWait = 500 * time.Millisecond
 	// noteRetry is the pause after a failed attempt to write the label or the journal's record.
 	noteRetry = time.Second
-	// labelWaitMax is how long the label waits for a writer outside the pool. The application waits meanwhile.
-	labelWaitMax = 50 * time.Millisecond
+	// maxLabelWait is how long the label waits for a writer outside the pool. The application waits meanwhile.
+	maxLabelWait = 50 * time.Millisecond
 )
 
 // firstWrite is the connector of a companion. It notes in the journal that the companion has data, just before
@@ -86,7 +86,7 @@ func storesData(change modernc.SQLitePreUpdateData) bool {
 // committing is called before each commit. A failure doesn't fail the application's commit, because the data is safe.
 func (w *firstWrite) committing(stores bool) {
 	if stores && !w.hasData.Swap(true) {
-		_ = w.note(w.journal.waitingAtMost(noteWaitMax)) // the worker tries again
+		_ = w.note(w.journal.waitingAtMost(maxNoteWait)) // the worker tries again
 	}
 	w.labelDue.Store(true)
 	w.noteLater()
@@ -97,7 +97,7 @@ func (w *firstWrite) labelWhileIdle() {
 	if !w.labelDue.Load() || time.Now().Before(w.labelFrom) {
 		return
 	}
-	if err := w.writeLabel(w.journal.waitingAtMost(labelWaitMax), true); err != nil {
+	if err := w.writeLabel(w.journal.waitingAtMost(maxLabelWait), true); err != nil {
 		w.labelFrom = time.Now().Add(noteRetry)
 		return
 	}

@@ -55,8 +55,8 @@ func (s *Store) finalize(ctx context.Context) error {
 	return errors.Join(explain(s.path, lockedBy(s.path, err)), db.Close())
 }
 
-// migrationLimitMin is how long migrations may keep other processes from writing if BusyTimeout is shorter.
-const migrationLimitMin = 2 * time.Second
+// minMigrationLimit is how long migrations may keep other processes from writing if BusyTimeout is shorter.
+const minMigrationLimit = 2 * time.Second
 
 type migrator struct {
 	cfg     Config
@@ -116,7 +116,7 @@ func (m migrator) apply(ctx context.Context, conn *sql.Conn, kinds ...migration.
 			return err
 		}
 	}
-	limited, limit := ctx, max(m.cfg.busyTimeout(), migrationLimitMin)
+	limited, limit := ctx, max(m.cfg.busyTimeout(), minMigrationLimit)
 	if tables > 0 { // other processes may be waiting to write
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, limit)

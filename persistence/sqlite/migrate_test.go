@@ -119,7 +119,7 @@ func TestFinalizeGivesUpOnALockedFile(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, s.Finalize(t.Context()), persistence.ErrUnavailable)
 	require.NoError(t, tx.Rollback())
-	finalized := func() bool { return s.Finalize(t.Context()) == nil } // a busy machine may exceed migrationLimitMin
+	finalized := func() bool { return s.Finalize(t.Context()) == nil } // a busy machine may exceed minMigrationLimit
 	require.Eventually(t, finalized, time.Minute, time.Millisecond)
 	require.Equal(t, "note", selected[string](t, db, addedColumnsSQL))
 }

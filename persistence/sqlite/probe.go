@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// probeWaitMax is how long the reads of a probe may take.
-	probeWaitMax = 5 * time.Second
+	// maxProbeWait is how long the reads of a probe may take.
+	maxProbeWait = 5 * time.Second
 	// probeID follows the name of a type in the persistence id that a probe reads.
 	probeID = "/troupe-probe"
 )
@@ -42,7 +42,7 @@ func (s *Store) answerProbe(ctx context.Context) {
 // storesBehind returns the SQLite stores to which journals and snapshot stores lead. The results of the reads don't matter.
 func storesBehind(ctx context.Context, journals map[string]persistence.Journal, snapshots map[string]persistence.SnapshotStore) []*Store {
 	p := &probe{}
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, probeKey{}, p), probeWaitMax)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, probeKey{}, p), maxProbeWait)
 	defer cancel()
 	var reads sync.WaitGroup
 	ask := func(store any, read func()) {

@@ -47,9 +47,9 @@ type knownHead struct {
 	head persistence.Head
 }
 
-// headsMax limits how many heads are kept from one transaction to the next, for some 200
+// maxHeads limits how many heads are kept from one transaction to the next, for some 200
 // bytes each.
-const headsMax = 16_384
+const maxHeads = 16_384
 
 // prepareLimit is how long a new connection waits for others that are opening or recovering
 // the file.
@@ -118,7 +118,7 @@ func (tx *transaction) begin() error {
 	if err := tx.selectVersion.QueryRowContext(context.Background()).Scan(&tx.version); err != nil {
 		return errors.Join(err, tx.rollback())
 	}
-	if tx.version != was || len(tx.heads) > headsMax {
+	if tx.version != was || len(tx.heads) > maxHeads {
 		clear(tx.heads)
 	}
 	return nil

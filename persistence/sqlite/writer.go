@@ -70,7 +70,7 @@ func (w *writer) run() {
 		}
 		select {
 		case <-w.queue.Ready():
-			batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax)
+			batch = w.queue.Collect(batch, w.cfg.batchMax(), maxBatchBytes)
 			if len(batch) > 0 {
 				w.process(batch)
 			}
@@ -88,7 +88,7 @@ func (w *writer) run() {
 // later stays in the queue, and its caller sees that the writer has ended.
 func (w *writer) drain(batch []*request) {
 	for {
-		batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax)
+		batch = w.queue.Collect(batch, w.cfg.batchMax(), maxBatchBytes)
 		if len(batch) == 0 {
 			return
 		}

@@ -13,8 +13,8 @@ import (
 const (
 	readBuffer    = 1 << 10   // at first, enough for an unauthenticated peer; it doubles whenever a read fills it
 	readBufferMax = 256 << 10 // the buffer grows no further
-	writeMax      = 256 << 10 // bytes in one write, for which there is a deadline
-	writeNowMax   = 16 << 10  // bytes that FlushInline writes on the caller's goroutine
+	maxWrite      = 256 << 10 // bytes in one write, for which there is a deadline
+	maxWriteNow   = 16 << 10  // bytes that FlushInline writes on the caller's goroutine
 )
 
 // tcpConn is one connection. One goroutine reads; another writes what FlushInline
@@ -96,7 +96,7 @@ func (c *tcpConn) FlushInline() {
 			c.writing.Unlock()
 			return
 		}
-		if b := c.rest[0]; len(c.rest) == 1 && len(b) <= writeNowMax {
+		if b := c.rest[0]; len(c.rest) == 1 && len(b) <= maxWriteNow {
 			b = b[c.nonblocking.write(b):]
 			if len(b) == 0 {
 				c.rest = nil
@@ -279,10 +279,10 @@ func (c *tcpConn) writeRest() error {
 	return nil
 }
 
-// writeSome writes at most writeMax bytes, from as many pieces as fit.
+// writeSome writes at most maxWrite bytes, from as many pieces as fit.
 func (c *tcpConn) writeSome() error {
-	if b := c.rest[0]; len(b) >= writeMax || len(c.rest) == 1 {
-		n, err := c.c.Write(b[:min(len(b), writeMax)])
+	if b := c.rest[0]; len(b) >= maxWrite || len(c.rest) == 1 {
+		n, err := c.c.Write(b[:min(len(b), maxWrite)])
 		c.rest[0] = b[n:]
 		if n == len(b) {
 			c.rest = c.rest[1:]
@@ -290,7 +290,7 @@ func (c *tcpConn) writeSome() error {
 		return err
 	}
 	n, size := 0, 0
-	for n < len(c.rest) && size+len(c.rest[n]) <= writeMax {
+	for n < len(c.rest) && size+len(c.rest[n]) <= maxWrite {
 		size += len(c.rest[n])
 		n++
 	}

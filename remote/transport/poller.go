@@ -8,7 +8,7 @@ import (
 
 const (
 	pollAdaptive    = 100 * time.Microsecond // how long to look for more, if that is worth it
-	pollFailuresMax = 10                     // failures in a row after which every 1024th read polls
+	maxPollFailures = 10                     // failures in a row after which every 1024th read polls
 	pollSuccesses   = 32                     // after so many successes the thread waits for all connections once
 )
 
@@ -58,7 +58,7 @@ func (p *poller) poll(now func() time.Time, try func() int) int {
 	}
 	n, found := look(now().Add(pollAdaptive), now, try)
 	if !found {
-		p.failures = min(p.failures+1, pollFailuresMax)
+		p.failures = min(p.failures+1, maxPollFailures)
 		p.skip = 1<<p.failures - 1
 		return 0
 	}

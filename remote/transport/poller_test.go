@@ -56,7 +56,7 @@ func TestPollingLooksForMoreWhereThereMostlyIsMore(t *testing.T) {
 		}
 		require.Less(t, most, 100_000/5, "one look in 1024 pieces, of some 100 tries")
 		polled := false
-		for range 1 << pollFailuresMax {
+		for range 1 << maxPollFailures {
 			polled = polled || poll(p, after(1)) > 0
 		}
 		require.True(t, polled, "but sometimes it still polls")

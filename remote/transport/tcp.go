@@ -81,12 +81,12 @@ type tcpListener struct {
 // run accepts until Close. After an error, such as running out of file descriptors, it
 // waits and tries again. This package doesn't know actors, and so has no actor.Backoff.
 func (l *tcpListener) run(t *TCP, accept func(Conn)) {
-	const waitMin, waitMax = 5 * time.Millisecond, time.Second
-	wait := waitMin
+	const minWait, maxWait = 5 * time.Millisecond, time.Second
+	wait := minWait
 	for {
 		c, err := l.l.Accept()
 		if err == nil {
-			wait = waitMin
+			wait = minWait
 			accept(t.accepted(c))
 			continue
 		}
@@ -95,7 +95,7 @@ func (l *tcpListener) run(t *TCP, accept func(Conn)) {
 		}
 		select {
 		case <-time.After(wait):
-			wait = min(2*wait, waitMax)
+			wait = min(2*wait, maxWait)
 		case <-l.done:
 			return
 		}

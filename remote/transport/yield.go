@@ -5,7 +5,7 @@ import "time"
 const (
 	yieldSlow    = time.Millisecond // a yield that takes longer costs more than it gains
 	yieldSkips   = 100              // yields to skip after a slow one, doubled for each further one in a row
-	yieldSlowMax = 8                // doublings
+	maxYieldSlow = 8                // doublings
 )
 
 // yieldSkip decides when a reader doesn't yield. If other work keeps the processors busy,
@@ -30,5 +30,5 @@ func (s *yieldSkip) took(d time.Duration) {
 		return
 	}
 	s.left = yieldSkips << s.slow
-	s.slow = min(s.slow+1, yieldSlowMax)
+	s.slow = min(s.slow+1, maxYieldSlow)
 }

@@ -21,7 +21,7 @@ func (s TinyLFU) New(limit int) Policy {
 	if s.Window > 1 {
 		s.Window = 0
 	}
-	share := cmp.Or(max(s.Window, 0), windowMin)
+	share := cmp.Or(max(s.Window, 0), minWindow)
 	t := &tinyLFU{window: newRecency(), share: share, step: -stepFirst}
 	t.main = newSegmented(0, SegmentedLRU{})
 	t.Resize(limit)
@@ -32,7 +32,7 @@ func (s TinyLFU) New(limit int) Policy {
 // changes in one direction as long as more messages find their entity running, in steps
 // that shrink, and the search starts over when the load changes.
 const (
-	windowMin  = 0.01
+	minWindow  = 0.01
 	stepFirst  = 0.0625
 	stepShrink = 0.98
 	stepAgain  = 0.05 // change of the hit rate that starts the search over
@@ -97,7 +97,7 @@ func (t *tinyLFU) climb() {
 	if change < 0 {
 		t.step = -t.step
 	}
-	t.share = min(1, max(windowMin, t.share+t.step))
+	t.share = min(1, max(minWindow, t.share+t.step))
 	if math.Abs(change) >= stepAgain {
 		t.step = math.Copysign(stepFirst, t.step)
 	} else {

@@ -53,8 +53,8 @@ func (r entitySet) running() (ids []string) {
 	return ids
 }
 
-// stoppedMax is how many entities that don't run an entitySet may have, besides as many as run.
-const stoppedMax = 1000
+// maxStopped is how many entities that don't run an entitySet may have, besides as many as run.
+const maxStopped = 1000
 
 // change returns what is new when entities have started and stopped, or an entitySet that replaces this
 // one if it has too many that don't run. running is the number of entities that run in r.
@@ -73,7 +73,7 @@ func (r entitySet) change(running int, started, stopped []string) entitySet {
 	}
 	set(started, 1)
 	set(stopped, 0)
-	if all > 2*running+stoppedMax {
+	if all > 2*running+maxStopped {
 		return r.replaced(r.Epoch, r.Merge(delta).running())
 	}
 	return delta

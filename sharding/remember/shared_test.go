@@ -72,7 +72,7 @@ func TestARollForgetsWhatHasStopped(t *testing.T) {
 		most = max(most, len(r.Entities))
 	}
 	require.Equal(t, []string{"stays"}, r.running())
-	require.LessOrEqual(t, most, stoppedMax+4)
+	require.LessOrEqual(t, most, maxStopped+4)
 }
 
 // Other nodes and stores read these bytes.

@@ -22,11 +22,11 @@ const (
 	compactAfter = 1000
 	// appendMax is how many events go into one append: at most 3.4 MB.
 	appendMax = 4
-	// idsMax is how many ids go into one event. Even with the longest ids, that is less
+	// maxIDs is how many ids go into one event. Even with the longest ids, that is less
 	// than the maximum size of a payload.
-	idsMax = 5000
-	// attemptsMax is how often an update is tried while other calls write to the same shard.
-	attemptsMax = 100
+	maxIDs = 5000
+	// maxAttempts is how often an update is tried while other calls write to the same shard.
+	maxAttempts = 100
 )
 
 // Store is a [sharding.EntityStore] over a journal. Make one with [New].
@@ -140,7 +140,7 @@ func (s *Store) Update(ctx context.Context, id sharding.ShardID, epoch actor.Epo
 	defer s.putBack(id, sh)
 	for attempt := 1; ; attempt++ {
 		err := s.update(ctx, id, sh, epoch, started, stopped)
-		if !errors.Is(err, persistence.ErrConflict) || attempt == attemptsMax { // else another call has written in between
+		if !errors.Is(err, persistence.ErrConflict) || attempt == maxAttempts { // else another call has written in between
 			return err
 		}
 	}
@@ -155,7 +155,7 @@ func (s *Store) update(ctx context.Context, id sharding.ShardID, sh *shard, epoc
 	if err := s.write(ctx, id, sh, started, stopped); err != nil {
 		return err
 	}
-	if sh.events >= compactAfter+2*len(sh.ids)/idsMax {
+	if sh.events >= compactAfter+2*len(sh.ids)/maxIDs {
 		s.compact(ctx, id, sh)
 	}
 	return nil
@@ -189,7 +189,7 @@ func without(a, b map[string]bool) []string {
 func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, started, stopped []string) error {
 	var events []persistence.Event
 	add := func(name string, ids []string) {
-		for some := range slices.Chunk(ids, idsMax) {
+		for some := range slices.Chunk(ids, maxIDs) {
 			events = append(events, persistence.Event{Seq: sh.last + uint64(len(events)) + 1, Name: name, Payload: encode(some)})
 		}
 	}

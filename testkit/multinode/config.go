@@ -30,15 +30,15 @@ type Config struct {
 	Configure func(role string, system *actor.Config, node *cluster.Config)
 }
 
-// rolesMax is the number of addresses that namespaces have.
-const rolesMax = 250
+// maxRoles is the number of addresses that namespaces have.
+const maxRoles = 250
 
 func (c Config) validate() error {
 	if c.Timeout < 0 {
 		return fmt.Errorf("the timeout is %v: set Config.Timeout to a positive time, or to 0 for the default", c.Timeout)
 	}
-	if len(c.Roles) > rolesMax {
-		return fmt.Errorf("there are %d roles: list at most %d in Config.Roles", len(c.Roles), rolesMax)
+	if len(c.Roles) > maxRoles {
+		return fmt.Errorf("there are %d roles: list at most %d in Config.Roles", len(c.Roles), maxRoles)
 	}
 	for i, role := range c.Roles {
 		if role == "" || slices.Contains(c.Roles[:i], role) {

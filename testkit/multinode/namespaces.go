@@ -20,8 +20,8 @@ const (
 	mtu    = 9000
 	// queueMax is how many packets may wait on a route. Further packets are dropped.
 	queueMax = 1024
-	// backlogMax is how long a packet may wait for a throttled route. Later packets are dropped.
-	backlogMax = time.Second
+	// maxBacklog is how long a packet may wait for a throttled route. Later packets are dropped.
+	maxBacklog = time.Second
 )
 
 // namespaces is a network in which each role has a network namespace with a TUN device. The kit
@@ -104,7 +104,7 @@ func (n *namespaces) routeFrom(from *namespaceHost) {
 		if s.rate == 0 || busyUntil[i].Before(now) {
 			busyUntil[i] = now
 		}
-		if s.cut || busyUntil[i].Sub(now) > backlogMax {
+		if s.cut || busyUntil[i].Sub(now) > maxBacklog {
 			continue
 		}
 		if s.rate > 0 {

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// outputMax is how many bytes of a stream are kept. Older lines are dropped.
-	outputMax = 4 << 20
-	// lineMax is the length above which a line is split.
-	lineMax = 64 << 10
+	// maxOutput is how many bytes of a stream are kept. Older lines are dropped.
+	maxOutput = 4 << 20
+	// maxLine is the length above which a line is split.
+	maxLine = 64 << 10
 	// lineCost is the memory of a line without its text.
 	lineCost = 64
 )
@@ -44,7 +44,7 @@ func (s *stream) add(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lines = append(s.lines, line{time.Now(), s.source, text})
-	for s.size += len(text) + lineCost; s.size > outputMax; s.dropped++ {
+	for s.size += len(text) + lineCost; s.size > maxOutput; s.dropped++ {
 		s.size -= len(s.lines[0].text) + lineCost
 		s.lines = s.lines[1:]
 	}
@@ -96,7 +96,7 @@ func textOf(lines []line) string {
 }
 
 func readLines(r io.Reader, each func(string)) {
-	buffered := bufio.NewReaderSize(r, lineMax)
+	buffered := bufio.NewReaderSize(r, maxLine)
 	for {
 		text, err := buffered.ReadSlice('\n')
 		if len(text) > 0 {

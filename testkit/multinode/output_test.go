@@ -10,9 +10,9 @@ import (
 
 func TestOutputIsBounded(t *testing.T) {
 	s := newStream("a")
-	readLines(strings.NewReader("first\n"+strings.Repeat("x", 2*outputMax)+"\nlast\n"), s.add)
+	readLines(strings.NewReader("first\n"+strings.Repeat("x", 2*maxOutput)+"\nlast\n"), s.add)
 	lines, dropped := s.kept()
-	require.LessOrEqual(t, len(textOf(lines)), outputMax)
+	require.LessOrEqual(t, len(textOf(lines)), maxOutput)
 	require.Positive(t, dropped)
 	found, _ := s.take(regexp.MustCompile("^(first|last)"))
 	require.Equal(t, "last", found)

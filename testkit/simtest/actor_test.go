@@ -42,7 +42,7 @@ type trunk struct{ t *tree }
 // leafMsg makes its receiver do something random.
 type leafMsg struct{ from, n int }
 
-const treesMax = 400
+const maxTrees = 400
 
 func (f *forest) plant(parent *tree, sp actor.Spawner) *tree {
 	t := &tree{f: f, id: len(f.trees), parent: parent, watching: map[actor.PID]*tree{}, last: map[int]int{}}
@@ -138,7 +138,7 @@ func (k *trunk) act(ctx *actor.Context) {
 	other := alive[f.r.IntN(len(alive))]
 	switch f.r.IntN(12) {
 	case 0:
-		if len(f.trees) < treesMax {
+		if len(f.trees) < maxTrees {
 			f.plant(t, ctx)
 		}
 	case 1:

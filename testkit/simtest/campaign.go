@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// campaignMin is the number of seeds from which on a test fails if something expected
+// minCampaign is the number of seeds from which on a test fails if something expected
 // never happened.
-const campaignMin = 200
+const minCampaign = 200
 
 // campaign counts expected events over all seeds of a test. If an expected event never
 // happens, the test proves less than it seems to.
@@ -106,7 +106,7 @@ func (c *campaign) finish(t testing.TB, seeds int) {
 	if c.undecided*10 > c.searches {
 		t.Errorf("the histories of %d of %d objects are undecided: %s", c.undecided, c.searches, undecidedFix)
 	}
-	if len(missing) > 0 && seeds >= campaignMin {
+	if len(missing) > 0 && seeds >= minCampaign {
 		t.Errorf("never happened in %d seeds: %s", seeds, strings.Join(missing, "; "))
 	}
 }

@@ -25,7 +25,7 @@ type Resources struct {
 // each peer, and for each peer some connections, a few of them half open. A leak soon
 // exceeds these limits.
 const (
-	timersMin    = 20
+	minTimers    = 20
 	connsPerPeer = 12
 )
 
@@ -74,7 +74,7 @@ func (h Resources) excess(n *Node) string {
 		return fmt.Sprintf("%d functions that wait", h.Blocked)
 	case h.Descriptors > (connsPerPeer+further)*max(h.Peers, 1):
 		return fmt.Sprintf("%d descriptors for %d peers", h.Descriptors, h.Peers)
-	case h.Timers > timersMin+h.Actors+h.Peers:
+	case h.Timers > minTimers+h.Actors+h.Peers:
 		return fmt.Sprintf("%d timers with %d actors and %d connections", h.Timers, h.Actors, h.Descriptors)
 	}
 	return ""
@@ -97,14 +97,14 @@ func (w *World) AtRest(nodes ...*Node) Cond {
 	}
 }
 
-// restMax is the virtual time in which idle processes must release their resources.
-const restMax = 90 * time.Second
+// maxRest is the virtual time in which idle processes must release their resources.
+const maxRest = 90 * time.Second
 
 // checkRest fails the seed unless every living process releases its resources after the
 // script has returned.
 func (w *World) checkRest() {
 	w.t.Helper()
-	w.Until("all resources are released at the end", restMax, func() string {
+	w.Until("all resources are released at the end", maxRest, func() string {
 		for _, n := range w.nodes {
 			if !n.Alive() || n.Paused() {
 				continue

@@ -127,8 +127,8 @@ func (e *entry) result(value any, err error) {
 	}
 }
 
-// chronicleMax is the number of entries that a world keeps.
-const chronicleMax = 100_000
+// maxChronicle is the number of entries that a world keeps.
+const maxChronicle = 100_000
 
 // chronicle records what happens in a world, in the terms of its user. Faults and notes are
 // always recorded. The rest costs time, so a seed that has failed runs again for the details.
@@ -140,9 +140,9 @@ type chronicle struct {
 
 func (w *World) record(e entry) *entry {
 	c := &w.chronicle
-	if len(c.entries) == chronicleMax {
+	if len(c.entries) == maxChronicle {
 		c.entries = slices.DeleteFunc(c.entries, func(e *entry) bool { return e.topic == topicProtocol })
-		c.entries = slices.Delete(c.entries, 0, max(0, len(c.entries)-chronicleMax/2))
+		c.entries = slices.Delete(c.entries, 0, max(0, len(c.entries)-maxChronicle/2))
 	}
 	e.at = w.Elapsed()
 	if c.detailed {

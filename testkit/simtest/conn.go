@@ -161,8 +161,8 @@ func (e *end) send(b []byte) {
 	e.enqueue(segment{b: b})
 }
 
-// segmentTimeMax is the longest time for which one segment occupies a link.
-const segmentTimeMax = int64(100 * time.Millisecond)
+// maxSegmentTime is the longest time for which one segment occupies a link.
+const maxSegmentTime = int64(100 * time.Millisecond)
 
 // enqueue adds a segment to the pipe. On a slow link it arrives in parts, so that the receiver sees progress as with TCP.
 // The parts share one latency: splitting draws no random number, and the last byte arrives no later.
@@ -171,7 +171,7 @@ func (e *end) enqueue(s segment) {
 	from := max(e.busyTill, n.w.now)
 	until := e.leaves(len(s.b))
 	latency := int64(n.latency(e.node, e.peer.node))
-	for parts := min((until-from+segmentTimeMax-1)/segmentTimeMax, int64(len(s.b))); parts > 1; parts-- {
+	for parts := min((until-from+maxSegmentTime-1)/maxSegmentTime, int64(len(s.b))); parts > 1; parts-- {
 		size := int64(len(s.b)) / parts
 		from += (until - from) / parts
 		e.queue = append(e.queue, segment{at: max(e.lastAt, from+latency), b: s.b[:size]})

@@ -96,9 +96,9 @@ func TestSometimesMustHappen(t *testing.T) {
 		(&campaign{counts: counts}).finish(v, seeds)
 		return v
 	}
-	require.False(t, judge(campaignMin-1, map[string]int{"a fence": 0}).failed)
-	require.False(t, judge(campaignMin, map[string]int{"a fence": 1}).failed)
-	dull := judge(campaignMin, map[string]int{"a fence": 0, "a cut": 3})
+	require.False(t, judge(minCampaign-1, map[string]int{"a fence": 0}).failed)
+	require.False(t, judge(minCampaign, map[string]int{"a fence": 1}).failed)
+	dull := judge(minCampaign, map[string]int{"a fence": 0, "a cut": 3})
 	require.True(t, dull.failed)
 	require.Contains(t, dull.text.String(), "never happened in 200 seeds: a fence")
 	require.Contains(t, dull.text.String(), "a cut: 3")

@@ -10,9 +10,9 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-// failoverMax is the bound of F-01 to F-03 for a default configuration: the
+// maxFailover is the bound of F-01 to F-03 for a default configuration: the
 // failure detector, the stable time, the removal margin, and two seconds.
-const failoverMax = 16200 * time.Millisecond
+const maxFailover = 16200 * time.Millisecond
 
 // calmService is a service on five nodes that is up and has load.
 func calmService(w *simtest.World) *service {
@@ -74,10 +74,10 @@ func TestEverythingIsBackSoonAfterACrash(t *testing.T) {
 		} else {
 			w.PowerOff(victim)
 		}
-		s.all(failoverMax, idCount)
+		s.all(maxFailover, idCount)
 		w.Restart(victim)
 		w.Until("all up again", time.Minute, w.AllUp(s.nodes...))
-		s.all(failoverMax, idCount)
+		s.all(maxFailover, idCount)
 		s.end()
 	})
 }
@@ -99,7 +99,7 @@ func TestAVerdictWithoutARemovalMovesNothing(t *testing.T) {
 		require.True(w.T(), same(nodes[2:]))
 		w.Heal()
 		w.Until("all up again", time.Minute, w.AllUp(s.nodes...))
-		s.all(failoverMax, idCount)
+		s.all(maxFailover, idCount)
 		s.end()
 	})
 }
@@ -112,12 +112,12 @@ func TestAPausedOwnerWakesUpWithoutEffect(t *testing.T) {
 		victim := s.oldest()
 		w.Pause(victim, 40*time.Second)
 		// A client that tries the paused node gets no answer and times out.
-		s.all(failoverMax+4*tryFor, idCount)
+		s.all(maxFailover+4*tryFor, idCount)
 		w.Until("it woke, ended and came back", 90*time.Second, simtest.That(func() bool {
 			return victim.Process() == 2 && victim.Alive()
 		}))
 		w.Until("all up again", time.Minute, w.AllUp(s.nodes...))
-		s.all(failoverMax, idCount)
+		s.all(maxFailover, idCount)
 		s.end()
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// framesMax is the number of frames of a stack that a report shows.
-const framesMax = 5
+// maxFrames is the number of frames of a stack that a report shows.
+const maxFrames = 5
 
 const module = "github.com/troupe-go/troupe"
 
@@ -80,14 +80,14 @@ func goroutineID() string {
 	return strings.Fields(string(buf[:runtime.Stack(buf, false)]))[1]
 }
 
-// dumpMax is the size at which a dump of all stacks is cut off.
-const dumpMax = 64 << 20
+// maxDump is the size at which a dump of all stacks is cut off.
+const maxDump = 64 << 20
 
 // goroutines returns all goroutines of the process. The first is the caller.
 func goroutines() (all []goroutine) {
 	buf := make([]byte, 1<<20)
 	n := runtime.Stack(buf, true)
-	for ; n == len(buf) && n < dumpMax; n = runtime.Stack(buf, true) {
+	for ; n == len(buf) && n < maxDump; n = runtime.Stack(buf, true) {
 		buf = make([]byte, 4*n)
 	}
 	for block := range strings.SplitSeq(string(buf[:n]), "\n\n") {

@@ -29,7 +29,7 @@ type History[Req, Resp any] struct {
 	init      any
 	step      func(state any, request Req) (any, Resp)
 	objects   map[string][]*operation[Req, Resp]
-	stepsMax  int
+	maxSteps  int
 	clock     int64 // orders calls and returns, also those at the same virtual time
 	checked   int64 // clock at the last check
 	answered  bool  // some request has an answer
@@ -52,7 +52,7 @@ func NewHistory[State, Req, Resp any](w *World, m Model[State, Req, Resp]) *Hist
 	if m.Step == nil {
 		w.fail("NewHistory needs a Model with a Step function")
 	}
-	h := &History[Req, Resp]{w: w, key: m.Key, init: m.Init, stepsMax: searchMax, objects: map[string][]*operation[Req, Resp]{}}
+	h := &History[Req, Resp]{w: w, key: m.Key, init: m.Init, maxSteps: maxSearch, objects: map[string][]*operation[Req, Resp]{}}
 	h.step = func(state any, request Req) (any, Resp) {
 		s, _ := state.(State) // the assertion fails for a nil interface
 		return m.Step(s, request)
@@ -94,9 +94,9 @@ func (h *History[Req, Resp]) Call(c *Client, request Req, handle func(ctx contex
 	})
 }
 
-// searchMax is how many steps of the model one search may take, which is a fraction of a second. It isn't
+// maxSearch is how many steps of the model one search may take, which is a fraction of a second. It isn't
 // a time, so that a seed has the same result on every machine.
-const searchMax = 300_000
+const maxSearch = 300_000
 
 // Check fails the seed unless the history so far is linearizable. The search for an order is bounded. An object
 // for which it finds no result is logged, and [Run] fails if that happens for more than a tenth of the objects.
@@ -114,7 +114,7 @@ func (h *History[Req, Resp]) Check() {
 		w.searching = true
 		ok, order := s.run()
 		w.searching = false
-		undecided := !ok && s.steps > h.stepsMax
+		undecided := !ok && s.steps > h.maxSteps
 		w.campaign.searched(undecided)
 		switch {
 		case s.panicked == modelFailed{}:
@@ -123,7 +123,7 @@ func (h *History[Req, Resp]) Check() {
 		case s.panicked != nil:
 			w.fail(fmt.Sprintf("Model.Step panics: %v\n%s", s.panicked, s.stack))
 		case undecided:
-			w.t.Logf("seed %d: the %d operations on %q are undecided after %d steps: %s", w.seed, len(s.ops), key, h.stepsMax, undecidedFix)
+			w.t.Logf("seed %d: the %d operations on %q are undecided after %d steps: %s", w.seed, len(s.ops), key, h.maxSteps, undecidedFix)
 		case !ok:
 			if key != "" {
 				w.concerns(key)

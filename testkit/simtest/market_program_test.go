@@ -34,8 +34,8 @@ const (
 	cartShards          = 12
 	// subscribedCart is the cart that is a durable subscriber. It gets no other messages.
 	subscribedCart = "a-subscriber"
-	// sweepersMin is the least count of the daemon's workers.
-	sweepersMin = 2
+	// minSweepers is the least count of the daemon's workers.
+	minSweepers = 2
 )
 
 // jobRoute is a way to send a job.
@@ -212,7 +212,7 @@ func (p *program[J]) startSingleton() error {
 }
 
 // sweepersOf returns the count of the daemon's workers in a release.
-func sweepersOf(release int) int { return sweepersMin + release }
+func sweepersOf(release int) int { return minSweepers + release }
 
 func (p *program[J]) startDaemon() error {
 	daemon, err := sharding.StartDaemon(p.cl, sharding.DaemonConfig[J]{
@@ -223,7 +223,7 @@ func (p *program[J]) startDaemon() error {
 		},
 	})
 	p.rescale = daemon.Rescale
-	p.route("daemon", true, func() actor.Ref[J] { return daemon.Ref(p.r.IntN(sweepersMin)) })
+	p.route("daemon", true, func() actor.Ref[J] { return daemon.Ref(p.r.IntN(minSweepers)) })
 	return err
 }
 

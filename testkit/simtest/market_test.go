@@ -51,8 +51,8 @@ type market struct {
 	bursting, stopped   bool
 }
 
-// recoveryMax bounds each wait of the script.
-const recoveryMax = time.Minute
+// maxRecovery bounds each wait of the script.
+const maxRecovery = time.Minute
 
 func newMarket(w *simtest.World) *market {
 	m := &market{
@@ -179,13 +179,13 @@ func redeem(s *stall) error {
 
 // poll is World.Until for conditions that are expensive or run the world themselves.
 func (m *market) poll(why string, cond simtest.Cond) {
-	for deadline := m.w.Elapsed() + recoveryMax; ; m.w.Run(100 * time.Millisecond) {
+	for deadline := m.w.Elapsed() + maxRecovery; ; m.w.Run(100 * time.Millisecond) {
 		pending := cond()
 		if pending == "" {
 			return
 		}
 		if m.w.Elapsed() > deadline {
-			m.w.Failf("not within %v of virtual time: %s: pending: %s", recoveryMax, why, pending)
+			m.w.Failf("not within %v of virtual time: %s: pending: %s", maxRecovery, why, pending)
 		}
 	}
 }
@@ -310,7 +310,7 @@ func (m *market) leave(nodes ...*simtest.Node) {
 			m.beginStop(n)
 		}
 		for _, cl := range leaving {
-			m.w.Until("the node has stopped", recoveryMax, simtest.That(cl.System().Stopped().IsOpen))
+			m.w.Until("the node has stopped", maxRecovery, simtest.That(cl.System().Stopped().IsOpen))
 			require.ErrorIs(m.w.T(), cl.Err(), cluster.ErrLeft)
 		}
 	})
@@ -340,7 +340,7 @@ func (m *market) crash(n *simtest.Node) {
 
 func (m *market) rescale() {
 	m.disturb(false, nil, func() {
-		n, count := m.pick(m.servers), sweepersMin+m.r.IntN(4)
+		n, count := m.pick(m.servers), minSweepers+m.r.IntN(4)
 		m.w.Note("%v rescales the daemon to %d", n, count)
 		n.Do(func() { require.NoError(m.w.T(), m.stalls[n].rescale(context.Background(), count)) })
 		m.sweeperCounts = []int{count}
@@ -370,7 +370,7 @@ func (m *market) burst() {
 			m.w.Note("%v is asked to leave", n)
 			sys := n.System()
 			n.Go(func() { sys.BeginStop("it was asked to leave") })
-			m.w.Until("the node has stopped", 2*recoveryMax, simtest.That(sys.Stopped().IsOpen))
+			m.w.Until("the node has stopped", 2*maxRecovery, simtest.That(sys.Stopped().IsOpen))
 		}
 		m.w.Run(d + shortageLingers)
 	})

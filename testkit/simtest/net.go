@@ -24,7 +24,7 @@ var (
 const (
 	dialTries   = 5           // attempts of a dial while the link is cut
 	dialRetry   = time.Second // between them
-	stallMin    = 200 * time.Millisecond
+	minStall    = 200 * time.Millisecond
 	keepaliveMi = 15 * time.Second // least time until keepalive finds a half-open end
 	keepaliveMa = 60 * time.Second // and the most
 
@@ -79,7 +79,7 @@ func (n *network) latency(from, to *Node) time.Duration {
 	s := &n.w.swarm
 	d := s.LatencyBase + time.Duration(float64(s.LatencyTail)*n.rng.ExpFloat64())
 	if n.rng.Float64() < s.Stall {
-		d += stallMin << n.rng.IntN(4)
+		d += minStall << n.rng.IntN(4)
 	}
 	if from == to {
 		d /= 20

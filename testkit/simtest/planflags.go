@@ -95,15 +95,15 @@ func fields(text string, separator rune) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == separator || r == ' ' })
 }
 
-// planItemsMax bounds the numbers in -sim.keep that cost time or memory.
-const planItemsMax = 10_000_000
+// maxPlanItems bounds the numbers in -sim.keep that cost time or memory.
+const maxPlanItems = 10_000_000
 
 // set reads one part of -sim.keep, and reports whether the part is valid.
 func (p *plan) set(key, value string) bool {
 	ok := true
 	number := func(text string) int {
 		n, err := strconv.Atoi(text)
-		ok = ok && err == nil && n >= 0 && n <= planItemsMax
+		ok = ok && err == nil && n >= 0 && n <= maxPlanItems
 		return n
 	}
 	duration := func(text string) time.Duration {

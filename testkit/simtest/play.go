@@ -79,7 +79,7 @@ func (w *World) perform(v *verdict, script func(w *World)) {
 	defer func() {
 		switch p := recover(); {
 		case p != nil:
-			v.add(fmt.Sprintf("panic: %v\n%s", p, listFrames(callers(), framesMax)))
+			v.add(fmt.Sprintf("panic: %v\n%s", p, listFrames(callers(), maxFrames)))
 		case v.failed || v.skipped:
 		case !returned && v.TB.Skipped():
 			v.skipped = true

@@ -24,7 +24,7 @@ type (
 
 const (
 	docks   = 4 // receivers, which spread over the ordinary lanes
-	beatMax = 50 * time.Millisecond
+	maxBeat = 50 * time.Millisecond
 )
 
 // flood makes two nodes send each other more than the link between them takes, on the
@@ -205,7 +205,7 @@ func TestControlPassesAFlood(t *testing.T) { // F-22
 		f.beats, f.slowest, f.full = 0, 0, [2]int{}
 		w.Run(2 * time.Second)
 		require.Greater(w.T(), f.beats, 30)
-		require.LessOrEqual(w.T(), f.slowest, beatMax, "the slowest of %d beats", f.beats)
+		require.LessOrEqual(w.T(), f.slowest, maxBeat, "the slowest of %d beats", f.beats)
 		require.Greater(w.T(), min(f.full[0], f.full[1]), f.beats/4, "the queues were full again and again")
 		require.NotZero(w.T(), f.arrived[0])
 		require.NotZero(w.T(), f.arrived[1])

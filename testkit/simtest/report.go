@@ -16,7 +16,7 @@ const (
 	storyLines   = 34
 	failureLines = 10
 	lineWidth    = 170
-	textMin      = 40 // characters that remain of a step, whatever else its line has
+	minText      = 40 // characters that remain of a step, whatever else its line has
 )
 
 type report struct {
@@ -170,7 +170,7 @@ func (e *entry) line(placeWidth int) string {
 		outcome += " (at " + seconds(e.until) + ")"
 	}
 	outcome += e.repetitions() + e.remark
-	return printable(head + clip(e.text, max(room-utf8.RuneCountInString(outcome), textMin)) + outcome + alarm)
+	return printable(head + clip(e.text, max(room-utf8.RuneCountInString(outcome), minText)) + outcome + alarm)
 }
 
 // repetitions describes the requests that were folded into the entry.

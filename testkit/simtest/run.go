@@ -137,8 +137,8 @@ func (s *scenario) single(seed uint64) {
 	s.conclude([]*outcome{s.verify(seed, !*flagQuiet && !*flagShrink)})
 }
 
-// hangsMax is the number of hanging seeds after which no more are started. Each leaves its goroutines behind.
-const hangsMax = 3
+// maxHangs is the number of hanging seeds after which no more are started. Each leaves its goroutines behind.
+const maxHangs = 3
 
 // all runs seeds on several goroutines. After a failure it starts no more seeds, but those that have begun
 // finish, so the first failure in the list is always found.
@@ -161,7 +161,7 @@ func (s *scenario) all(seeds []uint64, lanes int) {
 			passed++
 		case last.hang != "":
 			hangs++
-			ended, stop = append(ended, last), stop || hangs >= hangsMax
+			ended, stop = append(ended, last), stop || hangs >= maxHangs
 		case last.skipped():
 			ended, stop = append(ended, last), stop || s.t.Skipped()
 		default:

@@ -104,8 +104,8 @@ func (a *agency) open(n *simtest.Node, cl *cluster.Cluster) (err error) {
 	return err
 }
 
-// legsMax is the limit of the loop, which some journeys exceed.
-const legsMax = 3
+// maxLegs is the limit of the loop, which some journeys exceed.
+const maxLegs = 3
 
 // addBranches repeats the flight for each leg, books a hotel only for several legs, and takes a train if no permit comes.
 func (a *agency) addBranches(cfg *saga.Config[journey]) {
@@ -120,7 +120,7 @@ func (a *agency) addBranches(cfg *saga.Config[journey]) {
 	*wait = saga.Await[journey](permit, 10*time.Second, nil)
 	wait.OnTimeout, car.Next = "train", saga.End
 	cfg.Steps = append(cfg.Steps, a.step("train"))
-	cfg.MaxVisits, cfg.MaxConcurrentSteps = legsMax, 2
+	cfg.MaxVisits, cfg.MaxConcurrentSteps = maxLegs, 2
 	cfg.Finally = saga.Step[journey]{Name: "report", Timeout: 3 * time.Second, Do: func(ctx context.Context, call saga.Call, _ *journey) error {
 		_, err := a.service.Call(ctx, agencyCall{Call: call})
 		return err
@@ -160,7 +160,7 @@ func (a *agency) travel(c *simtest.Client, begun map[string]bool) {
 		})
 		return err
 	}
-	first := journey{Legs: 1 + int(crc32.ChecksumIEEE([]byte(id))%(legsMax+1))}
+	first := journey{Legs: 1 + int(crc32.ChecksumIEEE([]byte(id))%(maxLegs+1))}
 	begun[id] = false
 	begun[id] = call(func(ctx context.Context, s *saga.Sagas[journey]) error { return s.Begin(ctx, id, first) }) == nil
 	c.Sleep(time.Duration(c.Rand().IntN(8000)) * time.Millisecond)

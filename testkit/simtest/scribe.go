@@ -31,8 +31,8 @@ type instanceKey struct {
 // rememberedPrefix begins the persistence ids of the lists of remembered entities, which no story needs.
 const rememberedPrefix = "troupe-entities/"
 
-// readsMax is how many of the events that a process has read are kept.
-const readsMax = 2000
+// maxReads is how many of the events that a process has read are kept.
+const maxReads = 2000
 
 func newScribe(w *World) *scribe {
 	return &scribe{w: w, owners: map[string]*process{}, reads: map[*process][]persistence.Envelope{}, formers: map[string]*process{},
@@ -162,7 +162,7 @@ func (s *scribe) reading(p *process, all iter.Seq2[persistence.Envelope, error])
 }
 
 func (s *scribe) read(p *process, e persistence.Envelope) {
-	s.reads[p] = append(s.reads[p][max(0, len(s.reads[p])-readsMax):], e)
+	s.reads[p] = append(s.reads[p][max(0, len(s.reads[p])-maxReads):], e)
 	s.w.record(entry{topic: topicRead, lane: p.node.name, peer: laneDatabase, id: e.PersistenceID,
 		text: fmt.Sprintf("a projection reads %s #%d", e.PersistenceID, e.Seq)})
 }

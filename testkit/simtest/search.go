@@ -66,7 +66,7 @@ func (s *search[Req, Resp]) run() (ok bool, longest []int) {
 	model := porcupine.Model{Init: func() any { return position{state: s.h.init} }, Step: s.step, Equal: reflect.DeepEqual}
 	for _, reach := range []int{2, 20, len(s.ops) + 1} {
 		all, s.steps = s.candidates(reach), 0
-		if ok := porcupine.CheckOperations(model, all); ok || s.steps > s.h.stepsMax || s.panicked != nil {
+		if ok := porcupine.CheckOperations(model, all); ok || s.steps > s.h.maxSteps || s.panicked != nil {
 			return ok, nil
 		}
 	}
@@ -89,7 +89,7 @@ func (s *search[Req, Resp]) run() (ok bool, longest []int) {
 // step is the model as porcupine needs it. It runs on a goroutine of porcupine, while the world waits.
 func (s *search[Req, Resp]) step(state, input, _ any) (ok bool, next any) {
 	s.steps++
-	if s.steps > s.h.stepsMax || s.panicked != nil {
+	if s.steps > s.h.maxSteps || s.panicked != nil {
 		return false, state
 	}
 	s.h.w.beat.Add(1)
@@ -104,7 +104,7 @@ func (s *search[Req, Resp]) step(state, input, _ any) (ok bool, next any) {
 	defer func() {
 		s.panicked = recover()
 		if s.panicked != nil {
-			s.stack = listFrames(callers(), framesMax)
+			s.stack = listFrames(callers(), maxFrames)
 		}
 	}()
 	after, answer := s.h.step(at.state, op.request)

@@ -207,7 +207,7 @@ func TestTheSearchOfAHistoryIsBounded(t *testing.T) {
 	require.NoError(t, Measure(1, func(w *World) {
 		w.campaign = all
 		h := NewHistory(w, counterModel)
-		h.stepsMax = 10_000
+		h.maxSteps = 10_000
 		for range 60 {
 			_, _ = h.Record(addition{"x", 2}, func() (int, error) { return 0, ErrNoAnswer })
 		}

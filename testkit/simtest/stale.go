@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// staleMin is the shortest delay of a repeated message.
-const staleMin = time.Millisecond
+// minStale is the shortest delay of a repeated message.
+const minStale = time.Millisecond
 
 // errLate is why the first copy of a message doesn't arrive at once.
 var errLate = errors.New("the message comes later")
@@ -74,7 +74,7 @@ func (r *repeater) repeat(s actor.Sending) error {
 // the same address doesn't get it: remoting makes sure of that.
 func (r *repeater) later(s actor.Sending) {
 	w := r.p.w
-	after := logUniform(r.rng, staleMin, max(w.swarm.StaleMax, 2*staleMin))
+	after := logUniform(r.rng, minStale, max(w.swarm.StaleMax, 2*minStale))
 	w.push(event{kind: kindNet, proc: r.p, label: "stale " + reflect.TypeOf(s.Message).Name(), call: func() {
 		w.line(r.p.node.name, fmt.Sprintf("a %T of %v ago arrives", s.Message, brief(after)))
 		w.repeats++

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// subjectsMax is the number of entities whose story a report tells.
-const subjectsMax = 3
+// maxSubjects is the number of entities whose story a report tells.
+const maxSubjects = 3
 
 // faultReach is how long before the beginning of a story a fault may have influenced it.
 const faultReach = 20 * time.Second
@@ -26,12 +26,12 @@ type story struct {
 	from, to       time.Duration // of the entries in about
 }
 
-// shrunkMax is the number of operations and faults up to which a story of a shrunk run shows them all.
-const shrunkMax = 30
+// maxShrunk is the number of operations and faults up to which a story of a shrunk run shows them all.
+const maxShrunk = 30
 
 func newStory(o *outcome) *story {
 	p := o.plan
-	shrunk := (p.operations != nil || p.faults != nil || p.mishaps != nil || p.until > 0) && o.w.used.events() <= shrunkMax
+	shrunk := (p.operations != nil || p.faults != nil || p.mishaps != nil || p.until > 0) && o.w.used.events() <= maxShrunk
 	s := &story{subjects: o.w.about, shrunk: shrunk, about: map[*entry]bool{}, related: map[*entry]bool{}}
 	s.entries = slices.DeleteFunc(slices.Clone(o.w.chronicle.entries), func(e *entry) bool { return e.at > o.v.at })
 	if shrunk {
@@ -64,7 +64,7 @@ func newStory(o *outcome) *story {
 		s.to = o.v.at
 	}
 	others := slices.DeleteFunc(ids, func(id string) bool { return numeric(id) || !mentions(texts.String(), id) })
-	others = others[:min(len(others), 5*subjectsMax)]
+	others = others[:min(len(others), 5*maxSubjects)]
 	for _, e := range s.entries {
 		s.related[e] = e.main() && e.at >= s.from && e.at <= s.to && e.mentions(others)
 	}
@@ -162,17 +162,17 @@ func (s *story) named(text string, ids []string) []string {
 	if len(names) == 0 {
 		names = numbers
 	}
-	return names[:min(len(names), subjectsMax)]
+	return names[:min(len(names), maxSubjects)]
 }
 
-// essentialsMax is the number of writes and moves up to which a story keeps them all.
-const essentialsMax = 200
+// maxEssentials is the number of writes and moves up to which a story keeps them all.
+const maxEssentials = 200
 
 // essentials returns the latest writes and moves of the subjects.
 func (s *story) essentials() map[*entry]bool {
 	all := map[*entry]bool{}
 	for _, e := range slices.Backward(s.entries) {
-		if len(all) < essentialsMax && s.about[e] && (e.topic == topicStored || e.topic == topicMove) && mentionsAny(e.id, s.subjects) {
+		if len(all) < maxEssentials && s.about[e] && (e.topic == topicStored || e.topic == topicMove) && mentionsAny(e.id, s.subjects) {
 			all[e] = true
 		}
 	}
@@ -183,7 +183,7 @@ func (s *story) essentials() map[*entry]bool {
 // the essentials leave less than a quarter of the room.
 func (s *story) tell(room int) (told []*entry, omitted int) {
 	chosen, detailed := s.essentials(), room > storyLines
-	alarmsMax, faultsMax := room/3, room/4
+	maxAlarms, maxFaults := room/3, room/4
 	room = max(room, len(chosen)+room/4)
 	// add chooses up to most of the entries that match, the latest first.
 	add := func(most int, match func(e *entry) bool) {
@@ -197,12 +197,12 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	fault := func(e *entry) bool {
 		return e.topic == topicFault && (s.shrunk || e.at >= s.from-faultReach && e.at <= s.to)
 	}
-	add(alarmsMax, func(e *entry) bool {
+	add(maxAlarms, func(e *entry) bool {
 		return s.about[e] && (e.alarm != "" || e.topic == topicLog && len(s.subjects) > 0)
 	})
 	add(2, func(e *entry) bool { return e.rehandled && e.at <= s.to })
-	add(alarmsMax, func(e *entry) bool { return s.about[e] && e.remark != "" && len(s.subjects) > 0 })
-	add(faultsMax, fault)
+	add(maxAlarms, func(e *entry) bool { return s.about[e] && e.remark != "" && len(s.subjects) > 0 })
+	add(maxFaults, fault)
 	add(room, func(e *entry) bool { return s.about[e] && e.main() })
 	add(room, fault)
 	add(room, func(e *entry) bool { return e.leap && e.at >= s.from && e.at <= s.to })

@@ -50,7 +50,7 @@ func (s *strand) work() {
 		v := recover()
 		switch {
 		case v != nil:
-			s.w.fail(fmt.Sprintf("panic on node %s: %v\n%s", s.proc.node.name, v, listFrames(callers(), framesMax)))
+			s.w.fail(fmt.Sprintf("panic on node %s: %v\n%s", s.proc.node.name, v, listFrames(callers(), maxFrames)))
 		case !done && !s.ended && !s.w.failed && !s.w.t.Failed(): // by runtime.Goexit, which the job may call
 			s.left = true
 			s.yield(struct{}{})

@@ -117,15 +117,15 @@ type logs struct {
 	next  int
 }
 
-const logsMax = 300
+const maxLogs = 300
 
 func (l *logs) add(line string) {
-	if len(l.lines) < logsMax {
+	if len(l.lines) < maxLogs {
 		l.lines = append(l.lines, line)
 		return
 	}
 	l.lines[l.next] = line
-	l.next = (l.next + 1) % logsMax
+	l.next = (l.next + 1) % maxLogs
 }
 
 func (l *logs) String() string {

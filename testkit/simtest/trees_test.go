@@ -52,7 +52,7 @@ type (
 	over struct{ who *limb } // instead of a Terminated
 )
 
-const limbsMax = 250
+const maxLimbs = 250
 
 var errDrawn = errors.New("drawn")
 
@@ -153,7 +153,7 @@ func (t *twig) PreStart(ctx *actor.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if t.g.r.IntN(3) == 0 && len(t.g.limbs) < limbsMax {
+	if t.g.r.IntN(3) == 0 && len(t.g.limbs) < maxLimbs {
 		t.g.grow(ctx, t.limb)
 	}
 	return nil
@@ -201,7 +201,7 @@ func (t *twig) stir(ctx *actor.Context) {
 	g, other := t.g, t.g.any()
 	switch g.r.IntN(22) {
 	case 0, 1, 2:
-		if len(g.limbs) < limbsMax {
+		if len(g.limbs) < maxLimbs {
 			g.grow(t.nursery(ctx), t.limb)
 		}
 	case 3:
@@ -367,7 +367,7 @@ func (g *grove) storm() {
 		g.grow(g.sys, nil)
 	}
 	for range 150 {
-		if len(g.limbs) < 5 || g.r.IntN(8) == 0 && len(g.limbs) < limbsMax {
+		if len(g.limbs) < 5 || g.r.IntN(8) == 0 && len(g.limbs) < maxLimbs {
 			g.grow(g.sys, nil)
 		}
 		if len(g.limbs) > 0 {

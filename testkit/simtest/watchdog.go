@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// heapMax is the memory that all worlds of a test may use together.
-const heapMax = 8 << 30
+// maxHeap is the memory that all worlds of a test may use together.
+const maxHeap = 8 << 30
 
 type patience struct {
 	tick    time.Duration // between two inspections
@@ -65,7 +65,7 @@ func (d *watchdog) run(f func()) (hang string) {
 func (d *watchdog) inspect() (hang string) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	if m.HeapAlloc > heapMax { // nothing can stop the goroutine that allocates
+	if m.HeapAlloc > maxHeap { // nothing can stop the goroutine that allocates
 		panic(fmt.Sprintf("seed %d runs, or one beside it, while %d MiB are in use: something grows without bound\nreplay: %s",
 			d.w.seed, m.HeapAlloc>>20, d.replay()))
 	}
@@ -100,7 +100,7 @@ func (d *watchdog) inspect() (hang string) {
 
 // overdue describes a goroutine that isn't blocked, once it has had enough time.
 func (d *watchdog) overdue(script, busy goroutine) string {
-	limit, stack := d.limits.script, listFrames(busy.own(), framesMax)
+	limit, stack := d.limits.script, listFrames(busy.own(), maxFrames)
 	if script.calls(module + "/testkit/simtest.(*World).enter") {
 		limit = d.limits.event
 	}
@@ -147,7 +147,7 @@ func deadlock(world []goroutine) string {
 	if len(frames) == 0 {
 		frames = append(waiter.frames, frame{})
 	}
-	text := fmt.Sprintf("goroutine %s is blocked in %s at %s%s\n%s", waiter.id, waiter.state, frames[0].place(), source(frames[0]), listFrames(frames, framesMax))
+	text := fmt.Sprintf("goroutine %s is blocked in %s at %s%s\n%s", waiter.id, waiter.state, frames[0].place(), source(frames[0]), listFrames(frames, maxFrames))
 	if !strings.Contains(waiter.state, "Mutex") {
 		return text + "\nNothing else runs meanwhile. Block only through the executor: with an ask, a Latch or Client.Sleep."
 	}
@@ -170,7 +170,7 @@ func deadlock(world []goroutine) string {
 		return text + "\nThe goroutine holds the lock itself, or a function has returned without unlocking it."
 	}
 	return text + "\nA lock must not be held during an ask or another wait. These functions are waiting, the likeliest holder first:\n" +
-		strings.Join(holders[:min(len(holders), framesMax)], "\n")
+		strings.Join(holders[:min(len(holders), maxFrames)], "\n")
 }
 
 // receiver returns the name of a frame's function without its last part: for a method, its type.

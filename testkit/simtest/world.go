@@ -16,8 +16,8 @@ var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Limits that end a world that makes no progress.
 const (
-	driveMax   = 3 * time.Hour // virtual time that a blocking call of the script may take
-	instantMax = 1_000_000     // events at the same virtual time
+	maxDrive   = 3 * time.Hour // virtual time that a blocking call of the script may take
+	maxInstant = 1_000_000     // events at the same virtual time
 )
 
 // World is one simulation: nodes, the network between them, a database, a clock and a
@@ -157,8 +157,8 @@ func (w *World) enter(e *event) {
 		w.reached.Store(w.now)
 	} else {
 		w.instantRun++
-		if w.instantRun > instantMax {
-			w.fail(fmt.Sprintf("%d events without any time passing; the last: %s", instantMax, w.lastText()))
+		if w.instantRun > maxInstant {
+			w.fail(fmt.Sprintf("%d events without any time passing; the last: %s", maxInstant, w.lastText()))
 		}
 	}
 	r := record{at: w.now, label: e.label, arg: e.arg, seq: e.seq, kind: e.kind}
@@ -188,10 +188,10 @@ func (w *World) lastText() string { return w.trace.tail(1) }
 // script.
 func (w *World) drive(what string, done func() bool) {
 	w.t.Helper()
-	limit := w.now + int64(driveMax)
+	limit := w.now + int64(maxDrive)
 	for !done() {
 		if at, ok := w.nextAt(); !ok || at > limit {
-			w.fail(fmt.Sprintf("the script waits for %s, which did not happen within %v of virtual time", what, driveMax))
+			w.fail(fmt.Sprintf("the script waits for %s, which did not happen within %v of virtual time", what, maxDrive))
 		}
 		w.step()
 	}

@@ -63,8 +63,8 @@ func startWatched(t *testing.T, placement sharding.Config[command]) *watchedNode
 	return n
 }
 
-// messagesMax is about 15 minutes of an awake node's polls.
-const messagesMax = 120_000
+// maxMessages is about 15 minutes of an awake node's polls.
+const maxMessages = 120_000
 
 func TestIdleDaysAreCheapAndRemindersExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestIdleDaysAreCheapAndRemindersExact(t *testing.T) {
 		begun := time.Now()
 		for time.Since(begun) <= reviewTimeout {
 			time.Sleep(10 * time.Minute)
-			require.Less(t, n.handled.Load(), int64(messagesMax), "after %v: is a new poll missing in roleOf?", time.Since(begun))
+			require.Less(t, n.handled.Load(), int64(maxMessages), "after %v: is a new poll missing in roleOf?", time.Since(begun))
 		}
 		require.WithinDuration(t, begun.Add(24*time.Hour+5*time.Second), n.timeOf("overdue"), time.Second)
 		require.WithinDuration(t, begun.Add(reviewTimeout), n.timeOf("compensated"), time.Second)
@@ -91,7 +91,7 @@ func TestADozingNodeWorksAtOnce(t *testing.T) {
 
 		time.Sleep(30 * time.Minute)
 		require.WithinDuration(t, asked.Add(5*time.Second), n.timeOf("overdue"), time.Second)
-		require.Less(t, n.handled.Load(), int64(messagesMax))
+		require.Less(t, n.handled.Load(), int64(maxMessages))
 		stopped := time.Now()
 		n.Restart()
 		require.Less(t, time.Since(stopped), 10*time.Second)

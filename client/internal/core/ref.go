@@ -51,13 +51,13 @@ func TargetOfRef(ref actor.Location) (at actor.Location, ok bool) {
 // ProxyRoot begins the paths of the actors in the cluster that stand for actors of clients.
 const ProxyRoot = "/system/client-"
 
-const ownMax = 300 // bytes of a location that fits into a name
+const maxOwn = 300 // bytes of a location that fits into a name
 
 // ProxyName returns the name of the actor that stands for an actor of a client. The number makes
 // it unique. It contains the location of the client's actor, so that the client recognises the ref
 // when it comes back. Only a location that is too long is left out.
 func ProxyName(number uint64, at []byte) string {
-	if len(at) > ownMax {
+	if len(at) > maxOwn {
 		at = nil
 	}
 	return fmt.Sprintf("client-%d-%s", number, base64.RawURLEncoding.EncodeToString(at))

@@ -15,8 +15,8 @@ import (
 
 const (
 	lengthSize = 4
-	keepMax    = 64 << 10 // larger buffers are released when they are empty
-	writeMax   = 64 << 10 // bytes that the transport gets at once; its next request shows that a slow peer still reads
+	maxKeep    = 64 << 10 // larger buffers are released when they are empty
+	maxWrite   = 64 << 10 // bytes that the transport gets at once; its next request shows that a slow peer still reads
 )
 
 var (
@@ -281,7 +281,7 @@ func (c *Conn) handleFrames() {
 		}
 	}
 	c.in = append(c.in[:0], c.unread...)
-	if len(c.in) == 0 && cap(c.in) > keepMax {
+	if len(c.in) == 0 && cap(c.in) > maxKeep {
 		c.in = nil
 	}
 	c.unread = nil
@@ -313,12 +313,12 @@ func (c *Conn) Outgoing() [][]byte {
 	c.mu.Lock()
 	c.written = c.handed
 	if c.written == len(c.writing) {
-		if cap(c.writing) > keepMax {
+		if cap(c.writing) > maxKeep {
 			c.writing = nil
 		}
 		c.writing, c.out, c.written = c.out, c.writing[:0], 0
 	}
-	c.handed = min(len(c.writing), c.written+writeMax)
+	c.handed = min(len(c.writing), c.written+maxWrite)
 	c.pieces[0] = c.writing[c.written:c.handed]
 	c.sent.Add(uint64(len(c.pieces[0])))
 	c.count()

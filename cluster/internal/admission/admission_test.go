@@ -73,10 +73,10 @@ func TestARosterNamesTheRecentApplicants(t *testing.T) {
 	require.Empty(t, applicants(0, x))
 	require.Equal(t, []membership.Node{x}, applicants(time.Second, y))
 	require.Empty(t, applicants(time.Minute, y))
-	for i := range 2 * applicantsMax {
+	for i := range 2 * maxApplicants {
 		applicants(time.Minute, membership.Node{Addr: fmt.Sprint("n:", i+1), UID: 1})
 	}
-	require.Len(t, applicants(time.Minute, x), applicantsMax)
+	require.Len(t, applicants(time.Minute, x), maxApplicants)
 }
 
 // applying returns an applicant that has the roster of a.

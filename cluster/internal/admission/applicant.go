@@ -22,8 +22,8 @@ const (
 	warnAfter = 1500 * time.Millisecond
 	// warnEvery is the minimum time between two warnings.
 	warnEvery = 10 * time.Second
-	// namedMax limits the members that an explanation names.
-	namedMax = 5
+	// maxNamed limits the members that an explanation names.
+	maxNamed = 5
 )
 
 // Input is an event for an [Applicant]: a [Roster], a [ProbeAck], or one of the types below.
@@ -230,8 +230,8 @@ const fix = "check that firewalls and routes allow connections in both direction
 
 // abridged returns the first entries of a list of members.
 func abridged(members []string) []string {
-	if more := len(members) - namedMax; more > 0 {
-		return append(members[:namedMax:namedMax], fmt.Sprintf("and so on for %d more members", more))
+	if more := len(members) - maxNamed; more > 0 {
+		return append(members[:maxNamed:maxNamed], fmt.Sprintf("and so on for %d more members", more))
 	}
 	return members
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// applicantsMax limits the applicants that a gate remembers.
-	applicantsMax = 256
+	// maxApplicants limits the applicants that a gate remembers.
+	maxApplicants = 256
 	// applicantFor is how long a gate remembers an applicant that doesn't apply again.
 	applicantFor = 2 * time.Second
 )
@@ -41,7 +41,7 @@ func (g *Gate) Step(now time.Time, v membership.View, m Application) (roster Ros
 	for _, w := range g.waiting {
 		roster.Applicants = append(roster.Applicants, w.node)
 	}
-	if len(g.waiting) < applicantsMax {
+	if len(g.waiting) < maxApplicants {
 		g.waiting = append(g.waiting, waiting{from, now.Add(applicantFor)})
 	}
 	return roster, false

@@ -79,7 +79,7 @@ func (s *Sponsor) requested(now time.Time, v membership.View, join membership.Jo
 	if isKnown(v, join.From) {
 		return []Effect{Decision{join, true}}
 	}
-	if s.candidate(join.From) == nil && len(s.candidates) < applicantsMax {
+	if s.candidate(join.From) == nil && len(s.candidates) < maxApplicants {
 		s.candidates = append(s.candidates, candidate{join: join, since: now, settled: map[membership.Node]time.Time{}})
 	}
 	out := []Effect{Decision{join, false}}
@@ -103,7 +103,7 @@ func (s *Sponsor) requested(now time.Time, v membership.View, join membership.Jo
 
 func (s *Sponsor) inquired(now time.Time, m Inquiry) []Effect {
 	s.inquiries = slices.DeleteFunc(s.inquiries, func(i inquiry) bool { return i.Inquiry == m })
-	if len(s.inquiries) >= applicantsMax {
+	if len(s.inquiries) >= maxApplicants {
 		return nil
 	}
 	s.inquiries = append(s.inquiries, inquiry{m, now.Add(validFor)})

@@ -9,4 +9,4 @@ func (c Config) Over(transport http.RoundTripper) Config {
 }
 
 // WarnAbove sets how many revisions etcd may retain without a warning.
-func (s *Store) WarnAbove(revisions int64) { s.revisionsMax = revisions }
+func (s *Store) WarnAbove(revisions int64) { s.maxRevisions = revisions }

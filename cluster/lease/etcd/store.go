@@ -33,15 +33,15 @@ type Config struct {
 	transport http.RoundTripper // for tests; nil: the network
 }
 
-// revisionsMax is how many revisions etcd may retain without a warning: about a tenth of those
+// maxRevisions is how many revisions etcd may retain without a warning: about a tenth of those
 // that fill its default quota.
-const revisionsMax = 1_000_000
+const maxRevisions = 1_000_000
 
 // Store is a [lease.Store] in etcd. Create one with [New].
 type Store struct {
 	etcd         *platform.Etcd
 	prefix       string
-	revisionsMax int64
+	maxRevisions int64
 	tls          *tls.Config
 }
 
@@ -55,7 +55,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd leases: %w", err)
 	}
-	return &Store{client, cmp.Or(cfg.Prefix, "troupe/lease/"), revisionsMax, cfg.TLS}, nil
+	return &Store{client, cmp.Or(cfg.Prefix, "troupe/lease/"), maxRevisions, cfg.TLS}, nil
 }
 
 // ClientTLS returns [Config].TLS, so that the doctor can report a client certificate that expires.
@@ -116,7 +116,7 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 
 // Inspect implements [lease.Inspector]. It warns if etcd retains more than a million revisions.
 func (s *Store) Inspect(ctx context.Context) (warning string, err error) {
-	retains, err := s.etcd.Retains(ctx, s.prefix, s.revisionsMax)
+	retains, err := s.etcd.Retains(ctx, s.prefix, s.maxRevisions)
 	if err != nil {
 		return "", fmt.Errorf("etcd leases: %w", err)
 	}
@@ -124,5 +124,5 @@ func (s *Store) Inspect(ctx context.Context) (warning string, err error) {
 		return "", nil
 	}
 	return fmt.Sprintf("etcd retains more than %d revisions, and refuses all renewals once it is full: "+
-		"start etcd with --auto-compaction-retention=1h, or with a shorter retention", s.revisionsMax), nil
+		"start etcd with --auto-compaction-retention=1h, or with a shorter retention", s.maxRevisions), nil
 }

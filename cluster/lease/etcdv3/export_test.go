@@ -1,4 +1,4 @@
 package etcdv3
 
 // WarnAbove sets how many revisions etcd may retain without a warning.
-func (s *Store) WarnAbove(revisions int64) { s.revisionsMax = revisions }
+func (s *Store) WarnAbove(revisions int64) { s.maxRevisions = revisions }

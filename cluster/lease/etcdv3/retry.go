@@ -20,8 +20,8 @@ import (
 
 var retryBackoff = actor.Backoff{Min: 40 * time.Millisecond, Max: 400 * time.Millisecond}
 
-// renewalsMax is how many new tokens one operation gets. Each change of a user or role ends all JSON web tokens.
-const renewalsMax = 3
+// maxRenewals is how many new tokens one operation gets. Each change of a user or role ends all JSON web tokens.
+const maxRenewals = 3
 
 // errNoAnswer is the failure of an attempt whose time is up.
 var errNoAnswer = errors.New("no answer in time")
@@ -45,7 +45,7 @@ func (s *Store) retry(ctx context.Context, op operation) error {
 				"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
 		case errors.Is(err, errNoAnswer):
 			attemptTimeout = s.cfg.Timeout // all members may be slow
-		case etcdtoken.IsRefusal(err) && renewals < renewalsMax:
+		case etcdtoken.IsRefusal(err) && renewals < maxRenewals:
 			renewals++
 			continue
 		case !temporary(err):

@@ -15,16 +15,16 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
-// revisionsMax is how many revisions etcd may retain without a warning: about a tenth of those
+// maxRevisions is how many revisions etcd may retain without a warning: about a tenth of those
 // that fill its default quota.
-const revisionsMax = 1_000_000
+const maxRevisions = 1_000_000
 
 // Store is a [lease.Store] in etcd. Create one with [New].
 type Store struct {
 	cfg          Config
 	connector    *connector
 	tokens       *etcdtoken.Keeper
-	revisionsMax int64
+	maxRevisions int64
 }
 
 // New returns the store that a configuration describes. It doesn't contact etcd yet.
@@ -33,7 +33,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd leases: %w", err)
 	}
-	return &Store{cfg, &connector{cfg: cfg}, etcdtoken.New(cfg.User, cfg.PasswordFile), revisionsMax}, nil
+	return &Store{cfg, &connector{cfg: cfg}, etcdtoken.New(cfg.User, cfg.PasswordFile), maxRevisions}, nil
 }
 
 // ClientTLS returns [Config].TLS, so that the doctor can report a client certificate that expires.
@@ -124,10 +124,10 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 // Inspect implements [lease.Inspector]. It warns if etcd retains more than a million revisions.
 func (s *Store) Inspect(ctx context.Context) (warning string, err error) {
 	latest, err := s.get(ctx, s.cfg.Prefix)
-	if err == nil && latest.Header.GetRevision() > s.revisionsMax {
-		if _, err = s.get(ctx, s.cfg.Prefix, clientv3.WithRev(latest.Header.GetRevision()-s.revisionsMax)); err == nil {
+	if err == nil && latest.Header.GetRevision() > s.maxRevisions {
+		if _, err = s.get(ctx, s.cfg.Prefix, clientv3.WithRev(latest.Header.GetRevision()-s.maxRevisions)); err == nil {
 			return fmt.Sprintf("etcd retains more than %d revisions, and refuses all renewals once it is full: "+
-				"start etcd with --auto-compaction-retention=1h, or with a shorter retention", s.revisionsMax), nil
+				"start etcd with --auto-compaction-retention=1h, or with a shorter retention", s.maxRevisions), nil
 		}
 	}
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {

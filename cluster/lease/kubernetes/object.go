@@ -81,7 +81,7 @@ func (o *object) parse() error {
 	return nil
 }
 
-const prefixMax = 100
+const maxPrefix = 100
 
 var (
 	prefix    = regexp.MustCompile(`^[a-z0-9][-a-z0-9]*$`)
@@ -89,7 +89,7 @@ var (
 	unfit     = regexp.MustCompile(`[^a-z0-9]`)
 )
 
-func validPrefix(text string) bool { return len(text) <= prefixMax && prefix.MatchString(text) }
+func validPrefix(text string) bool { return len(text) <= maxPrefix && prefix.MatchString(text) }
 
 // objectName returns the name of the object for a lease. Kubernetes allows fewer characters
 // than package lease. If a name has others, they are replaced, and a hash keeps it unique.

@@ -47,7 +47,7 @@ func New(cfg Config) (*Store, error) {
 		prefix: cmp.Or(cfg.Prefix, "troupe-"), known: map[string]object{},
 	}
 	if !validPrefix(s.prefix) {
-		return nil, fmt.Errorf("kubernetes leases: Prefix %q: want up to %d lower-case letters, digits and dashes, and no dash first", s.prefix, prefixMax)
+		return nil, fmt.Errorf("kubernetes leases: Prefix %q: want up to %d lower-case letters, digits and dashes, and no dash first", s.prefix, maxPrefix)
 	}
 	if err := s.api.Check(); err != nil {
 		return nil, fmt.Errorf("kubernetes leases: %w", err)

@@ -95,7 +95,7 @@ func New(cfg Config) *Core {
 	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}, failed: map[string]bool{}}}
 	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
 	c.sizes.large, c.partSums.large = map[string]int{}, map[string]*entry{}
-	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, itemMax)
+	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, maxItem)
 	for _, e := range cfg.Expire {
 		c.limits = append(c.limits, &expiryState{Expiry: e})
 	}

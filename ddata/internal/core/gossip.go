@@ -9,7 +9,7 @@ import (
 
 // Limits for a message that compares keys, and for a page.
 const (
-	digestsMax = 2000
+	maxDigests = 2000
 	pageKeys   = 2000
 	pageBytes  = 1 << 20
 )
@@ -28,15 +28,15 @@ func (c *Core) compare(now time.Time, out *Output) {
 		return
 	}
 	peer := c.peers[c.cfg.Random.IntN(len(c.peers))]
-	if c.entries.Len() >= summedMin && contains(c.greeted, peer) {
+	if c.entries.Len() >= minSummed && contains(c.greeted, peer) {
 		out.send(peer, Digests{Part: c.part, Parts: parts, Sum: c.sumOf(now, c.part, parts)})
 	} else {
 		out.send(peer, c.digests(now, peer, c.part, parts))
 	}
 }
 
-// summedMin is the number of keys from which on nodes compare the sum of a part before its digests.
-const summedMin = 64
+// minSummed is the number of keys from which on nodes compare the sum of a part before its digests.
+const minSummed = 64
 
 // answerSum answers with the digests of a part if its sum differs.
 func (c *Core) answerSum(now time.Time, from membership.Node, m Digests, out *Output) {
@@ -68,7 +68,7 @@ func (c *Core) inPart(part, parts uint32) iter.Seq[*entry] {
 }
 
 // parts returns into how many parts this node divides its keys.
-func (c *Core) parts() uint32 { return uint32(c.entries.Len()/digestsMax + 1) }
+func (c *Core) parts() uint32 { return uint32(c.entries.Len()/maxDigests + 1) }
 
 // digests returns the digests of one part of the keys for a node.
 func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Digests {
@@ -127,9 +127,9 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 	c.sendValues(from, differ, out)
 }
 
-// mismatchesMax is how many comparisons in a row must find a difference in a large value that keeps
+// maxMismatches is how many comparisons in a row must find a difference in a large value that keeps
 // changing before nodes reconcile or exchange it.
-const mismatchesMax = 3
+const maxMismatches = 3
 
 // needsExchange reports whether two nodes must reconcile or exchange a value, given whether their digests are equal.
 // If a large value is changing, a delta in flight is the likely cause of a difference.
@@ -144,7 +144,7 @@ func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
 	changing := l.compared != e.version
 	l.compared = e.version
 	l.mismatches++
-	if !equal && changing && l.mismatches < mismatchesMax {
+	if !equal && changing && l.mismatches < maxMismatches {
 		return false
 	}
 	l.mismatches = 0

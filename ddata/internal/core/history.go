@@ -68,7 +68,7 @@ func (c *Core) recent(e *entry, window int) crdt.Value {
 	if window == 0 {
 		return nil
 	}
-	count := firstWindow << (2 * (min(window, comparisonsMax) - 1))
+	count := firstWindow << (2 * (min(window, maxComparisons) - 1))
 	delta := k.Restate(h.changes[max(len(h.changes)-count, 0):])
 	if delta == nil || len(e.with(delta).append(nil)) > min(e.size, c.cfg.ItemBytes) {
 		return nil

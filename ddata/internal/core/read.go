@@ -19,17 +19,17 @@ import (
 const (
 	// reconcileAfter is the number after which the reader begins a reconciliation.
 	reconcileAfter = 2
-	// comparisonsMax is the number after which the reader asks for whole values. It leaves a reconciliation time to end.
-	comparisonsMax = 10
-	// plainComparisonsMax replaces comparisonsMax if the nodes can't reconcile the value.
-	plainComparisonsMax = 3
+	// maxComparisons is the number after which the reader asks for whole values. It leaves a reconciliation time to end.
+	maxComparisons = 10
+	// maxPlainComparisons replaces maxComparisons if the nodes can't reconcile the value.
+	maxPlainComparisons = 3
 )
 
 // read asks all nodes for the value of a key, unless they have the same value as this node.
 func (c *Core) read(now time.Time, o *operation, out *Output) {
 	r := c.request(o)
 	m := Read{Request: r.number, Key: o.key}
-	if e, ok := c.entries.Get(o.key); ok && e.Value != nil && len(c.greeted) > 0 && o.mismatches < comparisonsMax {
+	if e, ok := c.entries.Get(o.key); ok && e.Value != nil && len(c.greeted) > 0 && o.mismatches < maxComparisons {
 		m.Fingerprint, r.compared, r.version = e.digestFor(true), e.Item, e.version
 		if e.large != nil && o.mismatches > 0 {
 			m.Window, r.fingerprint = byte(o.mismatches), e.large.fingerprint
@@ -55,8 +55,8 @@ func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out 
 	o.mismatches++
 	switch e, ok := c.entries.Get(o.key); {
 	case !ok || e.large == nil || !contains(c.reconciling, from):
-		if o.mismatches >= plainComparisonsMax {
-			o.mismatches = comparisonsMax
+		if o.mismatches >= maxPlainComparisons {
+			o.mismatches = maxComparisons
 		}
 	case o.mismatches >= reconcileAfter && now.Sub(e.large.urged) >= c.cfg.ResendEvery && c.beginReconciliation(from, e, out):
 		e.large.urged = now

@@ -12,18 +12,18 @@ import (
 // [crdt.Reconcile]. A lost message ends the reconciliation, and a later comparison begins another one.
 
 const (
-	// turnsMin is the number of turns that both nodes need to learn the other's context.
-	turnsMin = 2
-	// turnsMax ends a reconciliation. Each turn narrows the ranges, so a billion entries take about ten turns.
-	turnsMax = 32
-	// fruitlessMax is how many reconciliations a node begins for one version before it sends the whole value.
-	fruitlessMax = 8
+	// minTurns is the number of turns that both nodes need to learn the other's context.
+	minTurns = 2
+	// maxTurns ends a reconciliation. Each turn narrows the ranges, so a billion entries take about ten turns.
+	maxTurns = 32
+	// maxFruitless is how many reconciliations a node begins for one version before it sends the whole value.
+	maxFruitless = 8
 	// bytesPerChange estimates the size of a change in a delta.
 	bytesPerChange = 24
 )
 
-// changesMax returns the number of changes above which the whole value is cheaper than a delta.
-func (e *entry) changesMax() int { return e.size / bytesPerChange }
+// maxChanges returns the number of changes above which the whole value is cheaper than a delta.
+func (e *entry) maxChanges() int { return e.size / bytesPerChange }
 
 // beginReconciliation returns false if the nodes must exchange whole values instead.
 func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bool {
@@ -35,7 +35,7 @@ func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bo
 			l.reconciled, l.fruitless = e.version, 0
 		}
 		l.fruitless++
-		if l.fruitless > fruitlessMax {
+		if l.fruitless > maxFruitless {
 			l.fruitless = 0
 			return false
 		}
@@ -62,7 +62,7 @@ func (c *Core) takeTurn(now time.Time, from membership.Node, e *entry, m Reconci
 	var unseen crdt.Value
 	if k, keyed := e.Value.(crdt.Keyed); keyed {
 		e.measure()
-		if unseen, ok = k.Unseen(m.Summary.Seen, e.earlier(), e.changesMax()); !ok {
+		if unseen, ok = k.Unseen(m.Summary.Seen, e.earlier(), e.maxChanges()); !ok {
 			return false
 		}
 	}
@@ -82,7 +82,7 @@ func (c *Core) takeTurn(now time.Time, from membership.Node, e *entry, m Reconci
 	if len(items) > 0 {
 		out.send(from, Changes{Items: items})
 	}
-	if m.Turn+1 < turnsMin || !turn.Reply.Empty() && m.Turn < turnsMax {
+	if m.Turn+1 < minTurns || !turn.Reply.Empty() && m.Turn < maxTurns {
 		out.send(from, Reconcile{e.Key, e.Type, m.Turn + 1, turn.Reply})
 	}
 	return true

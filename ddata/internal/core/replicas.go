@@ -18,8 +18,8 @@ const (
 	// recheckEvery is the time between two probes of an absent member, and between two greetings of a node
 	// that doesn't return them.
 	recheckEvery = 5 * time.Second
-	// heldMax is how many messages wait for an unconfirmed member.
-	heldMax = 256
+	// maxHeld is how many messages wait for an unconfirmed member.
+	maxHeld = 256
 )
 
 // Replicas finds out which members run the data. A member counts as a replica until it has itself said
@@ -139,7 +139,7 @@ func (r *Replicas) Hold(sends []Send) []Send {
 	}
 	return slices.DeleteFunc(sends, func(s Send) bool {
 		c := r.find(s.To)
-		if c != nil && c.presence == unconfirmed && len(c.held) < heldMax {
+		if c != nil && c.presence == unconfirmed && len(c.held) < maxHeld {
 			c.held = append(c.held, s.Msg)
 		}
 		return c != nil && c.presence != present

@@ -91,8 +91,8 @@ func (c *Core) largest() (keys []KeyInfo) {
 
 func (e *entry) info() KeyInfo { return KeyInfo{e.Key, e.Type, e.size} }
 
-// itemMax is the size of the largest item that fits into a message and its envelope.
-const itemMax = messageMax - 64<<10
+// maxItem is the size of the largest item that fits into a message and its envelope.
+const maxItem = messageMax - 64<<10
 
 // fits reports whether a message with items of some size has room for another item.
 func (c *Core) fits(size, next int) bool { return size < pageBytes && size+next <= c.cfg.ItemBytes }

@@ -44,7 +44,7 @@ const (
 	saveKeys    = 1000
 	saveBytes   = 1 << 20
 	retryAfter  = time.Second
-	deferredMax = 10_000
+	maxDeferred = 10_000
 )
 
 // storeState is what a node knows about its store.
@@ -212,7 +212,7 @@ func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output)
 	}
 	if len(wait) == 0 {
 		out.send(to, msg)
-	} else if len(c.store.deferred) < deferredMax { // else the other node asks again
+	} else if len(c.store.deferred) < maxDeferred { // else the other node asks again
 		c.store.deferred = append(c.store.deferred, deferredReply{wait, Send{to, msg}})
 	}
 }

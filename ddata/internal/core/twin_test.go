@@ -16,11 +16,11 @@ import (
 
 var histories = flag.Int("histories", 300, "how many random histories TestReplicatorsAgreeWithTheirTwins tries")
 
-// changesMax is the number of changes in a history.
-const changesMax = 40
+// maxChanges is the number of changes in a history.
+const maxChanges = 40
 
 // known is a set of changes, by number.
-type known [changesMax]bool
+type known [maxChanges]bool
 
 // change is a change of a set that is kept under a key.
 type change struct {
@@ -263,7 +263,7 @@ func TestReplicatorsAgreeWithTheirTwins(t *testing.T) {
 		m.settle(5 * time.Second) // they find out that there is no data to copy
 		w := newTwins(seed, m.nodes)
 		m.twins, m.loss = w, m.random.IntN(60)
-		for range changesMax {
+		for range maxChanges {
 			if m.random.IntN(10) == 0 {
 				m.divide()
 			}

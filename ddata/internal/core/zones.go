@@ -87,8 +87,8 @@ func (c *Core) export(out *Output) {
 	}
 }
 
-// partsMax is how many parts that differ are compared key by key after one comparison of sums.
-const partsMax = 4
+// maxParts is how many parts that differ are compared key by key after one comparison of sums.
+const maxParts = 4
 
 // compareZones sends a gateway of another zone the sums of all parts of the keys. Each gateway does
 // so from time to time: all together about once in [Config.GossipEvery], however many they are.
@@ -128,7 +128,7 @@ func (c *Core) answerSums(now time.Time, from membership.Node, m Sums, out *Outp
 		}
 	}
 	c.cfg.Random.Shuffle(len(differ), func(i, j int) { differ[i], differ[j] = differ[j], differ[i] })
-	for _, part := range differ[:min(len(differ), partsMax)] {
+	for _, part := range differ[:min(len(differ), maxParts)] {
 		out.send(from, c.digests(now, from, part, parts))
 	}
 }

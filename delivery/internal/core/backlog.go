@@ -72,10 +72,10 @@ func appendItems(b []byte, items []Item) []byte {
 	return b
 }
 
-const itemMin = 3 // bytes of an empty item
+const minItem = 3 // bytes of an empty item
 
 func readItems(r *wire.Reader) []Item {
-	items := make([]Item, r.Count(itemMin))
+	items := make([]Item, r.Count(minItem))
 	for at := range items {
 		items[at] = Item{ID: r.Uvarint(), Entity: r.String(), Msg: Stored(slices.Clone(r.Bytes()))}
 	}

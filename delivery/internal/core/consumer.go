@@ -33,8 +33,8 @@ type Consumer struct {
 
 // How far a window grows.
 const (
-	growMax   = 4000
-	sharedMax = 250     // if others could take the messages that wait here
+	maxGrow   = 4000
+	maxShared = 250     // if others could take the messages that wait here
 	growSize  = 1 << 20 // bytes that may wait in a window that has grown
 )
 
@@ -242,9 +242,9 @@ func (c *Consumer) grow() {
 	if !c.growing || c.contiguous < c.before {
 		return
 	}
-	most := uint64(growMax)
+	most := uint64(maxGrow)
 	if c.shared {
-		most = sharedMax
+		most = maxShared
 	}
 	c.current = max(c.window, min(2*c.current, most, uint64(growSize/max(c.size, 1))))
 }

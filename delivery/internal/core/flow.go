@@ -52,9 +52,9 @@ func (f *flow[P]) demand(workPulling bool) int {
 
 // Times in ticks.
 const (
-	tryMax    = 5  // the pause between invitations doubles so many times
+	maxTry    = 5  // the pause between invitations doubles so many times
 	keepAlive = 10 // an entity at work is invited so often, or it would seem idle to its shard
-	idleMax   = 10 // after so long without a message, an entity's consumer is dismissed
+	maxIdle   = 10 // after so long without a message, an entity's consumer is dismissed
 )
 
 // Invitation asks an entity to join.
@@ -66,7 +66,7 @@ type Invitation struct {
 }
 
 // inviteBackoff returns how many ticks to wait after so many invitations without success.
-func inviteBackoff(tries int) int { return 1 << min(tries, tryMax) }
+func inviteBackoff(tries int) int { return 1 << min(tries, maxTry) }
 
 func (p *Producer[P]) invite(f *flow[P]) {
 	if !p.forEntities() {
@@ -104,7 +104,7 @@ func (p *Producer[P]) Tick() {
 			return false
 		}
 		f.idle++
-		if f.idle < idleMax {
+		if f.idle < maxIdle {
 			return false
 		}
 		for _, s := range f.streams {

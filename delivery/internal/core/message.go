@@ -286,14 +286,14 @@ func (i *Item) Append(s codec.Scope, b []byte) ([]byte, error) {
 func (m *Items) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Stream, m.Seq, m.Size = readStream(r), r.Uvarint(), len(b)
-	m.Items = make([]Item, r.Count(sentMin))
+	m.Items = make([]Item, r.Count(minSent))
 	for at := range m.Items {
 		m.Items[at].read(s, r)
 	}
 	return r.Done()
 }
 
-const sentMin = 2 // bytes of an item that is skipped
+const minSent = 2 // bytes of an item that is skipped
 
 func (i *Item) read(s codec.Scope, r *wire.Reader) {
 	i.ID = r.Uvarint()

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// latencyMax is the largest latency that histograms distinguish, in microseconds.
-	latencyMax   = int64(5 * time.Minute / time.Microsecond)
-	intervalsMax = 600
-	wrongMax     = 50
-	// kindsMax limits the kinds of errors that are counted separately.
-	kindsMax = 50
+	// maxLatency is the largest latency that histograms distinguish, in microseconds.
+	maxLatency   = int64(5 * time.Minute / time.Microsecond)
+	maxIntervals = 600
+	maxWrong     = 50
+	// maxKinds limits the kinds of errors that are counted separately.
+	maxKinds = 50
 )
 
 // recorder collects outcomes. It is safe for concurrent use.
@@ -46,9 +46,9 @@ type tally struct {
 func newRecorder(c Config) *recorder {
 	return &recorder{
 		config: c,
-		width:  max(time.Second, (c.Duration / intervalsMax).Round(time.Second)),
-		all:    hdrhistogram.New(1, latencyMax, 3),
-		failed: hdrhistogram.New(1, latencyMax, 3),
+		width:  max(time.Second, (c.Duration / maxIntervals).Round(time.Second)),
+		all:    hdrhistogram.New(1, maxLatency, 3),
+		failed: hdrhistogram.New(1, maxLatency, 3),
 		routes: map[string]*tally{},
 		errors: map[string]int64{},
 	}
@@ -61,7 +61,7 @@ func (r *recorder) begin(start time.Time) {
 }
 
 func (r *recorder) outcome(o Outcome) {
-	micros := min(max(o.Done.Sub(o.Intended).Microseconds(), 1), latencyMax)
+	micros := min(max(o.Done.Sub(o.Intended).Microseconds(), 1), maxLatency)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	route, in := r.route(o.Route), r.interval(o.Intended)
@@ -77,7 +77,7 @@ func (r *recorder) outcome(o Outcome) {
 	_ = in.latency.RecordValue(micros)
 	if o.Wrong != "" {
 		r.wrongs++
-		if len(r.wrong) < wrongMax {
+		if len(r.wrong) < maxWrong {
 			r.wrong = append(r.wrong, fmt.Sprintf("%s of %s/%d by %s (entity on %s), sent %.3f s after the start: %s",
 				o.Route, o.User, o.Artifact, o.Target, cmp.Or(o.Host, "?"), o.Sent.Sub(r.start).Seconds(), o.Wrong))
 		}
@@ -103,7 +103,7 @@ func (r *recorder) notSent(a arrival) {
 
 // countError counts an error. The caller must hold mu.
 func (r *recorder) countError(kind string) {
-	if _, ok := r.errors[kind]; !ok && len(r.errors) >= kindsMax {
+	if _, ok := r.errors[kind]; !ok && len(r.errors) >= maxKinds {
 		kind = "of other kinds"
 	}
 	r.errors[kind]++
@@ -112,7 +112,7 @@ func (r *recorder) countError(kind string) {
 // route returns the record of a route. The caller must hold mu.
 func (r *recorder) route(name string) *tally {
 	if r.routes[name] == nil {
-		r.routes[name] = &tally{latency: hdrhistogram.New(1, latencyMax, 3)}
+		r.routes[name] = &tally{latency: hdrhistogram.New(1, maxLatency, 3)}
 	}
 	return r.routes[name]
 }
@@ -120,10 +120,10 @@ func (r *recorder) route(name string) *tally {
 // interval returns the record of the interval that contains a time. The caller must hold
 // mu.
 func (r *recorder) interval(at time.Time) *tally {
-	i := min(max(int(at.Sub(r.start)/r.width), 0), 2*intervalsMax)
+	i := min(max(int(at.Sub(r.start)/r.width), 0), 2*maxIntervals)
 	for len(r.intervals) <= i {
 		// Two digits are enough here, and save memory, as there are many intervals.
-		r.intervals = append(r.intervals, &tally{latency: hdrhistogram.New(1, latencyMax, 2)})
+		r.intervals = append(r.intervals, &tally{latency: hdrhistogram.New(1, maxLatency, 2)})
 	}
 	return r.intervals[i]
 }

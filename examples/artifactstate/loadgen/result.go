@@ -133,7 +133,7 @@ func (r *Result) writeVerdict(b *strings.Builder) {
 		wrong = append(wrong[:len(wrong):len(wrong)], r.Verified.Wrong...)
 	}
 	for i, text := range wrong {
-		if i == wrongMax {
+		if i == maxWrong {
 			b.WriteString("  …\n")
 			break
 		}

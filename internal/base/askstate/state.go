@@ -2,16 +2,16 @@ package askstate
 
 import "sync/atomic"
 
-// Holder says who owes the answer, as far as this node knows.
-type Holder uint8
+// Location says who owes the answer, as far as this node knows.
+type Location uint8
 
 // The holders of a request.
 const (
-	InTransit Holder = iota // the request is in a buffer or a stash
-	Queued                  // it is in one mailbox, or on another node
-	Held                    // one incarnation of an actor has it
-	Lent                    // that incarnation has taken a Responder or read the sender, which may be anywhere by now
-	Untracked               // several actors may answer
+	InTransit Location = iota // the request is in a buffer or a stash
+	Queued                    // it is in one mailbox, or on another node
+	Held                      // one incarnation of an actor has it
+	Lent                      // that incarnation has taken a Responder or read the sender, which may be anywhere by now
+	Untracked                 // several actors may answer
 )
 
 // Handler identifies an incarnation of an actor.
@@ -58,7 +58,7 @@ const (
 type State uint64
 
 const (
-	holderBits    State = 7
+	locationBits  State = 7
 	oneForwarder  State = 1 << 3
 	forwarderBits       = 7 * oneForwarder // count the handlers that have forwarded the request, and may yet answer
 
@@ -82,7 +82,7 @@ const (
 //   - Untracked and [State.IsAnswered] are final.
 //   - Only the failure of the single holder ends an ask early; see [State.EndsWith].
 func (s State) Step(e Event, by Handler) State {
-	holder := s.Holder()
+	holder := s.Location()
 	switch e {
 	case Handle:
 		return s.takenBy(by) | handled
@@ -151,22 +151,22 @@ func (s State) takenBy(h Handler) State {
 	if s.has(handled) {
 		s |= irrevocable
 	}
-	if s.Holder() != Untracked {
+	if s.Location() != Untracked {
 		s = s.at(Held)
 	}
 	return s&^handlerBits | State(h)
 }
 
-func (s State) at(h Holder) State { return s&^holderBits | State(h) }
+func (s State) at(h Location) State { return s&^locationBits | State(h) }
 
 func (s State) has(bits State) bool { return s&bits != 0 }
 
 func (s State) isWith(h Handler) bool {
-	return (s.Holder() == Held || s.Holder() == Lent) && s&handlerBits == State(h)
+	return (s.Location() == Held || s.Location() == Lent) && s&handlerBits == State(h)
 }
 
-// Holder returns who owes the answer.
-func (s State) Holder() Holder { return Holder(s & holderBits) }
+// Location returns who owes the answer.
+func (s State) Location() Location { return Location(s & locationBits) }
 
 // IsHandled reports whether the request may have had an effect.
 func (s State) IsHandled() bool { return s.has(handled) }

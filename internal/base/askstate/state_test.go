@@ -32,10 +32,10 @@ func (h history) step(e Event, by Handler) history {
 }
 
 func TestEveryEventKeepsTheInvariantsInEveryState(t *testing.T) {
-	seen, holders := map[history]bool{{}: true}, map[Holder]bool{}
+	seen, holders := map[history]bool{{}: true}, map[Location]bool{}
 	for open := []history{{}}; len(open) > 0; open = open[1:] {
 		before := open[0]
-		holders[before.Holder()] = true
+		holders[before.Location()] = true
 		for e := range events {
 			for _, by := range []Handler{first, restarted, second} {
 				after := before.step(e, by)
@@ -49,11 +49,11 @@ func TestEveryEventKeepsTheInvariantsInEveryState(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, []Holder{InTransit, Queued, Held, Lent, Untracked}, slices.Sorted(maps.Keys(holders)))
+	require.Equal(t, []Location{InTransit, Queued, Held, Lent, Untracked}, slices.Sorted(maps.Keys(holders)))
 }
 
 func brokenInvariant(before history, e Event, after history) string {
-	was, tracked := before.Holder(), after.Holder() != Untracked
+	was, tracked := before.Location(), after.Location() != Untracked
 	switch {
 	case after.effects != [3]uint8{} && !after.IsHandled():
 		return "an effect is denied"
@@ -70,7 +70,7 @@ func brokenInvariant(before history, e Event, after history) string {
 func TestTypicalHistories(t *testing.T) {
 	for name, c := range map[string]struct {
 		byFirst, bySecond []Event
-		holder            Holder
+		holder            Location
 		handled, ends     bool // ends: with a failure of the second actor
 	}{
 		"queued":              {byFirst: []Event{Enqueue}, holder: Queued},
@@ -92,7 +92,7 @@ func TestTypicalHistories(t *testing.T) {
 		for _, e := range c.bySecond {
 			s = s.Step(e, second)
 		}
-		require.Equal(t, []any{c.holder, c.handled, c.ends}, []any{s.Holder(), s.IsHandled(), s.EndsWith(second)}, name)
+		require.Equal(t, []any{c.holder, c.handled, c.ends}, []any{s.Location(), s.IsHandled(), s.EndsWith(second)}, name)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestAFailureIsDueOnceAfterAllForwarders(t *testing.T) {
 		r.Apply(BeginForward, Nobody)
 		concurrent = append(concurrent, EndForward)
 	}
-	require.Equal(t, Untracked, r.Load().Step(BeginForward, Nobody).Holder(), "an eighth forwarder can't be counted")
+	require.Equal(t, Untracked, r.Load().Step(BeginForward, Nobody).Location(), "an eighth forwarder can't be counted")
 	var all sync.WaitGroup
 	due := make(chan State, len(concurrent))
 	for _, e := range concurrent {

@@ -35,5 +35,5 @@ func (t *Ticket) IsWaiting() bool { return t != nil && t.phase.Load() == waiting
 
 // IsUntouched reports whether the request has had no effect, and is in no mailbox and on no other node.
 func (s State) IsUntouched() bool {
-	return !s.IsHandled() && (s.Holder() == InTransit || s.Holder() == Held)
+	return !s.IsHandled() && (s.Location() == InTransit || s.Location() == Held)
 }

@@ -100,7 +100,7 @@ func (w *walk) detach(v reflect.Value) {
 			v.Set(w.copyOf(v.Elem()))
 		}
 	default:
-		if !v.IsNil() && !isConstantError(v, wrapDepthMax) {
+		if !v.IsNil() && !isConstantError(v, maxWrapDepth) {
 			v.Set(w.copyReferent(v))
 		}
 	}

@@ -108,8 +108,8 @@ func isAtomicPointer(t reflect.Type) bool {
 	return marker.Kind() == reflect.Array && marker.Elem().Kind() == reflect.Pointer && marker.Elem().Size() == t.Size()
 }
 
-// wrapDepthMax limits how far isConstantError follows wrapped errors, which may form a cycle.
-const wrapDepthMax = 16
+// maxWrapDepth limits how far isConstantError follows wrapped errors, which may form a cycle.
+const maxWrapDepth = 16
 
 // isConstantError reports whether v points to an error that has no exported fields, and that refers
 // to nothing but other such errors. A copy of io.EOF, for example, would no longer match io.EOF.

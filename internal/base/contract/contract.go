@@ -30,8 +30,8 @@ type Envelope[PID any] struct {
 	// Origin is the context of an ask of this node, and nil for other messages. If an actor asks, in its turn or in
 	// actor.Go, Origin names the actor under handle.OriginKey.
 	Origin context.Context
-	// Patient says that the sender keeps the message while a connection or buffer is full.
-	Patient bool
+	// MayBlock says that the sender keeps the message while a connection or buffer is full.
+	MayBlock bool
 	// AtOnce says that the sender doesn't wait for a mailbox that blocks senders.
 	AtOnce bool
 }

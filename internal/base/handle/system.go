@@ -3,11 +3,11 @@ package handle
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/mistake"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/restart"
@@ -27,7 +27,7 @@ type System[PID any] struct {
 	// Account counts the bytes of queued messages.
 	Account *overload.Account
 	// Gates limit the open asks under overload.
-	Gates *admission.Node
+	Gates *loadshed.Node
 	// Budget divides the time of the system's stop.
 	Budget *budget.Budget
 

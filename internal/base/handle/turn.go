@@ -1,8 +1,8 @@
 package handle
 
 import (
-	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -28,7 +28,7 @@ type Request[PID any] interface {
 	// the request is passed on or refused. If another actor has handled the request before, Release does nothing.
 	Release()
 	// WaitsIn records where the ask is going to wait, if a gate observes the ask.
-	WaitsIn(p admission.Place)
+	WaitsIn(p loadshed.Place)
 
 	// Carried returns the trace and the metadata that the actor passes on.
 	Carried() wire.Carried

@@ -39,7 +39,7 @@ type End[P any] struct {
 	// actor since. Ticks, and messages of its children and of itself, don't count.
 	Done bool
 	// Messages are the stash and then the mailbox, without what was sent to the actor's adapters. Only the host of entities
-	// gets what it has sent to itself. Those that Salvage doesn't take become dead letters.
+	// gets what it has sent to itself. Those that TakeUnhandled doesn't take become dead letters.
 	Messages []Message[P]
 }
 
@@ -49,8 +49,8 @@ type Message[P any] struct {
 	From    P
 	Stashed bool
 	Own     bool // the actor has sent it to itself; From is zero
-	Taken   bool // set by Salvage
+	Taken   bool // set by TakeUnhandled
 }
 
-// Salvaged is what observers see an actor handle, after its end, in place of a message that it has passed on.
-type Salvaged struct{}
+// HandedToHost is what observers see an actor handle, after its end, in place of a message that it has passed on.
+type HandedToHost struct{}

@@ -11,13 +11,13 @@ import (
 const (
 	// causeWindow is how long a logged cause isn't logged again.
 	causeWindow = time.Minute
-	// In each causeWindow, a source logs at most variantsMax causes that differ only in numbers. After similarMax lines, the
-	// source logs only causes that resemble no logged cause, up to causesMax lines.
-	variantsMax = 3
-	similarMax  = 10
-	causesMax   = 20
-	// causeBytesMax is how much of a cause is compared.
-	causeBytesMax = 1024
+	// In each causeWindow, a source logs at most maxVariants causes that differ only in numbers. After maxSimilar lines, the
+	// source logs only causes that resemble no logged cause, up to maxCauses lines.
+	maxVariants = 3
+	maxSimilar  = 10
+	maxCauses   = 20
+	// maxCauseBytes is how much of a cause is compared.
+	maxCauseBytes = 1024
 )
 
 // Causes limits the lines about failures that many subjects, such as sagas, may have together. A frequent cause doesn't hide
@@ -76,15 +76,15 @@ func (l *loggedCauses) admits(next cause) bool {
 			variants++
 		}
 	}
-	if variants >= variantsMax || len(l.causes) >= causesMax {
+	if variants >= maxVariants || len(l.causes) >= maxCauses {
 		return false
 	}
-	return len(l.causes) < similarMax || !slices.ContainsFunc(l.causes, next.resembles)
+	return len(l.causes) < maxSimilar || !slices.ContainsFunc(l.causes, next.resembles)
 }
 
 func causeOf(id, text string) (c cause) {
 	ofID := wordsOf(id)
-	for _, word := range wordsOf(strings.Clone(text[:min(len(text), causeBytesMax)])) {
+	for _, word := range wordsOf(strings.Clone(text[:min(len(text), maxCauseBytes)])) {
 		if slices.Contains(ofID, word) {
 			continue
 		}

@@ -18,8 +18,8 @@ func TestAFloodOfOneCauseHidesNoOtherCause(t *testing.T) {
 	}{
 		"the same text":    {func(int) string { return "the bank is closed" }, 1},
 		"the subject's id": {func(n int) string { return "no wallet/order-" + letters(n) + "x" }, 1},
-		"a number":         {func(n int) string { return fmt.Sprintf("request r%d has failed", n) }, variantsMax},
-		"a name":           {func(n int) string { return "customer " + letters(n) + " is unknown" }, similarMax},
+		"a number":         {func(n int) string { return fmt.Sprintf("request r%d has failed", n) }, maxVariants},
+		"a name":           {func(n int) string { return "customer " + letters(n) + " is unknown" }, maxSimilar},
 	} {
 		t.Run(title, func(t *testing.T) {
 			const failures = 2000
@@ -55,6 +55,6 @@ func TestEachSourceHasItsOwnLimitOfCauses(t *testing.T) {
 				lines++
 			}
 		}
-		require.Equal(t, causesMax, lines)
+		require.Equal(t, maxCauses, lines)
 	}
 }

@@ -26,8 +26,8 @@ const (
 	LinesPerSource = 10
 	linesPerSystem = 100
 	logWindow      = 10 * time.Second
-	// logSourcesMax is how many actors are remembered.
-	logSourcesMax = 1024
+	// maxLogSources is how many actors are remembered.
+	maxLogSources = 1024
 )
 
 // Source identifies an actor by its place in the tree. An actor that is spawned
@@ -80,7 +80,7 @@ func (f *Limiter) Take(key Source, now time.Time) (due bool, unlogged func(*zero
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.of == nil {
-		f.of, _ = simplelru.NewLRU[Source, *window](logSourcesMax, nil) // fails only for sizes below 1
+		f.of, _ = simplelru.NewLRU[Source, *window](maxLogSources, nil) // fails only for sizes below 1
 	}
 	w, known := f.of.Get(key)
 	if !known {

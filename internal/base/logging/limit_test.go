@@ -36,5 +36,5 @@ func TestOneCulpritDoesNotFillTheLog(t *testing.T) {
 		all += logged(Source{Name: fmt.Sprint(i)})
 	}
 	require.Equal(t, linesPerSystem-1, all, "the limit for all actors together")
-	require.LessOrEqual(t, f.of.Len(), logSourcesMax)
+	require.LessOrEqual(t, f.of.Len(), maxLogSources)
 }

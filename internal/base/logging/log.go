@@ -42,8 +42,8 @@ type levels struct {
 	set  map[string]zerolog.Level // by path; "" is the whole system
 }
 
-// logLevelsMax limits how many paths may have a level of their own.
-const logLevelsMax = 100
+// maxLogLevels limits how many paths may have a level of their own.
+const maxLogLevels = 100
 
 // Open sets the logger with which a system starts. given has passed [CheckLogger].
 func (l *Log) Open(name string, given any, env Env) {
@@ -82,8 +82,8 @@ func (l *Log) SetLevel(path string, level zerolog.Level) error {
 	if level == zerolog.NoLevel {
 		delete(next.set, path)
 	}
-	if len(next.set) > logLevelsMax {
-		return fmt.Errorf("set the log level of %.100q: %d paths have a level already; take one back", path, logLevelsMax)
+	if len(next.set) > maxLogLevels {
+		return fmt.Errorf("set the log level of %.100q: %d paths have a level already; take one back", path, maxLogLevels)
 	}
 	if whole, ok := next.set[""]; ok {
 		next.from = l.at(whole)

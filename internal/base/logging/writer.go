@@ -39,8 +39,8 @@ func CheckLogger(l any) error {
 
 // CheckLevels returns an error if Config.LogLevels is invalid.
 func CheckLevels(levels map[string]zerolog.Level) error {
-	if len(levels) > logLevelsMax {
-		return fmt.Errorf("Config.LogLevels has %d paths; %d may have a level", len(levels), logLevelsMax)
+	if len(levels) > maxLogLevels {
+		return fmt.Errorf("Config.LogLevels has %d paths; %d may have a level", len(levels), maxLogLevels)
 	}
 	for _, path := range slices.Sorted(maps.Keys(levels)) {
 		if !strings.HasPrefix(path, "/") {

@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// depthMax is how deep values are compared and searched.
-const depthMax = 6
+// maxDepth is how deep values are compared and searched.
+const maxDepth = 6
 
 // IsCurrent reports whether request is the current message, a copy of the message, or a field of the message, as in an
 // envelope. In doubt it returns true, as for a bare actor.Returns. It allocates nothing, and lets neither argument escape.
@@ -16,7 +16,7 @@ func IsCurrent(current, request any) bool {
 		return true
 	}
 	want := reflect.Indirect(reflect.ValueOf(request))
-	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, depthMax) || want.Type().PkgPath() == ownPackage
+	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, maxDepth) || want.Type().PkgPath() == ownPackage
 }
 
 // isCopy is the fast path of [IsCurrent], for a request that is passed on unchanged. False proves nothing: padding may differ.
@@ -41,7 +41,7 @@ func contains(v, want reflect.Value, depth int) bool {
 	case !v.IsValid() || depth == 0:
 		return false
 	case v.Type() == want.Type():
-		return equal(v, want, depthMax)
+		return equal(v, want, maxDepth)
 	case v.Kind() == reflect.Interface:
 		return contains(v.Elem(), want, depth-1)
 	case v.Kind() == reflect.Pointer: // not followed, see equal

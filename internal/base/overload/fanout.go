@@ -58,17 +58,17 @@ func (a *Account) share(f *fanout, d discount) {
 }
 
 const (
-	// fanoutSizeMin is the size of a message below which sharing isn't worth finding.
-	fanoutSizeMin = 512
-	// blockSizeMin is the size below which a string or a slice belongs to the message, like a recipient's name.
-	blockSizeMin = 256
+	// minFanoutSize is the size of a message below which sharing isn't worth finding.
+	minFanoutSize = 512
+	// minBlockSize is the size below which a string or a slice belongs to the message, like a recipient's name.
+	minBlockSize = 256
 )
 
 // forceOnce is [Account.Force] for n bytes that include a message of the given size. If another queue has just taken the same
 // payload, the payload counts towards the share of q, but takes no room from other queues.
 func (a *Account) forceOnce(q *Queue, n int64, msg any, size int64) {
 	var p payload
-	if size >= fanoutSizeMin && a.used.Load() > a.limit/16 {
+	if size >= minFanoutSize && a.used.Load() > a.limit/16 {
 		p = a.Sizes.payloadOf(msg)
 	}
 	if p.id == 0 {
@@ -130,7 +130,7 @@ func (s *Sizes) payloadOf(msg any) payload {
 			return p
 		}
 	}
-	if !v.IsValid() || !s.addPayload(&p, v, carriersMax) {
+	if !v.IsValid() || !s.addPayload(&p, v, maxCarriers) {
 		return payload{}
 	}
 	p.rest += int64(v.Type().Size())
@@ -171,7 +171,7 @@ func (s *Sizes) addPayload(p *payload, v reflect.Value, depth int) bool {
 
 // addBlock adds a string, or a slice whose elements have the given size.
 func (p *payload) addBlock(address uintptr, length int, element int64) {
-	if size := int64(length) * element; size < blockSizeMin {
+	if size := int64(length) * element; size < minBlockSize {
 		p.rest += size
 		return
 	}

@@ -39,7 +39,7 @@ func originOf(t reflect.Type) origin {
 // Programs can send any number of values of a public type. Those count only if withPublic is set, which is for
 // receivers that Troupe has started.
 func IsOwn(msg any, withPublic bool) bool {
-	return msg != nil && isOwn(reflect.ValueOf(msg), withPublic, carriersMax)
+	return msg != nil && isOwn(reflect.ValueOf(msg), withPublic, maxCarriers)
 }
 
 // IsPrivate reports whether only Troupe can name a type, so that its values may be Troupe's own messages.
@@ -57,8 +57,8 @@ func IsPaced(msg any) bool {
 	return paced
 }
 
-// carriersMax is how many carriers around a message are opened.
-const carriersMax = 8
+// maxCarriers is how many carriers around a message are opened.
+const maxCarriers = 8
 
 func isOwn(v reflect.Value, withPublic bool, carriers int) bool {
 	if o := originOf(v.Type()); o == application || o == public && !withPublic || carriers == 0 {

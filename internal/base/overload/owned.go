@@ -5,8 +5,8 @@ import "reflect"
 const (
 	// visitsMax bounds the work for one value, which may contain a cycle.
 	visitsMax = 1 << 14
-	// samplesMax is how many elements of a longer slice stand for all elements.
-	samplesMax = 256
+	// maxSamples is how many elements of a longer slice stand for all elements.
+	maxSamples = 256
 )
 
 // OfOwned returns the bytes that a value holds, for a window of flow control: the elements of a stream, or messages to another
@@ -19,7 +19,7 @@ func (s *Sizes) OfOwned(value any) int64 {
 	}
 	v := reflect.ValueOf(value)
 	p := s.planOf(v.Type())
-	for depth := carriersMax; p.own && !p.sizer && depth > 0; depth-- {
+	for depth := maxCarriers; p.own && !p.sizer && depth > 0; depth-- {
 		inner := carried(v, p)
 		if !inner.IsValid() {
 			break
@@ -27,7 +27,7 @@ func (s *Sizes) OfOwned(value any) int64 {
 		v, p = inner, s.planOf(inner.Type())
 	}
 	if p.sizer || p.own {
-		return min(s.ofMessage(v, p, carriersMax), sizeMax)
+		return min(s.ofMessage(v, p, maxCarriers), sizeMax)
 	}
 	switch {
 	case v.Kind() == reflect.String || v.Kind() == reflect.Slice:
@@ -90,7 +90,7 @@ func (s *Sizes) behindElements(v reflect.Value, visits int, hidden bool) (size i
 	if n == 0 || visits == 0 || s.planOf(element).fixed {
 		return size
 	}
-	samples, sum := min(n, samplesMax, visits), int64(0)
+	samples, sum := min(n, maxSamples, visits), int64(0)
 	for i := range samples {
 		sum += s.behind(v.Index(int(int64(i)*int64(n)/int64(samples))), (visits-1)/samples, hidden)
 	}

@@ -30,8 +30,8 @@ type trend struct {
 const (
 	// calmAfter is how many collections without a rise end the rise.
 	calmAfter = 3
-	// lookEveryMax bounds the messages between two looks, each of which takes some microseconds.
-	lookEveryMax = 64
+	// maxLookEvery bounds the messages between two looks, each of which takes some microseconds.
+	maxLookEvery = 64
 )
 
 // follow records each collection of the process, for as long as the heap is in use.
@@ -97,7 +97,7 @@ func (h *Heap) look() {
 	if gained := inUse - t.inUse; gained < 0 || gained > h.limit/128 {
 		t.every.Store(every / 2)
 	} else {
-		t.every.Store(min(2*every+1, lookEveryMax))
+		t.every.Store(min(2*every+1, maxLookEvery))
 	}
 	t.inUse = inUse
 	if h.mayBeTight(inUse) {

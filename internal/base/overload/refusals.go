@@ -23,8 +23,8 @@ type Refusals struct {
 	lead    int // of the target, in a majority vote
 }
 
-// leadMax bounds the lead of a target, so that a new hot target replaces a former target soon.
-const leadMax = 64
+// maxLead bounds the lead of a target, so that a new hot target replaces a former target soon.
+const maxLead = 64
 
 // Note records that a message for the target was refused: for the limit of the account if bytes is set, and
 // otherwise for its deadline.
@@ -44,7 +44,7 @@ func (r *Refusals) Note(now time.Time, target string, bytes bool) {
 	case r.lead == 0:
 		r.episode.Target, r.lead = target, 1
 	case r.episode.Target == target:
-		r.lead = min(r.lead+1, leadMax)
+		r.lead = min(r.lead+1, maxLead)
 	default:
 		r.lead--
 	}

@@ -23,8 +23,8 @@ type candidate struct {
 }
 
 const (
-	// sharedSizeMin is the size below which it doesn't matter whether a value is shared.
-	sharedSizeMin = 4 << 10
+	// minSharedSize is the size below which it doesn't matter whether a value is shared.
+	minSharedSize = 4 << 10
 	// sharedAfter is how often a value is measured until it counts as shared.
 	sharedAfter = 8
 )
@@ -40,7 +40,7 @@ func (s *sharedValues) has(address uintptr) bool {
 
 // note records that a value has been measured.
 func (s *sharedValues) note(address uintptr, size int64) {
-	if size < sharedSizeMin {
+	if size < minSharedSize {
 		return
 	}
 	s.mu.Lock()

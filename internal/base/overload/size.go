@@ -82,7 +82,7 @@ func (s *Sizes) Of(msg any) int64 {
 
 func (s *Sizes) ofVariable(msg any, p *plan) (size int64) {
 	defer func() { _ = recover() }()
-	return min(s.ofMessage(reflect.ValueOf(msg), p, carriersMax), sizeMax)
+	return min(s.ofMessage(reflect.ValueOf(msg), p, maxCarriers), sizeMax)
 }
 
 func (s *Sizes) ofMessage(v reflect.Value, p *plan, depth int) int64 {
@@ -154,7 +154,7 @@ func declaredSize(v reflect.Value, p *plan) (int64, bool) {
 func (s *Sizes) isOpaque(msg any) bool {
 	v := reflect.ValueOf(msg)
 	p := s.planOf(v.Type())
-	for depth := carriersMax; p.own && !p.sizer; depth-- {
+	for depth := maxCarriers; p.own && !p.sizer; depth-- {
 		v = carried(v, p)
 		if !v.IsValid() || depth == 0 {
 			return false

@@ -194,7 +194,7 @@ func (p *Pacer) runBatch(s *progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.pending += pending
-	if s.size > stepMax && p.continues(s) {
+	if s.size > maxStep && p.continues(s) {
 		p.after(batchPause, func() { p.runBatch(s) })
 		return
 	}
@@ -204,8 +204,8 @@ func (p *Pacer) runBatch(s *progress) {
 func (p *Pacer) takeBatch(s *progress) (parts []portion) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for taken := 0; taken < stepMax && p.continues(s); {
-		part := p.take(min(s.room, stepMax-taken))
+	for taken := 0; taken < maxStep && p.continues(s); {
+		part := p.take(min(s.room, maxStep-taken))
 		parts = append(parts, part)
 		taken += part.to - part.from
 		s.room -= part.to - part.from

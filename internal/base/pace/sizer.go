@@ -3,19 +3,19 @@ package pace
 import "time"
 
 const (
-	// A step has between stepMin and stepMax units, unless the work ends. Only units that wait for long allow a larger
-	// step, which starts stepMax units after each batchPause.
-	stepMin, stepMax = 32, 4096
+	// A step has between minStep and maxStep units, unless the work ends. Only units that wait for long allow a larger
+	// step, which starts maxStep units after each batchPause.
+	minStep, maxStep = 32, 4096
 	batchPause       = 40 * time.Millisecond
 	// stepTime is the duration up to which a step never counts as slow.
 	stepTime = 10 * time.Millisecond
 	// A pause lasts between pauseMin and pauseMax.
 	pauseMin, pauseMax = time.Millisecond, 100 * time.Millisecond
-	// A step waits for its acknowledgements between patienceMin and patienceMax before the next step begins.
-	patienceMin, patienceMax = 5 * time.Second, 20 * time.Second
-	// From a duration of longStep, too few steps fit before a due time for doubling. Such steps grow by up to growthMax.
+	// A step waits for its acknowledgements between minPatience and maxPatience before the next step begins.
+	minPatience, maxPatience = 5 * time.Second, 20 * time.Second
+	// From a duration of longStep, too few steps fit before a due time for doubling. Such steps grow by up to maxGrowth.
 	longStep  = time.Second
-	growthMax = 16
+	maxGrowth = 16
 	// stragglerGrowth is the growth of steps that leave stragglers behind.
 	stragglerGrowth = 3
 )
@@ -43,9 +43,9 @@ type sizer struct {
 
 // next returns the size of the next step, given the units that remain and the time that is left for them.
 func (s *sizer) next(units int, left time.Duration, acknowledged bool) int {
-	limit, cycle := stepMax, max(s.cycle, pauseMin)
+	limit, cycle := maxStep, max(s.cycle, pauseMin)
 	if acknowledged {
-		limit, cycle = max(stepMin, s.limit), max(cycle, s.baseline.took)
+		limit, cycle = max(minStep, s.limit), max(cycle, s.baseline.took)
 	}
 	steps := max(1, int64(left/cycle))
 	needed := int((int64(units) + steps - 1) / steps)
@@ -53,7 +53,7 @@ func (s *sizer) next(units int, left time.Duration, acknowledged bool) int {
 		needed = units
 	}
 	s.behind = needed > limit
-	return min(max(stepMin, needed), limit)
+	return min(max(minStep, needed), limit)
 }
 
 // ended takes the duration of the latest step, and returns the pause that follows. The pause is as long as the step, or a
@@ -71,39 +71,39 @@ func (s *sizer) ended(took time.Duration) (pause time.Duration) {
 // patience returns how long to wait for the latest of the open steps. The wait allows for the largest growth, because a step
 // that begins behind a queue would inflate the baseline.
 func (s *sizer) patience(open int) time.Duration {
-	return min(time.Duration(open)*max(patienceMin, growthMax*s.baseline.took), patienceMax)
+	return min(time.Duration(open)*max(minPatience, maxGrowth*s.baseline.took), maxPatience)
 }
 
 // straggled sizes the step after a step that has left stragglers behind. queued says that its other units have queued.
 func (s *sizer) straggled(size int, queued bool) {
 	switch {
 	case !s.straggles: // a shared resource may have stalled in the middle of a large step
-		s.limit = 2 * stepMin
+		s.limit = 2 * minStep
 	case queued:
 		s.limit = size / 2
 	default:
-		s.limit = min(stragglerGrowth*size, stepMax)
+		s.limit = min(stragglerGrowth*size, maxStep)
 	}
 	s.straggles = true
 }
 
 // stalled records that a step gets no acknowledgements in time.
-func (s *sizer) stalled() { s.straggles, s.limit = false, stepMin }
+func (s *sizer) stalled() { s.straggles, s.limit = false, minStep }
 
 // adapt sets the limit. Units that wait side by side take about as long in a large step as in a small step. Units that queue
 // for a shared resource don't.
 func (s *sizer) adapt(m sample) {
 	usual := max(stepTime, s.baseline.took*3/2)
 	switch {
-	case m.size == stepMin:
+	case m.size == minStep:
 		s.baseline = m
 		s.limit = s.grown(m)
 	case s.baseline.took > stepTime && s.baseline.isSimultaneous() && m.silence < s.baseline.silence/4:
-		s.limit = stepMin // the baseline has measured a stall, which is over
+		s.limit = minStep // the baseline has measured a stall, which is over
 	case m.took <= usual:
 		s.limit = s.grown(m)
 	case m.took >= longStep && m.isSimultaneous(): // slower units have come, or a stall
-		m.size = stepMin
+		m.size = minStep
 		s.baseline, s.queued = m, false
 		s.limit = s.grown(m)
 	default:
@@ -117,8 +117,8 @@ func (s *sizer) adapt(m sample) {
 func (s *sizer) grown(m sample) int {
 	factor := 2
 	if m.took >= longStep && !s.queued {
-		factor = int(min(max(2, m.took/max(m.took-m.silence, 1)), growthMax))
+		factor = int(min(max(2, m.took/max(m.took-m.silence, 1)), maxGrowth))
 	}
 	batches := max(1, int(s.baseline.took/2/batchPause))
-	return min(factor*m.size, batches*stepMax)
+	return min(factor*m.size, batches*maxStep)
 }

@@ -8,9 +8,9 @@ import (
 const (
 	// A straggler takes at least stragglerFactor times as long as the median of the units that have ended.
 	stragglerFactor = 8
-	// drainMin is how long stragglers would need to end at their present rate. Units that end sooner may queue for a
+	// minDrain is how long stragglers would need to end at their present rate. Units that end sooner may queue for a
 	// shared resource, which further units would flood.
-	drainMin = 8 * time.Second
+	minDrain = 8 * time.Second
 )
 
 // backlog describes a step that hasn't got its acknowledgements.
@@ -43,7 +43,7 @@ func (b backlog) doneAfter(d time.Duration) int {
 	return len(b.done) - before
 }
 
-// drains reports whether units end within drainMin, if so many have ended in an interval.
+// drains reports whether units end within minDrain, if so many have ended in an interval.
 func drains(units, ended int, interval time.Duration) bool {
-	return time.Duration(units)*interval < time.Duration(ended)*drainMin
+	return time.Duration(units)*interval < time.Duration(ended)*minDrain
 }

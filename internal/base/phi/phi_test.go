@@ -176,18 +176,18 @@ func TestWindow(t *testing.T) {
 
 // The largest possible sums: 65536 of the longest intervals, then 0s again.
 func TestWindowSumsDontOverflow(t *testing.T) {
-	w := window{cap: samplesMax}
-	for range samplesMax {
+	w := window{cap: maxSamples}
+	for range maxSamples {
 		w.add(math.MaxInt64)
 	}
-	require.InEpsilon(t, float64(intervalMax), w.mean(), 1e-12)
+	require.InEpsilon(t, float64(maxInterval), w.mean(), 1e-12)
 	require.Zero(t, w.variance())
-	for range samplesMax / 2 {
+	for range maxSamples / 2 {
 		w.add(0)
 	}
-	half := float64(intervalMax) / 2
+	half := float64(maxInterval) / 2
 	require.InEpsilon(t, half*half, w.variance(), 1e-9)
-	for range samplesMax / 2 {
+	for range maxSamples / 2 {
 		w.add(0)
 	}
 	require.Equal(t, window{ring: w.ring, cap: w.cap, next: w.next}, w, "the sums come back to exactly 0")
@@ -286,7 +286,7 @@ func TestSettings(t *testing.T) {
 		beats(plain, 0, time.Second)
 		require.Equal(t, plain.Phi(epoch.Add(5*time.Second)), d.Phi(epoch.Add(5*time.Second)), title)
 	}
-	require.ErrorContains(t, Settings{Samples: samplesMax + 1}.Validate(), "Samples")
+	require.ErrorContains(t, Settings{Samples: maxSamples + 1}.Validate(), "Samples")
 	require.ErrorContains(t, Settings{Threshold: -1}.Validate(), "Threshold")
 }
 

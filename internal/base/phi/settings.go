@@ -41,8 +41,8 @@ type Settings struct {
 }
 
 const (
-	samplesMax  = 1 << 16
-	intervalMax = 1<<47 - 1 // nanoseconds, 39 hours: the sums of a window stay exact
+	maxSamples  = 1 << 16
+	maxInterval = 1<<47 - 1 // nanoseconds, 39 hours: the sums of a window stay exact
 )
 
 func (s Settings) threshold() float64 {
@@ -98,14 +98,14 @@ func (s Settings) Validate() error {
 	switch {
 	case math.IsNaN(s.Threshold) || math.IsInf(s.Threshold, 0) || s.Threshold < 0:
 		return fmt.Errorf("failure detector: Threshold %v: want a number above 0 (0 for the default, 8)", s.Threshold)
-	case s.Samples < 0 || s.Samples > samplesMax || s.Samples == 1:
-		return fmt.Errorf("failure detector: Samples %d: want 2 to %d (0 for the default, 1000)", s.Samples, samplesMax)
+	case s.Samples < 0 || s.Samples > maxSamples || s.Samples == 1:
+		return fmt.Errorf("failure detector: Samples %d: want 2 to %d (0 for the default, 1000)", s.Samples, maxSamples)
 	case s.MinStdDeviation < 0:
 		return fmt.Errorf("failure detector: MinStdDeviation %v: want more than 0 (0 for the default, 100ms)", s.MinStdDeviation)
 	case s.Jitter < 0:
 		return fmt.Errorf("failure detector: Jitter %v: want more than 0 (0 for no bound)", s.Jitter)
-	case s.FirstEstimate < 0 || s.FirstEstimate > intervalMax/2:
-		return fmt.Errorf("failure detector: FirstEstimate %v: want more than 0 and less than %v (0 for the default, 1s)", s.FirstEstimate, time.Duration(intervalMax/2))
+	case s.FirstEstimate < 0 || s.FirstEstimate > maxInterval/2:
+		return fmt.Errorf("failure detector: FirstEstimate %v: want more than 0 and less than %v (0 for the default, 1s)", s.FirstEstimate, time.Duration(maxInterval/2))
 	default:
 		return nil
 	}
@@ -116,11 +116,11 @@ func (s Settings) sane() Settings {
 	if !(s.Threshold > 0) || math.IsInf(s.Threshold, 0) {
 		s.Threshold = 0
 	}
-	if s.Samples < 2 || s.Samples > samplesMax {
+	if s.Samples < 2 || s.Samples > maxSamples {
 		s.Samples = 0
 	}
 	s.MinStdDeviation = max(s.MinStdDeviation, 0)
-	if s.FirstEstimate < 0 || s.FirstEstimate > intervalMax/2 {
+	if s.FirstEstimate < 0 || s.FirstEstimate > maxInterval/2 {
 		s.FirstEstimate = 0
 	}
 	return s

@@ -9,7 +9,7 @@ import (
 // squares. Both are exact integers (the squares in 128 bits). So they don't drift, however
 // many intervals pass through, and are the same on every machine.
 type window struct {
-	ring []int64 // nanoseconds, 0 … intervalMax
+	ring []int64 // nanoseconds, 0 … maxInterval
 	cap  int
 	next int // the slot to overwrite when the ring is full
 
@@ -18,7 +18,7 @@ type window struct {
 }
 
 func (w *window) add(interval time.Duration) {
-	v := int64(min(max(interval, 0), intervalMax))
+	v := int64(min(max(interval, 0), maxInterval))
 	if len(w.ring) < w.cap {
 		w.ring = append(w.ring, v)
 	} else {

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// askDelayMin and askDelayMax bound the default delay after a panic in an ask. The maximum is a fraction of the default
+	// minAskDelay and maxAskDelay bound the default delay after a panic in an ask. The maximum is a fraction of the default
 	// ask timeout, because other callers may have less time than the caller whose request has failed.
-	askDelayMin, askDelayMax = 10 * time.Millisecond, time.Second
+	minAskDelay, maxAskDelay = 10 * time.Millisecond, time.Second
 	// askTimeDivisor limits that delay to a fraction of the ask's remaining time. The asks behind a series of bad requests
 	// would otherwise expire, and no answer would reset the backoff.
 	askTimeDivisor = 8
@@ -52,7 +52,7 @@ func (p *Panic) NoteWaiting(remaining time.Duration, behind int) {
 	if !IsUrgent(remaining, p.Remaining) {
 		return
 	}
-	allowed := max(remaining/urgentTimeDivisor/time.Duration(behind+1), askDelayMin)
+	allowed := max(remaining/urgentTimeDivisor/time.Duration(behind+1), minAskDelay)
 	p.urgentDelay = min(allowed, cmp.Or(p.urgentDelay, allowed))
 }
 
@@ -96,7 +96,7 @@ type Streak struct {
 func (s *Streak) Add(p Panic, policy Policy) (b Backoff, attempt int) {
 	if !policy.Counts(p) {
 		if policy.IsDefault {
-			return Backoff{Min: min(askDelayMin, policy.Backoff.Min), Max: askDelayMin}, 0
+			return Backoff{Min: min(minAskDelay, policy.Backoff.Min), Max: minAskDelay}, 0
 		}
 		return policy.Backoff, 0
 	}
@@ -109,6 +109,6 @@ func (s *Streak) Add(p Panic, policy Policy) (b Backoff, attempt int) {
 	}
 	s.askPanics++
 	spare := p.Remaining - p.Timeout/reserveDivisor
-	longest := min(spare/askTimeDivisor, cmp.Or(p.urgentDelay, askDelayMax), askDelayMax)
-	return Backoff{Min: askDelayMin, Max: max(askDelayMin, longest)}, s.askPanics - 1
+	longest := min(spare/askTimeDivisor, cmp.Or(p.urgentDelay, maxAskDelay), maxAskDelay)
+	return Backoff{Min: minAskDelay, Max: max(minAskDelay, longest)}, s.askPanics - 1
 }

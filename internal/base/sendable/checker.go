@@ -45,9 +45,9 @@ type sentRequest struct {
 // replyRoute is the way of replies. from is nil if to is an asker.
 type replyRoute struct{ from, to Ref }
 
-// routesMax bounds the maps of requests and replies. A full map is cleared, which can only
+// maxRoutes bounds the maps of requests and replies. A full map is cleared, which can only
 // hide the replies that are under way.
-const routesMax = 1 << 14
+const maxRoutes = 1 << 14
 
 // NewChecker returns a Checker that has seen no message.
 func NewChecker(cfg Config) *Checker {
@@ -75,7 +75,7 @@ func (c *Checker) ExpectReply(component string, msg any, sender Ref, isAsker boo
 }
 
 func putBounded[K comparable](m map[K]string, key K, component string) {
-	if len(m) >= routesMax {
+	if len(m) >= maxRoutes {
 		clear(m)
 	}
 	m[key] = component

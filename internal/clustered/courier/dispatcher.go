@@ -28,8 +28,8 @@ func limits() core.Limits {
 
 const (
 	tickEvery = 250 * time.Millisecond
-	// retryMin and retryMax are the first and the longest pause of a lane that fails.
-	retryMin, retryMax = 50 * time.Millisecond, 30 * time.Second
+	// minRetry and maxRetry are the first and the longest pause of a lane that fails.
+	minRetry, maxRetry = 50 * time.Millisecond, 30 * time.Second
 	// lastSaveWithin limits the save of a courier that stops. Without that save, the successor only repeats more.
 	lastSaveWithin = time.Second
 )
@@ -166,7 +166,7 @@ func (d *dispatcher) carryOut(ctx *actor.Context, effect core.Effect) {
 	case core.Save:
 		d.save(ctx, e)
 	case core.Pause:
-		ctx.AfterKey(e.To, actor.Backoff{Min: retryMin, Max: retryMax}.Delay(e.Failures-1, d.random), e.Due)
+		ctx.AfterKey(e.To, actor.Backoff{Min: minRetry, Max: maxRetry}.Delay(e.Failures-1, d.random), e.Due)
 	case core.Stuck:
 		ctx.Log().Warn().Str("senders", d.store.cfg.Senders).Stringer("receiver", e.To).Err(e.Cause).
 			Msg("a receiver of durable messages is stuck; its messages are parked and retried. Deploy a fix, or use troupe outbox reject")

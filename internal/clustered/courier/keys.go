@@ -79,8 +79,8 @@ func keyIn(e record) *outbox.Key {
 	return key
 }
 
-// usedKeysMax is the number of undeleted keys at which the courier stops reading.
-const usedKeysMax = 65_536
+// maxUsedKeys is the number of undeleted keys at which the courier stops reading.
+const maxUsedKeys = 65_536
 
 // usedKeys holds the keys that a courier has yet to delete. It is safe for concurrent use.
 type usedKeys struct {
@@ -104,7 +104,7 @@ func (u *usedKeys) add(keys []usedKey) {
 func (u *usedKeys) isFull() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return len(u.keys) >= usedKeysMax
+	return len(u.keys) >= maxUsedKeys
 }
 
 // due returns the keys of the messages up to an offset, by the entity that has stored them.

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// outdatedMin is how many records of a ledger must be outdated before they are deleted.
-	outdatedMin = 64
-	// recordsMax limits the listings in one append.
-	recordsMax = 1000
+	// minOutdated is how many records of a ledger must be outdated before they are deleted.
+	minOutdated = 64
+	// maxRecords limits the listings in one append.
+	maxRecords = 1000
 )
 
 // ledger is the stored progress of a courier, with the list of the receivers that may have parked messages. Replaying a record twice
@@ -154,7 +154,7 @@ func (l *ledger) save(ctx context.Context, s core.Save) error {
 	if err := l.write(ctx, s.Listings); err != nil {
 		return err
 	}
-	if l.records < 2*len(l.listed)+outdatedMin {
+	if l.records < 2*len(l.listed)+minOutdated {
 		return nil
 	}
 	return l.compact(ctx)
@@ -167,7 +167,7 @@ func (l *ledger) compact(ctx context.Context) error {
 	for _, to := range l.receivers() {
 		listings = append(listings, outbox.Listing{Receiver: to, Listed: true})
 	}
-	for chunk := range slices.Chunk(listings, recordsMax) {
+	for chunk := range slices.Chunk(listings, maxRecords) {
 		if err := l.write(ctx, chunk); err != nil {
 			return err
 		}

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// waitersMax limits the requests of one kind that wait for the dispatcher.
-	waitersMax = 10_000
+	// maxWaiters limits the requests of one kind that wait for the dispatcher.
+	maxWaiters = 10_000
 	// senderWaitsFor is longer than a deletion waits for one answer.
 	senderWaitsFor = 2 * time.Second
 )
@@ -48,7 +48,7 @@ type retrying struct {
 
 // operate handles the requests of other components and of operators.
 func (d *dispatcher) operate(ctx *actor.Context) {
-	if d.core == nil || len(d.requests.senders) >= waitersMax || d.requests.count >= waitersMax {
+	if d.core == nil || len(d.requests.senders) >= maxWaiters || d.requests.count >= maxWaiters {
 		ctx.Reply(actor.Failure{Err: fmt.Errorf("%w: the courier hasn't read its progress yet, or too many requests wait", persistence.ErrUnavailable)})
 		return
 	}

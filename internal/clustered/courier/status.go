@@ -15,8 +15,8 @@ import (
 const (
 	// showEvery is how outdated the figures of [Running] may be.
 	showEvery = time.Second
-	// causeMax limits the text of a receiver's error, in bytes.
-	causeMax = 1 << 10
+	// maxCause limits the text of a receiver's error, in bytes.
+	maxCause = 1 << 10
 )
 
 // report has the figures of a courier. Ages are computed when the report is read.
@@ -91,7 +91,7 @@ func (r *report) status(sys *actor.System) Status {
 		one := Receiver{Address: l.To, Messages: l.Waiting + l.Parked, Parked: l.Parked, Age: age(now, l.Since), Failures: l.Failures}
 		if l.Cause != nil {
 			text := l.Cause.Error()
-			one.Cause = strings.ToValidUTF8(text[:min(len(text), causeMax)], "")
+			one.Cause = strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
 		}
 		s.Stuck, s.StuckFor = append(s.Stuck, one), max(s.StuckFor, one.Age)
 	}

@@ -42,12 +42,12 @@ func timed[R any](s store, work func(context.Context) (R, error)) func(context.C
 	}
 }
 
-// callsMax limits the concurrent calls of one operation.
-const callsMax = 64
+// maxCalls limits the concurrent calls of one operation.
+const maxCalls = 64
 
 // concurrently calls work for each index below count, and returns one of the errors.
 func (s store) concurrently(ctx context.Context, count int, work func(ctx context.Context, i int) error) error {
-	return await.Each(s.sys, count, callsMax, func(i int) (err error) {
+	return await.Each(s.sys, count, maxCalls, func(i int) (err error) {
 		defer contain.PanicAs(&err)
 		return work(ctx, i)
 	})

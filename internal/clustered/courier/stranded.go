@@ -40,9 +40,9 @@ type Journal struct {
 	Types []string
 }
 
-// The pause after a search is searchPauseFactor times its duration, up to searchPauseMax. That keeps
+// The pause after a search is searchPauseFactor times its duration, up to maxSearchPause. That keeps
 // the load low where the journal has grown a lot since an outbox was removed.
-const searchPauseFactor, searchPauseMax = 100, 30 * time.Minute
+const searchPauseFactor, maxSearchPause = 100, 30 * time.Minute
 
 // search looks for the stranded messages in the journals of one node.
 type search struct {
@@ -108,7 +108,7 @@ func (s *search) runIfDue() {
 		s.note(Stranded{Senders: senders, Example: examples[senders]})
 	}
 	now := clock.Now()
-	s.members, s.dueAt = members, now.Add(min(searchPauseFactor*now.Sub(began), searchPauseMax))
+	s.members, s.dueAt = members, now.Add(min(searchPauseFactor*now.Sub(began), maxSearchPause))
 }
 
 // searchJournal adds an entry to examples for each type that it has checked: a stranded message, or

@@ -22,13 +22,13 @@ const (
 	checkEvery = 200 * time.Millisecond
 	// retryAfter is the pause after all routes have failed.
 	retryAfter = time.Second
-	// graceMax is how long an entrance that has been slow to answer may take to show that its former route works. It covers a round
+	// maxGrace is how long an entrance that has been slow to answer may take to show that its former route works. It covers a round
 	// of the heartbeats between zones.
-	graceMax = 2 * time.Second
-	// patientMax is how many messages wait for a route before patient senders wait instead. queueMax is the limit for
+	maxGrace = 2 * time.Second
+	// blockThreshold is how many messages wait for a route before patient senders wait instead. queueMax is the limit for
 	// all senders.
-	patientMax = 1000
-	queueMax   = 100_000
+	blockThreshold = 1000
+	queueMax       = 100_000
 	// windowMax is how many bytes a channel sends through a relay before it waits for their arrival at the entrance.
 	windowMax = 1 << 20
 )
@@ -107,7 +107,7 @@ func newChannel(o *origin, t Target, testedAt time.Time) *channel {
 	c := &channel{origin: o, target: t, direct: refAt(o.System, t.Node, t.Path), testedAt: testedAt}
 	c.self = ref.New(o.System, "/zone-channel/"+nodeText(t.Node)+t.Path, c)
 	c.queue = forward.New(forward.Config[waiting]{
-		System: o.System, Max: queueMax, PatientMax: patientMax, Gauges: &o.Gauges, Resume: c.advance,
+		System: o.System, Max: queueMax, BlockThreshold: blockThreshold, Gauges: &o.Gauges, Resume: c.advance,
 		Stall: backpressure.NewStall(o.System.Clock(), forward.StallAfter, o.progress),
 		Drop:  func(w waiting, reason actor.DropReason) error { return o.drop(c.direct, w.Envelope, reason) },
 	})
@@ -171,9 +171,9 @@ func (c *channel) enqueue(e ref.Envelope) (retry *actor.Latch, err error) {
 	if c.closed.Load() {
 		return nil, c.drop(c.direct, e, actor.DropStopped)
 	}
-	patient := e.Patient
-	e.Origin, e.Patient = nil, true
-	retry, err = c.queue.Push(waiting{e, c.System.Clock().Now()}, patient)
+	mayBlock := e.MayBlock
+	e.Origin, e.MayBlock = nil, true
+	retry, err = c.queue.Push(waiting{e, c.System.Clock().Now()}, mayBlock)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil && !c.busy {
@@ -368,7 +368,7 @@ func (c *channel) closeAbandoned(t *trial) *trial {
 	now := c.System.Clock().Now()
 	closing := &trial{way: c.abandoned, closing: true, graceEnd: now}
 	if took := now.Sub(t.began); took >= checkEvery {
-		closing.graceEnd = now.Add(min(took, graceMax))
+		closing.graceEnd = now.Add(min(took, maxGrace))
 	}
 	c.abandoned = way{}
 	return closing

@@ -14,8 +14,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// replyWaitMax is how long a reply is awaited if the ask has no deadline.
-const replyWaitMax = time.Minute
+// maxReplyWait is how long a reply is awaited if the ask has no deadline.
+const maxReplyWait = time.Minute
 
 var errOvertaken = errors.New("the message has waited for a broken link between zones, and newer messages have taken another route")
 
@@ -49,7 +49,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 	now := r.sys.Clock().Now()
 	deadline, known := actor.AskDeadline(from)
 	if !known {
-		deadline = now.Add(replyWaitMax)
+		deadline = now.Add(maxReplyWait)
 	}
 	r.pending.Add(1)
 	var cancelled atomic.Bool

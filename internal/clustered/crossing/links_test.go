@@ -97,11 +97,11 @@ func newPair(t *testing.T) *pair {
 func TestAnEntranceWithoutGatesGetsAllMessagesInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
-		for n := range int64(3 * patientMax) {
+		for n := range int64(3 * blockThreshold) {
 			p.ref.Tell(n)
 		}
 		time.Sleep(time.Second)
-		require.EqualValues(t, 3*patientMax, p.got.Load())
+		require.EqualValues(t, 3*blockThreshold, p.got.Load())
 	})
 }
 

@@ -26,7 +26,7 @@ func (r *relay) Send(e ref.Envelope) (*actor.Latch, error) {
 			return nil, e.From.TellFrom(actor.Failure{Err: err}, actor.PID{})
 		}
 	}
-	return r.backlog.queue.Pass(relayed{ref.Envelope{Msg: e.Msg, From: r.through(e.From), Patient: true}, r.to}, false)
+	return r.backlog.queue.Pass(relayed{ref.Envelope{Msg: e.Msg, From: r.through(e.From), MayBlock: true}, r.to}, false)
 }
 
 // backlog has the relayed messages that wait for room on the connection to one entrance. The window of each origin

@@ -23,8 +23,8 @@ const (
 const (
 	// interval is the pause between two calls of a store, and timeout the limit of a call.
 	interval, timeout = time.Minute, 30 * time.Second
-	// diagnosesMax limits the diagnoses of a store, and textMax the characters of a problem and of its advice.
-	diagnosesMax, textMax = 32, 1000
+	// maxDiagnoses limits the diagnoses of a store, and maxText the characters of a problem and of its advice.
+	maxDiagnoses, maxText = 32, 1000
 )
 
 // Finding is a diagnosis in the doctor's terms.
@@ -88,8 +88,8 @@ func (w *watcher) ask(ctx context.Context) (_ []persistence.Diagnosis, err error
 func (w *watcher) update(found []persistence.Diagnosis) {
 	before := *w.latest.Load()
 	var now []Finding
-	for _, d := range found[:min(len(found), diagnosesMax)] {
-		f := Finding{RuleSettings, d.Code, fmt.Sprintf("%s: %.*s", w.name, textMax, d.Problem), fmt.Sprintf("%.*s", textMax, d.Advice)}
+	for _, d := range found[:min(len(found), maxDiagnoses)] {
+		f := Finding{RuleSettings, d.Code, fmt.Sprintf("%s: %.*s", w.name, maxText, d.Problem), fmt.Sprintf("%.*s", maxText, d.Advice)}
 		if d.LosesData {
 			f.Rule = RuleLosesData
 		}

@@ -19,8 +19,8 @@ import (
 const (
 	// storeTimeout limits an append with its retries, and each other call of a store.
 	storeTimeout = 10 * time.Second
-	// recordsMax is how many records one append or one sweep handles.
-	recordsMax = 1000
+	// maxRecords is how many records one append or one sweep handles.
+	maxRecords = 1000
 )
 
 // Kind describes the entities whose persistence ids are Name, "/" and their id.
@@ -86,7 +86,7 @@ func Open(sys *actor.System, kind Kind) (*Ledger, error) {
 // Record implements retention.Ledger. Concurrent calls share an append.
 func (l *Ledger) Record(ctx context.Context, id string, to uint64) error {
 	l.mu.Lock()
-	if n := len(l.batches); n == 0 || len(l.batches[n-1].events) == recordsMax {
+	if n := len(l.batches); n == 0 || len(l.batches[n-1].events) == maxRecords {
 		l.batches = append(l.batches, &batch{})
 	}
 	b, idle := l.batches[len(l.batches)-1], !l.writing

@@ -110,7 +110,7 @@ func (l *Ledger) sweep() error {
 func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
 	err = l.call(func(ctx context.Context) error {
 		for e, err := range l.kind.Journal.Replay(ctx, l.id, l.cursor+1, persistence.SeqMax) {
-			more = len(page) == recordsMax
+			more = len(page) == maxRecords
 			if more || err != nil {
 				return err
 			}

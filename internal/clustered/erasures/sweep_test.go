@@ -59,15 +59,15 @@ func (entity) Receive(*actor.Context) {}
 
 func TestTheNextPageBeginsWhenTheEntitiesOfAPageHaveRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, recovered := backlog(t, recordsMax+1)
+		_, recovered := backlog(t, maxRecords+1)
 		time.Sleep(pagePause + 3*time.Second)
-		require.EqualValues(t, recordsMax+1, recovered.Load())
+		require.EqualValues(t, maxRecords+1, recovered.Load())
 	})
 }
 
 func TestASweepPausesBetweenPagesWhileAReaderIsBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, recovered := backlog(t, recordsMax+1)
+		l, recovered := backlog(t, maxRecords+1)
 		l.timer.Stop()
 		l.gate.Add(retention.Reader{
 			Reads: func(string) bool { return true },
@@ -77,9 +77,9 @@ func TestASweepPausesBetweenPagesWhileAReaderIsBehind(t *testing.T) {
 		require.NoError(t, err)
 		l.schedule(time.Minute)
 		time.Sleep(time.Minute + 3*time.Second)
-		require.EqualValues(t, recordsMax, recovered.Load())
+		require.EqualValues(t, maxRecords, recovered.Load())
 		time.Sleep(pagePause)
-		require.EqualValues(t, recordsMax+1, recovered.Load())
+		require.EqualValues(t, maxRecords+1, recovered.Load())
 	})
 }
 

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// frameMin is less than the shortest frame of any message.
-	frameMin = 8
-	// compressionMax limits the credit for compression, because a held message takes its full size in memory.
-	compressionMax = 16
+	// minFrame is less than the shortest frame of any message.
+	minFrame = 8
+	// maxCompression limits the credit for compression, because a held message takes its full size in memory.
+	maxCompression = 16
 	// messageOverhead is about the memory that a held message takes besides its contents, in bytes.
 	messageOverhead = 200
 )
@@ -123,7 +123,7 @@ func (a *Allowance) sizeOf(msg any, address int) (_ size, known bool) {
 	}
 	sent := len(body)
 	if from := a.connection.CompressFrom; from > 0 && sent >= from {
-		sent = max(min(sent, len(s2.Encode(nil, body))), sent/compressionMax)
+		sent = max(min(sent, len(s2.Encode(nil, body))), sent/maxCompression)
 	}
-	return size{frame: int64(frameMin + address + sent), memory: int64(messageOverhead + address + len(body))}, true
+	return size{frame: int64(minFrame + address + sent), memory: int64(messageOverhead + address + len(body))}, true
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
-// keptMax is how many asks a component keeps. Further asks are sent once. The askers have the requests in memory anyway, so
+// maxKept is how many asks a component keeps. Further asks are sent once. The askers have the requests in memory anyway, so
 // the number bounds the bytes that keeping adds.
-const keptMax = 100_000
+const maxKept = 100_000
 
 // Keeper has the unanswered requests that went to one shard or singleton, in their order. T is the component's form of a
 // message. The zero value is empty, and is safe for concurrent use. A keeper calls nothing that sends while it holds its lock.
@@ -47,7 +47,7 @@ type Kept[T any] struct {
 // [Kept.Sent]. Keep returns nil if the sender isn't an ask of this node, or too many asks are kept.
 func (k *Keeper[T]) Keep(m T, kind Kind, ask actor.PID, to *Peer) *Kept[T] {
 	ps := to.peers
-	if _, isAsk := actor.AskDeadline(ask); !isAsk || ps.kept.Load() >= keptMax {
+	if _, isAsk := actor.AskDeadline(ask); !isAsk || ps.kept.Load() >= maxKept {
 		return nil
 	}
 	r := &Kept[T]{Message: m, Kind: kind, keeper: k, ask: ask, peer: to, sentAt: ps.sys.Clock().Now()}

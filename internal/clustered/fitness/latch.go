@@ -10,7 +10,7 @@ import (
 const checkMin, checkMax = 20 * time.Millisecond, time.Second
 
 // announcement is the extension of a system that has the result of [Latch].
-type announcement struct{ proven actor.Latch }
+type announcement struct{ wasReady actor.Latch }
 
 // Latch returns a latch that opens when the node has been ready. The readiness checks run in the background, because
 // a check may wait for an actor.
@@ -23,7 +23,7 @@ func Latch(cl Node) *actor.Latch {
 	if err != nil { // the system has ended
 		return &actor.Latch{}
 	}
-	return &a.proven
+	return &a.wasReady
 }
 
 func (a *announcement) checkAfter(cl Node, upAt time.Time, delay time.Duration) {
@@ -34,7 +34,7 @@ func (a *announcement) checkAfter(cl Node, upAt time.Time, delay time.Duration) 
 		}
 		sys.Executor().Go(func() {
 			if check(cl) {
-				a.proven.Open()
+				a.wasReady.Open()
 				return
 			}
 			a.checkAfter(cl, upAt, min(max(sys.Clock().Now().Sub(upAt)/50, checkMin), checkMax))

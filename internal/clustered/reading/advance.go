@@ -68,5 +68,5 @@ func (p *Projector) advanceRecent(ctx context.Context, batch []projection.Event)
 		return
 	}
 	// Each read ends with ctx, or at the entities' RecoveryTimeout.
-	_ = await.Each(p.of.sys, len(reads), readersMax, func(i int) error { return reads[i]() })
+	_ = await.Each(p.of.sys, len(reads), maxReaders, func(i int) error { return reads[i]() })
 }

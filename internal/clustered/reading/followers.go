@@ -64,13 +64,13 @@ type follower struct {
 	view    *view
 	element *list.Element
 	request uint64       // the request that the first state must serve
-	seqMin  uint64       // the lowest Seq of the next state; 0 until the first state is delivered
+	minSeq  uint64       // the lowest Seq of the next state; 0 until the first state is delivered
 	wake    *actor.Latch // nil unless the follower waits
 	err     error        // ends only this follower
 }
 
 // hasNews reports whether the view has a state that the follower needs. The caller holds the mutex of followers.
-func (f *follower) hasNews() bool { return f.view.served >= f.request && f.view.latest.Seq >= f.seqMin }
+func (f *follower) hasNews() bool { return f.view.served >= f.request && f.view.latest.Seq >= f.minSeq }
 
 // outage is a run of failures.
 type outage struct {
@@ -146,7 +146,7 @@ func (all *followers) next(ctx context.Context, f *follower) (states.State, erro
 		state, trouble, err := v.latest, v.outage.cause, cmp.Or(f.err, v.err)
 		isNew, wake := f.hasNews(), &actor.Latch{}
 		if isNew {
-			f.seqMin, f.err = state.Seq+1, all.draining
+			f.minSeq, f.err = state.Seq+1, all.draining
 		} else {
 			f.wake = wake
 		}
@@ -223,7 +223,7 @@ func (all *followers) close(cause error) {
 // endFollowersFrom ends the followers that have received the state seq or a later one.
 func (v *view) endFollowersFrom(seq uint64, cause error) {
 	for e := v.followers.Front(); e != nil; e = e.Next() {
-		if f := e.Value.(*follower); f.seqMin > seq {
+		if f := e.Value.(*follower); f.minSeq > seq {
 			f.err = cause
 		}
 	}

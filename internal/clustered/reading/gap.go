@@ -32,8 +32,8 @@ func (g gap) covers(e persistence.Event) bool {
 // hides reports whether the projection must leave an event out.
 func (g gap) hides(e persistence.Event) bool { return g.covers(e) && e.Seq < g.last }
 
-// skipsMax is how many entities [Skips] remembers. A forgotten entity needs one more skip.
-const skipsMax = 4096
+// maxSkips is how many entities [Skips] remembers. A forgotten entity needs one more skip.
+const maxSkips = 4096
 
 // Skips remembers, for each entity, the last event that a projection has skipped on this node. It
 // is safe for concurrent use.
@@ -45,7 +45,7 @@ type Skips struct {
 // WatchSkips records the skips of a projection for as long as the system runs.
 func WatchSkips(sys *actor.System, name string) (*Skips, error) {
 	s := &Skips{projection: name}
-	s.byID, _ = lru.New[string, uint64](skipsMax) // the size is positive
+	s.byID, _ = lru.New[string, uint64](maxSkips) // the size is positive
 	return s, actor.Subscribe[projection.Skipped](sys, sys.NewRef("/skipped-events", s))
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// readersMax is how many entities a queue or a projector reads at the same time.
-const readersMax = 8
+// maxReaders is how many entities a queue or a projector reads at the same time.
+const maxReaders = 8
 
 // readQueue holds the views that wait for a refresh. The mutex of followers guards it.
 type readQueue struct {
@@ -23,7 +23,7 @@ type readQueue struct {
 
 // addReaders returns how many goroutines the caller must start for the queue.
 func (q *readQueue) addReaders() int {
-	missing := min(q.due.Len(), readersMax-q.readers)
+	missing := min(q.due.Len(), maxReaders-q.readers)
 	q.readers += missing
 	return missing
 }

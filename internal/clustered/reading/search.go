@@ -11,8 +11,8 @@ import (
 const (
 	// eventsPerRead is about how many events of a search for changes cost the store as much as one read of an entity.
 	eventsPerRead = 32
-	// searchEventsMax limits the events, and so the memory, of one search.
-	searchEventsMax = 8192
+	// maxSearchEvents limits the events, and so the memory, of one search.
+	maxSearchEvents = 8192
 	// searchPause is the time between two searches, in which changes accumulate.
 	searchPause = 10 * time.Millisecond
 	// All views are refreshed every sweepEvery, or every sweepPerView for each view if that is longer. So followers also advance if the
@@ -30,7 +30,7 @@ func (all *followers) search() {
 	var failures outage
 	swept := sys.Clock().Now()
 	for views := all.countOrStop(); views > 0; views = all.countOrStop() {
-		changes, err := all.of.changes.AwaitChanges(life, position, min(views*eventsPerRead, searchEventsMax))
+		changes, err := all.of.changes.AwaitChanges(life, position, min(views*eventsPerRead, maxSearchEvents))
 		if life.Err() != nil {
 			return // a draining node serves only first states, which need no search
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// queriesMax is how many queries a node answers at the same time.
-const queriesMax = 512
+// maxQueries is how many queries a node answers at the same time.
+const maxQueries = 512
 
 // server answers the queries of nodes that don't host a type. It is a virtual ref, so an unused server costs nothing.
 type server struct {
@@ -42,9 +42,9 @@ func (s *server) Deliver(msg any, from actor.PID) error {
 		s.sys.Drop(actor.PID{}, msg, from, actor.DropRefused)
 		return fmt.Errorf("only a query can be sent to %s", serverPath)
 	}
-	if s.busy.Add(1) > queriesMax {
+	if s.busy.Add(1) > maxQueries {
 		s.busy.Add(-1)
-		return from.TellFrom(actor.Failure{Err: fmt.Errorf("%w: %d reads for other nodes are in progress", actor.ErrOverloaded, queriesMax)}, actor.PID{})
+		return from.TellFrom(actor.Failure{Err: fmt.Errorf("%w: %d reads for other nodes are in progress", actor.ErrOverloaded, maxQueries)}, actor.PID{})
 	}
 	s.sys.Executor().Go(func() {
 		defer s.busy.Add(-1)
@@ -82,7 +82,7 @@ func (s *server) answer(q query, asker actor.PID) (r result, err error) {
 			r.Snapshot, err = stores.Snapshots.LoadSnapshot(ctx, q.ID, q.To)
 		}
 	case changes:
-		r.Changes, err = t.changes.AwaitChanges(ctx, q.After, min(q.EventsMax, searchEventsMax))
+		r.Changes, err = t.changes.AwaitChanges(ctx, q.After, min(q.EventsMax, maxSearchEvents))
 	default:
 		err = fmt.Errorf("%w: this release doesn't know the query %d", persistence.ErrUnavailable, q.Subject)
 	}

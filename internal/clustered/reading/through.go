@@ -5,7 +5,7 @@ import (
 	"iter"
 	"reflect"
 
-	"github.com/troupe-go/troupe/internal/base/behind"
+	"github.com/troupe-go/troupe/internal/base/unwrap"
 	"github.com/troupe-go/troupe/internal/local/states"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -27,10 +27,10 @@ func (t *Type) Through(events persistence.EventReader) states.Reader {
 
 func sameStore(a, b any) bool {
 	if journal, ok := a.(persistence.Journal); ok {
-		a = behind.Breakers(journal)
+		a = unwrap.Breakers(journal)
 	}
 	if journal, ok := b.(persistence.Journal); ok {
-		b = behind.Breakers(journal)
+		b = unwrap.Breakers(journal)
 	}
 	return a != nil && reflect.ValueOf(a).Comparable() && a == b
 }

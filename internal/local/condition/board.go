@@ -27,7 +27,7 @@ const (
 	FeedLagging                   // by the name of the feed
 	ComponentAbsent               // by the kind and name of the component
 	WorkersFailing                // by the name of the workers
-	EntitiesRestless              // by the type of the entities
+	EntitiesNeverIdle             // by the type of the entities
 	RemindersFailing              // by the name of the reminders
 	kinds
 )
@@ -38,8 +38,8 @@ type Fault struct {
 	expires      time.Time // zero: never
 }
 
-// faultsMax limits the faults of one kind. Further faults aren't recorded.
-const faultsMax = 1000
+// maxFaults limits the faults of one kind. Further faults aren't recorded.
+const maxFaults = 1000
 
 // Board has the current faults of a system. It is safe for concurrent use.
 type Board struct {
@@ -76,10 +76,10 @@ func (b *Board) SetUntil(kind Kind, name string, err error, expires time.Time) {
 	if b.faults[kind] == nil {
 		b.faults[kind] = map[string]Fault{}
 	}
-	if len(b.faults[kind]) >= faultsMax {
+	if len(b.faults[kind]) >= maxFaults {
 		b.expire(kind)
 	}
-	if len(b.faults[kind]) < faultsMax {
+	if len(b.faults[kind]) < maxFaults {
 		b.faults[kind][name] = Fault{name, reason, expires}
 	}
 }

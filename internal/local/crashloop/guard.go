@@ -18,8 +18,8 @@ const ReplayFor = 10 * time.Second
 const (
 	// unansweredFor is how long a request may still crash its receiver after the ask has timed out.
 	unansweredFor = 30 * time.Second
-	// partsMax is into how many parts a blamed batch is split. Each part costs a round trip.
-	partsMax = 64
+	// maxParts is into how many parts a blamed batch is split. Each part costs a round trip.
+	maxParts = 64
 )
 
 // Guard decides when the components of one node may attempt an item. It is safe for concurrent use,
@@ -153,7 +153,7 @@ func (g *Guard) Split(b Batch) (first Item, n int) {
 		if at := b.Position(i); blamed.Blamed.overlaps(Item{First: at, Last: at}) {
 			n = i
 			if i == 0 {
-				n = min(b.Len, max(1, (blamed.Blamed.Count+partsMax-1)/partsMax))
+				n = min(b.Len, max(1, (blamed.Blamed.Count+maxParts-1)/maxParts))
 			}
 			break
 		}

@@ -16,10 +16,10 @@ const (
 	// alertFor is how long after a crash a node announces its attempts. It outlasts the slowest
 	// takeover, which is a broker's reassignment of a feed's partitions after 45 s.
 	alertFor = time.Minute
-	// crashesMax is how many crashes a node remembers: enough to tell one crash from a series.
-	crashesMax = 2
-	// doublingsMax limits the delay to 16 times the first one, so that a fix takes effect soon.
-	doublingsMax = 4
+	// maxCrashes is how many crashes a node remembers: enough to tell one crash from a series.
+	maxCrashes = 2
+	// maxDoublings limits the delay to 16 times the first one, so that a fix takes effect soon.
+	maxDoublings = 4
 	// blameFor is how long an item stays blamed after its delay. It outlasts the backoffs of the
 	// components, so that the next attempt is still announced.
 	blameFor = 15 * time.Minute
@@ -35,7 +35,7 @@ type ledger struct {
 	silentSince map[membership.Node]time.Time
 	lastFault   time.Time // when a member last fell silent or was found to have crashed
 	lastDeath   time.Time // when the latest crashed member stopped answering
-	crashes     []crash   // the latest crashesMax crashes, newest first
+	crashes     []crash   // the latest maxCrashes crashes, newest first
 
 	members map[membership.Node]*announcements
 	blamed  map[string]*blame // by source
@@ -92,15 +92,15 @@ func (l *ledger) addCrash(c crash) {
 	if slices.ContainsFunc(l.crashes, func(known crash) bool { return known.uid == c.uid }) {
 		return
 	}
-	// If more than crashesMax members crash together, the nodes remember different ones. Each report
+	// If more than maxCrashes members crash together, the nodes remember different ones. Each report
 	// makes a crash look younger by its own latency, so without a margin they would prolong each
 	// other's alert for ever.
-	if len(l.crashes) == crashesMax && c.at.Sub(l.crashes[crashesMax-1].at) < time.Second {
+	if len(l.crashes) == maxCrashes && c.at.Sub(l.crashes[maxCrashes-1].at) < time.Second {
 		return
 	}
 	l.crashes = append(l.crashes, c)
 	slices.SortStableFunc(l.crashes, func(a, b crash) int { return b.at.Compare(a.at) })
-	l.crashes = l.crashes[:min(len(l.crashes), crashesMax)]
+	l.crashes = l.crashes[:min(len(l.crashes), maxCrashes)]
 }
 
 func (l *ledger) setSilent(now time.Time, silent []membership.Node) {
@@ -163,7 +163,7 @@ func (l *ledger) strike(now time.Time, attempt change) change {
 // delay adds up to half to the doubled delay, so that items which were blamed together are
 // attempted at different times. A hash takes the place of a random number, so all nodes agree.
 func (l *ledger) delay(source string, strikes int) time.Duration {
-	d := l.firstDelay << min(max(strikes-1, 0), doublingsMax)
+	d := l.firstDelay << min(max(strikes-1, 0), maxDoublings)
 	hash := sha256.Sum256(fmt.Append(nil, source, strikes))
 	return d + time.Duration(binary.BigEndian.Uint64(hash[:])%uint64(d/2+1))
 }

@@ -8,12 +8,12 @@ import (
 )
 
 // A listing costs time in proportion to its size, so one for each change would make n registrations
-// quadratic. Changes are combined if a key has more than exactMax actors, or if the receptionist is
-// more than noticesMax listings behind. The delay grows with the size, which limits the share of
+// quadratic. Changes are combined if a key has more than maxExact actors, or if the receptionist is
+// more than maxNotices listings behind. The delay grows with the size, which limits the share of
 // time that listings take.
 const (
-	exactMax      = 64
-	noticesMax    = 4096
+	maxExact      = 64
+	maxNotices    = 4096
 	delayPerActor = 5 * time.Microsecond
 	delayPerCopy  = 200 * time.Nanosecond // of one ref for one listener
 )
@@ -105,7 +105,7 @@ func (d *Directory) announce(e *entry) {
 	if w.outdated.has(e) {
 		return
 	}
-	if size := d.sizeOf(e.key); size > exactMax || len(w.notices) >= noticesMax {
+	if size := d.sizeOf(e.key); size > maxExact || len(w.notices) >= maxNotices {
 		w.outdated.add(e)
 		w.delay = max(w.delay, time.Duration(size+1)*(delayPerActor+time.Duration(e.listeners.size)*delayPerCopy))
 		return

@@ -62,7 +62,7 @@ func (m *delivery) insist(t target, key Key, r reach) (taken bool) {
 		}
 		if isClient && key.Kind == Group {
 			impatient := *m
-			impatient.patient = false
+			impatient.mayBlock = false
 			taken = impatient.offer(t)
 			m.dropped = m.dropped || !taken
 			return taken

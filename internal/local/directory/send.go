@@ -31,9 +31,9 @@ type delivery struct {
 	toOne  bool
 	served set[Address] // the keys of which one actor has got the message
 	heard  bool
-	// patient says that the sender waits for a full connection. dropped says that a recipient has made a dead letter
+	// mayBlock says that the sender waits for a full connection. dropped says that a recipient has made a dead letter
 	// of the message.
-	patient, dropped bool
+	mayBlock, dropped bool
 }
 
 // Parts implements forward.Message.
@@ -43,13 +43,13 @@ func (m delivery) Parts() (any, actor.PID) { return m.msg, m.sender }
 // none, msg becomes a dead letter, or counts as [Directory.Unheard].
 // sender is the sender for the members of groups.
 func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
-	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, patient: true})
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true})
 }
 
 // Send sends msg to one actor under the key: on this node, or else in this zone, if there is any.
 // A suspected node is the last choice. If there is no actor at all, msg becomes a dead letter.
 func (d *Directory) Send(key Key, msg any, sender actor.PID) {
-	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, patient: true})
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true})
 }
 
 func (d *Directory) dispatch(m delivery) {
@@ -105,7 +105,7 @@ func (m *delivery) run(r reach) {
 	d.mu.Unlock()
 
 	m.heard = m.heard || len(local)+len(targets) > 0
-	d.deliverAll(local, targets, m.msg, m.patient)
+	d.deliverAll(local, targets, m.msg, m.mayBlock)
 	for _, group := range groups {
 		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
 			m.served.add(group.Address)
@@ -125,14 +125,14 @@ func (d *Directory) appendRemote(targets []target, e *entry) []target {
 	return targets
 }
 
-func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, patient bool) {
+func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, mayBlock bool) {
 	for _, refs := range local {
 		for len(refs) > 0 {
 			refs = refs[d.deliverLocal(refs, msg):]
 		}
 	}
 	for _, t := range others {
-		d.deliver(t, msg, patient)
+		d.deliver(t, msg, mayBlock)
 	}
 }
 
@@ -153,13 +153,13 @@ func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 
 // deliver sends a message to one of several recipients. Like Tell, it waits for a full connection as
 // long as the other node accepts messages.
-func (d *Directory) deliver(t target, msg any, patient bool) {
+func (d *Directory) deliver(t target, msg any, mayBlock bool) {
 	defer d.contain(t.ref, msg)
 	switch ref, msg, ok := d.route(t, msg); {
 	case !ok:
 		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
 	case ref.IsLocal():
-		_ = d.offer(ref, msg, actor.PID{}, patient) // a drop has been counted
+		_ = d.offer(ref, msg, actor.PID{}, mayBlock) // a drop has been counted
 	default:
 		ref.Tell(msg)
 	}
@@ -167,9 +167,9 @@ func (d *Directory) deliver(t target, msg any, patient bool) {
 
 // offer sends a message without waiting for a mailbox. A patient sender waits for a full connection, also one
 // behind the ref of an entity or a singleton.
-func (d *Directory) offer(to actor.PID, msg any, sender actor.PID, patient bool) error {
+func (d *Directory) offer(to actor.PID, msg any, sender actor.PID, mayBlock bool) error {
 	e := ref.Envelope{Msg: msg, From: sender, AtOnce: true}
-	if patient {
+	if mayBlock {
 		return ref.Tell(to, e)
 	}
 	_, err := ref.Pass(to, e)
@@ -191,7 +191,7 @@ func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	if !ok {
 		return nil, err
 	}
-	retry, err = ref.Pass(to, ref.Envelope{Msg: msg, From: sender, Patient: m.patient, AtOnce: true})
+	retry, err = ref.Pass(to, ref.Envelope{Msg: msg, From: sender, MayBlock: m.mayBlock, AtOnce: true})
 	m.dropped = m.dropped || retry == nil && errors.Is(err, actor.ErrBackpressure)
 	return retry, err
 }

@@ -14,8 +14,8 @@ type set[T comparable] struct {
 	snapshot []T // nil: out of date
 }
 
-// unindexedMax is the number of slots up to which a search is cheaper than a map.
-const unindexedMax = 8
+// maxUnindexed is the number of slots up to which a search is cheaper than a map.
+const maxUnindexed = 8
 
 func (s *set[T]) find(e T) int {
 	if s.index == nil {
@@ -37,7 +37,7 @@ func (s *set[T]) add(e T) bool {
 	s.slots, s.size, s.snapshot = append(s.slots, e), s.size+1, nil
 	if s.index != nil {
 		s.index[e] = len(s.slots) - 1
-	} else if len(s.slots) > unindexedMax {
+	} else if len(s.slots) > maxUnindexed {
 		s.compact()
 	}
 	return true
@@ -60,7 +60,7 @@ func (s *set[T]) remove(e T) bool {
 
 func (s *set[T]) compact() {
 	s.slots, s.index = s.collect(), nil
-	if s.size > unindexedMax {
+	if s.size > maxUnindexed {
 		s.index = make(map[T]int, s.size)
 		for at, e := range s.slots {
 			s.index[e] = at

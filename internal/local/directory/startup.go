@@ -15,7 +15,7 @@ import (
 // Bounds for what waits until the entries of other nodes have arrived.
 const (
 	startupWait = 10 * time.Second
-	heldMax     = 10_000
+	maxHeld     = 10_000
 )
 
 // startup is the state of a replicated directory that doesn't know the entries of other nodes yet.
@@ -32,7 +32,7 @@ type startup struct {
 // newHeld returns the queue of the messages that wait for the entries of other nodes.
 func (d *Directory) newHeld() *forward.Queue[delivery] {
 	return forward.New(forward.Config[delivery]{
-		System: d.sys, Max: heldMax,
+		System: d.sys, Max: maxHeld,
 		Drop: func(m delivery, reason actor.DropReason) error {
 			m.finish(reason)
 			return &actor.DeadLetterError{Reason: reason}
@@ -110,7 +110,7 @@ func (d *Directory) knownElsewhere(key Key) bool {
 // hold keeps a message that the local actors have got for the other recipients.
 func (d *Directory) hold(m delivery) {
 	for {
-		retry, _ := d.startup.held.Send(m, m.patient) // a drop has been counted
+		retry, _ := d.startup.held.Send(m, m.mayBlock) // a drop has been counted
 		if retry == nil {
 			break
 		}

@@ -16,7 +16,7 @@ type Kind uint8
 // The kinds, with the fields of Frame that they use.
 const (
 	// Credit, from the receiver: it has Received batches without a gap, has Consumed some of them, and
-	// allows a Window beyond those. If the frame answers a probe, it repeats Probe and Sent. A Patient
+	// allows a Window beyond those. If the frame answers a probe, it repeats Probe and Sent. A MayBlock
 	// receiver needs no probes to know that the sender lives; release 0.3 neither writes nor reads that field.
 	Credit Kind = 1
 	// Batch, from the sender: Count elements of Size bytes, with the number Seq, counted from 0. The Last
@@ -55,7 +55,7 @@ const (
 type Frame struct {
 	Kind               Kind
 	Last, WantsCredit  bool
-	Patient            bool
+	MayBlock           bool
 	Seq, Count, Size   uint64
 	Received, Consumed uint64
 	Probe, Sent        uint64
@@ -90,7 +90,7 @@ func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	switch f.Kind {
 	case Credit:
 		b = appendAll(b, f.Received, f.Consumed, f.Window.Elements, f.Window.Bytes, f.Probe, f.Sent)
-		if f.Patient {
+		if f.MayBlock {
 			b = append(b, 1)
 		}
 	case Batch:
@@ -151,7 +151,7 @@ func (f *Frame) DecodeWire(s codec.Scope, b []byte) error {
 		f.Received, f.Consumed = r.Uvarint(), r.Uvarint()
 		f.Window = Window{r.Uvarint(), r.Uvarint()}
 		f.Probe, f.Sent = r.Uvarint(), r.Uvarint()
-		f.Patient = bytes.HasPrefix(r.Rest(), []byte{1})
+		f.MayBlock = bytes.HasPrefix(r.Rest(), []byte{1})
 	case Batch:
 		f.Seq, f.Count, f.Size, f.Last, f.WantsCredit = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Bool(), r.Bool()
 		f.Body, f.Scope, failure = bytes.Clone(r.Bytes()), s, r.Bytes()

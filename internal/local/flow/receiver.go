@@ -22,12 +22,12 @@ type holding struct {
 
 func holdingOf(f *Frame) holding {
 	bytes := uint64(len(f.Body)) // Size is only the sender's claim
-	return holding{Window{f.Count, max(min(f.Size, bytes), bytes/expansionMax)}, f.WantsCredit}
+	return holding{Window{f.Count, max(min(f.Size, bytes), bytes/maxExpansion)}, f.WantsCredit}
 }
 
-// expansionMax is by what factor the body of a batch may exceed its Size without counting. A body grows
+// maxExpansion is by what factor the body of a batch may exceed its Size without counting. A body grows
 // when a gateway translates the refs in it.
-const expansionMax = 8
+const maxExpansion = 8
 
 // NewReceiver returns a Receiver that waits for a Sender to join.
 func NewReceiver(w Window) *Receiver { return &Receiver{window: w} }
@@ -67,7 +67,7 @@ func (r *Receiver) received() uint64 { return r.consumed + uint64(len(r.delivere
 func (r *Receiver) credit(probe *Frame, out *Effects) {
 	out.Send = append(out.Send, Frame{
 		Kind: Credit, Received: r.received(), Consumed: r.consumed, Window: r.window, Probe: probe.Probe, Sent: probe.Sent,
-		Patient: r.supervised,
+		MayBlock: r.supervised,
 	})
 }
 

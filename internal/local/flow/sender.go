@@ -2,8 +2,8 @@ package flow
 
 import "fmt"
 
-// stallsMax is how many probes in a row may find the same batch missing.
-const stallsMax = 30
+// maxStalls is how many probes in a row may find the same batch missing.
+const maxStalls = 30
 
 // Sender is the producer's side of a stream. The zero value waits for a Receiver to join.
 type Sender struct {
@@ -16,7 +16,7 @@ type Sender struct {
 	received uint64
 	sent     uint64
 
-	patient   bool // the receiver needs no probes
+	mayBlock  bool // the receiver needs no probes
 	probes    uint64
 	idle      int    // ticks since the last probe
 	evaluated uint64 // answers to probes up to this number say nothing new
@@ -33,7 +33,7 @@ func (s *Sender) Window() Window { return s.window }
 // Step handles an input.
 func (s *Sender) Step(in Input) (out Effects) {
 	begins := s.phase == waiting
-	if !s.step(&in, s.patient && len(s.kept) == 0, &out) {
+	if !s.step(&in, s.mayBlock && len(s.kept) == 0, &out) {
 		return out
 	}
 	switch in.Kind {
@@ -89,7 +89,7 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 	case f.Window.Elements == 0 || f.Window.Bytes == 0:
 		return violation("has an empty window")
 	}
-	s.patient = f.Patient
+	s.mayBlock = f.MayBlock
 	s.window = Window{min(f.Window.Elements, ElementsMax), min(f.Window.Bytes, BytesMax)}
 	for ; s.received < f.Received; s.received++ {
 		batch := &s.kept[s.received-s.consumed]
@@ -113,7 +113,7 @@ func (s *Sender) retransmit(sent uint64, out *Effects) error {
 	missing := s.kept[s.received-s.consumed : sent-s.consumed]
 	s.evaluated = s.probes
 	s.stalls++
-	if s.stalls >= stallsMax {
+	if s.stalls >= maxStalls {
 		return fmt.Errorf("%w: a batch of %d bytes doesn't arrive, although the other end answers; look for dead letters on both nodes",
 			ErrInterrupted, missing[0].Size)
 	}

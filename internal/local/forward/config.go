@@ -42,8 +42,8 @@ type Config[T Message] struct {
 	// Room replaces the three fields above, for a queue that shares its bounds with other queues.
 	Room Room[T]
 
-	// PatientMax is the length from which patient senders wait although there is room. 0 means no such length.
-	PatientMax int
+	// BlockThreshold is the length from which patient senders wait although there is room. 0 means no such length.
+	BlockThreshold int
 	// Stall ends the wait of patient senders for a holding queue. With nil they don't wait for a holding queue.
 	Stall *backpressure.Stall
 

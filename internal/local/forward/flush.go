@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// A flush forwards at most flushFactor times the messages that waited at its beginning, or flushMin messages. Then it
+	// A flush forwards at most flushFactor times the messages that waited at its beginning, or minFlush messages. Then it
 	// continues later, so that other senders can't keep the flushing goroutine.
 	flushFactor = 8
-	flushMin    = 1024
+	minFlush    = 1024
 	// flushStallAfter is how long patient senders wait for a target that doesn't return.
 	flushStallAfter = 10 * time.Second
 )
@@ -77,7 +77,7 @@ func (q *Queue[T]) run(evenIfPaced bool) (resumes bool) {
 	}
 	q.flush.running = true
 	q.waitsForRoom.Store(false)
-	s := step[T]{target: q.target, m: q.entries[0].m, budget: max(flushMin, flushFactor*len(q.entries))}
+	s := step[T]{target: q.target, m: q.entries[0].m, budget: max(minFlush, flushFactor*len(q.entries))}
 	q.mu.Unlock()
 	defer func() {
 		if s.inTarget { // the target has panicked or ended the goroutine, and loses only this message

@@ -20,7 +20,7 @@ type way struct {
 
 // model is the specification of a queue that one goroutine uses.
 type model struct {
-	max, patientMax     int
+	max, blockThreshold int
 	evicts              bool
 	open, paced, closed bool
 	way                 way
@@ -58,7 +58,7 @@ func (m *model) push(it item, patient bool) outcome {
 	patient = patient && len(m.waiting) > 0
 	switch {
 	case m.closed:
-	case patient && (m.paced || m.patientMax > 0 && len(m.waiting) >= m.patientMax):
+	case patient && (m.paced || m.blockThreshold > 0 && len(m.waiting) >= m.blockThreshold):
 		return handedBack
 	case m.hasRoom(it):
 		m.waiting = append(m.waiting, it)
@@ -249,8 +249,8 @@ func TestAQueueBehavesLikeItsModel(t *testing.T) {
 	f := newFixture(t)
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		m := model{max: 1 + random.IntN(12), patientMax: random.IntN(8), evicts: random.IntN(3) == 0}
-		f.renew(forward.Config[item]{Max: m.max, PatientMax: m.patientMax, Evict: m.evicts})
+		m := model{max: 1 + random.IntN(12), blockThreshold: random.IntN(8), evicts: random.IntN(3) == 0}
+		f.renew(forward.Config[item]{Max: m.max, BlockThreshold: m.blockThreshold, Evict: m.evicts})
 		c := comparison{fixture: f, model: m, random: random, barriers: map[*actor.Latch][]item{}}
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			c.t = t

@@ -77,19 +77,19 @@ func (q *Queue[T]) SetMax(n int) {
 
 // Send passes a message to the target if the queue forwards and is empty, and takes no lock in that case. Otherwise
 // Send is [Queue.Push].
-func (q *Queue[T]) Send(m T, patient bool) (retry *actor.Latch, err error) {
+func (q *Queue[T]) Send(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	if target := q.direct.Load(); target != nil {
 		retry, err = (*target)(m, false)
 		if err != ErrHold {
 			return retry, err
 		}
 	}
-	return q.Pass(m, patient)
+	return q.Pass(m, mayBlock)
 }
 
 // Pass is [Queue.Push] that also forwards the message, unless the queue holds or waits for room.
-func (q *Queue[T]) Pass(m T, patient bool) (retry *actor.Latch, err error) {
-	retry, err = q.Push(m, patient)
+func (q *Queue[T]) Pass(m T, mayBlock bool) (retry *actor.Latch, err error) {
+	retry, err = q.Push(m, mayBlock)
 	if err == nil {
 		q.run(false)
 	}
@@ -98,8 +98,8 @@ func (q *Queue[T]) Pass(m T, patient bool) (retry *actor.Latch, err error) {
 
 // Push appends a message, and doesn't forward it. If there is no room, a patient sender gets a latch, keeps the message,
 // and tries again when the latch opens. Otherwise a message without room is dropped.
-func (q *Queue[T]) Push(m T, patient bool) (retry *actor.Latch, err error) {
-	retry, reason, fits := q.TryPush(m, patient)
+func (q *Queue[T]) Push(m T, mayBlock bool) (retry *actor.Latch, err error) {
+	retry, reason, fits := q.TryPush(m, mayBlock)
 	switch {
 	case retry != nil:
 		return retry, actor.ErrBackpressure
@@ -110,7 +110,7 @@ func (q *Queue[T]) Push(m T, patient bool) (retry *actor.Latch, err error) {
 }
 
 // TryPush is Push that leaves a message without room to the caller.
-func (q *Queue[T]) TryPush(m T, patient bool) (retry *actor.Latch, reason actor.DropReason, fits bool) {
+func (q *Queue[T]) TryPush(m T, mayBlock bool) (retry *actor.Latch, reason actor.DropReason, fits bool) {
 	e := q.newEntry(m)
 	var after effects[T]
 	defer q.carryOut(&after)
@@ -119,8 +119,8 @@ func (q *Queue[T]) TryPush(m T, patient bool) (retry *actor.Latch, reason actor.
 	if q.closed {
 		return nil, q.reason, false
 	}
-	patient = patient && len(q.entries) > 0
-	if patient && (q.flush.paced || q.cfg.PatientMax > 0 && len(q.entries) >= q.cfg.PatientMax) {
+	mayBlock = mayBlock && len(q.entries) > 0
+	if mayBlock && (q.flush.paced || q.cfg.BlockThreshold > 0 && len(q.entries) >= q.cfg.BlockThreshold) {
 		retry = q.wait()
 	}
 	if retry != nil {
@@ -134,7 +134,7 @@ func (q *Queue[T]) TryPush(m T, patient bool) (retry *actor.Latch, reason actor.
 	if fits && full {
 		q.discard(q.endOfInherited(), actor.DropBufferFull, &after)
 	}
-	if !fits && patient {
+	if !fits && mayBlock {
 		retry = q.wait()
 	}
 	return retry, reason, fits

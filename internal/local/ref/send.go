@@ -13,7 +13,7 @@ var ErrClientBehind = fmt.Errorf("%w: the client is behind", actor.ErrBackpressu
 // Pass sends a message on to any ref, in the mode of its envelope. Its results are those of [contract.Ref.Send].
 func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
 	switch {
-	case e.Patient:
+	case e.MayBlock:
 		return actor.TellOrRetry(to, e.Msg, e.From, e.AtOnce)
 	case e.AtOnce:
 		return nil, to.Offer(e.Msg, e.From)
@@ -23,7 +23,7 @@ func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
 
 // Tell sends a message, and blocks while the way is full, as actor.Ref.Tell does.
 func Tell(to actor.PID, e Envelope) error {
-	e.Patient = true
+	e.MayBlock = true
 	retry, err := Pass(to, e)
 	if retry == nil {
 		return err

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// spillMax is how many other receivers are tried for one message.
-	spillMax = 64
+	// maxSpill is how many other receivers are tried for one message.
+	maxSpill = 64
 	// recheckAfter is when a sender looks again at receivers that weren't ready. A mailbox doesn't signal its progress.
 	recheckAfter = 10 * time.Millisecond
 )
@@ -52,8 +52,8 @@ func (c Choice) SpillOrWait(clock actor.Clock, full *actor.Latch) (retry *actor.
 
 // spill calls skipped for each receiver that doesn't get the message: with its latch, or with nil if it isn't ready.
 func (c Choice) spill(skipped func(*actor.Latch)) (sent bool, err error) {
-	stride := max(1, c.Count/spillMax)
-	for k := range min(c.Count, spillMax) {
+	stride := max(1, c.Count/maxSpill)
+	for k := range min(c.Count, maxSpill) {
 		i := (c.First + k*stride) % c.Count
 		if !c.IsReady(i) {
 			skipped(nil)

@@ -18,8 +18,8 @@ const (
 	patience = time.Second
 	// reportAfter is how long deletions wait before that is reported.
 	reportAfter = 10 * time.Second
-	// postponedMax limits the deletions that wait for one reader.
-	postponedMax = 100_000
+	// maxPostponed limits the deletions that wait for one reader.
+	maxPostponed = 100_000
 )
 
 // Reader must see the events of some persistence ids before they are deleted.
@@ -147,7 +147,7 @@ func (g *Gate) Admit(ctx context.Context, d Deletion, limit time.Duration) (bool
 		}
 	}
 	if !g.postpone(behind, d, cause) && d.Erases { // the next snapshot repeats a retention
-		return false, fmt.Errorf("%d deletions already wait, because %w", postponedMax, cause)
+		return false, fmt.Errorf("%d deletions already wait, because %w", maxPostponed, cause)
 	}
 	return false, nil
 }
@@ -201,7 +201,7 @@ func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 
 // enqueue appends a key to a queue, and reports whether there was room. The caller holds the lock.
 func (g *Gate) enqueue(q *queue, k key, cause error) bool {
-	if len(q.order) == postponedMax {
+	if len(q.order) == maxPostponed {
 		return false
 	}
 	q.order = append(q.order, k)

@@ -24,7 +24,7 @@ func TestAFullGateRefusesAnErasure(t *testing.T) {
 		require.NoError(t, err)
 		down := errors.New("the reader is down")
 		gate.Add(Reader{Reads: func(string) bool { return true }, Await: func(context.Context, string, uint64) error { return down }})
-		for n := range postponedMax {
+		for n := range maxPostponed {
 			if now, err := gate.Admit(t.Context(), Deletion{ID: strconv.Itoa(n), Erases: true}, time.Second); now || err != nil {
 				t.Fatalf("erasure %d wasn't postponed: %v", n, err)
 			}

@@ -12,8 +12,8 @@ import (
 type Load struct {
 	// Instances counts the instances that the host runs or expects.
 	Instances uint64
-	// Proven says that the host has been ready.
-	Proven bool
+	// WasReady says that the host has been ready.
+	WasReady bool
 }
 
 // Relieves reports whether an instance should move from another host to this host.
@@ -24,8 +24,8 @@ func (l Load) Relieves(from Load) bool {
 
 // IsBetter reports whether this host is preferred to another host.
 func (l Load) IsBetter(other Load) bool {
-	if l.Proven != other.Proven {
-		return l.Proven
+	if l.WasReady != other.WasReady {
+		return l.WasReady
 	}
 	return l.Instances < other.Instances
 }
@@ -96,11 +96,11 @@ func (t *Tally) instances(now time.Time) uint64 {
 const expectFor = 20 * time.Second
 
 // Expect agrees to take an instance, if that relieves its host.
-func (t *Tally) Expect(now time.Time, name string, proven bool, from Load) (agreed bool) {
+func (t *Tally) Expect(now time.Time, name string, wasReady bool, from Load) (agreed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.expected, name)
-	agreed = Load{Instances: t.instances(now), Proven: proven}.Relieves(from)
+	agreed = Load{Instances: t.instances(now), WasReady: wasReady}.Relieves(from)
 	if agreed {
 		t.expected[name] = now.Add(expectFor)
 	}

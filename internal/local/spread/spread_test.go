@@ -12,7 +12,7 @@ func TestANewHostAgreesToNoMoreThanEvensTheLoad(t *testing.T) {
 	tally, now := newTally(), time.Unix(1000, 0)
 	var agreed []bool
 	for i := range 4 {
-		agreed = append(agreed, tally.Expect(now, fmt.Sprint(i), true, Load{Instances: 3, Proven: true}))
+		agreed = append(agreed, tally.Expect(now, fmt.Sprint(i), true, Load{Instances: 3, WasReady: true}))
 	}
 	require.Equal(t, []bool{true, true, false, false}, agreed)
 	tally.SetRunning("0", true)
@@ -21,7 +21,7 @@ func TestANewHostAgreesToNoMoreThanEvensTheLoad(t *testing.T) {
 }
 
 func TestReadinessCountsBeforeLoad(t *testing.T) {
-	require.True(t, Load{Instances: 9, Proven: true}.Relieves(Load{Instances: 1}))
-	require.False(t, Load{}.Relieves(Load{Instances: 9, Proven: true}))
+	require.True(t, Load{Instances: 9, WasReady: true}.Relieves(Load{Instances: 1}))
+	require.False(t, Load{}.Relieves(Load{Instances: 9, WasReady: true}))
 	require.True(t, Load{}.Relieves(Load{Instances: 2}))
 }

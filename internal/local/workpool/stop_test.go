@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-var stopping = Fitness{State: Running, Proven: true, Stopping: true}
+var stopping = Fitness{State: Running, WasReady: true, Stopping: true}
 
 func TestAStoppingPoolReceivesOnlyKeysWhileAnotherPoolStays(t *testing.T) {
 	hs, first := withFailures(t, 0, 0)

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	requestLimit = 30 * time.Second
-	idleMax      = 10       // connections that wait for the next request
-	answerMax    = 64 << 20 // bytes; a page of 500 pods can have some megabytes
-	saidMax      = 300      // bytes of an error that are the service's own words
+	requestLimit   = 30 * time.Second
+	maxIdle        = 10       // connections that wait for the next request
+	maxAnswer      = 64 << 20 // bytes; a page of 500 pods can have some megabytes
+	maxQuotedBytes = 300      // bytes of an error that are the service's own words
 )
 
 // Transport returns a transport without a proxy. A nil config trusts the authorities of the
@@ -33,14 +33,14 @@ func Transport(config *tls.Config) *http.Transport {
 	if config != nil {
 		config.NextProtos = nil // a server that shares the config has added HTTP/2
 	}
-	return &http.Transport{TLSClientConfig: config, MaxIdleConnsPerHost: idleMax, IdleConnTimeout: time.Minute}
+	return &http.Transport{TLSClientConfig: config, MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: time.Minute}
 }
 
 // Client exchanges JSON with one service. It is safe for concurrent use.
 type Client struct {
 	base      string
 	http      *http.Client
-	answerMax int64
+	maxAnswer int64
 }
 
 // NewClient returns a client of the service at base, such as "https://10.0.0.1:2379".
@@ -50,7 +50,7 @@ func NewClient(base string, transport http.RoundTripper) (*Client, error) {
 		return nil, fmt.Errorf("address %q: want one like https://10.0.0.1:2379", redact.Address(base))
 	}
 	return &Client{
-		base: strings.TrimSuffix(base, "/"), answerMax: answerMax,
+		base: strings.TrimSuffix(base, "/"), maxAnswer: maxAnswer,
 		http: &http.Client{Transport: transport, Timeout: requestLimit, CheckRedirect: Stay},
 	}, nil
 }
@@ -90,14 +90,14 @@ func (c *Client) do(ctx context.Context, r Request, answer any) (http.Header, er
 		return nil, noAnswer(ctx, err)
 	}
 	defer func() { _ = got.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(got.Body, c.answerMax+1))
+	text, err := io.ReadAll(io.LimitReader(got.Body, c.maxAnswer+1))
 	switch {
 	case got.StatusCode < 200 || got.StatusCode > 299:
 		return nil, &Refusal{got.StatusCode, said(got.Header, text), parseRetryAfter(got.Header)}
 	case err != nil:
 		return nil, fmt.Errorf("the answer breaks off: %w", noAnswer(ctx, err))
-	case int64(len(text)) > c.answerMax:
-		return nil, fmt.Errorf("the answer has more than %d bytes", c.answerMax)
+	case int64(len(text)) > c.maxAnswer:
+		return nil, fmt.Errorf("the answer has more than %d bytes", c.maxAnswer)
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
 		if ctx.Err() != nil { // a service that sees its caller go may still send an empty answer
@@ -172,8 +172,8 @@ func said(header http.Header, body []byte) string {
 		text = string(body)
 	}
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "\n")
-	if len(text) > saidMax {
-		text = text[:saidMax] + "…"
+	if len(text) > maxQuotedBytes {
+		text = text[:maxQuotedBytes] + "…"
 	}
 	return strings.ToValidUTF8(text, "")
 }

@@ -45,14 +45,14 @@ func (e *Etcd) signedIn(ctx context.Context, call *etcdCall) error {
 		if errors.Is(err, errUnanswered) && call.uncertain && !gaveUp {
 			e.tokens.Unanswered(token)
 		}
-		if !e.tokens.Refused(token, err) || e.user == "" || renewals == renewalsMax {
+		if !e.tokens.Refused(token, err) || e.user == "" || renewals == maxRenewals {
 			return err
 		}
 	}
 }
 
-// renewalsMax is how many new tokens one request gets. Each change of a user or role ends all JSON web tokens.
-const renewalsMax = 3
+// maxRenewals is how many new tokens one request gets. Each change of a user or role ends all JSON web tokens.
+const maxRenewals = 3
 
 func (e *Etcd) signIn(ctx context.Context, password string) (string, error) {
 	var answer struct {

@@ -1,4 +1,4 @@
 package platform
 
 // Limit sets how many bytes an answer may have.
-func (c *Client) Limit(bytes int64) { c.answerMax = bytes }
+func (c *Client) Limit(bytes int64) { c.maxAnswer = bytes }

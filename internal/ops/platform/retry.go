@@ -16,9 +16,9 @@ import (
 
 const (
 	retryFor   = 5 * time.Second // if the context has no time limit
-	backoffMin = 50 * time.Millisecond
-	backoffMax = 500 * time.Millisecond
-	attemptMin = 100 * time.Millisecond // no retry begins with less time left
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = 500 * time.Millisecond
+	minAttempt = 100 * time.Millisecond // no retry begins with less time left
 )
 
 // Kinds of failures, for errors.Is.
@@ -110,7 +110,7 @@ func timeLeft(ctx context.Context) time.Duration {
 func retry(ctx context.Context, attempt func() error) error {
 	end := time.Now().Add(timeLeft(ctx))
 	var previous error
-	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		err := attempt()
 		switch {
 		case err != nil && ctx.Err() != nil && previous != nil:
@@ -119,7 +119,7 @@ func retry(ctx context.Context, attempt func() error) error {
 			return err
 		}
 		wait := RetryAfter(err) + backoff/2 + rand.N(backoff/2)
-		if wait+attemptMin > time.Until(end) {
+		if wait+minAttempt > time.Until(end) {
 			return err
 		}
 		previous = err

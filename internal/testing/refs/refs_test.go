@@ -219,8 +219,8 @@ type depot struct {
 }
 
 const (
-	depotFrameMax = 16 << 10
-	depotLargeMax = 128 << 10
+	maxDepotFrame = 16 << 10
+	maxDepotLarge = 128 << 10
 )
 
 // The numbers of parcels that are not counted.
@@ -279,8 +279,8 @@ func (d *depot) node(name, role string) process {
 			cfg.Zone, cfg.OtherZones = role+"s", map[string][]string{"front": {"a:2551"}, "host": {"f:2551"}}[role]
 		}
 		r := &cfg.Remote
-		r.Connections, r.BufferMax, r.Access.Spawn = d.connections, d.connections*4*depotFrameMax, []remote.Class{remote.Member}
-		r.FrameMax, r.LargeMax = depotFrameMax, depotLargeMax
+		r.Connections, r.BufferMax, r.Access.Spawn = d.connections, d.connections*4*maxDepotFrame, []remote.Class{remote.Member}
+		r.FrameMax, r.LargeMax = maxDepotFrame, maxDepotLarge
 		r.Access.Select = []remote.Class{remote.Member}
 		for _, f := range d.adjust {
 			f(r)
@@ -307,7 +307,7 @@ func (d *depot) node(name, role string) process {
 }
 
 func newDepot(net network, kind refKind, connections int, adjust ...func(*remote.Config)) *depot {
-	d := &depot{refKind: kind, network: net, connections: connections, adjust: adjust, nodes: map[string]process{}, noise: make([]byte, 2*depotLargeMax)}
+	d := &depot{refKind: kind, network: net, connections: connections, adjust: adjust, nodes: map[string]process{}, noise: make([]byte, 2*maxDepotLarge)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(d.noise)
 	d.front, d.host = d.node("f", "front"), d.node("a", "host")
 	d.sender = d.front
@@ -368,7 +368,7 @@ func (d *depot) send(count, size int) {
 	d.sender.Do(func() {
 		for i := range count {
 			if i%25 == 24 {
-				d.to.Tell(d.next(3 * depotFrameMax))
+				d.to.Tell(d.next(3 * maxDepotFrame))
 			} else {
 				d.to.Tell(d.next(size))
 			}
@@ -412,7 +412,7 @@ func (d *depot) keepsPromises() {
 
 	for i := 0; i < 10 && !d.silent; i++ {
 		d.sender.Do(func() {
-			d.to.Tell(d.next(i % 2 * 3 * depotFrameMax))
+			d.to.Tell(d.next(i % 2 * 3 * maxDepotFrame))
 			if limited, err := actor.Ask(context.Background(), d.to, d.next(0)); err != nil || !limited {
 				d.Failf("an ask after a tell: the receiver knows its deadline: %v; error: %v", limited, err)
 			}

@@ -22,7 +22,7 @@ func TestAFullConnectionDelaysOnlyItsOwnRoutees(t *testing.T) {
 		handled := map[string][]int{}
 		nodes := w.Fleet(2, simtest.Clustered{
 			Adjust: func(_ *simtest.Node, cfg *cluster.Config) {
-				cfg.Remote.FrameMax, cfg.Remote.BufferMax = depotFrameMax, 4*depotFrameMax
+				cfg.Remote.FrameMax, cfg.Remote.BufferMax = maxDepotFrame, 4*maxDepotFrame
 			},
 			Open: func(n *simtest.Node, cl *cluster.Cluster) error {
 				return errOf(troupe.Attach(cl, troupe.Backend{}, troupe.Settings{}, func(node *troupe.Node) error {

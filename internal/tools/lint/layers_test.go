@@ -193,7 +193,7 @@ var foreign = map[string][]string{
 	"github.com/vmihailenco/msgpack/v5":           {"codec", "actor", "stream", "persistence/internal/fields"},
 	"github.com/vmihailenco/tagparser/v2":         {"codec"}, // msgpack needs it anyway
 	"github.com/rs/zerolog":                       {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/base/logging", "internal/base/shutdown", "internal/base/slogbridge", "internal/testing/actortest", "internal/testing/clustertest", "internal/testing/drivertest"},
-	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/base/admission", "internal/base/logging", "internal/clustered/reading"},
+	"github.com/hashicorp/golang-lru/v2":          {"actor", "sharding", "remote", "persistence", "client", "ddata", "internal/base/loadshed", "internal/base/logging", "internal/clustered/reading"},
 	"github.com/cespare/xxhash/v2":                {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
 	"github.com/stretchr/testify":                 {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "persistence/internal/purge/purgetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
 	"github.com/anishathalye/porcupine":           {"testkit/simtest"}, // only tests import the simulator

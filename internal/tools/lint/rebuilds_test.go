@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// rebuiltLinesMax limits the lines of other packages that Go compiles a second time for the tests
+// maxRebuiltLines limits the lines of other packages that Go compiles a second time for the tests
 // of one package. It is just above the largest case in the tree, which is package persistence.
-const rebuiltLinesMax = 8500
+const maxRebuiltLines = 8500
 
 // importNode holds the imports and the size of the package in one folder. Imports are folders too.
 type importNode struct {

@@ -231,7 +231,7 @@ func h() int { for _, v := range m { return v }; return 0 }`))
 }
 
 func TestSizes(t *testing.T) {
-	long := sourceOf(t, "actor/x.go", "func (c *Cell[M]) f() {"+strings.Repeat("\n", functionLinesMax)+"}"+strings.Repeat("\n", fileLinesMax))
+	long := sourceOf(t, "actor/x.go", "func (c *Cell[M]) f() {"+strings.Repeat("\n", maxFunctionLines)+"}"+strings.Repeat("\n", maxFileLines))
 	requireFindings(t, checkSizes([]*source{long}, nil), "split by concept", "Cell.f has 71 lines")
 	requireFindings(t, checkSizes([]*source{long}, map[string]string{"actor/x.go": "a table", "actor/x.go:Cell.f": "a table"}))
 	requireFindings(t, checkSizes(nil, map[string]string{"actor/y.go": "a table"}), "not too long any more")
@@ -334,6 +334,6 @@ func TestTexts(t *testing.T) {
 	}
 	requireFindings(t, checkText("a.go", []byte("// TO"+"DO: later")), "do it, or drop it")
 	requireFindings(t, checkText("README.md", []byte("docs/work/main and a/home/x are relative, /home is a route")))
-	requireFindings(t, checkText("a.png", make([]byte, blobBytesMax)))
-	requireFindings(t, checkText("a.png", make([]byte, blobBytesMax+1)), "binary of")
+	requireFindings(t, checkText("a.png", make([]byte, maxBlobBytes)))
+	requireFindings(t, checkText("a.png", make([]byte, maxBlobBytes+1)), "binary of")
 }

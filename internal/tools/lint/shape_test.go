@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	fileLinesMax     = 600
-	functionLinesMax = 70
-	blobBytesMax     = 256 << 10
+	maxFileLines     = 600
+	maxFunctionLines = 70
+	maxBlobBytes     = 256 << 10
 )
 
 // long lists files and functions that may exceed the limits, each with its reason. A function
@@ -28,16 +28,16 @@ func checkSizes(all []*source, long map[string]string) []finding {
 	used := map[string]bool{}
 	excused := func(name string) bool { used[name] = true; return long[name] != "" }
 	for _, s := range all {
-		if lines := bytes.Count(s.text, []byte("\n")); lines > fileLinesMax && !excused(s.path) {
-			out = append(out, finding{s.path, fileLinesMax, fmt.Sprintf("%d lines, at most %d are allowed: split by concept", lines, fileLinesMax)})
+		if lines := bytes.Count(s.text, []byte("\n")); lines > maxFileLines && !excused(s.path) {
+			out = append(out, finding{s.path, maxFileLines, fmt.Sprintf("%d lines, at most %d are allowed: split by concept", lines, maxFileLines)})
 		}
 		if s.isTest() {
 			continue // the body of a table test is data
 		}
 		s.functions(func(f *ast.FuncDecl) {
 			lines := s.fset.Position(f.End()).Line - s.line(f) + 1
-			if lines > functionLinesMax && !excused(s.path+":"+functionName(f)) {
-				out = append(out, s.found(f, "%s has %d lines, at most %d are allowed: split it", functionName(f), lines, functionLinesMax))
+			if lines > maxFunctionLines && !excused(s.path+":"+functionName(f)) {
+				out = append(out, s.found(f, "%s has %d lines, at most %d are allowed: split it", functionName(f), lines, maxFunctionLines))
 			}
 		})
 	}
@@ -237,8 +237,8 @@ func checkFiles(root string) ([]finding, error) {
 
 func checkText(name string, text []byte) []finding {
 	if bytes.IndexByte(text, 0) >= 0 {
-		if len(text) > blobBytesMax {
-			return []finding{{name, 0, fmt.Sprintf("binary of %d bytes, at most %d are allowed: generate it in a test, or drop it", len(text), blobBytesMax)}}
+		if len(text) > maxBlobBytes {
+			return []finding{{name, 0, fmt.Sprintf("binary of %d bytes, at most %d are allowed: generate it in a test, or drop it", len(text), maxBlobBytes)}}
 		}
 		return nil
 	}

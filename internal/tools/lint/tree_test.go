@@ -41,7 +41,7 @@ func TestTree(t *testing.T) {
 		{"libraries don't stop the world for stacks", checkStackDumps(all)},
 		{"exported verbs are shown", checkVerbs(all)},
 		{"tests look for what they leave", checkLeaks(all, leakless)},
-		{"tests recompile few other packages", checkRebuilds(all, rebuiltLinesMax)},
+		{"tests recompile few other packages", checkRebuilds(all, maxRebuiltLines)},
 		{"fuzz targets have their corpora", checkCorpora(root, all)},
 		{"nothing of one machine, no blobs", files},
 	} {

@@ -25,8 +25,8 @@ type verdict struct {
 	err    error // the mutant can't be planted, or doesn't compile
 }
 
-// buildMax is how long building may take, in addition to the time limit of a check.
-const buildMax = 10 * time.Minute
+// maxBuild is how long building may take, in addition to the time limit of a check.
+const maxBuild = 10 * time.Minute
 
 // memoryMax bounds the address space of a process under test, in KiB: a mutant may well use up
 // all memory. An etcd server maps 10 GiB.
@@ -111,7 +111,7 @@ func (l *lab) overlay(m mutant) (string, error) {
 // run runs a check, with an overlay if there is one.
 func (l *lab) run(ctx context.Context, c check, overlay string) verdict {
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, c.limit+buildMax)
+	ctx, cancel := context.WithTimeout(ctx, c.limit+maxBuild)
 	defer cancel()
 	args := []string{"-c", fmt.Sprintf(`ulimit -v %d 2>/dev/null; exec "$@"`, memoryMax), "sh",
 		"go", "test", "-vet=off", "-failfast", "-timeout=" + c.limit.String()}

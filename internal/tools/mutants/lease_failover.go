@@ -53,7 +53,7 @@ var leaseFailover = area{
 	}, {
 		name: "forfeited-shard-forwards", file: "sharding/region_lease.go",
 		checks: []check{pausedHostSim},
-		old:    `r.host.Forfeit(h.Shard)`,
+		old:    `r.host.RecordLeaseLoss(h.Shard)`,
 		new:    `_ = h`,
 		breaks: "a host that wakes from a pause forwards messages that later ones have overtaken",
 	}, {

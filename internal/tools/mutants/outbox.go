@@ -51,8 +51,8 @@ var outbox = area{
 		breaks: "a message overtakes one that the successor has parked",
 	}, {
 		name: "compaction-drops-the-listings", file: courierDir + "ledger.go",
-		old:    "slices.Chunk(listings, recordsMax)",
-		new:    "slices.Chunk(listings[:0], recordsMax)",
+		old:    "slices.Chunk(listings, maxRecords)",
+		new:    "slices.Chunk(listings[:0], maxRecords)",
 		breaks: "a successor doesn't find parked messages",
 	}, {
 		name: "saves-past-pending-messages", file: courierCoreDir + "saving.go",

@@ -72,8 +72,8 @@ var sharding = area{
 		breaks: "a shard is granted again while a node that was declared dead still has the lease that it got after the last reading",
 	}, {
 		name: "grant-omits-remnants", file: "sharding/internal/core/shard.go",
-		old:    "Remnants: slices.Clone(s.remnants)",
-		new:    "Remnants: nil",
+		old:    "LingerGroups: slices.Clone(s.lingerGroups)",
+		new:    "LingerGroups: nil",
 		breaks: "the next host starts an entity that still works on the former host",
 	}, {
 		name: "stop-omits-its-remnant", file: "sharding/internal/core/hosting.go",
@@ -82,17 +82,17 @@ var sharding = area{
 		breaks: "the coordinator takes a shard with a remnant for stopped",
 	}, {
 		name: "registration-omits-remnants", file: "sharding/internal/core/region.go",
-		old:    "Remnants: r.Remnants(), ",
+		old:    "LingerGroups: r.LingerGroups(), ",
 		new:    "",
 		breaks: "a coordinator declares a remnant over, or never hears of it",
 	}, {
 		name: "remnant-of-the-dead-needs-no-margin", file: "sharding/internal/core/coordinator.go",
 		old:    "\t\t\tp.registered, p.deadAt = false, now\n",
-		new:    "\t\t\tp.registered, p.deadAt = false, now\n\t\t\tc.setRemnants(p, nil)\n",
+		new:    "\t\t\tp.registered, p.deadAt = false, now\n\t\t\tc.setLingerGroups(p, nil)\n",
 		breaks: "an entity starts while a node that was declared dead may still run it",
 	}, {
 		name: "older-host-gets-a-remnant", file: "sharding/internal/core/shard.go",
-		old:    "len(s.remnants) > 0 && !c.hostPeers[i].byEntity",
+		old:    "len(s.lingerGroups) > 0 && !c.hostPeers[i].byEntity",
 		new:    "false",
 		breaks: "a host of release 0.4 starts an entity that still works on the former host",
 	}, {
@@ -107,7 +107,7 @@ var sharding = area{
 		new:    "!sh.stopping",
 		breaks: "the next host starts an entity that the remnant has named",
 	}, {
-		name: "takes-before-its-messages-arrive", file: "sharding/internal/host/holder_news.go",
+		name: "takes-before-its-messages-arrive", file: "sharding/internal/host/formerhost_news.go",
 		checks: []check{shardingTests, lingerSim},
 		old:    "\t\tsh.afterForwarding(h, forwarded{h})",
 		new:    "\t\tsh.pid.Tell(forwarded{h})\n\t\th.queue.Hold()",
@@ -121,7 +121,7 @@ var sharding = area{
 	}, {
 		name: "steps-count-as-rest", file: "sharding/internal/move/entity.go",
 		checks: []check{moveTests, shardingTests},
-		old:    "(!in.HasBacklog || e.tickRounds > tickRoundsMax):",
+		old:    "(!in.HasBacklog || e.tickRounds > maxTickRounds):",
 		new:    "true:",
 		breaks: "a voluntary move interrupts a job that tells itself its next step",
 	}, {

@@ -26,12 +26,12 @@ func (p Path) Type() string {
 	return typ
 }
 
-// pathsMax limits a list of paths. A recursive type has any number of them.
-const pathsMax = 256
+// maxPaths limits a list of paths. A recursive type has any number of them.
+const maxPaths = 256
 
 // Add returns paths with p, unless paths has p or is full.
 func Add(paths []Path, p Path) []Path {
-	if len(paths) < pathsMax && !slices.Contains(paths, p) {
+	if len(paths) < maxPaths && !slices.Contains(paths, p) {
 		return append(paths, p)
 	}
 	return paths

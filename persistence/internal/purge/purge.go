@@ -20,14 +20,14 @@ const (
 	// A step takes about stepTime, so that other writes wait no longer: its size adapts to the disk.
 	stepTime      = 100 * time.Millisecond
 	firstStep     = 256
-	stepEventsMax = 8192
+	maxStepEvents = 8192
 
 	// The search for unfinished deletions inspects sweepHeads heads at a time, with a pause in between.
 	sweepHeads = 1000
 	sweepPause = 100 * time.Millisecond
 
-	// resumedMax limits the ids that wait. If there are more, a search finds them.
-	resumedMax = 1024
+	// maxResumed limits the ids that wait. If there are more, a search finds them.
+	maxResumed = 1024
 )
 
 // Budget limits the rows that one transaction, which other writes share, removes itself. The zero
@@ -69,7 +69,7 @@ type Purger struct {
 
 // Start returns a Purger, which first searches for unfinished deletions. Close it before the store.
 func Start(store Store) *Purger {
-	p := &Purger{store: store, turn: make(chan struct{}, 1), resumed: make(chan string, resumedMax), overflow: make(chan struct{}, 1)}
+	p := &Purger{store: store, turn: make(chan struct{}, 1), resumed: make(chan string, maxResumed), overflow: make(chan struct{}, 1)}
 	p.size.Store(firstStep)
 	p.overflow <- struct{}{}
 	ctx, stop := context.WithCancel(context.Background())
@@ -146,7 +146,7 @@ func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64
 	case took > 2*stepTime: // which may be the time of a commit, whatever its size
 		p.size.Store(max(size/2, min(size, firstStep)))
 	case more && (took < stepTime/2 || size < firstStep):
-		p.size.Store(min(2*size, stepEventsMax))
+		p.size.Store(min(2*size, maxStepEvents))
 	}
 	return last, more, err
 }

@@ -84,7 +84,7 @@ func TestADeletionFinishesOnADiskThatIsTooSlowForTheFirstStep(t *testing.T) {
 func TestUnfinishedDeletionsAreFoundAtTheStartAndAfterAnOverflow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{perRow: time.Millisecond, rows: map[string]int{}}
-		const ids = 2*max(resumedMax, sweepHeads) + 1
+		const ids = 2*max(maxResumed, sweepHeads) + 1
 		for i := range ids {
 			d.add(fmt.Sprint(i), 1)
 		}

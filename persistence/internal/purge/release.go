@@ -18,8 +18,8 @@ const (
 	// stampID keeps the largest Epoch.Cluster of the removed heads, so that the journal's stamp never decreases.
 	stampID = "troupe.stamp"
 
-	releasesMax     = 1 << 18 // that wait; further heads stay
-	releaseBatchMax = 512
+	maxReleases     = 1 << 18 // that wait; further heads stay
+	maxReleaseBatch = 512
 	// drainLimit is how long Close keeps removing heads.
 	drainLimit = 5 * time.Second
 )
@@ -128,7 +128,7 @@ func (c *Claim) Succeeded(ctx context.Context) {
 func (r *Releaser) enqueue(released *release) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed || len(r.queue) >= releasesMax {
+	if r.closed || len(r.queue) >= maxReleases {
 		return
 	}
 	r.queue, r.pending[released.id] = append(r.queue, released), released
@@ -150,7 +150,7 @@ func (r *Releaser) drain() {
 func (r *Releaser) take() []*release {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n := min(len(r.queue), releaseBatchMax)
+	n := min(len(r.queue), maxReleaseBatch)
 	batch := r.queue[:n]
 	r.queue = r.queue[n:]
 	if n == 0 {

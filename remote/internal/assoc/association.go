@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	goneMax            = 64 // incarnations remembered as gone
-	pendingInboundsMax = 16 // connections that wait until the address has been asked
+	maxGone            = 64 // incarnations remembered as gone
+	maxPendingInbounds = 16 // connections that wait until the address has been asked
 )
 
 // Association is everything that this node knows about one address.
@@ -118,7 +118,7 @@ func (a *Association) Incoming(now time.Time, conn uint64, from proto.Identity) 
 		if len(a.unsent) > 0 {
 			a.Named(now, a.unsent[0].ToUID)
 		}
-	case len(a.pendingInbounds) >= pendingInboundsMax:
+	case len(a.pendingInbounds) >= maxPendingInbounds:
 		a.emit(Refuse{Conn: conn, Code: proto.RefusedBusy, Text: "too many connections that claim this address"})
 	default:
 		// The hello may be a delayed one from a dead process. So ask the address itself
@@ -231,7 +231,7 @@ func (a *Association) endIncarnation(now time.Time, uid uint64, why Reason) {
 	again := a.isGone(uid)
 	if uid != 0 && !again {
 		a.gone = append(a.gone, uid)
-		if len(a.gone) > goneMax {
+		if len(a.gone) > maxGone {
 			a.gone = a.gone[1:]
 		}
 	}

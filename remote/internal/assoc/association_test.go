@@ -379,7 +379,7 @@ func TestDetection(t *testing.T) {
 			break
 		}
 		want := "write control ping 7"
-		if silent == unansweredMax {
+		if silent == maxUnanswered {
 			want += "; dial probe"
 		}
 		require.Equal(t, want, got)
@@ -502,7 +502,7 @@ func TestAssociationSurvivesAnything(t *testing.T) {
 			require.False(t, s.a.peer.UID != 0 && s.a.isGone(s.a.peer.UID), "seed %d: %s", seed, line)
 			require.LessOrEqual(t, s.a.out.kept.len(), 5)
 			require.False(t, s.a.out.kept.len() == 0 && s.a.out.backlog.len() > 0, "seed %d: a backlog has a deadline", seed)
-			require.LessOrEqual(t, len(s.a.pendingInbounds), pendingInboundsMax)
+			require.LessOrEqual(t, len(s.a.pendingInbounds), maxPendingInbounds)
 			if at, ok := s.a.Next(); ok && at.Before(s.now) {
 				s.do("after 0s")
 				at, ok = s.a.Next()

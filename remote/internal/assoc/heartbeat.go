@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// unansweredMax is how many pings may be without an answer before the connection is checked.
-const unansweredMax = 2
+// maxUnanswered is how many pings may be without an answer before the connection is checked.
+const maxUnanswered = 2
 
 // heartbeat detects the failure of the peer while actors here watch its actors.
 type heartbeat struct {
@@ -75,7 +75,7 @@ func (a *Association) beat(now time.Time, s ShellState) {
 		return
 	}
 	w.unanswered++
-	if w.unanswered > unansweredMax {
+	if w.unanswered > maxUnanswered {
 		a.Silent(now, w.uid)
 	} else if a.lanes[proto.LaneControl].phase == laneOpen {
 		a.emit(Write{Frame: proto.AppendNumber(nil, proto.KindPing, w.uid)})

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	lifelineRetryMin = 100 * time.Millisecond
-	lifelineRetryMax = 4 * time.Second
+	minLifelineRetry = 100 * time.Millisecond
+	maxLifelineRetry = 4 * time.Second
 	lifelineStable   = 10 * time.Second // a lifeline that has lasted so long starts the backoff over
 	lifelineReview   = time.Minute      // until an indirect or declined lifeline is tried again
 )
@@ -159,7 +159,7 @@ func (l *Lifeline) retry(now time.Time) LifelineEffect {
 		}
 	}
 	l.phase = lifelineWaiting
-	l.due = now.Add(actor.Backoff{Min: lifelineRetryMin, Max: lifelineRetryMax}.Delay(l.failures, l.Chance))
+	l.due = now.Add(actor.Backoff{Min: minLifelineRetry, Max: maxLifelineRetry}.Delay(l.failures, l.Chance))
 	l.failures++
 	return LifelineDrop
 }

@@ -20,7 +20,7 @@ type lifelineStep struct {
 
 func TestLifeline(t *testing.T) {
 	const connecting, direct, indirect, declined = lifeline.Connecting, lifeline.Direct, lifeline.Indirect, lifeline.Declined
-	const stay, drop, first = LifelineStay, LifelineDrop, lifelineRetryMin
+	const stay, drop, first = LifelineStay, LifelineDrop, minLifelineRetry
 	route := proto.Route{Dialer: "10.0.0.1:40000", Acceptor: "10.0.0.2:2551"}
 	check, orderly := LifelineCheck{Supported}, LifelineClosed{Orderly: true}
 	proxied := LifelineOpened{route, proto.Route{Dialer: "10.0.0.1:40001", Acceptor: route.Acceptor}}

@@ -16,7 +16,7 @@ const (
 	extraTimeout  = 2
 	extraHandled  = 3 // an actor has handled the request of the ask, and forwards it; no bytes
 	extraMetadata = 4
-	extrasMax     = 1 << 10 // bytes in total
+	maxExtras     = 1 << 10 // bytes in total
 )
 
 // AppendExtras appends the extras, if there are any, to a frame that lacks only its body. The
@@ -53,7 +53,7 @@ func AppendForwardedExtras(b []byte, t actor.Trace, timeout time.Duration) []byt
 // AppendExtrasWithMetadata is AppendExtras, or AppendForwardedExtras, for a message with metadata.
 func AppendExtrasWithMetadata(b []byte, c wire.Carried, timeout time.Duration, forwarded bool) []byte {
 	b[HeaderSize+1] |= withExtras
-	var room [extrasMax]byte
+	var room [maxExtras]byte
 	extras := room[:0]
 	if forwarded {
 		extras = append(extras, extraHandled, 0)
@@ -83,7 +83,7 @@ func appendTimeout(b []byte, timeout time.Duration) []byte {
 // that it knows. If a kind occurs twice, the first entry counts.
 func readExtras(r *wire.Reader) (extras, trace, metadata []byte, timeout time.Duration) {
 	extras = r.Bytes()
-	if len(extras) > extrasMax {
+	if len(extras) > maxExtras {
 		r.Fail("extras of %d bytes", len(extras))
 		return nil, nil, nil, 0
 	}

@@ -94,7 +94,7 @@ func (f *Form) Compress(b []byte, at int, scratch []byte) (out, used []byte) {
 		scratch = make([]byte, most)
 	}
 	packed := s2.Encode(scratch[:cap(scratch)], body)
-	if len(packed) >= len(body)-len(body)/16 || len(body) > unpackedMax(len(packed)) {
+	if len(packed) >= len(body)-len(body)/16 || len(body) > maxUnpacked(len(packed)) {
 		return b, scratch // too little gain, or so much that the receiver would refuse to unpack it
 	}
 	b[HeaderSize+1] |= BodyS2
@@ -222,7 +222,7 @@ func Unpack(body []byte, most int) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	case n > most:
 		return nil, fmt.Errorf("%w: a compressed body of %d bytes, at most %d", ErrTooLarge, n, most)
-	case n > unpackedMax(len(body)):
+	case n > maxUnpacked(len(body)):
 		return nil, fmt.Errorf("%w: %d bytes are said to be a compressed body of %d", ErrMalformed, len(body), n)
 	}
 	out, err := s2.Decode(nil, body)
@@ -232,9 +232,9 @@ func Unpack(body []byte, most int) ([]byte, error) {
 	return out, nil
 }
 
-// unpackedMax limits the size of a decompressed body to a multiple of the n bytes that have
+// maxUnpacked limits the size of a decompressed body to a multiple of the n bytes that have
 // arrived.
-func unpackedMax(n int) int { return max(64<<10, 64*n) }
+func maxUnpacked(n int) int { return max(64<<10, 64*n) }
 
 // Rewrite returns the frame of a message without indexes, and without compression if the
 // receiver can't decompress.

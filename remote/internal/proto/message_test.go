@@ -182,7 +182,7 @@ func FuzzUnpack(f *testing.F) {
 	f.Add([]byte{0x80, 0x80, 0x80, 0x80, 0x04, 0, 1, 2})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		costs := len(b)
-		if n, err := s2.DecodedLen(b); err == nil && n <= min(most, unpackedMax(len(b))) {
+		if n, err := s2.DecodedLen(b); err == nil && n <= min(most, maxUnpacked(len(b))) {
 			costs += n
 		}
 		bound.Allocation(t, costs, func() { _, _ = Unpack(b, most) })
@@ -190,7 +190,7 @@ func FuzzUnpack(f *testing.F) {
 		if err != nil {
 			return
 		}
-		require.LessOrEqual(t, len(out), min(most, unpackedMax(len(b))))
+		require.LessOrEqual(t, len(out), min(most, maxUnpacked(len(b))))
 		again, err := Unpack(s2.Encode(nil, out), max(most, len(out)))
 		if err == nil { // this encoder may compress more than Unpack accepts
 			require.Equal(t, string(out), string(again))
@@ -222,7 +222,7 @@ func TestExtras(t *testing.T) {
 		"unknown ones":          {append(extra(2, "a"), extra(3, "b")...), "", ""},
 		"twice":                 {append(extra(extraTrace, "t"), extra(extraTrace, "u")...), "t", ""},
 		"cut off":               {extra(extraTrace, "trace")[:4], "", "extras"},
-		"too many":              {extra(9, strings.Repeat("x", extrasMax)), "", "extras of 1027 bytes"},
+		"too many":              {extra(9, strings.Repeat("x", maxExtras)), "", "extras of 1027 bytes"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			m, err := ReadMessage(extrasFrame(c.extras))

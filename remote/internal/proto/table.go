@@ -17,9 +17,9 @@ const (
 
 const (
 	TableMax      = 256      // entries of a kind
-	tableKeyMax   = 512      // bytes of a key; longer ones are never counted
-	tableBytesMax = 24 << 10 // bytes of all keys, so that a table fits the reply stream
-	tallyMax      = 1024     // keys of a kind that are counted
+	maxTableKey   = 512      // bytes of a key; longer ones are never counted
+	maxTableBytes = 24 << 10 // bytes of all keys, so that a table fits the reply stream
+	maxTally      = 1024     // keys of a kind that are counted
 	tallyFirst    = 64       // messages before the first table
 	tallyLast     = 1 << 15  // messages between later ones
 	tallyLeast    = 4        // how often a key must occur to get an index
@@ -119,7 +119,7 @@ func (t *TableReader) Frame(b []byte) (*NameTable, error) {
 		}
 		t.keys[kind] = append(t.keys[kind], key)
 	}
-	if len(t.keys[kind]) > TableMax || t.bytes > tableBytesMax {
+	if len(t.keys[kind]) > TableMax || t.bytes > maxTableBytes {
 		r.Fail("table of %d entries and %d bytes", len(t.keys[kind]), t.bytes)
 	}
 	return nil, r.Err()
@@ -141,7 +141,7 @@ func (t *TableReader) last(r *wire.Reader) (*NameTable, error) {
 
 // validKey reports whether a message could have the key in place of its index.
 func validKey(kind int, key string) bool {
-	if key == "" || len(key) > tableKeyMax {
+	if key == "" || len(key) > maxTableKey {
 		return false
 	}
 	r := wire.NewReader([]byte(key[1:]))
@@ -175,7 +175,7 @@ func (t *Tally) Count(kind int, key []byte) {
 		counts[string(key)] = n + 1
 		return
 	}
-	if len(counts) >= tallyMax || len(key) > tableKeyMax {
+	if len(counts) >= maxTally || len(key) > maxTableKey {
 		return
 	}
 	if counts == nil {
@@ -211,7 +211,7 @@ func (t *Tally) Choose() ([TableKinds][]string, bool) {
 		next[kind] = t.best(counts)
 		for i, key := range next[kind] {
 			size += len(key)
-			if size > tableBytesMax {
+			if size > maxTableBytes {
 				next[kind] = next[kind][:i]
 				break
 			}

@@ -80,16 +80,16 @@ func TestTally(t *testing.T) {
 			for range tallyLeast {
 				y.Count(n%2, fmt.Appendf(nil, "%0400d", n))
 			}
-			y.Count(TableNames, make([]byte, tableKeyMax+1))
+			y.Count(TableNames, make([]byte, maxTableKey+1))
 		}
 		require.Empty(t, y.counts[TableNames])
-		require.Len(t, y.counts[TableTargets], tallyMax)
+		require.Len(t, y.counts[TableTargets], maxTally)
 		keys, _ := y.Choose()
 		size := 0
 		for _, k := range append(keys[0], keys[1]...) {
 			size += len(k)
 		}
-		require.LessOrEqual(t, size, tableBytesMax)
+		require.LessOrEqual(t, size, maxTableBytes)
 		require.LessOrEqual(t, len(AppendTable(nil, 1, keys)), 32<<10, "it fits into half of the way back")
 	})
 }
@@ -137,7 +137,7 @@ func FuzzTable(f *testing.F) {
 		fs := &Splitter{greeted: true, Max: SmallFrameMax}
 		_ = fs.Feed(b, func(frame []byte) error {
 			table, err := reader.Frame(frame[1:])
-			require.LessOrEqual(t, reader.bytes, tableBytesMax+SmallFrameMax)
+			require.LessOrEqual(t, reader.bytes, maxTableBytes+SmallFrameMax)
 			if table != nil {
 				again := tableOf(t, table.Version, table.Keys)
 				require.Equal(t, table.Keys, again.Keys)

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	chunkMax   = 64 << 10  // bytes of a chunk of several frames
+	maxChunk   = 64 << 10  // bytes of a chunk of several frames
 	chunkFirst = 512       // room in the first one
 	chunkKept  = 256 << 10 // bytes of written chunks that are always kept for reuse
-	ownMin     = 16 << 10  // a frame of this length or more isn't copied: its buffer becomes a chunk
+	minOwn     = 16 << 10  // a frame of this length or more isn't copied: its buffer becomes a chunk
 	highFades  = 64        // each write lowers the high-water mark by 1/highFades
 )
 
@@ -35,7 +35,7 @@ func (q *backlog) add(frame []byte) {
 // own appends a frame, and keeps its buffer if that saves copying a lot. Then it returns
 // another buffer, which may be nil.
 func (q *backlog) own(frame []byte) (other []byte, owned bool) {
-	if len(frame) < ownMin || cap(frame) > 2*len(frame) {
+	if len(frame) < minOwn || cap(frame) > 2*len(frame) {
 		q.add(frame)
 		return nil, false
 	}
@@ -56,10 +56,10 @@ func (q *backlog) count(frame []byte) {
 func (q *backlog) room(n int) *[]byte {
 	first := chunkFirst
 	if last := len(q.chunks) - 1; last >= 0 {
-		if c := &q.chunks[last]; len(*c)+n <= chunkMax {
+		if c := &q.chunks[last]; len(*c)+n <= maxChunk {
 			return c
 		}
-		first = chunkMax // there is a lot to send
+		first = maxChunk // there is a lot to send
 	}
 	b := q.find(n)
 	if b == nil {

@@ -3,7 +3,7 @@ package queue
 import "sync/atomic"
 
 const (
-	deferMax  = 8 << 10 // bytes that may wait for the reader's next pause
+	maxDefer  = 8 << 10 // bytes that may wait for the reader's next pause
 	turnEvery = 32      // messages read before the actors that they have woken get a turn
 	idleEvery = 512     // the same if nothing is sent back; with more, waiting messages have left the processor's cache
 )
@@ -51,7 +51,7 @@ func onFirst(message, single, reading bool) action {
 
 // onNext decides about a message behind others. bytes is the size of all that wait.
 func onNext(bytes int, deferred bool) action {
-	if deferred && bytes >= deferMax {
+	if deferred && bytes >= maxDefer {
 		return wake
 	}
 	return leave

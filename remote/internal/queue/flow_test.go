@@ -25,9 +25,9 @@ func TestFlowDecisions(t *testing.T) {
 	} {
 		require.Equal(t, c.want, onFirst(c.message, c.single, c.reading), c.title)
 	}
-	require.Equal(t, leave, onNext(deferMax, no), "the writer knows already")
-	require.Equal(t, leave, onNext(deferMax-1, yes), "the reader writes it")
-	require.Equal(t, wake, onNext(deferMax, yes), "too much to go on waiting for the reader")
+	require.Equal(t, leave, onNext(maxDefer, no), "the writer knows already")
+	require.Equal(t, leave, onNext(maxDefer-1, yes), "the reader writes it")
+	require.Equal(t, wake, onNext(maxDefer, yes), "too much to go on waiting for the reader")
 
 	require.True(t, yields(yes, 1), "messages go both ways")
 	require.False(t, yields(no, idleEvery-1))
@@ -145,7 +145,7 @@ func TestMessagesSentWhileReadingAreWrittenTogether(t *testing.T) {
 	require.Len(t, l.Take(o), 1)
 
 	send(1)
-	send(deferMax)
+	send(maxDefer)
 	flushes(1, "that is enough")
 	send(1)
 	flushes(0, "and known")

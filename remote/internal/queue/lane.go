@@ -69,7 +69,7 @@ func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 	case l.over:
 		return Result{Status: Ended}
 	case l.fits(len(frame), mode):
-	case mode&Patient != 0: // back-pressure: the sender waits while the connection's buffer is full
+	case mode&MayBlock != 0: // back-pressure: the sender waits while the connection's buffer is full
 		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
 	default:
 		return Result{Status: Full}

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// largeCountMax is how many messages may wait in a Large to be sent in parts.
-	largeCountMax = 256
+	// maxLargeCount is how many messages may wait in a Large to be sent in parts.
+	maxLargeCount = 256
 	// followerOverhead is the memory that a follower takes besides its frame.
 	followerOverhead = 64
-	// followersMax is how many followers in a row it takes until their senders wait for the queue to
+	// maxFollowers is how many followers in a row it takes until their senders wait for the queue to
 	// settle. Without that pause, a steady flow would never return to its ordinary lane.
-	followersMax = 1024
+	maxFollowers = 1024
 )
 
 // Large is the queue of the connection for large messages. They go out one after the
@@ -27,7 +27,7 @@ const (
 // as whole frames.
 type Large struct {
 	max       int                // bytes that may wait to be sent in parts
-	followMax int                // bytes of followers that may wait
+	maxFollow int                // bytes of followers that may wait
 	timeout   backpressure.After // nil: senders don't wait
 
 	mu       sync.Mutex
@@ -83,10 +83,10 @@ func (l *Large) count(e largeEntry, sign int) {
 	}
 }
 
-// NewLarge returns a queue for max bytes of large messages, and followMax bytes of their followers; timeout is nil
+// NewLarge returns a queue for max bytes of large messages, and maxFollow bytes of their followers; timeout is nil
 // if senders don't wait for room.
-func NewLarge(max, followMax int, timeout backpressure.After) *Large {
-	return &Large{max: max, followMax: followMax, timeout: timeout}
+func NewLarge(max, maxFollow int, timeout backpressure.After) *Large {
+	return &Large{max: max, maxFollow: maxFollow, timeout: timeout}
 }
 
 // Put appends a message that needs no order with other queues, and keeps its buffer.
@@ -97,8 +97,8 @@ func (l *Large) Put(frame []byte, mode Mode) Result {
 // PutAfter appends a message that leaves once after is open, and keeps its buffer. after may be nil.
 func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mode) Result {
 	l.mu.Lock()
-	fits := l.inParts.messages < largeCountMax && l.inParts.bytes+len(frame) <= l.max
-	fits = fits || l.asks.messages < largeCountMax/4 && mode.fitsShareOfAsks(len(frame), l.asks.bytes, l.max)
+	fits := l.inParts.messages < maxLargeCount && l.inParts.bytes+len(frame) <= l.max
+	fits = fits || l.asks.messages < maxLargeCount/4 && mode.fitsShareOfAsks(len(frame), l.asks.bytes, l.max)
 	result := l.put(largeEntry{frame: frame, after: after}, to, fits, mode)
 	l.mu.Unlock()
 	if result.Status == Queued && after != nil {
@@ -124,13 +124,13 @@ func (l *Large) Follow(frame []byte, to Receiver, mode Mode) Result {
 	if l.unsettled.last[to] == 0 {
 		return Result{Status: Unrelated}
 	}
-	if mode&Patient != 0 && l.lastBig <= l.receipts.settled && l.messages-l.lastBig >= followersMax {
+	if mode&MayBlock != 0 && l.lastBig <= l.receipts.settled && l.messages-l.lastBig >= maxFollowers {
 		if retry := l.returning.Wait(&l.mu, l.timeout); retry != nil {
 			return Result{Retry: retry}
 		}
 	}
-	fits := l.follow.bytes+l.follow.messages*followerOverhead+len(frame) <= l.followMax
-	fits = fits || mode.fitsShareOfAsks(len(frame), l.asks.bytes+l.asks.messages*followerOverhead, l.followMax)
+	fits := l.follow.bytes+l.follow.messages*followerOverhead+len(frame) <= l.maxFollow
+	fits = fits || mode.fitsShareOfAsks(len(frame), l.asks.bytes+l.asks.messages*followerOverhead, l.maxFollow)
 	return l.put(largeEntry{frame: bytes.Clone(frame), follower: true}, to, fits, mode)
 }
 
@@ -139,7 +139,7 @@ func (l *Large) put(e largeEntry, to Receiver, fits bool, mode Mode) Result {
 	case l.over:
 		return Result{Status: Ended}
 	case fits:
-	case mode&Patient != 0:
+	case mode&MayBlock != 0:
 		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
 	default:
 		return Result{Status: Full}

@@ -93,11 +93,11 @@ func TestLargeLaneIsBounded(t *testing.T) {
 	l := NewLarge(1000, 0, nil)
 	require.False(t, l.Put(make([]byte, 1001), 0).Status == Queued, "bytes")
 	l.max = 1 << 20
-	for range largeCountMax {
+	for range maxLargeCount {
 		require.True(t, l.Put(largeMessage(1), 0).Status == Queued)
 	}
 	require.False(t, l.Put(largeMessage(1), 0).Status == Queued, "messages")
-	require.Len(t, l.Drop(0), largeCountMax)
+	require.Len(t, l.Drop(0), maxLargeCount)
 	require.Zero(t, l.inParts.bytes)
 	require.False(t, l.Idle())
 }

@@ -56,8 +56,8 @@ type Queue interface {
 type Mode uint8
 
 const (
-	// Patient says that the sender waits for room.
-	Patient Mode = 1 << iota
+	// MayBlock says that the sender waits for room.
+	MayBlock Mode = 1 << iota
 	// Ask says that the message is the request of an ask, or the answer. Such messages may exceed the limit of a queue
 	// until they amount to a quarter of the limit. So a sender that keeps the queue full of tells doesn't exclude them.
 	Ask

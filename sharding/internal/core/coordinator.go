@@ -185,7 +185,7 @@ func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable
 			delete(c.absent, n)
 		}
 	}
-	if len(c.retiredNodes) > retiredMax {
+	if len(c.retiredNodes) > maxRetired {
 		for n := range c.retiredNodes { //det:ok what is deleted doesn't depend on the order
 			if removed(n) {
 				delete(c.retiredNodes, n)
@@ -195,14 +195,14 @@ func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable
 	c.Tick(now)
 }
 
-// retiredMax is how many promises are kept before outdated ones are dropped.
-const retiredMax = 1024
+// maxRetired is how many promises are kept before outdated ones are dropped.
+const maxRetired = 1024
 
 // Retire records a node's promise to host nothing any more.
 func (c *Coordinator) Retire(now time.Time, n Node) {
 	c.retiredNodes[n] = true
 	if p := c.peers[n]; p != nil {
-		c.setRemnants(p, nil)
+		c.setLingerGroups(p, nil)
 	}
 	c.Tick(now)
 }
@@ -448,7 +448,7 @@ func (c *Coordinator) handle(now time.Time, p *peer, msg any) {
 		}
 	case Stopped:
 		if m.Lingers {
-			c.addRemnant(p, m.Grant)
+			c.addLingerGroup(p, m.Grant)
 		}
 		c.offered(p, m)
 		c.stopped(now, p, m.Grant)

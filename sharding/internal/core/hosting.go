@@ -60,7 +60,7 @@ func (r *Region) giveUp(g Grant, unused bool) {
 	if r.revoked[g.Shard].Older(g.Epoch) {
 		r.revoked[g.Shard] = g.Epoch
 	}
-	lingers := r.hasRemnant(g)
+	lingers := r.hasLingerGroup(g)
 	if lingers && !r.byEntity {
 		return // the coordinator would take the shard for stopped; it learns of the remnant from the registrations
 	}
@@ -99,10 +99,10 @@ func (r *Region) host(now time.Time, m HostShard) {
 		r.refuse(g)
 		return
 	}
-	awaits := r.remnantsOf(m)
+	awaits := r.lingerGroupsOf(m)
 	r.hosted[g.Shard] = &hosting{epoch: g.Epoch, awaits: awaits}
 	r.warmUp.begin(now)
-	r.do(StartShard{Grant: g, Remnants: slices.Clone(awaits)})
+	r.do(StartShard{Grant: g, LingerGroups: slices.Clone(awaits)})
 	r.answer(Started{Head: r.head(), Grant: g})
 	r.open(g.Shard, r.Self)
 }
@@ -152,7 +152,7 @@ func (r *Region) ShardStuck(g Grant) {
 	if h == nil || h.epoch != g.Epoch || !h.stopping || h.must || r.leaving || r.ended {
 		return
 	}
-	h.stopping, h.kept, h.urgency = false, true, Patient
+	h.stopping, h.kept, h.urgency = false, true, MayBlock
 	r.do(ResumeShard{Shard: g.Shard})
 	r.answer(Kept{Head: r.head(), Grant: g})
 }

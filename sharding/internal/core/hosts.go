@@ -12,10 +12,10 @@ import (
 const (
 	// rolloutPause is how long the versions have to stand still before the coordinator ignores them.
 	rolloutPause = 2 * time.Minute
-	// During a rollout, a host of the incoming version is preferred up to preferenceMax times its share, and shards
-	// move for balance only if a host has more than excessMax times its share.
-	preferenceMax = 1.25
-	excessMax     = 1.5
+	// During a rollout, a host of the incoming version is preferred up to maxPreference times its share, and shards
+	// move for balance only if a host has more than maxExcess times its share.
+	maxPreference = 1.25
+	maxExcess     = 1.5
 	// unfitAfter is how long a host that has never been ready keeps its shards beside hosts that have.
 	unfitAfter = 10 * time.Second
 )
@@ -50,7 +50,7 @@ func (c *Coordinator) candidates() []Host {
 		}
 	}
 	reachable := preferring(willing, func(p *peer) bool { return !c.unreachable[p.node] })
-	fit := preferring(reachable, func(p *peer) bool { return !p.unproven || c.coldStart })
+	fit := preferring(reachable, func(p *peer) bool { return !p.neverReady || c.coldStart })
 	for _, p := range c.order {
 		p.host, p.passedOver = -1, false
 	}
@@ -196,7 +196,7 @@ func (c *Coordinator) withVersions(now time.Time) []Host {
 func (c *Coordinator) forAllocation(now time.Time) []Host {
 	hosts := c.withVersions(now)
 	share := shareOf(hosts, 1)
-	if slices.ContainsFunc(hosts, func(h Host) bool { return !h.Outdated && float64(h.Shards) < preferenceMax*share*float64(h.weight()) }) {
+	if slices.ContainsFunc(hosts, func(h Host) bool { return !h.Outdated && float64(h.Shards) < maxPreference*share*float64(h.weight()) }) {
 		return hosts
 	}
 	return c.hosts
@@ -206,7 +206,7 @@ func (c *Coordinator) forAllocation(now time.Time) []Host {
 func (c *Coordinator) forRebalance(now time.Time) []Host {
 	hosts := c.withVersions(now)
 	share := shareOf(hosts, 0)
-	if slices.ContainsFunc(hosts, func(h Host) bool { return float64(h.Shards-1) >= excessMax*share*float64(h.weight()) }) {
+	if slices.ContainsFunc(hosts, func(h Host) bool { return float64(h.Shards-1) >= maxExcess*share*float64(h.weight()) }) {
 		return c.hosts
 	}
 	return hosts

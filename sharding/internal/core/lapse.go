@@ -51,7 +51,7 @@ func (c *Coordinator) isLeased(n Node) bool {
 // region that wakes from a pause may register before it notices the loss of its lease.
 func (c *Coordinator) noteSession(now time.Time, p *peer, m Register) Register {
 	if m.Session != 0 && m.Session <= p.lapsed {
-		m.Session, m.Hosted, m.Loads, m.Remnants = 0, nil, nil, nil
+		m.Session, m.Hosted, m.Loads, m.LingerGroups = 0, nil, nil, nil
 	}
 	if p.failover && p.session != 0 && p.session != m.Session {
 		c.retellUntil = now.Add(retellFor)
@@ -79,7 +79,7 @@ func (c *Coordinator) endLapsed(now time.Time) {
 		}
 	}
 	for _, p := range lapsed {
-		if len(p.shards) == 0 && len(p.remnants) == 0 {
+		if len(p.shards) == 0 && len(p.lingerGroups) == 0 {
 			continue
 		}
 		c.note(true, p.node, -1, "the lease of the region has run out, so its %d shards get new homes", len(p.shards))

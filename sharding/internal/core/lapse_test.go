@@ -125,10 +125,10 @@ func TestALapsedSessionGetsNoShards(t *testing.T) {
 
 func TestALapseEndsTheRemnantsOfTheRegion(t *testing.T) {
 	s := newFailoverScene(t)
-	s.registers(s.c, Register{Session: 1, Failover: true, ByEntity: true, Remnants: []Grant{{Shard: 0, Epoch: term(1)}}})
-	require.NotEmpty(t, sends[HostShard](s.reads(s.a, s.b, s.c))[0].Remnants)
+	s.registers(s.c, Register{Session: 1, Failover: true, ByEntity: true, LingerGroups: []Grant{{Shard: 0, Epoch: term(1)}}})
+	require.NotEmpty(t, sends[HostShard](s.reads(s.a, s.b, s.c))[0].LingerGroups)
 	s.reads(s.a, s.b)
-	require.Empty(t, s.shards[0].remnants)
+	require.Empty(t, s.shards[0].lingerGroups)
 }
 
 func TestAHostWithoutALeaseKeepsItsMarginBesideFailover(t *testing.T) {

@@ -15,8 +15,8 @@ type Urgency uint8
 
 // The urgencies, in rising order.
 const (
-	// Patient lets the entities finish long work, because nothing forces the move.
-	Patient Urgency = iota
+	// MayBlock lets the entities finish long work, because nothing forces the move.
+	MayBlock Urgency = iota
 	// Soon gives the entities the time of a hand-off.
 	Soon
 	// Forced stops the entities now. Their messages still follow them.
@@ -32,7 +32,7 @@ func (r *Region) ShardLingers(now time.Time, g Grant) {
 	if h == nil || h.epoch != g.Epoch {
 		return
 	}
-	r.remnants[g] = Patient
+	r.lingerGroups[g] = MayBlock
 	r.hurry(g, h.urgency)
 	if h.must || r.leaving || r.draining || !r.byEntity {
 		r.hurry(g, Soon)
@@ -40,50 +40,50 @@ func (r *Region) ShardLingers(now time.Time, g Grant) {
 	r.ShardStopped(now, g.Shard)
 }
 
-// RemnantStopped says that no entity of a remnant runs any more, and that no message waits for those entities.
-func (r *Region) RemnantStopped(now time.Time, g Grant) {
-	delete(r.remnants, g)
+// LingerGroupStopped says that no entity of a remnant runs any more, and that no message waits for those entities.
+func (r *Region) LingerGroupStopped(now time.Time, g Grant) {
+	delete(r.lingerGroups, g)
 	r.registerAt = now
 	r.Tick(now)
 }
 
-// RemnantCollected says that a remnant has released all its ids to the shard on this node.
-func (r *Region) RemnantCollected(remnant Home) {
-	if h := r.hosted[remnant.Shard]; h != nil {
-		h.awaits = slices.DeleteFunc(h.awaits, func(other Home) bool { return other == remnant })
+// LingerGroupCollected says that a remnant has released all its ids to the shard on this node.
+func (r *Region) LingerGroupCollected(lingerGroup Home) {
+	if h := r.hosted[lingerGroup.Shard]; h != nil {
+		h.awaits = slices.DeleteFunc(h.awaits, func(other Home) bool { return other == lingerGroup })
 	}
 }
 
-// Remnants returns the remnants on this node, sorted.
-func (r *Region) Remnants() []Grant {
-	return slices.SortedFunc(maps.Keys(r.remnants), func(a, b Grant) int {
+// LingerGroups returns the remnants on this node, sorted.
+func (r *Region) LingerGroups() []Grant {
+	return slices.SortedFunc(maps.Keys(r.lingerGroups), func(a, b Grant) int {
 		return cmp.Or(cmp.Compare(a.Shard, b.Shard), a.Epoch.Compare(b.Epoch))
 	})
 }
 
-func (r *Region) hasRemnant(g Grant) bool {
-	_, has := r.remnants[g]
+func (r *Region) hasLingerGroup(g Grant) bool {
+	_, has := r.lingerGroups[g]
 	return has
 }
 
 func (r *Region) hurry(g Grant, to Urgency) {
-	if r.remnants[g] < to {
-		r.remnants[g] = to
-		r.do(HurryRemnant{Grant: g, Urgency: to})
+	if r.lingerGroups[g] < to {
+		r.lingerGroups[g] = to
+		r.do(HurryLingerGroup{Grant: g, Urgency: to})
 	}
 }
 
 func (r *Region) hurryAll(to Urgency) {
-	for _, g := range r.Remnants() {
+	for _, g := range r.LingerGroups() {
 		r.hurry(g, to)
 	}
 }
 
-// remnantsOf returns the remnants that a shard has to await: those that its grant names, and those on this node. The
+// lingerGroupsOf returns the remnants that a shard has to await: those that its grant names, and those on this node. The
 // coordinator may not have known the latter yet.
-func (r *Region) remnantsOf(m HostShard) []Home {
-	all := slices.Clone(m.Remnants)
-	for _, g := range r.Remnants() {
+func (r *Region) lingerGroupsOf(m HostShard) []Home {
+	all := slices.Clone(m.LingerGroups)
+	for _, g := range r.LingerGroups() {
 		if own := homeOf(r.Self, g); g.Shard == m.Grant.Shard && !slices.Contains(all, own) {
 			all = append(all, own)
 		}
@@ -105,18 +105,18 @@ func (r *Region) awaitsTheDead() bool {
 	return slices.ContainsFunc(r.awaited(), func(h Home) bool { return !serving(r.roster.Status(h.Node)) })
 }
 
-// remnantOver frees the ids of a remnant.
-func (r *Region) remnantOver(over Home) {
+// lingerGroupOver frees the ids of a remnant.
+func (r *Region) lingerGroupOver(over Home) {
 	h := r.hosted[over.Shard]
-	if h == nil || !slices.Contains(h.awaits, over) || over.Node == r.Self && r.hasRemnant(Grant{over.Shard, over.Epoch}) {
+	if h == nil || !slices.Contains(h.awaits, over) || over.Node == r.Self && r.hasLingerGroup(Grant{over.Shard, over.Epoch}) {
 		return
 	}
-	r.RemnantCollected(over)
-	r.do(ReleaseRemnant{Remnant: over})
+	r.LingerGroupCollected(over)
+	r.do(ReleaseLingerGroup{LingerGroup: over})
 }
 
-// outliveRemnants stands in for a coordinator of release 0.4, which declares no remnant over.
-func (r *Region) outliveRemnants(now time.Time) {
+// expireLingerGroups stands in for a coordinator of release 0.4, which declares no remnant over.
+func (r *Region) expireLingerGroups(now time.Time) {
 	if !r.registered || r.byEntity {
 		return
 	}
@@ -124,7 +124,7 @@ func (r *Region) outliveRemnants(now time.Time) {
 	for _, h := range r.awaited() {
 		recent := slices.ContainsFunc(r.roster.Gone(now, r.Margin), func(g roster.Gone) bool { return g.Node == h.Node })
 		if r.roster.Status(h.Node) == membership.Removed && r.roster.Knows(now, r.Margin) && !recent {
-			r.remnantOver(h)
+			r.lingerGroupOver(h)
 		}
 	}
 }

@@ -35,15 +35,15 @@ const (
 	settledLoad   = 1.1  // that a plan aims at
 	deficientLoad = 0.75 // of a host that gets shards although no load is excessive
 	filledLoad    = 0.9  // that such a host is brought to
-	gainMin       = 0.03
+	minGain       = 0.03
 
 	// A load is in microseconds of work a second, or in entities. Below these means per host, the load says nothing.
-	busyMin     = 10_000
-	entitiesMin = 100
+	minBusy     = 10_000
+	minEntities = 100
 
-	// A load is the mean of about loadSamples measurements, and is reported from loadSamplesMin measurements on.
+	// A load is the mean of about loadSamples measurements, and is reported from minLoadSamples measurements on.
 	loadSamples    = 15
-	loadSamplesMin = 5
+	minLoadSamples = 5
 )
 
 // measured is the average load of a hosted shard.
@@ -67,7 +67,7 @@ func (r *Region) loads(hosted []Hosted) (all []uint32) {
 	}
 	for _, s := range hosted {
 		var reported uint32
-		if m := r.hosted[s.Shard].load; m.samples >= loadSamplesMin {
+		if m := r.hosted[s.Shard].load; m.samples >= minLoadSamples {
 			reported = 1 + uint32(min(m.mean, math.MaxUint32-1))
 		}
 		all = append(all, reported)
@@ -99,9 +99,9 @@ func (c *Coordinator) totalLoad() (total float64) {
 }
 
 func (c *Coordinator) knowsLoads(s LeastLoad) bool {
-	least := busyMin
+	least := minBusy
 	if s.Memory {
-		least = entitiesMin
+		least = minEntities
 	}
 	return c.totalLoad() >= float64(least*len(c.hostPeers)) && !slices.ContainsFunc(c.hostPeers, func(p *peer) bool { return p.unmeasured })
 }

@@ -67,13 +67,13 @@ type (
 
 		// ByEntity says that the region knows remnants. Release 0.4 neither sends nor reads this field and the following.
 		ByEntity bool
-		// Unproven says that the region's node has never been ready.
-		Unproven bool
+		// NeverReady says that the region's node has never been ready.
+		NeverReady bool
 		// Warming says that the entities of the region's newest shards wait for their recoveries, and Recovers that such
 		// recoveries take time, or that the region has so many entities that stopping them does.
 		Warming, Recovers bool
-		// Remnants are the region's own remnants. Release 0.4 reads them as shards that are stopping.
-		Remnants []Grant
+		// LingerGroups are the region's own remnants. Release 0.4 reads them as shards that are stopping.
+		LingerGroups []Grant
 		// Awaits are the remnants for which the region's shards wait.
 		Awaits []Home
 		// Loads has the load of each of Hosted plus 1, or 0 if that is unknown. It is nil if the region measures nothing.
@@ -153,8 +153,8 @@ type (
 		Session uint64
 		// Former is the grant directly before this one, if its region has states of the entities.
 		Former Home
-		// Remnants are those of the shard. Only regions that know remnants get any.
-		Remnants []Home
+		// LingerGroups are those of the shard. Only regions that know remnants get any.
+		LingerGroups []Home
 	}
 	// BeginHandOff asks a region to hold back messages for some shards of one owner. ID
 	// identifies the hand-off; it grows within a term.
@@ -174,10 +174,10 @@ type (
 		// ByEntity says that the owner may give up the shard before all its entities have stopped.
 		ByEntity bool
 	}
-	// RemnantsOver says that no entity of these remnants runs any more.
-	RemnantsOver struct {
+	// LingerGroupsOver says that no entity of these remnants runs any more.
+	LingerGroupsOver struct {
 		Head
-		Remnants []Home
+		LingerGroups []Home
 	}
 	// Released tells a leaving region that it no longer owns anything.
 	Released struct{ Head }
@@ -221,8 +221,8 @@ type (
 	Close struct{ Shard uint32 }
 	// StartShard starts to host the shard, at once. The entities of the remnants don't start.
 	StartShard struct {
-		Grant    Grant
-		Remnants []Home
+		Grant        Grant
+		LingerGroups []Home
 	}
 	// StopShard stops the entities of the shard. The actor answers by calling
 	// ShardStopped. Now means without handling the messages in their mailboxes. With
@@ -231,13 +231,13 @@ type (
 		Shard         uint32
 		Now, ByEntity bool
 	}
-	// HurryRemnant shortens the time of a remnant on this node. At the remnant's end, the actor calls RemnantStopped.
-	HurryRemnant struct {
+	// HurryLingerGroup shortens the time of a remnant on this node. At the remnant's end, the actor calls LingerGroupStopped.
+	HurryLingerGroup struct {
 		Grant   Grant
 		Urgency Urgency
 	}
-	// ReleaseRemnant lets the hosted shard start the entities of a remnant that is over.
-	ReleaseRemnant struct{ Remnant Home }
+	// ReleaseLingerGroup lets the hosted shard start the entities of a remnant that is over.
+	ReleaseLingerGroup struct{ LingerGroup Home }
 	// ResumeShard continues to host a shard some of whose entities didn't stop.
 	ResumeShard struct{ Shard uint32 }
 	// ShardCountMismatch says that the region takes no part, because the others have another number
@@ -262,8 +262,8 @@ func (Open) isEffect()               {}
 func (Close) isEffect()              {}
 func (StartShard) isEffect()         {}
 func (StopShard) isEffect()          {}
-func (HurryRemnant) isEffect()       {}
-func (ReleaseRemnant) isEffect()     {}
+func (HurryLingerGroup) isEffect()   {}
+func (ReleaseLingerGroup) isEffect() {}
 func (ResumeShard) isEffect()        {}
 func (ShardCountMismatch) isEffect() {}
 func (LeaveDone) isEffect()          {}

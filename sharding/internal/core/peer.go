@@ -20,7 +20,7 @@ type peer struct {
 	weight     uint32
 	deadAt     time.Time
 	byEntity   bool
-	unproven   bool
+	neverReady bool
 	warming    bool
 	recovers   bool
 	entities   uint32
@@ -30,10 +30,10 @@ type peer struct {
 
 	otherJournal bool // its journal isn't the journal of the entities
 
-	passedOver bool      // it is unproven, and at least half of the hosts are proven
-	fitAt      time.Time // when it was last not passed over
-	remnants   []Grant
-	load       float64 // of its shards
+	passedOver   bool      // it is unproven, and at least half of the hosts are proven
+	fitAt        time.Time // when it was last not passed over
+	lingerGroups []Grant
+	load         float64 // of its shards
 
 	host       int // its index in Coordinator.hosts, or -1
 	shards     []uint32
@@ -67,7 +67,7 @@ func (c *Coordinator) peerOf(now time.Time, n Node) *peer {
 
 // forgetIfEmpty forgets a region that is dead and no longer owns anything.
 func (c *Coordinator) forgetIfEmpty(p *peer) {
-	if !p.registered && len(p.shards) == 0 && len(p.remnants) == 0 && c.peers[p.node] == p {
+	if !p.registered && len(p.shards) == 0 && len(p.lingerGroups) == 0 && c.peers[p.node] == p {
 		delete(c.peers, p.node)
 		if i, ok := c.find(p.node); ok {
 			c.order = slices.Delete(c.order, i, i+1)
@@ -88,7 +88,7 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	changed := p.update(m) || p.session != session
 	c.hostsStale = c.hostsStale || changed
 	c.do(Send{To: m.From, Msg: Registered{Head: c.head(), ByEntity: true}})
-	c.setRemnants(p, m.Remnants) // before the shards that have left them get new hosts
+	c.setLingerGroups(p, m.LingerGroups) // before the shards that have left them get new hosts
 	claimed := make(map[uint32]actor.Epoch, len(m.Hosted))
 	for _, h := range m.Hosted {
 		if h.Shard < c.Shards {
@@ -124,10 +124,10 @@ func (c *Coordinator) register(now time.Time, m Register) {
 // update takes what a region says about itself, and reports whether that matters for the placement.
 func (p *peer) update(m Register) (changed bool) {
 	changed = !p.registered || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining ||
-		p.weight != m.Weight || p.unproven != m.Unproven
+		p.weight != m.Weight || p.neverReady != m.NeverReady
 	p.registered, p.seq, p.weight = true, m.Seq, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
-	p.byEntity, p.unproven, p.warming, p.recovers = m.ByEntity, m.Unproven, m.Warming, m.Recovers
+	p.byEntity, p.neverReady, p.warming, p.recovers = m.ByEntity, m.NeverReady, m.Warming, m.Recovers
 	p.entities, p.journal, p.busy = m.Entities, m.Journal, m.Busy
 	return changed
 }
@@ -156,7 +156,7 @@ func (c *Coordinator) acceptsShardCount(m Register) bool {
 // vacant reports whether an active coordinator has no region that hosts shards or could.
 func (c *Coordinator) vacant() bool {
 	return c.active && c.owned == 0 && len(c.staleClaims) == 0 &&
-		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy || len(p.remnants) > 0 })
+		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy || len(p.lingerGroups) > 0 })
 }
 
 // renumber starts over with another number of shards, and refuses the regions that don't
@@ -168,7 +168,7 @@ func (c *Coordinator) renumber(shards uint32) {
 	clear(c.stuck)
 	clear(c.round)
 	for _, p := range slices.Clone(c.order) {
-		p.registered, p.remnants = false, nil
+		p.registered, p.lingerGroups = false, nil
 		c.forgetIfEmpty(p)
 		c.setAbsent(p.node, "it has another number of Shards than those that host some; give all nodes the same")
 		c.do(Send{To: p.node, Msg: Refused{Head: c.head(), Shards: c.Shards}})
@@ -239,7 +239,7 @@ func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	if s.owner != p || s.epoch != g.Epoch {
 		return
 	}
-	again := s.handOff != nil || s.started || len(s.asking) > 0 || s.warm != Home{} || len(s.remnants) > 0 || c.PlaceAll
+	again := s.handOff != nil || s.started || len(s.asking) > 0 || s.warm != Home{} || len(s.lingerGroups) > 0 || c.PlaceAll
 	if s.handOff != nil {
 		s.reason = s.handOff.reason
 	}
@@ -291,7 +291,7 @@ func (c *Coordinator) replace(now time.Time, p *peer) {
 		c.free(id)
 		c.shards[id].reason = HostDied
 	}
-	c.setRemnants(p, nil)
+	c.setLingerGroups(p, nil)
 	c.forgetIfEmpty(p)
 	for _, id := range shards {
 		c.place(now, id)

@@ -183,11 +183,11 @@ func TestACanaryGetsItsShareAndNoMore(t *testing.T) {
 func TestAnUnprovenHostGetsNoShards(t *testing.T) {
 	s := newService(nil, "", "", "")
 	newcomer := s.join("")
-	newcomer.Unproven = true
+	newcomer.NeverReady = true
 	s.run(time.Minute)
 	s.leave(1)
 	require.Equal(t, []int{64, 64, 0}, s.shares())
-	newcomer.Prove(s.now)
+	newcomer.MarkReady(s.now)
 	s.run(10 * time.Second)
 	require.GreaterOrEqual(t, slices.Min(s.shares()), 42)
 }
@@ -195,13 +195,13 @@ func TestAnUnprovenHostGetsNoShards(t *testing.T) {
 func TestAHostThatStaysUnprovenGivesUpItsShards(t *testing.T) {
 	s := newService(nil, "", "", "", "")
 	for _, r := range s.regions {
-		r.Unproven = true
+		r.NeverReady = true
 	}
 	s.run(time.Minute)
-	s.regions[s.members[0].Node].Prove(s.now)
+	s.regions[s.members[0].Node].MarkReady(s.now)
 	s.run(time.Minute)
 	require.Equal(t, []int{32, 32, 32, 32}, s.shares(), "the first host doesn't get everything")
-	s.regions[s.members[1].Node].Prove(s.now)
+	s.regions[s.members[1].Node].MarkReady(s.now)
 	s.run(time.Minute)
 	require.Equal(t, []int{64, 64, 0, 0}, s.shares())
 }
@@ -303,8 +303,8 @@ func TestFewShardsOfAPopulousHostMoveAtATime(t *testing.T) {
 		require.Equal(t, []int{64, 64}, s.shares())
 		return largest
 	}
-	require.Equal(t, serviceShards/10, largestBatch(populousMin-1))
-	require.Equal(t, serviceShards/gentleBatches, largestBatch(populousMin))
+	require.Equal(t, serviceShards/10, largestBatch(minPopulous-1))
+	require.Equal(t, serviceShards/gentleBatches, largestBatch(minPopulous))
 }
 
 // drainWith drains a host of half the shards, each of which has so many entities and takes so long to stop. It returns the most
@@ -331,7 +331,7 @@ func drainWith(t *testing.T, perShard int, stopTime time.Duration) (most int, to
 }
 
 func TestAPopulousHostDrainsInSmallBatches(t *testing.T) {
-	for perShard, want := range map[int]int{populousMin/64 - 1: 16, 2000: 4, 4000: 2, 16_000: 1} {
+	for perShard, want := range map[int]int{minPopulous/64 - 1: 16, 2000: 4, 4000: 2, 16_000: 1} {
 		most, _ := drainWith(t, perShard, 50*time.Millisecond)
 		require.Equal(t, want, most, "%d entities in each shard", perShard)
 	}

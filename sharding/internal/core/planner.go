@@ -18,8 +18,8 @@ type board struct {
 
 type step struct{ shard, to int }
 
-// planStepsMax bounds the work for one plan. The next plan continues.
-const planStepsMax = 256
+// maxPlanSteps bounds the work for one plan. The next plan continues.
+const maxPlanSteps = 256
 
 // plan returns moves that relieve the hosts with an excessive load, the busiest host first, and then moves that fill the hosts
 // with far too little load.
@@ -40,7 +40,7 @@ func (b *board) plan() []step {
 		if trial.level(host) > excessiveLoad {
 			trial.makeRoom(host)
 		}
-		if trial.level(host) <= before-gainMin || len(trial.steps) == planStepsMax {
+		if trial.level(host) <= before-minGain || len(trial.steps) == maxPlanSteps {
 			*b = trial
 		}
 	}
@@ -54,7 +54,7 @@ func (b *board) fill() {
 		if b.level(to) >= deficientLoad {
 			continue
 		}
-		for b.level(to) < filledLoad && len(b.steps) < planStepsMax {
+		for b.level(to) < filledLoad && len(b.steps) < maxPlanSteps {
 			shard := b.spare(to)
 			if shard < 0 {
 				break
@@ -86,12 +86,12 @@ func (b *board) spare(to int) int {
 // isNegligible reports whether a shard that may move is too light to be worth it, both for its host and beside the other shards.
 func (b *board) isNegligible(shard int) bool {
 	load := b.shards[shard]
-	return b.levelOf(load, b.owners[shard]) < gainMin/10 && load < b.meanShard/4
+	return b.levelOf(load, b.owners[shard]) < minGain/10 && load < b.meanShard/4
 }
 
 // relieve moves shards from a host to the least loaded host, while that lowers the higher of their two loads.
 func (b *board) relieve(host int) {
-	for b.level(host) > settledLoad && len(b.steps) < planStepsMax {
+	for b.level(host) > settledLoad && len(b.steps) < maxPlanSteps {
 		to := b.leastLoaded()
 		best, least, heaviest := -1, b.level(host), b.heaviest(host)
 		for shard, owner := range b.owners {
@@ -122,7 +122,7 @@ func (b *board) makeRoom(host int) {
 			continue
 		}
 		heaviest[owner] = max(heaviest[owner], b.shards[s])
-		if owner == host && b.levelOf(b.shards[s], host) >= gainMin && (shard < 0 || b.shards[s] < b.shards[shard]) {
+		if owner == host && b.levelOf(b.shards[s], host) >= minGain && (shard < 0 || b.shards[s] < b.shards[shard]) {
 			shard = s
 		}
 	}
@@ -135,7 +135,7 @@ func (b *board) makeRoom(host int) {
 	trial.move(shard, to)
 	trial.relieve(to)
 	for other := range b.hosts {
-		if trial.level(other) > max(b.level(other), b.level(host)-gainMin) {
+		if trial.level(other) > max(b.level(other), b.level(host)-minGain) {
 			return
 		}
 	}

@@ -85,8 +85,8 @@ type Account struct {
 	Shard    uint32
 	Reason   Reason
 	Obstacle Obstacle
-	// Remnants is the number of former hosts on which entities of the shard still work.
-	Remnants uint32
+	// LingerGroups is the number of former hosts on which entities of the shard still work.
+	LingerGroups uint32
 	// Load is the shard's part of the measured load of all shards, in millionths; 0 without [LeastLoad].
 	Load uint32
 }
@@ -94,7 +94,7 @@ type Account struct {
 // String returns the account in words.
 func (a Account) String() string {
 	parts := []string{a.Reason.String()}
-	if a.Remnants > 0 {
+	if a.LingerGroups > 0 {
 		parts = append(parts, "some entities finish their work on a former host")
 	}
 	if a.Load > 0 {
@@ -115,7 +115,7 @@ func (c *Coordinator) Accounts(now time.Time) (all []Account) {
 		if s.owner == nil {
 			continue
 		}
-		a := Account{Shard: id, Reason: s.reason, Obstacle: c.obstacle(now, id), Remnants: uint32(len(s.remnants))}
+		a := Account{Shard: id, Reason: s.reason, Obstacle: c.obstacle(now, id), LingerGroups: uint32(len(s.lingerGroups))}
 		if total > 0 {
 			a.Load = uint32(1e6 * s.load / total)
 		}

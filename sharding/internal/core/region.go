@@ -29,8 +29,8 @@ type RegionSettings struct {
 	Failover bool
 	// Margin is that of the coordinator.
 	Margin time.Duration
-	// Unproven says that the node has never been ready; see [Region.Prove].
-	Unproven bool
+	// NeverReady says that the node has never been ready; see [Region.MarkReady].
+	NeverReady bool
 	// Measures says that the actor calls [Region.Measure].
 	Measures bool
 	// Journal is the id of the journal of the entities; empty if it is unknown.
@@ -75,12 +75,12 @@ type Region struct {
 	// revoked has the newest grant of each shard that this region has given up or refused.
 	// If such a grant arrives again, the region must not host the shard: there could be a
 	// second instance.
-	revoked       map[uint32]actor.Epoch
-	remnants      map[Grant]Urgency
-	warmUp        warmUp
-	entities      uint32   // that it runs; 0 if they are fewer than populousMin
-	leavesInHaste bool     // see LimitLeave
-	busy          []uint32 // see SetBusy
+	revoked           map[uint32]actor.Epoch
+	lingerGroups      map[Grant]Urgency
+	warmUp            warmUp
+	entities          uint32   // that it runs; 0 if they are fewer than minPopulous
+	leavesAtFullSpeed bool     // see LimitLeave
+	busy              []uint32 // see SetBusy
 
 	session uint64 // number of the current lease; 0: none
 
@@ -105,12 +105,12 @@ func NewRegion(s RegionSettings) *Region {
 	return &Region{
 		RegionSettings: s, roster: roster.New("", s.Self),
 		places: make([]place, s.Shards), hosted: map[uint32]*hosting{}, index: map[Node]uint32{}, revoked: map[uint32]actor.Epoch{},
-		remnants: map[Grant]Urgency{},
+		lingerGroups: map[Grant]Urgency{},
 	}
 }
 
-// registerMin is how long a region waits before it repeats its first registration.
-const registerMin = 100 * time.Millisecond
+// minRegister is how long a region waits before it repeats its first registration.
+const minRegister = 100 * time.Millisecond
 
 // Take returns the effects since the last call.
 func (r *Region) Take() []Effect {
@@ -269,7 +269,7 @@ func (r *Region) Want(now time.Time, shard uint32) {
 	}
 }
 
-const askMax = 10_000
+const maxAsk = 10_000
 
 func (r *Region) ask(shards []uint32) {
 	r.do(Send{To: r.coordinator, Msg: GetHomes{Head: r.head(), Shards: shards}})
@@ -284,7 +284,7 @@ func (r *Region) Tick(now time.Time) {
 		r.withdraw()
 		r.leaveIfEmpty()
 	}
-	r.outliveRemnants(now)
+	r.expireLingerGroups(now)
 	if r.left && r.wanted > 0 {
 		r.seekSuccessor()
 	}
@@ -299,7 +299,7 @@ func (r *Region) Tick(now time.Time) {
 			}
 		}
 		r.askAt = now.Add(r.Retry)
-		for some := range slices.Chunk(shards, askMax) {
+		for some := range slices.Chunk(shards, maxAsk) {
 			r.ask(some)
 		}
 	}
@@ -310,7 +310,7 @@ func (r *Region) Tick(now time.Time) {
 func (r *Region) register(now time.Time) {
 	switch {
 	case !r.registered:
-		again := actor.Backoff{Min: min(registerMin, r.Retry), Max: r.Retry}
+		again := actor.Backoff{Min: min(minRegister, r.Retry), Max: r.Retry}
 		r.registerAt = now.Add(again.Delay(r.unanswered, nil))
 		r.unanswered++
 	case r.leaving && !r.left, r.awaitsTheDead():
@@ -350,8 +350,8 @@ func (r *Region) registration() Register {
 	return Register{
 		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining || r.lacksLease(), Hosted: hosted,
 		Session: r.session, Failover: r.Failover,
-		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
-		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
+		Weight: r.Weight, ByEntity: true, NeverReady: r.NeverReady, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
+		LingerGroups: r.LingerGroups(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
 	}
 }
 
@@ -387,7 +387,7 @@ func (r *Region) Drain(now time.Time, on bool) {
 // Drained reports whether the region is draining and hosts nothing any more.
 func (r *Region) Drained() bool { return r.draining && r.isEmpty() }
 
-func (r *Region) isEmpty() bool { return len(r.hosted) == 0 && len(r.remnants) == 0 }
+func (r *Region) isEmpty() bool { return len(r.hosted) == 0 && len(r.lingerGroups) == 0 }
 
 // Force stops all shards that are still hosted, because the time for the hand-over is up.
 func (r *Region) Force() {
@@ -513,10 +513,10 @@ func (r *Region) Receive(now time.Time, msg any) {
 		if r.admit(m.Head) && r.valid(m.Grant.Shard) {
 			r.handOff(m)
 		}
-	case RemnantsOver:
+	case LingerGroupsOver:
 		if r.admit(m.Head) {
-			for _, over := range m.Remnants {
-				r.remnantOver(over)
+			for _, over := range m.LingerGroups {
+				r.lingerGroupOver(over)
 			}
 		}
 	case LastSent:

@@ -19,7 +19,7 @@ func (r *Region) Doubt(now time.Time, shards []uint32) {
 	if !r.registered {
 		return
 	}
-	for some := range slices.Chunk(known, askMax) {
+	for some := range slices.Chunk(known, maxAsk) {
 		r.ask(some)
 	}
 }

@@ -23,10 +23,10 @@ type shard struct {
 	waits        bool // listed in Coordinator.unplaced
 	unannounced  bool // listed in Coordinator.unannounced
 
-	remnants []Home
-	reason   Reason  // for its latest move
-	load     float64 // as last measured, on any host
-	planned  Node    // the host that a plan has chosen for its next grant
+	lingerGroups []Home
+	reason       Reason  // for its latest move
+	load         float64 // as last measured, on any host
+	planned      Node    // the host that a plan has chosen for its next grant
 }
 
 // stays reports whether regions may send messages to the owner.
@@ -40,7 +40,7 @@ type pending struct {
 	at    time.Time // when to send it again
 }
 
-const homesMax = 500
+const maxHomes = 500
 
 // give makes a region the owner of a shard that has none.
 func (c *Coordinator) give(id uint32, p *peer, epoch actor.Epoch) {
@@ -90,7 +90,7 @@ func (c *Coordinator) allocate(now time.Time, id uint32) int {
 	if i < 0 {
 		i = c.askStrategy(id, hosts)
 	}
-	if i >= 0 && i < len(hosts) && len(s.remnants) > 0 && !c.hostPeers[i].byEntity {
+	if i >= 0 && i < len(hosts) && len(s.lingerGroups) > 0 && !c.hostPeers[i].byEntity {
 		return c.awareHost()
 	}
 	return i
@@ -129,7 +129,7 @@ func (c *Coordinator) place(now time.Time, id uint32) {
 
 func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
 	s := &c.shards[g.Shard]
-	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session, Former: s.former, Remnants: slices.Clone(s.remnants)}})
+	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session, Former: s.former, LingerGroups: slices.Clone(s.lingerGroups)}})
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
 }
 
@@ -263,7 +263,7 @@ func (c *Coordinator) tellAll(p *peer, homes []Home) {
 	if !p.registered {
 		return
 	}
-	for batch := range slices.Chunk(homes, homesMax) {
+	for batch := range slices.Chunk(homes, maxHomes) {
 		c.do(Send{To: p.node, Msg: Homes{Head: c.head(), Homes: batch}})
 	}
 }

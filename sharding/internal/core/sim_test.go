@@ -63,8 +63,8 @@ type simNode struct {
 	starts uint64
 	count  uint64
 
-	remnants map[Grant]*simRemnant
-	older    bool // it runs release 0.4
+	lingerGroups map[Grant]*simLingerGroup
+	older        bool // it runs release 0.4
 
 	tenant // with leases
 }
@@ -174,7 +174,7 @@ func (s *sim) remove(node Node) {
 
 func (s *sim) join(proxy bool) *simNode {
 	s.ups++
-	n := &simNode{node: Node{Addr: fmt.Sprintf("n%d:1", s.ups), UID: s.ups}, up: s.ups, proxy: proxy, alive: true, remnants: map[Grant]*simRemnant{}}
+	n := &simNode{node: Node{Addr: fmt.Sprintf("n%d:1", s.ups), UID: s.ups}, up: s.ups, proxy: proxy, alive: true, lingerGroups: map[Grant]*simLingerGroup{}}
 	role := []string{"host"}
 	if proxy {
 		role = []string{"web"}
@@ -393,13 +393,13 @@ func (s *sim) effect(n *simNode, e Effect) {
 		n.slots[e.Shard].closed, n.slots[e.Shard].open, n.slots[e.Shard].held = true, false, nil
 	case StartShard:
 		s.started(n, e.Grant)
-		n.slots[e.Grant.Shard].awaits = e.Remnants
+		n.slots[e.Grant.Shard].awaits = e.LingerGroups
 		s.checkBusyEntity(n, e.Grant.Shard)
 		s.After(time.Second, func() { s.awake(n, func() { s.collect(n, e.Grant) }) })
-	case HurryRemnant:
+	case HurryLingerGroup:
 		s.hurried(n, e)
-	case ReleaseRemnant:
-		s.released(n, e.Remnant)
+	case ReleaseLingerGroup:
+		s.released(n, e.LingerGroup)
 	case StopShard:
 		slot := &n.slots[e.Shard]
 		slot.accepting, slot.resumed = false, false

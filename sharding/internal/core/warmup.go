@@ -18,15 +18,15 @@ type Starts struct {
 }
 
 const (
-	// A region watches the starts for at least warmUpMin after it has got a shard, or for warmUpCostly if the starts
-	// take time. After warmUpMax it no longer holds up other moves.
-	warmUpMin    = 200 * time.Millisecond
+	// A region watches the starts for at least minWarmUp after it has got a shard, or for warmUpCostly if the starts
+	// take time. After maxWarmUp it no longer holds up other moves.
+	minWarmUp    = 200 * time.Millisecond
 	warmUpCostly = time.Second
-	warmUpMax    = 30 * time.Second
-	// queueMin is how long starts have to wait in a queue before the queue counts.
-	queueMin = 100 * time.Millisecond
-	// populousMin is the number of entities from which a region's shards take so long to stop that few should move at a time.
-	populousMin = 100_000
+	maxWarmUp    = 30 * time.Second
+	// minQueue is how long starts have to wait in a queue before the queue counts.
+	minQueue = 100 * time.Millisecond
+	// minPopulous is the number of entities from which a region's shards take so long to stop that few should move at a time.
+	minPopulous = 100_000
 )
 
 // warmUp decides whether a region has absorbed the shards that it has got lately. It has not while recoveries
@@ -54,7 +54,7 @@ func (w *warmUp) step(now time.Time, s Starts) (ended bool) {
 	w.busy += s.Total
 	age := now.Sub(w.since)
 	w.costly = queued || w.busy > age/20
-	w.warming = age < warmUpMin || w.costly && age < warmUpCostly || queued && age < warmUpMax
+	w.warming = age < minWarmUp || w.costly && age < warmUpCostly || queued && age < maxWarmUp
 	return !w.warming
 }
 
@@ -66,12 +66,12 @@ func (w *warmUp) isQueued(now time.Time, s Starts) bool {
 		w.movedAt = now
 	}
 	wait := max(s.Quickest, now.Sub(w.movedAt))
-	return s.Pending > 0 && wait > 2*w.quickest+queueMin
+	return s.Pending > 0 && wait > 2*w.quickest+minQueue
 }
 
 // Observe takes the starts of this node's entities. The actor calls it at each tick.
 func (r *Region) Observe(now time.Time, s Starts) {
-	populous, wasPopulous := s.Running >= populousMin, r.entities > 0
+	populous, wasPopulous := s.Running >= minPopulous, r.entities > 0
 	r.entities = 0
 	if populous {
 		r.entities = uint32(s.Running)
@@ -92,20 +92,20 @@ func (r *Region) SetBusy(now time.Time, shards []uint32) {
 
 // LimitLeave says how much time a leave can spend on small batches. If their schedule doesn't fit, the region doesn't ask for them.
 func (r *Region) LimitLeave(spare time.Duration) {
-	r.leavesInHaste = time.Duration(r.entities)*timePerEntity+scheduleSlack > spare
+	r.leavesAtFullSpeed = time.Duration(r.entities)*timePerEntity+scheduleSlack > spare
 }
 
 // entitiesToPace returns Register.Entities.
 func (r *Region) entitiesToPace() uint32 {
-	if r.leavesInHaste {
+	if r.leavesAtFullSpeed {
 		return 0
 	}
 	return r.entities
 }
 
-// Prove says that this node has been ready.
-func (r *Region) Prove(now time.Time) {
-	if r.Unproven {
-		r.Unproven, r.registerAt = false, now
+// MarkReady says that this node has been ready.
+func (r *Region) MarkReady(now time.Time) {
+	if r.NeverReady {
+		r.NeverReady, r.registerAt = false, now
 	}
 }

@@ -27,7 +27,7 @@ func RegisterTypes(reg *codec.Registry) error {
 		codec.Register[HostShard](reg, "troupe.sharding.Host.v1", codec.PermissionMember, codec.Control),
 		codec.Register[BeginHandOff](reg, "troupe.sharding.BeginHandOff.v1", codec.PermissionMember, codec.Control),
 		codec.Register[HandOff](reg, "troupe.sharding.HandOff.v1", codec.PermissionMember, codec.Control),
-		codec.Register[RemnantsOver](reg, "troupe.sharding.RemnantsOver.v1", codec.PermissionMember, codec.Control),
+		codec.Register[LingerGroupsOver](reg, "troupe.sharding.RemnantsOver.v1", codec.PermissionMember, codec.Control),
 		codec.Register[Released](reg, "troupe.sharding.Released.v1", codec.PermissionMember, codec.Control),
 		codec.Register[Retired](reg, "troupe.sharding.Retired.v1", codec.PermissionMember, codec.Control),
 		codec.Register[LastSent](reg, "troupe.sharding.LastSent.v1", codec.PermissionMember, codec.HighPriority),
@@ -42,8 +42,8 @@ func RegisterTypes(reg *codec.Registry) error {
 // Minimum size of a list element in bytes. A count that can't fit into the remaining
 // bytes is refused before anything is allocated.
 const (
-	hostedBytesMin = 1 + 10 + 1
-	homeBytesMin   = 1 + 9 + 10
+	minHostedBytes = 1 + 10 + 1
+	minHomeBytes   = 1 + 9 + 10
 )
 
 func appendNode(b []byte, n Node) []byte {
@@ -88,8 +88,8 @@ func (h *Head) read(r *wire.Reader) {
 // third flag, the session, and the weight. If ByEntity is set, a 1 and the remaining fields follow.
 func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(wire.AppendBool(appendShard(m.Head.append(b), m.Shards), m.Proxy), m.Leaving)
-	b = wire.AppendUvarint(b, uint64(len(m.Remnants)+len(m.Hosted)))
-	for _, g := range m.Remnants {
+	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)+len(m.Hosted)))
+	for _, g := range m.LingerGroups {
 		b = wire.AppendBool(appendGrant(b, g), true)
 	}
 	for _, h := range m.Hosted {
@@ -102,10 +102,10 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	if !m.ByEntity {
 		return b, nil
 	}
-	for _, flag := range []bool{true, m.Unproven, m.Warming, m.Recovers} {
+	for _, flag := range []bool{true, m.NeverReady, m.Warming, m.Recovers} {
 		b = wire.AppendBool(b, flag)
 	}
-	b = wire.AppendUvarint(b, uint64(len(m.Remnants)))
+	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)))
 	b = appendShards(appendHomes(b, m.Awaits), m.Loads)
 	b = wire.AppendUvarint(b, uint64(m.Entities))
 	if m.Journal != "" || len(m.Busy) > 0 || m.Failover {
@@ -124,7 +124,7 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
 	m.Shards, m.Proxy, m.Leaving = readShard(r), r.Bool(), r.Bool()
-	claims := make([]Hosted, r.Count(hostedBytesMin))
+	claims := make([]Hosted, r.Count(minHostedBytes))
 	for i := range claims {
 		claims[i] = Hosted{Grant: readGrant(r), Stopping: r.Bool()}
 	}
@@ -133,11 +133,11 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	if weight := readOptional(r); weight > 1 {
 		m.Weight = uint32(min(weight, WeightMax))
 	}
-	var remnants uint64
+	var lingerGroups uint64
 	m.ByEntity = readOptional(r) == 1
 	if m.ByEntity {
-		m.Unproven, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
-		remnants, m.Awaits, m.Loads = r.Uvarint(), readHomes(r), readShards(r)
+		m.NeverReady, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
+		lingerGroups, m.Awaits, m.Loads = r.Uvarint(), readHomes(r), readShards(r)
 		m.Entities = uint32(min(r.Uvarint(), math.MaxUint32))
 		if r.Len() > 0 {
 			m.Journal = r.String()
@@ -147,14 +147,14 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		}
 		m.Failover = readOptional(r) == 1
 	}
-	if remnants > uint64(len(claims)) {
-		r.Fail("%d remnants among %d shards", remnants, len(claims))
+	if lingerGroups > uint64(len(claims)) {
+		r.Fail("%d remnants among %d shards", lingerGroups, len(claims))
 		return r.Err()
 	}
-	for _, h := range claims[:remnants] {
-		m.Remnants = append(m.Remnants, h.Grant)
+	for _, h := range claims[:lingerGroups] {
+		m.LingerGroups = append(m.LingerGroups, h.Grant)
 	}
-	if hosted := claims[remnants:]; len(hosted) > 0 {
+	if hosted := claims[lingerGroups:]; len(hosted) > 0 {
 		m.Hosted = hosted
 	}
 	return r.Err()
@@ -218,7 +218,7 @@ func appendHomes(b []byte, homes []Home) []byte {
 }
 
 func readHomes(r *wire.Reader) []Home {
-	n := r.Count(homeBytesMin)
+	n := r.Count(minHomeBytes)
 	if n == 0 {
 		return nil
 	}
@@ -243,15 +243,15 @@ func (m *Homes) DecodeWire(_ codec.Scope, b []byte) error {
 }
 
 // AppendWire appends the head and the remnants.
-func (m RemnantsOver) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendHomes(m.Head.append(b), m.Remnants), nil
+func (m LingerGroupsOver) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendHomes(m.Head.append(b), m.LingerGroups), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *RemnantsOver) DecodeWire(_ codec.Scope, b []byte) error {
+func (m *LingerGroupsOver) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
-	m.Remnants = readHomes(r)
+	m.LingerGroups = readHomes(r)
 	return r.Err()
 }
 
@@ -302,11 +302,11 @@ func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(appendGrant(m.Head.append(b), m.Grant), m.Session)
 	if m.Former != (Home{}) {
 		b = m.Former.Epoch.Append(appendNode(wire.AppendUvarint(b, 1), m.Former.Node))
-	} else if len(m.Remnants) > 0 {
+	} else if len(m.LingerGroups) > 0 {
 		b = append(b, 0)
 	}
-	if len(m.Remnants) > 0 {
-		b = appendHomes(append(b, 1), m.Remnants)
+	if len(m.LingerGroups) > 0 {
+		b = appendHomes(append(b, 1), m.LingerGroups)
 	}
 	return b, nil
 }
@@ -320,7 +320,7 @@ func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 		m.Former = Home{Shard: m.Grant.Shard, Node: readNode(r), Epoch: readEpoch(r)}
 	}
 	if readOptional(r) == 1 {
-		m.Remnants = readHomes(r)
+		m.LingerGroups = readHomes(r)
 	}
 	return r.Err()
 }

@@ -29,7 +29,7 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.endAllTrials()
 	sh.endServingDependents(ctx)
 	if sh.handOff == lingering {
-		sh.table.endRemnant(sh.entitySet)
+		sh.table.endLingerGroup(sh.entitySet)
 	} else {
 		sh.table.detach(sh.entitySet)
 	}
@@ -126,11 +126,11 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 		sh.advanceMoves(ctx, move.Tick{})
 	case checkSplit:
 		sh.checkSplit(ctx, m.running)
-	case askHolders:
-		sh.askHolders(ctx)
+	case askFormerHosts:
+		sh.askFormerHosts(ctx)
 	case Lingering:
 		sh.heard(ctx, m)
-	case holderOver:
+	case formerHostOver:
 		sh.heard(ctx, Lingering{Epoch: m.epoch})
 	case forwarded:
 		sh.forwarded(ctx, m.from)

@@ -49,8 +49,8 @@ func (s *entitySet) mergeInherited(match func(id string) bool) (added []*record)
 }
 
 // retire forgets a holder. The messages that haven't been sent to it stay here.
-func (s *entitySet) retire(h *holder) {
-	s.holders = slices.DeleteFunc(slices.Clone(s.holders), func(other *holder) bool { return other == h })
+func (s *entitySet) retire(h *formerHost) {
+	s.formerHosts = slices.DeleteFunc(slices.Clone(s.formerHosts), func(other *formerHost) bool { return other == h })
 	h.queue.Hold()
 	for _, m := range h.queue.Remove(nil) {
 		m.mark, m.overdue = 0, true
@@ -68,13 +68,13 @@ func (s *entitySet) takeHeld() (waiting []Message) {
 	return waiting
 }
 
-// leaveHolders prepares the end of a shard that has holders. All its messages join the backlog, because the next host
+// leaveFormerHosts prepares the end of a shard that has holders. All its messages join the backlog, because the next host
 // may have to forward them ahead of later messages.
-func (s *entitySet) leaveHolders() {
-	if len(s.holders) == 0 {
+func (s *entitySet) leaveFormerHosts() {
+	if len(s.formerHosts) == 0 {
 		return
 	}
-	for _, h := range s.holders {
+	for _, h := range s.formerHosts {
 		s.retire(h)
 	}
 	for r := range s.records.all() {

@@ -23,7 +23,7 @@ func (s *entitySet) deliverBatch(m Message, at **record) error {
 	if step == nil {
 		return nil
 	}
-	m.Msg, m.From, m.Patient = step.Message(), step.PID(), false
+	m.Msg, m.From, m.MayBlock = step.Message(), step.PID(), false
 	err := s.deliver(m, at)
 	if err != nil {
 		step.Fail(err)

@@ -81,7 +81,7 @@ func (r *routeRoom) takeAllowance(m *Message) bool {
 // exempt makes room for a message outside BufferMax.
 func (r *routeRoom) exempt(m *Message, w *wait) {
 	m.wait, m.exempt, m.sender.Held = w, true, true
-	m.Patient, m.extra, m.bulk, m.charge, m.share = false, false, false, nil, nil
+	m.MayBlock, m.extra, m.bulk, m.charge, m.share = false, false, false, nil, nil
 	r.buffer.exempt.Add(1)
 	r.held++
 }

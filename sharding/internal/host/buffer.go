@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askstate"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/failover"
 	"github.com/troupe-go/troupe/internal/local/access"
@@ -32,8 +32,8 @@ type Message struct {
 	Origin context.Context
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
-	// Patient says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
-	Patient   bool
+	// MayBlock says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
+	MayBlock  bool
 	hops      uint8            // number of nodes that have forwarded it
 	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
 	sender    Sender           // complete only once the message has come from another node; see senderOf
@@ -50,7 +50,7 @@ type Message struct {
 
 // MessageFor returns the message for an entity that its ref has got.
 func MessageFor(id string, e ref.Envelope) Message {
-	return Message{ID: id, Msg: e.Msg, From: e.From, Origin: e.Origin, AtOnce: e.AtOnce, Patient: e.Patient}
+	return Message{ID: id, Msg: e.Msg, From: e.From, Origin: e.Origin, AtOnce: e.AtOnce, MayBlock: e.MayBlock}
 }
 
 // Parts implements forward.Message.
@@ -120,8 +120,8 @@ type buffer struct {
 	sys     *actor.System
 	account *overload.Account
 	name    string
-	gates   *admission.Node
-	gate    *admission.Gate
+	gates   *loadshed.Node
+	gate    *loadshed.Gate
 	waiting atomic.Int64  // messages that count towards max
 	exempt  atomic.Int64  // messages that wait in place of a mailbox
 	extra   atomic.Int64  // asks beyond max
@@ -177,7 +177,7 @@ func (b *buffer) admit(m *Message, length int64, behind *overload.Charge, accept
 		count.Add(-1)
 		return actor.DropOverBudget, false
 	}
-	m.bulk = m.bulk || m.Patient // also in the next buffer, where the asks behind it need their share again
+	m.bulk = m.bulk || m.MayBlock // also in the next buffer, where the asks behind it need their share again
 	if m.bulk {
 		b.bulk.Add(1)
 	}

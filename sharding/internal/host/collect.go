@@ -16,7 +16,7 @@ func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
 		return
 	}
 	self, collector := ctx.Self(), ctx.Sender()
-	s := h.remnantOf(m.Shard, m.Epoch)
+	s := h.lingerGroupOf(m.Shard, m.Epoch)
 	if s == nil {
 		ctx.Tell(collector, Lingering{Shard: m.Shard, Epoch: m.Epoch})
 		return
@@ -27,7 +27,7 @@ func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
 	}
 	answered := func() {
 		s.mu.Lock()
-		s.remnant.answering = false
+		s.lingerGroup.answering = false
 		s.mu.Unlock()
 	}
 	finish := func() {
@@ -38,7 +38,7 @@ func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
 		}
 		forward.AfterReceipt(h.sys, collector, func() { // the coordinator's news of the end must not overtake the states
 			answered()
-			h.region.RemnantChanged(s.pid)
+			h.region.LingerGroupChanged(s.pid)
 		})
 	}
 	if len(backlog) == 0 {
@@ -53,7 +53,7 @@ func (h *Host) AnswerCollect(ctx *actor.Context, m Collect) {
 func (s *entitySet) release(m Collect, collector actor.PID, now time.Time) (answer Lingering, backlog []Message, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	state := s.remnant
+	state := s.lingerGroup
 	if m.By.Older(state.collectorAt) || state.answering {
 		return answer, nil, false
 	}
@@ -87,15 +87,15 @@ func (s *entitySet) describe() Lingering {
 	}
 }
 
-// RemnantChanged tells the collector of a remnant what has changed, or stops a remnant that has none left.
-func (h *Host) RemnantChanged(ctx *actor.Context, pid actor.PID) {
+// LingerGroupChanged tells the collector of a remnant what has changed, or stops a remnant that has none left.
+func (h *Host) LingerGroupChanged(ctx *actor.Context, pid actor.PID) {
 	at := h.shards[pid]
 	if at == nil {
 		return
 	}
 	s := at.set
 	s.mu.Lock()
-	news, collector, answering := s.describe(), s.remnant.collector, s.remnant.answering
+	news, collector, answering := s.describe(), s.lingerGroup.collector, s.lingerGroup.answering
 	s.mu.Unlock()
 	switch {
 	case answering:

@@ -25,7 +25,7 @@ func (t *Table) explain(shard uint32, id string) (next actor.PID, cause error) {
 	case s.stopping || !r.open:
 		return next, fmt.Errorf("shard %d of %q is being handed off", shard, t.name)
 	}
-	if h, _ := s.holderOf(id); h != nil {
+	if h, _ := s.formerHostOf(id); h != nil {
 		return next, fmt.Errorf("the entity finishes its work on %s, the former host of its shard", cmp.Or(h.Region.Location().Addr, "this node"))
 	}
 	e := s.records.get(id)

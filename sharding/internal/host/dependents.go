@@ -48,7 +48,7 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 		sh.takeAsked(stopping)
 	}
 	asked := sh.sorted(func(r *record) bool { return slices.ContainsFunc(r.buffered, stopping.waitsFor) })
-	asked = slices.DeleteFunc(asked, func(r *record) bool { return r.state == starting && !r.pid.IsZero() || sh.reprieve(r) })
+	asked = slices.DeleteFunc(asked, func(r *record) bool { return r.state == starting && !r.pid.IsZero() || sh.cancelStop(r) })
 	sh.mu.Unlock()
 	if sh.remembered != nil && sh.ready {
 		asked = slices.DeleteFunc(asked, func(r *record) bool { return !sh.remembered.remember(ctx, r.id) }) // until the next check
@@ -90,25 +90,25 @@ func (r *route) takeUpTo(match func(Message) bool) []Message {
 	})
 }
 
-// reprieve passes the buffered messages to an entity that was told to stop, and reports whether the entity still
+// cancelStop passes the buffered messages to an entity that was told to stop, and reports whether the entity still
 // runs. The caller holds the lock.
-func (s *entitySet) reprieve(r *record) bool {
-	if !r.canBeReprieved() {
+func (s *entitySet) cancelStop(r *record) bool {
+	if !r.canCancelStop() {
 		return false
 	}
-	r.reprieveWith(s.buffer, r.buffered)
+	r.cancelStopWith(s.buffer, r.buffered)
 	r.emptyBuffer()
 	return true
 }
 
-// restartReprieved starts the entities that have stopped just before they got such messages, and reports whether
+// restartAfterCancelledStop starts the entities that have stopped just before they got such messages, and reports whether
 // any entity runs now.
-func (sh *shard) restartReprieved(ctx *actor.Context) bool {
+func (sh *shard) restartAfterCancelledStop(ctx *actor.Context) bool {
 	if sh.buffer.Waiting() == 0 {
 		return false
 	}
 	sh.mu.Lock()
-	unfinished := sh.sorted(func(r *record) bool { return r.reprieved && len(r.buffered) > 0 })
+	unfinished := sh.sorted(func(r *record) bool { return r.stopCancelled && len(r.buffered) > 0 })
 	sh.mu.Unlock()
 	sh.startOnce(ctx, unfinished)
 	return sh.running > 0

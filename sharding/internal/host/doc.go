@@ -18,7 +18,7 @@
 //
 // The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
 // stores remembered entities and hands off. If some entities are still busy then, the actor stays as their
-// remnant, while the next host runs all other entities; linger.go and holder.go describe the two sides.
+// remnant, while the next host runs all other entities; linger.go and formerhost.go describe the two sides.
 package host
 
 // Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, stopping, wait, buffer, shares, store; the senders' path: remnant, entity, mover,

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/loadshed"
 	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/local/access"
@@ -62,7 +62,7 @@ type home struct {
 	factory  Factory
 	observer observer
 	states   *states
-	gate     *admission.Gate
+	gate     *loadshed.Gate
 	reads    *reads
 }
 
@@ -90,7 +90,7 @@ type observer interface {
 	moves() bool
 	mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool
 	stopped(r *record)
-	salvage(r *record, end lifecycle.End[actor.PID])
+	keepUnhandled(r *record, end lifecycle.End[actor.PID])
 }
 
 func (h *home) mayRun() bool { return h.leased == nil || h.leased() }
@@ -139,10 +139,10 @@ type record struct {
 	permit   permit
 	removed  bool // from the shard: refs that cache it must look it up again
 
-	done       bool // it has stopped after Passivate, with no work left
-	handingOff bool // the shard hands off, and counts it instead of watching it
-	ended      bool // its PostStop has run
-	reprieved  bool // it gets messages although it was told to stop, and may have begun to
+	done          bool // it has stopped after Passivate, with no work left
+	handingOff    bool // the shard hands off, and counts it instead of watching it
+	ended         bool // its PostStop has run
+	stopCancelled bool // it gets messages although it was told to stop, and may have begun to
 
 	recovering  bool              // it counts among the pending starts
 	step        pace.Step         // that waits for its passivation
@@ -258,13 +258,13 @@ func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 	next(msg)
 }
 
-func (r *record) Salvage(end lifecycle.End[actor.PID]) {
+func (r *record) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	// r.Actor is still set if PostStop has panicked.
 	variable := r.home.states.release(r.id)
 	if end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
 		r.home.states.save(r.id, variable)
 	}
-	r.home.observer.salvage(r, end)
+	r.home.observer.keepUnhandled(r, end)
 }
 
 func (r *record) PostStop(ctx *actor.Context) {

@@ -59,9 +59,9 @@ type entitySet struct {
 	inheriting bool      // the shard waits for the former host
 	inherited  []Message // the backlog that the former host has sent so far
 	backlog    []Message // for the next host, once the shard has stopped
-	holders
-	mover   *mover   // nil unless the shard moves entity by entity
-	remnant *remnant // nil unless the set has left its route
+	formerHosts
+	mover       *mover       // nil unless the shard moves entity by entity
+	lingerGroup *lingerGroup // nil unless the set has left its route
 }
 
 // Messages from an entity set to the shard's actor. A *record asks for its entity to be started.
@@ -79,7 +79,7 @@ func (s *entitySet) newRecord(id string) *record {
 // one there.
 func (s *entitySet) deliver(m Message, at **record) error {
 	r := *at
-	if s.remnant != nil {
+	if s.lingerGroup != nil {
 		return s.mover.deliver(m, r)
 	}
 	if r == nil && !s.buffer.admitsStart(m) {
@@ -117,7 +117,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	}
 	m.exempt = s.inheriting || s.mayBeHeld(m.ID) || m.sender.Held // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
-		if m.Patient && len(queue) > 0 && r.state != backingOff {
+		if m.MayBlock && len(queue) > 0 && r.state != backingOff {
 			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.stall.Timeout(r.filledSince)); retry != nil {
 				return retryAfter(retry)
 			}
@@ -137,7 +137,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	if len(queue) == 0 {
 		r.filledSince = s.buffer.stall.Mark()
 	}
-	m.Patient = false
+	m.MayBlock = false
 	r.buffered = append(r.buffered, m)
 	return nil
 }
@@ -361,9 +361,9 @@ func (s *entitySet) stopped(r *record) {
 	}
 }
 
-// salvage takes the lock, and keeps the messages that an entity has left behind for its next
+// keepUnhandled takes the lock, and keeps the messages that an entity has left behind for its next
 // incarnation, in front of those that have arrived since.
-func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
+func (s *entitySet) keepUnhandled(r *record, end lifecycle.End[actor.PID]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.starts.end(r, false)
@@ -417,8 +417,8 @@ func (s *entitySet) keeps(r *record, end lifecycle.End[actor.PID], m Message, st
 		// An entity that fails before its first message, as in a recovery, has in effect not started.
 		// Its askers get the cause.
 		return end.Handled || !m.isAsk()
-	case r.reprieved:
-		return stashed || !s.forced && s.remnant == nil // it has got messages after it was told to stop
+	case r.stopCancelled:
+		return stashed || !s.forced && s.lingerGroup == nil // it has got messages after it was told to stop
 	case r.state != passivating:
 		return false // it has stopped itself, and might do so in every incarnation
 	}

@@ -45,7 +45,7 @@ const stuckAfter = time.Second
 func (sh *shard) drain(ctx *actor.Context, order stopShard) {
 	byEntity := order.byEntity
 	sh.handOff, sh.drainedAt, sh.maySplit = draining, ctx.Now(), byEntity
-	sh.flushHolders()
+	sh.flushFormerHosts()
 	sh.states.saving.Store(true)
 	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
 	ctx.AfterKey(busyTimer{}, sh.settings.busyTimeout(), checkBusy{sh.currentTurns(ctx)})
@@ -87,7 +87,7 @@ func (sh *shard) drain(ctx *actor.Context, order stopShard) {
 
 // stopIfDrained takes a hand-off as far as it can go now, and stops the shard at its end.
 func (sh *shard) stopIfDrained(ctx *actor.Context) {
-	if sh.handOff == serving || sh.handOff == lingering || sh.running > 0 || sh.handOff != forced && !sh.isSettledWithHolders() {
+	if sh.handOff == serving || sh.handOff == lingering || sh.running > 0 || sh.handOff != forced && !sh.isSettledWithFormerHosts() {
 		return
 	}
 	sh.mu.Lock()
@@ -96,7 +96,7 @@ func (sh *shard) stopIfDrained(ctx *actor.Context) {
 	if !drained {
 		return
 	}
-	if sh.handOff <= finishing && sh.restartReprieved(ctx) {
+	if sh.handOff <= finishing && sh.restartAfterCancelledStop(ctx) {
 		return
 	}
 	if sh.handOff == draining {
@@ -163,7 +163,7 @@ func (sh *shard) resume(ctx *actor.Context) {
 	for _, r := range sh.sorted(wasToldToMove) {
 		switch {
 		case wasForced || r.ended:
-		case !r.isHalted() && sh.reprieve(r):
+		case !r.isHalted() && sh.cancelStop(r):
 			r.state = active
 		default:
 			r.pid.Tell(sh.entitySet.drain) // in place of the cancelled one

@@ -176,7 +176,7 @@ func (t *Table) towardsHost(r *route, inbox actor.PID) forward.Target[Message] {
 		if !t.pass(m) {
 			return nil, nil
 		}
-		m.Patient = true
+		m.MayBlock = true
 		retry, err := Retry(t.forwardAsk(r, peer, inbox, m))
 		if retry != nil {
 			m.ticket().Return()

@@ -54,8 +54,8 @@ type Grant struct {
 	Lease *owner.Client
 	// Former may have states of the entities.
 	Former Former
-	// Remnants have entities of the shard that still run.
-	Remnants []Former
+	// LingerGroups have entities of the shard that still run.
+	LingerGroups []Former
 }
 
 // New returns a host without shards.
@@ -115,8 +115,8 @@ func (h *Host) newShard(g Grant) *shard {
 	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory, states: &states{sys: h.sys}})
 	set.daemon = s.Daemon
 	set.inheriting = !g.Former.Region.IsZero()
-	for _, at := range g.Remnants {
-		set.holders = append(set.holders, h.newHolder(g.Shard, at, h.inboxOf(at.Region)))
+	for _, at := range g.LingerGroups {
+		set.formerHosts = append(set.formerHosts, h.newFormerHost(g.Shard, at, h.inboxOf(at.Region)))
 	}
 	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
 	if h.capacity != nil {
@@ -221,8 +221,8 @@ type Stopped struct {
 	Grant
 	// Took is how long the shard took to stop, or 0 if it wasn't told to.
 	Took time.Duration
-	// Remnant says that the grant had ended earlier, and now its remnant has.
-	Remnant bool
+	// LingerGroup says that the grant had ended earlier, and now its remnant has.
+	LingerGroup bool
 }
 
 // ShardTerminated records that the actor of a shard has stopped. ok is false if pid is no shard.
@@ -233,7 +233,7 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (_ Stopped, ok
 	}
 	delete(h.shards, pid)
 	if at.lingers {
-		return Stopped{Grant: at.Grant, Remnant: true}, true
+		return Stopped{Grant: at.Grant, LingerGroup: true}, true
 	}
 	return h.giveUp(ctx, at), true
 }
@@ -264,27 +264,27 @@ func (h *Host) giveUp(ctx *actor.Context, at *hosted) Stopped {
 	return stopped
 }
 
-// HurryRemnant gives the entities of a remnant only the time of a hand-off.
-func (h *Host) HurryRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.remnantOf(shard, epoch), hurry{})
+// HurryLingerGroup gives the entities of a remnant only the time of a hand-off.
+func (h *Host) HurryLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	h.tell(ctx, h.lingerGroupOf(shard, epoch), hurry{})
 }
 
-// ForceRemnant stops the entities of a remnant now. Their messages still follow them.
-func (h *Host) ForceRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.remnantOf(shard, epoch), forceStop{})
+// ForceLingerGroup stops the entities of a remnant now. Their messages still follow them.
+func (h *Host) ForceLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	h.tell(ctx, h.lingerGroupOf(shard, epoch), forceStop{})
 }
 
-// StopRemnant stops a remnant at once, and drops its messages.
-func (h *Host) StopRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	if set := h.remnantOf(shard, epoch); set != nil {
+// StopLingerGroup stops a remnant at once, and drops its messages.
+func (h *Host) StopLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	if set := h.lingerGroupOf(shard, epoch); set != nil {
 		set.states.saving.Store(false)
 		ctx.Stop(set.pid)
 	}
 }
 
-// ReleaseRemnant lets a hosted shard start the entities of a remnant that is over.
-func (h *Host) ReleaseRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
-	h.tell(ctx, h.hostedSet(shard), holderOver{epoch})
+// ReleaseLingerGroup lets a hosted shard start the entities of a remnant that is over.
+func (h *Host) ReleaseLingerGroup(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	h.tell(ctx, h.hostedSet(shard), formerHostOver{epoch})
 }
 
 // PassLingering passes the news of a remnant to the hosted shard.

@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// idMax is the maximum length of an entity id in bytes. Its escaped form, which is up to
+// maxID is the maximum length of an entity id in bytes. Its escaped form, which is up to
 // three times as long, is the name of the entity's actor.
-const idMax = 170
+const maxID = 170
 
 // Prefixes of paths. They are a wire format.
 const (
@@ -26,8 +26,8 @@ var ErrInvalidID = codec.NewError("troupe.sharding.InvalidID", "invalid entity i
 
 // CheckID returns an error unless id is a valid entity id.
 func CheckID(id string) error {
-	if id == "" || len(id) > idMax {
-		return fmt.Errorf("%w: %.40q has %d bytes: want 1 to %d", ErrInvalidID, id, len(id), idMax)
+	if id == "" || len(id) > maxID {
+		return fmt.Errorf("%w: %.40q has %d bytes: want 1 to %d", ErrInvalidID, id, len(id), maxID)
 	}
 	return nil
 }

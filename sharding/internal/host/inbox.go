@@ -38,7 +38,7 @@ func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
 		return nil, i.t.inherit(m)
 	case hopsLingering:
 		m.hops = 1
-		return nil, i.t.deliverToRemnant(m)
+		return nil, i.t.deliverToLingerGroup(m)
 	}
 	return nil, i.t.Send(m)
 }
@@ -99,7 +99,7 @@ func (t *Table) inherit(m Message) error {
 	reason, fits := actor.DropStopped, false
 	if shard, err := t.ShardOf(m.ID); err == nil {
 		t.withHosted(shard, func(s *entitySet) {
-			if _, state := s.holderOf(m.ID); !s.inheriting && state != idTaken {
+			if _, state := s.formerHostOf(m.ID); !s.inheriting && state != idTaken {
 				return
 			}
 			m.overdue = true // in case the shard moves on before the entity starts

@@ -12,7 +12,7 @@ import (
 
 // A shard whose idle entities have stopped doesn't wait for its busy entities. It leaves its route and becomes a
 // remnant, and the next host runs all other entities. That host collects each entity of the remnant after
-// the entity's end; see collect.go and holder.go.
+// the entity's end; see collect.go and formerhost.go.
 //
 // Package move decides when each entity stops, and which messages it gets until then.
 
@@ -21,11 +21,11 @@ type hurry struct{}
 
 const (
 	splitEvery = 50 * time.Millisecond
-	// A shard splits at once if at most fewEntities run, and never if their ids have more than idBytesMax.
+	// A shard splits at once if at most fewEntities run, and never if their ids have more than maxIDBytes.
 	fewEntities = 64
-	idBytesMax  = 1 << 20
-	// uncollectedMax is how long a remnant that isn't hurried keeps messages that no host collects.
-	uncollectedMax = time.Minute
+	maxIDBytes  = 1 << 20
+	// maxUncollected is how long a remnant that isn't hurried keeps messages that no host collects.
+	maxUncollected = time.Minute
 )
 
 // checkSplit turns the shard into a remnant once its quick entities have stopped.
@@ -40,7 +40,7 @@ func (sh *shard) checkSplit(ctx *actor.Context, before int) {
 	if settled {
 		sh.forgetDone(ctx)
 	}
-	if running == 0 || !settled || !sh.ready || !sh.remembered.flushed() || !sh.isSettledWithHolders() || !sh.split(ctx.Now()) {
+	if running == 0 || !settled || !sh.ready || !sh.remembered.flushed() || !sh.isSettledWithFormerHosts() || !sh.split(ctx.Now()) {
 		ctx.AfterKey(checkSplit{}, splitEvery, checkSplit{running})
 		return
 	}
@@ -62,7 +62,7 @@ func (sh *shard) split(now time.Time) (done bool) {
 		if stays(r) {
 			idBytes += len(r.id) + 2
 		}
-		if r.isHalted() || idBytes > idBytesMax {
+		if r.isHalted() || idBytes > maxIDBytes {
 			return false
 		}
 	}
@@ -77,14 +77,14 @@ func (sh *shard) split(now time.Time) (done bool) {
 			kept.add(r.id, r)
 		}
 	}
-	sh.records, sh.holders = kept, nil
+	sh.records, sh.formerHosts = kept, nil
 	sh.dropPolicy()
-	sh.remnant = &remnant{activeAt: now, heardAt: now}
+	sh.lingerGroup = &lingerGroup{activeAt: now, heardAt: now}
 	if sh.capacity != nil {
 		sh.capacity.linger(&sh.home)
 	}
 	route := &sh.table.routes[sh.number]
-	route.local, route.remnants = nil, append(route.remnants, sh.entitySet)
+	route.local, route.lingerGroups = nil, append(route.lingerGroups, sh.entitySet)
 	return true
 }
 
@@ -93,13 +93,13 @@ func (sh *shard) receiveLingering(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case checkMoves:
 		sh.advanceMoves(ctx, move.Tick{})
-		sh.checkRemnant(ctx)
+		sh.checkLingerGroup(ctx)
 	case hurry:
 		sh.hurry()
 	case forceStop:
 		sh.hurry()
 		sh.advanceMoves(ctx, move.Abort{})
-		sh.checkRemnant(ctx)
+		sh.checkLingerGroup(ctx)
 	case passivateMe:
 		if id, ok := sh.idOf(ctx.Sender()); ok {
 			sh.passivate(id)
@@ -157,15 +157,15 @@ func (sh *shard) cut(ctx *actor.Context, id string, entity actor.PID) {
 	ctx.Stop(entity)
 }
 
-// checkRemnant tells the collector what has changed, and ends a remnant that nobody collects.
-func (sh *shard) checkRemnant(ctx *actor.Context) {
+// checkLingerGroup tells the collector what has changed, and ends a remnant that nobody collects.
+func (sh *shard) checkLingerGroup(ctx *actor.Context) {
 	hasNews, uncollected := sh.review(ctx.Now())
 	sh.forgetIfOrphaned(ctx)
 	switch {
 	case uncollected && (sh.remembered == nil || !sh.remembered.writing):
 		ctx.Stop(ctx.Self())
 	case hasNews:
-		sh.table.region.RemnantChanged(ctx.Self())
+		sh.table.region.LingerGroupChanged(ctx.Self())
 	}
 }
 
@@ -178,15 +178,15 @@ func (sh *shard) review(now time.Time) (hasNews, uncollected bool) {
 			running++
 		}
 	}
-	if running > 0 || sh.remnant.answering {
-		sh.remnant.activeAt = now
+	if running > 0 || sh.lingerGroup.answering {
+		sh.lingerGroup.activeAt = now
 	}
 	patience := 2 * fetchTimeout(sh.table.sys)
 	if !sh.mover.forced {
-		patience = uncollectedMax
+		patience = maxUncollected
 		sh.buffer.stopping.set(sh.pid, voluntaryStop) // not at the split, because a leaving region forces the moves only afterwards
 	}
 	hasNews = sh.mover.hasNews || sh.records.len() > running
 	sh.mover.hasNews = false
-	return hasNews, now.Sub(sh.remnant.activeAt) >= patience || running == 0 && sh.table.routes[sh.number].closed
+	return hasNews, now.Sub(sh.lingerGroup.activeAt) >= patience || running == 0 && sh.table.routes[sh.number].closed
 }

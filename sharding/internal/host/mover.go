@@ -95,7 +95,7 @@ func (v *mover) deliver(m Message, r *record) error {
 	needs := v.describe(m).Needs
 	passes := runs && m.isPlain() && needs <= state.Service() && v.isNext(m, r)
 	if passes && !r.isFull() {
-		r.reprieved = true
+		r.stopCancelled = true
 		return r.pid.Offer(m.Msg, m.From)
 	}
 	m.exempt = true
@@ -103,7 +103,7 @@ func (v *mover) deliver(m Message, r *record) error {
 		return v.buffer.drop(m, reason)
 	}
 	if passes {
-		r.reprieveWith(v.buffer, []Message{m})
+		r.cancelStopWith(v.buffer, []Message{m})
 		return nil
 	}
 	if needs == move.ServeDependents || needs == move.ServeReads && !r.holdsFrom(m.sender.Node) {
@@ -167,7 +167,7 @@ func (v *mover) describe(m Message) move.Request {
 func (v *mover) serve(r *record) {
 	state := v.moveOf(r)
 	service := state.Service()
-	if len(r.buffered) == 0 || service != move.ServeAll && !state.unexamined || !r.canBeReprieved() {
+	if len(r.buffered) == 0 || service != move.ServeAll && !state.unexamined || !r.canCancelStop() {
 		return
 	}
 	state.unexamined = false
@@ -184,17 +184,17 @@ func (v *mover) serve(r *record) {
 		}
 	}
 	r.buffered = held
-	r.reprieveWith(v.buffer, admitted)
+	r.cancelStopWith(v.buffer, admitted)
 }
 
-// canBeReprieved reports whether an entity that was told to stop still runs, and its mailbox can take its buffered messages.
-func (r *record) canBeReprieved() bool {
+// canCancelStop reports whether an entity that was told to stop still runs, and its mailbox can take its buffered messages.
+func (r *record) canCancelStop() bool {
 	return r.state == passivating && !r.pid.IsZero() && !r.ended && !slices.ContainsFunc(r.buffered, func(m Message) bool { return !m.isPlain() })
 }
 
-// reprieveWith passes messages that were buffered to an entity that was told to stop. What it doesn't handle comes back through salvage.
-func (r *record) reprieveWith(b *buffer, messages []Message) {
-	r.reprieved = true
+// cancelStopWith passes messages that were buffered to an entity that was told to stop. What it doesn't handle comes back through salvage.
+func (r *record) cancelStopWith(b *buffer, messages []Message) {
+	r.stopCancelled = true
 	if r.blocksSenders() { // the senders can no longer wait
 		r.rare.room.Admit(true)
 		defer r.rare.room.Admit(false)

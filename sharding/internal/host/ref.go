@@ -44,8 +44,8 @@ func (w weakRef) of(id string) *entityRef {
 
 func (w weakRef) gone() bool { return w.Value() == nil }
 
-// refsPartMin is the size up to which a part keeps refs that nobody uses.
-const refsPartMin = 64
+// minRefsPart is the size up to which a part keeps refs that nobody uses.
+const minRefsPart = 64
 
 // entityRef is the ref to an entity.
 type entityRef struct {
@@ -78,7 +78,7 @@ func (r *refs) get(id string) actor.PID {
 func (p *refsPart) keep(e *entityRef) {
 	if p.all.len() >= p.full {
 		p.all.sweep()
-		p.full = max(refsPartMin, p.all.len()*5/4)
+		p.full = max(minRefsPart, p.all.len()*5/4)
 	}
 	p.all.add(e.id, weakRef{weak.Make(e)})
 }
@@ -86,7 +86,7 @@ func (p *refsPart) keep(e *entityRef) {
 // resolve returns the ref for a path received from another node.
 func (r *refs) resolve(path string) (actor.PID, bool) {
 	id, err := url.PathUnescape(strings.TrimPrefix(path, r.prefix))
-	if err != nil || id == "" || len(id) > idMax {
+	if err != nil || id == "" || len(id) > maxID {
 		return actor.PID{}, false
 	}
 	return r.get(id), true

@@ -26,14 +26,14 @@ const (
 	// waits for them.
 	wakeBatch   = 100
 	wakeTimeout = 30 * time.Second
-	// relocateRetryMax is the longest time between two attempts.
-	relocateRetryMax = 5 * time.Minute
+	// maxRelocateRetry is the longest time between two attempts.
+	maxRelocateRetry = 5 * time.Minute
 
-	// A store that doesn't know its numbers of shards is searched up to searchMin, the default number,
+	// A store that doesn't know its numbers of shards is searched up to minSearch, the default number,
 	// and until searchGap shards in a row have no entities.
-	searchMin = 128
+	minSearch = 128
 	searchGap = 32
-	shardsMax = 1 << 16
+	maxShards = 1 << 16
 )
 
 // wake starts entities wherever they belong, and waits for that. It returns those that run, and the
@@ -63,7 +63,7 @@ func (t *Table) wake(ctx context.Context, ids []string) (woken, failed []string,
 }
 
 func (sh *shard) relocateDelay(failures int) time.Duration {
-	return actor.Backoff{Min: sh.settings.RetryEvery, Max: max(sh.settings.RetryEvery, relocateRetryMax)}.Delay(failures, nil)
+	return actor.Backoff{Min: sh.settings.RetryEvery, Max: max(sh.settings.RetryEvery, maxRelocateRetry)}.Delay(failures, nil)
 }
 
 // relocate moves the entities of toRelocate to their shards, one batch after the other.
@@ -162,13 +162,13 @@ func (a *adoption) run(ctx context.Context) (moved int, _ error) {
 func (a *adoption) emptyAll(ctx context.Context, former []string) (unfinished error) {
 	end, searching := 0, slices.Contains(former, searchPending)
 	if searching {
-		end = max(searchMin, a.settings.Shards+searchGap)
+		end = max(minSearch, a.settings.Shards+searchGap)
 	}
 	for _, count := range former {
 		n, _ := strconv.Atoi(count) // 0 if it is no number
 		end = max(end, n)
 	}
-	for shard := a.settings.Shards; shard < min(end, shardsMax); shard++ {
+	for shard := a.settings.Shards; shard < min(end, maxShards); shard++ {
 		ids, err := a.open(ctx, a.settings.Store, shard)
 		if err != nil {
 			return err

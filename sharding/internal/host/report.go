@@ -66,9 +66,9 @@ func (t *Table) Stuck() (ids []string) {
 // sets returns the hosted shard and the remnants. The caller holds the lock.
 func (r *route) sets() []*entitySet {
 	if r.local == nil {
-		return r.remnants
+		return r.lingerGroups
 	}
-	return append(slices.Clone(r.remnants), r.local)
+	return append(slices.Clone(r.lingerGroups), r.local)
 }
 
 // Stats has the fields of sharding.Stats, which documents them.
@@ -143,12 +143,12 @@ func (t *Table) TakeUsage(shard uint32) (u Usage) {
 	return u
 }
 
-// busyScanMax is the number of entities up to which a node looks for long work. The look reads the actor of each entity.
-const busyScanMax = 100_000
+// maxBusyScan is the number of entities up to which a node looks for long work. The look reads the actor of each entity.
+const maxBusyScan = 100_000
 
 // BusyShards returns the hosted shards in which an entity has work in the background.
 func (t *Table) BusyShards() (busy []uint32) {
-	if t.counters.running.Load() > busyScanMax {
+	if t.counters.running.Load() > maxBusyScan {
 		return nil
 	}
 	for shard := range uint32(len(t.routes)) {

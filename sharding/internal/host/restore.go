@@ -26,7 +26,7 @@ const (
 func (sh *shard) prepare(ctx *actor.Context) {
 	sh.asksForIDs = sh.awaitsIDs()
 	if sh.asksForIDs {
-		sh.askHolders(ctx)
+		sh.askFormerHosts(ctx)
 		return
 	}
 	if sh.remembered == nil {

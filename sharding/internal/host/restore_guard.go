@@ -14,8 +14,8 @@ import (
 // entity at once, so an entity that is blamed by mistake keeps answering.
 
 const (
-	// trialMax keeps an entity that is always busy from being blamed for a much later crash.
-	trialMax = 30 * time.Second
+	// maxTrial keeps an entity that is always busy from being blamed for a much later crash.
+	maxTrial = 30 * time.Second
 	// timerTrial is the shortest trial after several crashes. It catches an entity that looks idle
 	// because it resumes its work on a timer. After a single crash, it would blame too many entities.
 	timerTrial = 5 * time.Second
@@ -69,7 +69,7 @@ func (sh *shard) beginTrials(ctx *actor.Context, size int) {
 	batch, several := sh.announced[:min(size, len(sh.announced))], sh.guard.SeveralCrashes()
 	sh.announced = sh.announced[len(batch):]
 	for _, t := range batch {
-		t.begun, t.latest = true, ctx.Now().Add(trialMax)
+		t.begun, t.latest = true, ctx.Now().Add(maxTrial)
 		if several || t.attempt.WasBlamed() {
 			t.earliest = ctx.Now().Add(timerTrial)
 		}

@@ -2,7 +2,7 @@ package host
 
 import "github.com/troupe-go/troupe/actor"
 
-// retryError is the result of a [Message.Patient] that wasn't taken, and is no dead letter either.
+// retryError is the result of a [Message.MayBlock] that wasn't taken, and is no dead letter either.
 type retryError struct{ after *actor.Latch }
 
 func (retryError) Error() string { return "the way to the entity is full" }

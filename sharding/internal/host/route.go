@@ -62,27 +62,27 @@ func (t *Table) open(r *route, target actor.PID) {
 	}
 	t.stall.Reset()
 	if !here {
-		t.dropForfeited(r)
+		t.dropAfterLeaseLoss(r)
 	}
 	r.bridge.leadTo(t.failing.peerAt(target))
 	t.flow(r)
 }
 
-// Forfeit says that the lease of a hosted shard has ended.
-func (t *Table) Forfeit(shard uint32) {
+// RecordLeaseLoss says that the lease of a hosted shard has ended.
+func (t *Table) RecordLeaseLoss(shard uint32) {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.forfeiture = forfeiture{at: t.sys.Clock().Now(), homeless: true}
+	r.leaseLoss = leaseLoss{at: t.sys.Clock().Now(), homeless: true}
 }
 
-// dropForfeited drops the buffered messages of other nodes after a forfeiture, however long they have waited. The caller
+// dropAfterLeaseLoss drops the buffered messages of other nodes after a forfeiture, however long they have waited. The caller
 // holds the lock.
-func (t *Table) dropForfeited(r *route) {
-	if !r.forfeiture.homeless && !r.forfeiture.lasts(t.sys.Clock()) {
+func (t *Table) dropAfterLeaseLoss(r *route) {
+	if !r.leaseLoss.homeless && !r.leaseLoss.lasts(t.sys.Clock()) {
 		return
 	}
-	r.forfeiture.homeless = false
+	r.leaseLoss.homeless = false
 	if late := r.queue.Remove(func(m Message) bool { return m.hops > 0 }); len(late) > 0 {
 		t.soon(func() { t.discard(late) })
 	}
@@ -141,7 +141,7 @@ func (t *Table) newInlet(shard uint32, shardActor actor.PID, id string) *relay.I
 		},
 		Send: func(msg any, from actor.PID) error {
 			m := Message{ID: id, Msg: msg, From: from, AtOnce: true}
-			if lingers, err := t.offerToRemnant(shard, m); lingers {
+			if lingers, err := t.offerToLingerGroup(shard, m); lingers {
 				return err
 			}
 			return t.deliverTo(shard, nil, m, &at)
@@ -155,7 +155,7 @@ func (t *Table) attach(s *entitySet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.routes[s.number].local = s
-	t.routes[s.number].forfeiture = forfeiture{}
+	t.routes[s.number].leaseLoss = leaseLoss{}
 }
 
 // quiesce buffers the messages for a hosted shard, because the shard is stopping.
@@ -193,7 +193,7 @@ func (t *Table) detach(s *entitySet) {
 	}
 	r.local = nil
 	r.open = r.open && !r.target.IsZero()
-	s.leaveHolders()
+	s.leaveFormerHosts()
 	s.endInheriting()
 	if !r.closed {
 		s.backlog = s.takeBacklog()
@@ -203,8 +203,8 @@ func (t *Table) detach(s *entitySet) {
 		t.capacity.releaseAll(&s.home)
 	}
 	s.dropPolicy()
-	s.records = records{}                     // refs may cache a record, and with it the set
-	lost := r.closed || r.forfeiture.homeless // a message from a mailbox no longer says which node has sent it
+	s.records = records{}                    // refs may cache a record, and with it the set
+	lost := r.closed || r.leaseLoss.homeless // a message from a mailbox no longer says which node has sent it
 	if !lost {
 		if r.queue.Len() == 0 {
 			r.since = t.sys.Clock().Now()
@@ -265,8 +265,8 @@ func (t *Table) relayAnswer(r *route, ask actor.PID) actor.PID {
 	return promise.PID()
 }
 
-// deferOpenMax is how long a route waits for the answers to passed asks. An entity may answer much later, or never.
-const deferOpenMax = 2 * time.Second
+// maxDeferOpen is how long a route waits for the answers to passed asks. An entity may answer much later, or never.
+const maxDeferOpen = 2 * time.Second
 
 // deferOpen opens a route when the passed asks are answered. A shard that had stopped already forwards those to its
 // next host, and later messages must not overtake them. The caller holds the lock.
@@ -274,7 +274,7 @@ func (t *Table) deferOpen(r *route, target actor.PID) {
 	t.endDeferral(r)
 	r.deferred = &target
 	t.gauges.Paced.Add(1) // a leaving node waits
-	t.sys.Clock().AfterFunc(deferOpenMax, func() {
+	t.sys.Clock().AfterFunc(maxDeferOpen, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.deferred == &target {

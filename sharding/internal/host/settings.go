@@ -83,10 +83,10 @@ type Region interface {
 	ShardBusy(shard uint32, epoch actor.Epoch, blocked []string)
 	// ShardLingers says that the actor of a shard has become a remnant. The region answers with [Host.ShardLingers].
 	ShardLingers(shard actor.PID)
-	// RemnantChanged asks the region to call [Host.RemnantChanged].
-	RemnantChanged(remnant actor.PID)
-	// RemnantCollected says that a hosted shard no longer waits for a remnant.
-	RemnantCollected(shard uint32, remnant Former)
+	// LingerGroupChanged asks the region to call [Host.LingerGroupChanged].
+	LingerGroupChanged(lingerGroup actor.PID)
+	// LingerGroupCollected says that a hosted shard no longer waits for a remnant.
+	LingerGroupCollected(shard uint32, lingerGroup Former)
 	// IsDead reports whether the node of a former host has been declared dead.
 	IsDead(Former) bool
 	// LeaseStoreFailed says that the store of leases may not answer this node.

@@ -141,7 +141,7 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	}
 	now := ctx.Now().UnixNano()
 	sh.mu.Lock()
-	r.since, r.done, r.ended, r.reprieved = now, false, false, false
+	r.since, r.done, r.ended, r.stopCancelled = now, false, false, false
 	sh.starts.begin(r)
 	if r.rare != nil {
 		r.rare.stashed, r.rare.move = false, nil
@@ -218,7 +218,7 @@ func (sh *shard) awaitFormer(ctx *actor.Context, r *record) bool {
 		return false
 	}
 	sh.mu.Lock()
-	r.pid, r.state, r.ended, r.reprieved = former, passivating, true, true
+	r.pid, r.state, r.ended, r.stopCancelled = former, passivating, true, true
 	sh.mu.Unlock()
 	ctx.Watch(former)
 	sh.running++

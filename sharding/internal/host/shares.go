@@ -37,7 +37,7 @@ func (s *shares) Reserve(m *Message, length int) (reason actor.DropReason, fits 
 	}
 	own.messages.Add(1)
 	s.byID[m.ID], own.last, m.share = own, m.charge, own
-	m.Patient = false // its sender has gone
+	m.MayBlock = false // its sender has gone
 	return reason, true
 }
 

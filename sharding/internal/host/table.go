@@ -57,23 +57,23 @@ type Table struct {
 // node may take a system call: meanwhile, the sender only keeps a read lock on sending, and Hold
 // waits for all of those.
 type route struct {
-	mu        sync.Mutex
-	sending   sync.RWMutex // taken after mu
-	open      bool         // messages of this node go to the target or the hosted shard
-	closed    bool         // messages are dropped
-	since     time.Time    // when the first buffered message arrived
-	target    actor.PID
-	remnants  []*entitySet            // of former grants
-	local     *entitySet              // nil unless this node hosts the shard
-	queue     *forward.Queue[Message] // forwards while the route is open to another node
-	delivered uint64                  // messages that hosted shards have taken for their entities
+	mu           sync.Mutex
+	sending      sync.RWMutex // taken after mu
+	open         bool         // messages of this node go to the target or the hosted shard
+	closed       bool         // messages are dropped
+	since        time.Time    // when the first buffered message arrived
+	target       actor.PID
+	lingerGroups []*entitySet            // of former grants
+	local        *entitySet              // nil unless this node hosts the shard
+	queue        *forward.Queue[Message] // forwards while the route is open to another node
+	delivered    uint64                  // messages that hosted shards have taken for their entities
 
 	former   actor.PID  // the target before the route was held
 	passed   int        // unanswered asks of dependents that went to former meanwhile
 	deferred *actor.PID // the target of an Open that waits for those answers
 
-	bridge     bridge
-	forfeiture forfeiture
+	bridge    bridge
+	leaseLoss leaseLoss
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
@@ -120,7 +120,7 @@ func (t *Table) newQueue(mu *sync.Mutex, room forward.Room[Message]) (queue *for
 // towards returns the target that forwards buffered messages to the inbox of another node.
 func (t *Table) towards(inbox actor.PID) forward.Target[Message] {
 	return func(m Message, _ bool) (*actor.Latch, error) {
-		m.Patient = true
+		m.MayBlock = true
 		return Retry(t.Forward(inbox, m))
 	}
 }
@@ -222,7 +222,7 @@ func (t *Table) awaitHome(shard uint32, m Message) error {
 		return t.Refuse(m, why)
 	}
 	first := r.queue.Len() == 0
-	retry, reason, fits := r.queue.TryPush(m, m.Patient)
+	retry, reason, fits := r.queue.TryPush(m, m.MayBlock)
 	if first && fits {
 		r.since = t.sys.Clock().Now()
 	}
@@ -267,7 +267,7 @@ func (r *route) isLocalFor(hops uint8) bool {
 
 // deliver passes a message to the hosted shard. The caller holds the lock.
 func (r *route) deliver(m Message, at **record) error {
-	if h, state := r.local.holderOf(m.ID); state == idForwarded {
+	if h, state := r.local.formerHostOf(m.ID); state == idForwarded {
 		return h.forward(m)
 	}
 	return r.deliverIn(r.local, m, at)
@@ -299,12 +299,12 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 		step.Fail(relay.ErrMoved) // the other node couldn't deduplicate the record
 		return nil
 	}
-	if m.hops >= hopsMax {
+	if m.hops >= maxHops {
 		return t.dropLooping(m)
 	}
 	msg, carried := wire.Split(m.Msg)
 	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Sender: t.senderOf(m), Msg: msg})
-	if !m.Patient {
+	if !m.MayBlock {
 		return inbox.TellFrom(envelope, m.From)
 	}
 	return joinRetry(actor.TellOrRetry(inbox, envelope, m.From, true))
@@ -334,7 +334,7 @@ func (t *Table) Excluded() error {
 // releases it.
 func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 	r := &t.routes[shard]
-	if m.hops > 0 && r.forfeiture.lasts(t.sys.Clock()) {
+	if m.hops > 0 && r.leaseLoss.lasts(t.sys.Clock()) {
 		r.mu.Unlock()
 		return t.drop(m, actor.DropStopped)
 	}
@@ -343,13 +343,13 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 	}
 	// The sender of a message from another node can't wait, so the message does.
 	passing := m.hops > 0
-	m.Patient = m.Patient || passing
+	m.MayBlock = m.MayBlock || passing
 	err := t.forwardUnlocked(r, m)
 	if retry, _ := Retry(err); retry == nil || !passing {
 		return err
 	}
 	r.mu.Lock()
-	m.Patient = false
+	m.MayBlock = false
 	if !r.open || r.local != nil {
 		r.mu.Unlock()
 		return t.deliverTo(shard, nil, m, at)
@@ -404,8 +404,8 @@ func (t *Table) forwardAsk(r *route, peer *failover.Peer, inbox actor.PID, m Mes
 func (t *Table) forwardPaced(shard uint32, m Message) error {
 	r := &t.routes[shard]
 	room := &r.bridge.room
-	retry, reason, fits := r.queue.TryPush(m, m.Patient && !room.holds)
-	if !fits && m.Patient && room.holds {
+	retry, reason, fits := r.queue.TryPush(m, m.MayBlock && !room.holds)
+	if !fits && m.MayBlock && room.holds {
 		retry = room.allowance.Wait()
 	}
 	if fits && !r.queue.IsPaced() {

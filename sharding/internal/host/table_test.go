@@ -111,11 +111,11 @@ func TestMessagesDoNotGoRoundForEver(t *testing.T) {
 	tab, _, _, _ := newTestTable(t)
 	next := sink{got: make(chan any, 1)}
 	tab.Open(0, tab.sys.NewRef("/test/next", next))
-	for hops := range uint8(hopsMax) {
+	for hops := range uint8(maxHops) {
 		require.NoError(t, tab.Send(Message{ID: "e", hops: hops, sender: Sender{Node: tab.source}}))
 		require.Equal(t, []any{Envelope{ID: "e", Hops: hops + 1, Sender: Sender{Node: tab.source}}}, next.take())
 	}
-	require.Error(t, tab.Send(Message{ID: "e", hops: hopsMax}))
+	require.Error(t, tab.Send(Message{ID: "e", hops: maxHops}))
 	require.Empty(t, next.take())
 	require.EqualValues(t, 1, tab.sys.Dropped(actor.DropUnreachable))
 }
@@ -218,7 +218,7 @@ func TestAnAskerLearnsWhyItsIDIsRefused(t *testing.T) {
 	tab, _, _, _ := newTestTable(t)
 	var got error
 	ask := tab.sys.Promise(time.Hour, func(_ any, err error) { got = err })
-	require.Error(t, tab.Send(Message{ID: strings.Repeat("x", idMax+1), Msg: 1, From: ask.PID()}))
+	require.Error(t, tab.Send(Message{ID: strings.Repeat("x", maxID+1), Msg: 1, From: ask.PID()}))
 	require.ErrorIs(t, got, actor.ErrDeadLetter)
 	require.ErrorContains(t, got, "bytes: want 1 to")
 	require.EqualValues(t, 1, tab.sys.Dropped(actor.DropRefused))

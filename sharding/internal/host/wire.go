@@ -30,15 +30,15 @@ type (
 	Flush struct{}
 )
 
-// hopsMax is how often a message may be forwarded by regions that don't host its shard.
+// maxHops is how often a message may be forwarded by regions that don't host its shard.
 // More than two hops mean that regions are wrong about each other.
-const hopsMax = 8
+const maxHops = 8
 
 // Values of Envelope.Hops that mark a message.
 const (
 	// hopsDependent marks an ask for which an entity waits that hands off. Messages only make so many hops if they loop.
 	// Release 0.3 takes the mark for a count, and has hops left to forward the ask.
-	hopsDependent = hopsMax - 3
+	hopsDependent = maxHops - 3
 	// hopsLingering marks a message for an entity of a remnant. Only the nodes of remnants get it.
 	hopsLingering = 254
 	// hopsBacklog marks a message of a shard's backlog. Only hosts that have set GetStates.TakesBacklog get it.

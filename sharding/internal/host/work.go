@@ -43,5 +43,5 @@ func (r *record) MayFollow(turn lifecycle.Hosted[actor.PID], marker lifecycle.Dr
 func (s *entitySet) mayFollow(r *record, turn lifecycle.Hosted[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !marker.IsCancelled() && s.mover.observe(r, turn, atMarker, s.remnant.hasCollector(s.mover.now()))
+	return !marker.IsCancelled() && s.mover.observe(r, turn, atMarker, s.lingerGroup.hasCollector(s.mover.now()))
 }

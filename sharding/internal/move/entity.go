@@ -46,7 +46,7 @@ type Entity struct {
 	state      State
 	sight      sight
 	announced  bool
-	tickRounds int                // see tickRoundsMax
+	tickRounds int                // see maxTickRounds
 	activity   lifecycle.Activity // as last observed
 
 	began     time.Time
@@ -133,7 +133,7 @@ func (e *Entity) observe(now time.Time, in Observed) Effects {
 	switch {
 	case !e.IsRunning():
 		return 0
-	case in.AtMarker && !busy && (!in.HasBacklog || e.tickRounds > tickRoundsMax):
+	case in.AtMarker && !busy && (!in.HasBacklog || e.tickRounds > maxTickRounds):
 		return e.stop()
 	case !works && e.isOutOfTime(now):
 		return e.stop()

@@ -171,7 +171,7 @@ func TestTheServiceShrinksDuringAMove(t *testing.T) {
 
 func TestTicksAndTheLoopsOfDaemonsOnlyPostponeAMove(t *testing.T) {
 	rounds := func(in Input) []line {
-		further := slices.Repeat([]line{{0, in, Serve | Mark, Checking}}, tickRoundsMax-1)
+		further := slices.Repeat([]line{{0, in, Serve | Mark, Checking}}, maxTickRounds-1)
 		return slices.Concat([]line{{0, in, Announce | Serve | Mark, Checking}}, further, []line{{0, in, Stop, Stopping}})
 	}
 	play(t, Limits{}, Checking, map[string][]line{"ticks": rounds(Observed{Activity: queued, AtMarker: true, OnlyTicks: true})})

@@ -23,8 +23,8 @@ const (
 	lastCall = time.Second
 	// messageGrace is how long the current message may still take at the deadline, so that its write isn't left in doubt.
 	messageGrace = 500 * time.Millisecond
-	// tickRoundsMax is how often in a row the marker goes behind nothing but ticks. A periodic timer must not prevent a move.
-	tickRoundsMax = 16
+	// maxTickRounds is how often in a row the marker goes behind nothing but ticks. A periodic timer must not prevent a move.
+	maxTickRounds = 16
 	// scanEvery limits how often a backlog that can't follow is examined again.
 	scanEvery = time.Second
 )

@@ -27,8 +27,8 @@ type Settings struct {
 	PauseLimit time.Duration
 }
 
-// promisesMax is how many promises are kept before outdated ones are dropped.
-const promisesMax = 1024
+// maxPromises is how many promises are kept before outdated ones are dropped.
+const maxPromises = 1024
 
 // running is the state of the instance on this node.
 type running uint8
@@ -499,7 +499,7 @@ func (c *Core) Message(now time.Time, msg any) {
 // prunePromises drops the promises of nodes that are neither hosts nor recently gone, which
 // limits the table to the size of the cluster.
 func (c *Core) prunePromises(now time.Time) {
-	if len(c.cleared) < promisesMax {
+	if len(c.cleared) < maxPromises {
 		return
 	}
 	kept := map[membership.Node]bool{}

@@ -208,11 +208,11 @@ func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
 }
 
 func appendLoad(b []byte, l spread.Load) []byte {
-	return wire.AppendBool(wire.AppendUvarint(b, l.Instances), l.Proven)
+	return wire.AppendBool(wire.AppendUvarint(b, l.Instances), l.WasReady)
 }
 
 func readLoad(r *wire.Reader) spread.Load {
-	return spread.Load{Instances: r.Uvarint(), Proven: r.Bool()}
+	return spread.Load{Instances: r.Uvarint(), WasReady: r.Bool()}
 }
 
 // AppendWire appends the wire form.

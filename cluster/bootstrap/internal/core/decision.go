@@ -27,8 +27,8 @@ type Decision struct {
 }
 
 const (
-	seedsMax = 10 // through how many members a node joins
-	namedMax = 10 // how many contact points a text names
+	maxSeeds = 10 // through how many members a node joins
+	maxNamed = 10 // how many contact points a text names
 )
 
 // probeResults is what the contact points have answered lately.
@@ -89,7 +89,7 @@ func single(nodes []membership.Node) []membership.Node {
 func (c *Core) joinable(seeds []string) []string {
 	var some []string
 	for _, s := range seeds {
-		if s != c.cfg.Self.Addr && !slices.Contains(some, s) && len(some) < seedsMax {
+		if s != c.cfg.Self.Addr && !slices.Contains(some, s) && len(some) < maxSeeds {
 			some = append(some, s)
 		}
 	}
@@ -184,8 +184,8 @@ func (c *Core) Seen() string {
 
 // list joins texts, and only counts those after the first few.
 func list(all []string) string {
-	if more := len(all) - namedMax; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(all[:namedMax], ", "), more)
+	if more := len(all) - maxNamed; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNamed], ", "), more)
 	}
 	return strings.Join(all, ", ")
 }

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// callDepthMax limits the nested calls that a check follows.
-const callDepthMax = 4
+// maxCallDepth limits the nested calls that a check follows.
+const maxCallDepth = 4
 
 // callee names what a call calls, such as "actor.Reply", "actor.Context.Reply" or "delete". It returns "" for a function value.
 func (p *program) callee(call *ast.CallExpr) string {

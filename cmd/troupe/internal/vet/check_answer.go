@@ -24,7 +24,7 @@ func checkNoReply(p *program, report reporter) {
 			}
 			continue
 		}
-		paths := replyPaths{program: p, names: h.names, scope: h.scope, depth: callDepthMax}
+		paths := replyPaths{program: p, names: h.names, scope: h.scope, depth: maxCallDepth}
 		if paths.isHandledAround(h) {
 			continue
 		}
@@ -93,7 +93,7 @@ func isRequest(t types.Type) bool {
 // silentDecisions returns the return statements of a Decide whose effect is certain to have no reply.
 func (p *program) silentDecisions(h handling) (all []*ast.ReturnStmt) {
 	for stmt := range nodes[*ast.ReturnStmt](h.scope) {
-		if len(stmt.Results) == 1 && p.function(stmt) == h.function && p.isSilentEffect(stmt.Results[0], callDepthMax) && !p.mayPassOn(h, stmt) {
+		if len(stmt.Results) == 1 && p.function(stmt) == h.function && p.isSilentEffect(stmt.Results[0], maxCallDepth) && !p.mayPassOn(h, stmt) {
 			all = append(all, stmt)
 		}
 	}
@@ -102,7 +102,7 @@ func (p *program) silentDecisions(h handling) (all []*ast.ReturnStmt) {
 
 // mayPassOn reports whether the request, or a ref that it carries, is used on the way to a return statement.
 func (p *program) mayPassOn(h handling, stmt *ast.ReturnStmt) bool {
-	paths := replyPaths{program: p, names: h.names, scope: h.scope, depth: callDepthMax}
+	paths := replyPaths{program: p, names: h.names, scope: h.scope, depth: maxCallDepth}
 	for id := range nodes[*ast.Ident](h.scope) {
 		if paths.passesOn(id) && (contains(stmt, id.Pos()) || p.follows(id, stmt, nil)) {
 			return true

@@ -27,22 +27,22 @@ func checkContextEscape(p *program, report reporter) {
 		report(ctx, "%s is used on another goroutine, but is valid only in its turn: %s", types.ExprString(ctx), escapeFix)
 	}}
 	for _, l := range p.launches {
-		onGoroutine.inFunction(l.value, aliasesMax)
+		onGoroutine.inFunction(l.value, maxAliases)
 	}
 	for _, stmt := range everywhere[*ast.GoStmt](p) {
 		for _, arg := range stmt.Call.Args {
-			onGoroutine.inValue(arg, aliasesMax)
+			onGoroutine.inValue(arg, maxAliases)
 		}
 	}
 	for _, stmt := range everywhere[*ast.SendStmt](p) {
-		contextSearch{p, anyRead, onGoroutine.found}.inValue(stmt.Value, aliasesMax)
+		contextSearch{p, anyRead, onGoroutine.found}.inValue(stmt.Value, maxAliases)
 	}
 	inMessage := contextSearch{p, anyRead, func(ctx ast.Expr) {
 		report(ctx, "%s is sent in a message, but is valid only in its turn: send ctx.Self() or actor.ReplyLater(ctx, request)",
 			types.ExprString(ctx))
 	}}
 	for _, s := range p.sends() {
-		inMessage.inValue(s.message, aliasesMax)
+		inMessage.inValue(s.message, maxAliases)
 	}
 	for _, stmt := range everywhere[*ast.AssignStmt](p) {
 		p.checkKeptContext(stmt, report)
@@ -65,11 +65,11 @@ func (p *program) checkKeptContext(stmt *ast.AssignStmt, report reporter) {
 		}}
 		kept := p.fieldOrVariable(left)
 		usedLate := func(read ast.Expr) bool {
-			return (!p.isContext(read) || search.needsTurn(read, aliasesMax)) &&
-				(p.mayRunOffTurn(read) || p.isStale(read, p.placeOf(read), callDepthMax))
+			return (!p.isContext(read) || search.needsTurn(read, maxAliases)) &&
+				(p.mayRunOffTurn(read) || p.isStale(read, p.placeOf(read), maxCallDepth))
 		}
 		if kept == nil || w.accumulates || slices.ContainsFunc(p.reads(kept), usedLate) {
-			search.inValue(stmt.Rhs[i], aliasesMax)
+			search.inValue(stmt.Rhs[i], maxAliases)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (s contextSearch) inValue(e ast.Expr, depth int) {
 		call, isCall := part.(*ast.CallExpr)
 		switch v := s.variable(part); {
 		case s.isContext(part):
-			if s.needsTurn(part, aliasesMax) {
+			if s.needsTurn(part, maxAliases) {
 				s.found(part)
 			}
 		case isNamed(s.TypeOf(part), "context.Context"):
@@ -149,7 +149,7 @@ func (s contextSearch) inFunction(e ast.Expr, depth int) {
 			case !s.isContext(id):
 				done[v] = true
 				s.inValue(id, depth)
-			case s.needsTurn(id, aliasesMax):
+			case s.needsTurn(id, maxAliases):
 				done[v] = true
 				s.found(id)
 			}

@@ -37,7 +37,7 @@ func (p *program) impurityOf(call *ast.CallExpr, f *ast.FuncDecl, visited map[*a
 	case p.runsLater(call, f) && !p.mayRunOffTurn(call):
 		return impurity{}, false
 	case p.readsClockOrRandomness(call):
-		return impurity{types.ExprString(call.Fun), otherState}, !p.isOnlyObserved(call, aliasesMax)
+		return impurity{types.ExprString(call.Fun), otherState}, !p.isOnlyObserved(call, maxAliases)
 	case p.reachesOutside(call):
 		return impurity{types.ExprString(call.Fun), repeated}, true
 	}
@@ -48,7 +48,7 @@ func (p *program) impurityOf(call *ast.CallExpr, f *ast.FuncDecl, visited map[*a
 		visited[target] = true
 		for inner := range nodes[*ast.CallExpr](target.Body) {
 			found, ok := p.impurityOf(inner, target, visited)
-			if ok && (found.consequence == repeated || !p.isOnlyObserved(call, aliasesMax)) {
+			if ok && (found.consequence == repeated || !p.isOnlyObserved(call, maxAliases)) {
 				return impurity{found.call + " through " + target.Name.Name, found.consequence}, true
 			}
 		}

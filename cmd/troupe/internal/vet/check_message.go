@@ -22,11 +22,11 @@ func (s shared) includes(l place) bool {
 
 func checkSentMessage(p *program, report reporter) {
 	for _, s := range p.sends() {
-		if s.kind == asks || s.kind == schedules || s.to != nil && p.isSelf(s.to, p.turnAround(s.call), aliasesMax) {
+		if s.kind == asks || s.kind == schedules || s.to != nil && p.isSelf(s.to, p.turnAround(s.call), maxAliases) {
 			continue
 		}
-		for _, part := range p.sharedBy(s.message, aliasesMax) {
-			p.checkShared(s.call, s.message, part, callDepthMax, report)
+		for _, part := range p.sharedBy(s.message, maxAliases) {
+			p.checkShared(s.call, s.message, part, maxCallDepth, report)
 		}
 	}
 }
@@ -51,7 +51,7 @@ func (p *program) checkShared(call *ast.CallExpr, message ast.Expr, part shared,
 	}
 	for _, outer := range p.calls[f] {
 		for _, argument := range p.arguments(outer, part.root) {
-			for _, given := range p.sharedAtCaller(outer, argument, part, aliasesMax) {
+			for _, given := range p.sharedAtCaller(outer, argument, part, maxAliases) {
 				p.checkShared(outer, argument, given, depth-1, report)
 			}
 		}
@@ -185,9 +185,9 @@ func (p *program) writeInLaterTurn(call *ast.CallExpr, part shared) (write, *ast
 		if state == nil || isHook(other) || !p.isEntry(other) {
 			continue
 		}
-		for _, w := range p.sharedWrites(other, callDepthMax) {
+		for _, w := range p.sharedWrites(other, maxCallDepth) {
 			l := place{part.root, w.steps}
-			if w.root == state && part.includes(l) && !p.isReplacedAround(call, l, callDepthMax) {
+			if w.root == state && part.includes(l) && !p.isReplacedAround(call, l, maxCallDepth) {
 				return w, other
 			}
 		}

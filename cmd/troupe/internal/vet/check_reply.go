@@ -18,7 +18,7 @@ func checkKeptRequest(p *program, report reporter) {
 	}}
 	for _, call := range everywhere[*ast.CallExpr](p) {
 		if slices.Contains(takesCurrentRequest, p.callee(call)) && len(call.Args) > 1 {
-			search.value(call, call.Args[1], nil, call.Args[1], aliasesMax)
+			search.value(call, call.Args[1], nil, call.Args[1], maxAliases)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func (s keptSearch) value(use ast.Node, e ast.Expr, steps []string, blamed ast.E
 // aliasInActor returns the part of the actor from which the value e was copied, if there is one.
 func (s keptSearch) aliasInActor(e ast.Expr, steps []string) place {
 	l := s.placeOf(e).then(steps...)
-	for range aliasesMax {
+	for range maxAliases {
 		if l.root == nil || l.root.Kind() == types.RecvVar {
 			return l
 		}
@@ -73,7 +73,7 @@ func (s keptSearch) place(use ast.Node, l place, blamed ast.Expr, depth int) {
 	switch {
 	case l.root == nil:
 	case l.root == s.actorOf(f) || l.root == s.stateOf(f, "Decide") || s.isCaptured(l.root, use):
-		if s.isStale(use, l, callDepthMax) {
+		if s.isStale(use, l, maxCallDepth) {
 			s.found(blamed)
 		}
 	case l.root.Kind() == types.LocalVar:

@@ -12,7 +12,7 @@ var waitsFor = []string{"actor.Ask", "actor.AskAs", "actor.Call", "actor.Gracefu
 func checkSelfAsk(p *program, report reporter) {
 	for _, call := range everywhere[*ast.CallExpr](p) {
 		if slices.Contains(waitsFor, p.callee(call)) && len(call.Args) > 1 {
-			p.checkWait(call, call.Args[1], callDepthMax, report)
+			p.checkWait(call, call.Args[1], maxCallDepth, report)
 		}
 	}
 }
@@ -22,7 +22,7 @@ func (p *program) checkWait(call *ast.CallExpr, target ast.Expr, depth int, repo
 	if _, started := p.parents[call].(*ast.GoStmt); started {
 		return
 	}
-	if p.isSelf(target, p.turnAround(call), aliasesMax) {
+	if p.isSelf(target, p.turnAround(call), maxAliases) {
 		report(target, "the actor waits for itself in its own turn, so the wait can't succeed: call a method, or use actor.CallThen")
 		return
 	}

@@ -35,12 +35,12 @@ func (p *program) writesOf(l launch) (all []write) {
 		return nil
 	}
 	if _, isLiteral := l.code.(*ast.FuncLit); isLiteral {
-		return p.sharedWrites(l.code, callDepthMax)
+		return p.sharedWrites(l.code, maxCallDepth)
 	}
 	if stmt, ok := l.start.(*ast.GoStmt); ok && stmt.Call.Fun == l.value {
-		return p.changedBy(stmt.Call, callDepthMax)
+		return p.changedBy(stmt.Call, maxCallDepth)
 	}
-	for _, w := range p.sharedWrites(l.code, callDepthMax) {
+	for _, w := range p.sharedWrites(l.code, maxCallDepth) {
 		if w.root.Kind() == types.RecvVar && indirect(w.steps) {
 			w.place, w.at, w.what = p.throughReceiver(l.value, w.place), l.value, &ast.CallExpr{Fun: l.value}
 			all = append(all, w)
@@ -51,7 +51,7 @@ func (p *program) writesOf(l launch) (all []write) {
 
 // synchronizes reports whether a function, or a function that it calls, uses a lock or a sync.Once.
 func (p *program) synchronizes(f ast.Node) bool {
-	return p.anyCall(bodyOf(f), callDepthMax, func(call *ast.CallExpr) bool { return slices.Contains(lockers, p.callee(call)) })
+	return p.anyCall(bodyOf(f), maxCallDepth, func(call *ast.CallExpr) bool { return slices.Contains(lockers, p.callee(call)) })
 }
 
 // holdsMessagesBack reports whether the actor with the method f stashes, and so may handle nothing while its goroutine runs.
@@ -106,7 +106,7 @@ func (p *program) checkSharedReads(f *ast.FuncDecl, goroutine *ast.FuncLit, repo
 				return ok && w.root == p.actorOf(method) && !p.mayRunOffTurn(w.at) &&
 					(len(steps) == 0 && w.accumulates || slices.Equal(steps, []string{element}) && isMap(p.TypeOf(e)))
 			}
-			if !isHook(method) && p.isEntry(method) && slices.ContainsFunc(p.sharedWrites(method, callDepthMax), changes) {
+			if !isHook(method) && p.isEntry(method) && slices.ContainsFunc(p.sharedWrites(method, maxCallDepth), changes) {
 				report(e, "%s is read on another goroutine, while %s changes it: %s", types.ExprString(e), method.Name, sharedFix)
 				return
 			}

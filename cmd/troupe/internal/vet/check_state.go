@@ -48,7 +48,7 @@ func checkDecideState(p *program, report reporter) {
 		if p.method(behaviour.Type(), "Evolve") == nil {
 			fix = "change a copy with cloned maps and slices, and persist the copy"
 		}
-		all := p.sharedWrites(f, callDepthMax)
+		all := p.sharedWrites(f, maxCallDepth)
 		for _, w := range all {
 			isTrial := func(other write) bool { return p.undoes(w, other) || p.undoes(other, w) }
 			if w.root == state && indirect(w.steps) && !slices.ContainsFunc(all, isTrial) {
@@ -136,5 +136,5 @@ func checkDroppedEffect(p *program, report reporter) {
 
 // writesArguments reports whether a call changes the caller's memory, and so may have a purpose besides its result.
 func (p *program) writesArguments(call *ast.CallExpr) bool {
-	return len(p.changedBy(call, callDepthMax)) > 0
+	return len(p.changedBy(call, maxCallDepth)) > 0
 }

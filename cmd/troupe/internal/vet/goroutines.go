@@ -23,11 +23,11 @@ type launch struct {
 // indexLaunches finds the functions that run on other goroutines, also if a function of this package starts them for its caller.
 func (p *program) indexLaunches() {
 	for _, stmt := range everywhere[*ast.GoStmt](p) {
-		p.addLaunch(stmt.Call.Fun, stmt, aliasesMax)
+		p.addLaunch(stmt.Call.Fun, stmt, maxAliases)
 	}
 	for _, call := range everywhere[*ast.CallExpr](p) {
 		if i, ok := runsConcurrently[p.callee(call)]; ok && i < len(call.Args) {
-			p.addLaunch(call.Args[i], call, aliasesMax)
+			p.addLaunch(call.Args[i], call, maxAliases)
 		}
 	}
 	for _, l := range p.launches {

@@ -143,12 +143,12 @@ func (p *program) part(operand ast.Expr, steps ...string) place {
 	return p.placeOf(operand).then(steps...)
 }
 
-// aliasesMax limits the chain of local variables that a check follows.
-const aliasesMax = 8
+// maxAliases limits the chain of local variables that a check follows.
+const maxAliases = 8
 
 // aliases returns l, followed by the names of the same memory in the variables from which l's root was copied.
 func (p *program) aliases(l place) (all []place) {
-	for ; l.root != nil && len(all) < aliasesMax; l = p.through(p.onlyValue(l.root), l.steps) {
+	for ; l.root != nil && len(all) < maxAliases; l = p.through(p.onlyValue(l.root), l.steps) {
 		all = append(all, l)
 	}
 	return all

@@ -200,7 +200,7 @@ func (p *program) owner(v *types.Var) *ast.FuncDecl {
 
 // resolve replaces a local variable that is assigned once by its value.
 func (p *program) resolve(e ast.Expr) ast.Expr {
-	for range aliasesMax {
+	for range maxAliases {
 		value := p.onlyValue(p.variable(e))
 		if value == nil {
 			break

@@ -42,7 +42,7 @@ var changesElements = []string{
 }
 
 // writes returns the writes in root, with those that functions of this package make through their arguments.
-func (p *program) writes(root ast.Node) []write { return p.writesTo(root, callDepthMax) }
+func (p *program) writes(root ast.Node) []write { return p.writesTo(root, maxCallDepth) }
 
 func (p *program) writesTo(root ast.Node, depth int) (all []write) {
 	for n := range ast.Preorder(root) {
@@ -239,7 +239,7 @@ func (p *program) readsAfter(w write) (all []ast.Expr) {
 			continue
 		}
 		method, _ := p.parents[e].(*ast.SelectorExpr)
-		if steps, _ := w.below(p.placeOf(e)); method == nil || len(steps) == 0 || p.mayRead(p.declarationNamed(method), steps[0], callDepthMax) {
+		if steps, _ := w.below(p.placeOf(e)); method == nil || len(steps) == 0 || p.mayRead(p.declarationNamed(method), steps[0], maxCallDepth) {
 			all = append(all, e)
 		}
 	}

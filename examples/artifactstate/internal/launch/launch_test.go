@@ -234,7 +234,7 @@ func TestPrefixerMakesWholeLines(t *testing.T) {
 	require.Equal(t, "n   │ ab\nn   │ c\nn   │ \nn   │ d\n", out.String())
 	require.Equal(t, "d", p.lastLine())
 
-	_, _ = p.Write(bytes.Repeat([]byte("x"), lineMax+10))
+	_, _ = p.Write(bytes.Repeat([]byte("x"), maxLine+10))
 	p.flush()
 	require.Equal(t, 6, strings.Count(out.String(), "\n"), "a line without an end is cut")
 }

@@ -21,8 +21,8 @@ const (
 	ExitDowned = 3
 )
 
-// lineMax is the length in bytes above which a line is split.
-const lineMax = 64 << 10
+// maxLine is the length in bytes above which a line is split.
+const maxLine = 64 << 10
 
 // stream is the output that all nodes share. It is safe for concurrent use.
 type stream struct {
@@ -71,10 +71,10 @@ func (p *prefixer) Write(b []byte) (int, error) {
 		end := bytes.IndexByte(p.rest, '\n')
 		cut := end + 1
 		if end < 0 {
-			if len(p.rest) < lineMax {
+			if len(p.rest) < maxLine {
 				return len(b), nil
 			}
-			end, cut = lineMax, lineMax
+			end, cut = maxLine, maxLine
 		}
 		p.put(p.rest[:end])
 		p.rest = p.rest[cut:]

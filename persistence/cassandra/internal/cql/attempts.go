@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	attemptsMax = 6
+	maxAttempts = 6
 	// firstShare is the part of the timeout that a first attempt gets. Each further attempt gets twice
 	// the time. Under overload, attempts get more; see latency.
 	firstShare = 8
-	// allowanceMax limits the additional time of a large statement.
-	allowanceMax = 20 * time.Second
+	// maxAllowance limits the additional time of a large statement.
+	maxAllowance = 20 * time.Second
 )
 
 // allowance returns the additional time for statements: a second for each thousand statements, and for each MiB.
@@ -32,7 +32,7 @@ func allowance(statements []Statement) time.Duration {
 			}
 		}
 	}
-	return min(time.Duration(len(statements)+bytes>>10)*time.Millisecond, allowanceMax)
+	return min(time.Duration(len(statements)+bytes>>10)*time.Millisecond, maxAllowance)
 }
 
 // attempt executes a statement until it succeeds. doubt says that a failed attempt may have reached a replica.
@@ -68,7 +68,7 @@ func (s *Session) attempt(ctx context.Context, st gocql.Statement, k kind, extra
 		}
 		s.coordinators.avoid(result.Host())
 		delay := RetryDelay(attempts - 1)
-		if attempts == attemptsMax || time.Until(deadline) <= delay || !sleep(ctx, delay) {
+		if attempts == maxAttempts || time.Until(deadline) <= delay || !sleep(ctx, delay) {
 			return nil, doubt, describe(s.explain(err), result.Host())
 		}
 		limit *= 2

@@ -46,8 +46,8 @@ type Explainer func(hosts ...*gocql.HostInfo) error
 // disconnecter is a gocql.HostDialer that can end its connections. The driver's Close alone waits for a heartbeat to a frozen server.
 type disconnecter interface{ Disconnect() }
 
-// closeMax is how long Close waits for the driver before it ends the connections.
-const closeMax = time.Second
+// maxClose is how long Close waits for the driver before it ends the connections.
+const maxClose = time.Second
 
 // Connect opens a session whose calls take at most timeout. It replaces the policies and consistency levels of cluster. probe is a
 // statement that reads at a quorum, with which the session tests a coordinator that has failed.
@@ -59,7 +59,7 @@ func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration
 	cluster.PoolConfig.HostSelectionPolicy = s.coordinators
 	cluster.Consistency, cluster.SerialConsistency = gocql.Quorum, gocql.Serial
 	cluster.RetryPolicy, cluster.DefaultIdempotence = nil, false
-	cluster.Timeout, cluster.WriteTimeout = timeout+allowanceMax, timeout
+	cluster.Timeout, cluster.WriteTimeout = timeout+maxAllowance, timeout
 	driver, err := cluster.CreateSession()
 	if err != nil {
 		s.coordinators.close()
@@ -78,7 +78,7 @@ func (s *Session) Close() {
 	s.coordinators.close()
 	if s.dialer != nil {
 		defer s.dialer.Disconnect() // the driver may be reconnecting
-		defer time.AfterFunc(closeMax, s.dialer.Disconnect).Stop()
+		defer time.AfterFunc(maxClose, s.dialer.Disconnect).Stop()
 	}
 	s.driver.Close()
 }

@@ -50,7 +50,7 @@ func simulate(t *testing.T, seed uint64, counts map[string]int) {
 		living[i] = w.disturb(living[i])
 	}
 	w.calm = true
-	w.runFor(5 * delayMax)
+	w.runFor(5 * maxDelay)
 	w.checkReaders(living)
 	for _, p := range living {
 		require.Zero(t, p.unanswered, "seed %d: process %d never gets a ticket", seed, p.log)

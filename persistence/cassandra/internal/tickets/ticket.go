@@ -17,7 +17,7 @@ const positionBits = 24
 
 // Limits of a page. Its tickets have fewer than 1<<positionBits events.
 const (
-	pageTicketsMax = 512
+	maxPageTickets = 512
 	// PageBytesMax limits an encoded page.
 	PageBytesMax = 32 << 10
 )

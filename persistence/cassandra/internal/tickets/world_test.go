@@ -62,12 +62,12 @@ func (w *world) upTo(d tickets.Time) tickets.Time { return 1 + tickets.Time(w.ra
 // fault reports true once in n times, until the world is calm.
 func (w *world) fault(n int) bool { return !w.calm && w.random.IntN(n) == 0 }
 
-const delayMax = 8 * tickets.Second
+const maxDelay = 8 * tickets.Second
 
 func (w *world) delay() tickets.Time {
 	switch {
 	case w.fault(8 * w.slowness):
-		return w.upTo(delayMax)
+		return w.upTo(maxDelay)
 	case w.fault(w.slowness):
 		return w.upTo(400 * tickets.Millisecond)
 	}
@@ -233,7 +233,7 @@ func (w *world) swap(id string, change func(*version) bool, done func(applied bo
 	}
 	delay := w.delay()
 	if fails && w.fault(2) {
-		delay = w.upTo(delayMax)
+		delay = w.upTo(maxDelay)
 	}
 	w.after(delay, func() {
 		e.reveal(len(e.versions) - 1)

@@ -186,7 +186,7 @@ func (w *Writer) refuse(requests []Request, err error) {
 func (w *Writer) writePage(now Time) {
 	w.page = Page{Time: w.Clock.Next(now), Log: w.log}
 	room := PageBytesMax - 16
-	for _, r := range w.waiting[:min(len(w.waiting), pageTicketsMax)] {
+	for _, r := range w.waiting[:min(len(w.waiting), maxPageTickets)] {
 		room -= r.Ticket.sizeMax()
 		if room < 0 {
 			break

@@ -32,10 +32,10 @@ func (i Item) replaced() bool { return i.Key != i.Reminder }
 // see a delay of less than a millisecond.
 const (
 	markUnit = time.Millisecond
-	// missedMax and calendarMissedMax limit how many occurrences one delivery stands for. The
+	// maxMissed and maxCalendarMissed limit how many occurrences one delivery stands for. The
 	// next delivery has the rest. Occurrences in a calendar are counted one by one.
-	missedMax         = int(markUnit) - 2
-	calendarMissedMax = 20_000
+	maxMissed         = int(markUnit) - 2
+	maxCalendarMissed = 20_000
 	// skewMax is how far the clock of the node that made a mark may be ahead.
 	skewMax = time.Minute
 )
@@ -73,7 +73,7 @@ func (i Item) Begun(now time.Time) bool {
 func (i Item) advance(most int, until time.Time) (n int, next time.Time) {
 	switch {
 	case i.Calendar != nil:
-		most = min(most, calendarMissedMax)
+		most = min(most, maxCalendarMissed)
 		for next = i.Calendar(i.Due); n < most && !next.IsZero() && !next.After(until); n++ {
 			next = i.Calendar(next)
 		}
@@ -94,7 +94,7 @@ func (i Item) change(next Occurrence) Change {
 
 // begin is the change that precedes the first delivery of an occurrence.
 func (i Item) begin(now time.Time) Change {
-	missed, _ := i.advance(missedMax, now)
+	missed, _ := i.advance(maxMissed, now)
 	return i.change(Occurrence{Due: i.Due, At: i.scheduled(i.tryAt(), time.Duration(missed+1)), Tries: i.Tries})
 }
 

@@ -18,16 +18,16 @@ type outcome struct {
 
 // Outcomes are kept for longer than it may take to replace a reminder.
 const (
-	outcomeAgeMax = 30 * time.Second
-	outcomesMax   = 1024
+	maxOutcomeAge = 30 * time.Second
+	maxOutcomes   = 1024
 )
 
 func (o *outcomes) add(now time.Time, d Delivery, retry Occurrence) {
-	*o = append((*o)[max(0, len(*o)+1-outcomesMax):], outcome{d.Revision, d.Due, now, retry})
+	*o = append((*o)[max(0, len(*o)+1-maxOutcomes):], outcome{d.Revision, d.Due, now, retry})
 }
 
 func (o *outcomes) expire(now time.Time) {
-	for len(*o) > 0 && now.Sub((*o)[0].ended) > outcomeAgeMax {
+	for len(*o) > 0 && now.Sub((*o)[0].ended) > maxOutcomeAge {
 		*o = (*o)[1:]
 	}
 	if len(*o) == 0 {

@@ -18,7 +18,7 @@ const (
 	slots    = 3
 	trouble  = 300 // seconds with faults and changes
 	calm     = 150 // seconds after that
-	delayMax = 20 * time.Second
+	maxDelay = 20 * time.Second
 )
 
 // world is a store with the reminders that users set, and schedulers that share it.
@@ -213,7 +213,7 @@ func play(t *testing.T, seed uint64, owners int, faults bool) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), faults: faults, prompt: !faults, now: second(0), rows: map[core.Key]core.Record{}, told: map[string]int{}, missed: map[string]int{}, covered: map[string]bool{}, first: map[string]time.Time{}}
 	for range owners {
 		o := &owner{keys: map[core.Key]bool{}, Scheduler: core.New(core.Config{Slots: slots, Bytes: 1, Lead: 100 * time.Millisecond, ReadEvery: 10 * time.Second, Delay: func(n int) time.Duration {
-			return min(time.Second<<min(n, 10), delayMax)
+			return min(time.Second<<min(n, 10), maxDelay)
 		}})}
 		w.owners = append(w.owners, o)
 		w.step(o, core.Tick{})

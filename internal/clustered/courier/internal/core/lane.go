@@ -54,9 +54,9 @@ type lane struct {
 	failures int           // consecutive
 	cause    error         // of the last failure
 
-	listing      listing
-	parking      parking
-	parksNotTill time.Time
+	listing         listing
+	parking         parking
+	noParkingBefore time.Time
 }
 
 // DeadLetters is the address of the lane whose messages are listed instead of delivered.

@@ -50,7 +50,7 @@ func (c *Core) parkIfLarge(now time.Time, l *lane) {
 
 // park begins to move a lane's messages to the journal, unless it has to wait.
 func (c *Core) park(now time.Time, l *lane) {
-	if l.parking != resting || now.Before(l.parksNotTill) || l.listing == unlisted && c.listed >= c.limits.Listed {
+	if l.parking != resting || now.Before(l.noParkingBefore) || l.listing == unlisted && c.listed >= c.limits.Listed {
 		return
 	}
 	l.parking = wanted
@@ -92,7 +92,7 @@ func (c *Core) parked(now time.Time, l *lane, p Parked) {
 		l.learn(p.Extent)
 		c.release(l, p.Through)
 	} else { // the write may be stored nevertheless
-		l.unknown, l.parksNotTill = true, now.Add(c.limits.SaveEvery)
+		l.unknown, l.noParkingBefore = true, now.Add(c.limits.SaveEvery)
 	}
 	c.parkIfLarge(now, l)
 	if l.delivery == idle {

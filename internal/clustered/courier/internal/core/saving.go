@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// listingsMax limits the listings of one [Save].
-	listingsMax = 1000
-	// quietReadsMax is how many reads without a message make a save due. A save is an event itself, and so causes such a read.
-	quietReadsMax = 60
+	// maxListings limits the listings of one [Save].
+	maxListings = 1000
+	// maxQuietReads is how many reads without a message make a save due. A save is an event itself, and so causes such a read.
+	maxQuietReads = 60
 )
 
 // saver has what the next [Save] stores.
@@ -44,7 +44,7 @@ func (c *Core) done() outbox.Offset {
 
 func (c *Core) wantsSave() bool {
 	s := &c.saver
-	return len(s.listings) > 0 || c.paused != s.saved.Paused || (s.passed || s.reads >= quietReadsMax) && c.done() != s.saved.Done
+	return len(s.listings) > 0 || c.paused != s.saved.Paused || (s.passed || s.reads >= maxQuietReads) && c.done() != s.saved.Done
 }
 
 // Unsaved returns what a courier that stops should save, if anything. The result has no listings, because a successor that looks at an
@@ -62,7 +62,7 @@ func (c *Core) saveIfDue(now time.Time) {
 	if !isUrgent && now.Before(s.lastAt.Add(c.limits.SaveEvery)) {
 		return
 	}
-	s.current = &Save{Listings: slices.Clone(s.listings[:min(len(s.listings), listingsMax)]), Done: c.done(), Paused: c.paused}
+	s.current = &Save{Listings: slices.Clone(s.listings[:min(len(s.listings), maxListings)]), Done: c.done(), Paused: c.paused}
 	s.passed, s.reads, s.lastAt = false, 0, now
 	c.effects = append(c.effects, *s.current)
 }

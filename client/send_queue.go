@@ -1,0 +1,381 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/client/internal/framing"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/local/access"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// sendQueue sends messages to the cluster on the goroutines of their senders, and passes on the
+// answers. Without a connection the messages wait. The connector opens it when a gateway has let the
+// client in, and disconnects it when that connection is over.
+type sendQueue struct {
+	sys *actor.System
+	max int // Config.BufferMax
+
+	mu               sync.Mutex
+	conn             *framing.Conn // nil: there is no connection
+	closed           bool          // the client has ended
+	closing          bool          // Close was called
+	offline          error         // why there is no connection; nil if there is one
+	queue            queue
+	unacked          map[*framing.Conn]*unacked
+	senders          backpressure.Waiters // for room in the window, or for a connection
+	lost             losses
+	flushing         *actor.Latch // see flushed; nil: nobody waits
+	asks             map[uint64]pendingAsk
+	lastAsk          uint64
+	subscriptions    map[subscription]uint64 // with their serial numbers, from 1
+	lastSubscription uint64
+}
+
+// subscription is an actor of this process that hears a topic.
+type subscription struct {
+	topic string
+	who   actor.PID
+}
+
+func (s subscription) frame(kind core.Kind) []byte {
+	return core.Frame{Kind: kind, Target: core.Target{Kind: core.Subscription, Name: s.topic}, Actor: s.who.Location().Append(nil)}.Append(nil)
+}
+
+// pendingAsk is a request that was sent and has no answer yet.
+type pendingAsk struct {
+	from     actor.PID
+	deadline time.Time
+	conn     *framing.Conn
+}
+
+func newSendQueue(sys *actor.System, bufferMax int) *sendQueue {
+	return &sendQueue{
+		sys: sys, max: bufferMax, offline: errors.New("the client hasn't connected yet"), queue: queue{max: bufferMax},
+		unacked: map[*framing.Conn]*unacked{}, asks: map[uint64]pendingAsk{}, subscriptions: map[subscription]uint64{},
+	}
+}
+
+const bodyCapacity = 128 // the encoded form of most messages is shorter
+
+// send sends a message to the cluster, or keeps it until there is a connection.
+func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried) error {
+	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
+	if deadline, asked := actor.AskDeadline(from); asked {
+		q.frame.Kind, q.deadline = core.Ask, deadline
+		q.forwarded = access.System(o.sys).Asks.IsHandled(from)
+	} else if !from.IsZero() {
+		q.frame.Actor = from.Location().Append(nil)
+	}
+	var err error
+	if q.frame.Body, err = o.sys.Registry().Append(o.sys.Scope(), make([]byte, 0, bodyCapacity), msg); err != nil {
+		return o.drop(q, actor.DropEncode, err)
+	}
+	if n := len(q.frame.Body); n > core.MessageMax {
+		return o.drop(q, actor.DropTooLarge, fmt.Errorf("%w: %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, n, core.MessageMax))
+	}
+	return o.submit(q)
+}
+
+const (
+	// maxStall is how long Tell waits for a gateway that neither reads nor acknowledges, and maxOfflineWait how long
+	// for a connection once half of the buffer is full.
+	maxStall, maxOfflineWait = 5 * time.Second, 500 * time.Millisecond
+	// frameOverhead is what a gateway needs to keep a frame, besides its bytes.
+	frameOverhead = 32
+)
+
+// awaitRoom returns nil if a sender may send now, or has waited in vain. Otherwise it returns a latch that opens when
+// it is worth asking again.
+func (o *sendQueue) awaitRoom() *actor.Latch {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch u := o.unacked[o.conn]; {
+	case o.closed || o.closing:
+	case o.conn == nil && o.queue.size > o.max/2:
+		return o.senders.Wait(&o.mu, backpressure.Idle(o.sys.Clock(), maxOfflineWait, nil))
+	case u != nil && u.bytes > min(o.max/2, core.WindowMax):
+		return o.senders.Wait(&o.mu, backpressure.Idle(o.sys.Clock(), maxStall, o.conn.Sent))
+	}
+	return nil
+}
+
+func (o *sendQueue) submit(q queued) error {
+	now := o.sys.Clock().Now()
+	o.mu.Lock()
+	l := o.conn
+	switch {
+	case o.closed || o.closing:
+		o.mu.Unlock()
+		return o.drop(q, actor.DropStopped, &actor.DeadLetterError{Reason: actor.DropStopped, Cause: ErrClosed})
+	case l == nil:
+		dropped := o.queue.add(q)
+		o.mu.Unlock()
+		if len(dropped) > 0 {
+			o.dropQueued(dropped, actor.DropBufferFull, ErrBufferFull)
+		}
+		return nil
+	case l.Waiting() > o.max:
+		o.mu.Unlock()
+		return o.drop(q, actor.DropBackpressure, fmt.Errorf("%w: %w", ErrBufferFull, actor.ErrBackpressure))
+	}
+	o.put(l, q, now)
+	o.mu.Unlock()
+	l.Flush()
+	return nil
+}
+
+// put adds a message to the connection. The caller holds the lock, which keeps the order.
+func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
+	if q.frame.Kind == core.Ask {
+		o.lastAsk++
+		q.frame.Number, q.frame.Within = o.lastAsk, q.deadline.Sub(now)
+		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
+	}
+	if q.forwarded { // before the metadata, which applies to the very next frame
+		l.Put(core.Frame{Kind: core.Forwarded, Number: q.frame.Number}.Append(nil))
+	}
+	size := 0
+	if q.metadata != "" {
+		b := core.Frame{Kind: core.Metadata, Text: string(q.metadata)}.Append(nil)
+		l.Put(b)
+		size = len(b) + frameOverhead
+	}
+	b := q.frame.Append(nil)
+	l.Put(b)
+	if q.isAcknowledged() {
+		o.track(l, q, size+len(b)+frameOverhead)
+	}
+}
+
+// CancelAsk tells the gateway that an asker has given up.
+func (o *sendQueue) CancelAsk(asker actor.PID) {
+	var l *framing.Conn
+	o.mu.Lock()
+	for number, ask := range o.asks { //det:ok an asker has one request
+		if ask.from == asker && ask.conn == o.conn {
+			l = ask.conn
+			l.Put(core.Frame{Kind: core.Cancel, Number: number}.Append(nil))
+			delete(o.asks, number)
+			break
+		}
+	}
+	o.mu.Unlock()
+	if l != nil {
+		l.Flush()
+	}
+}
+
+// dropQueued gives up messages that have waited for a connection.
+func (o *sendQueue) dropQueued(all []queued, reason actor.DropReason, cause error) {
+	o.mu.Lock()
+	if o.offline != nil {
+		cause = fmt.Errorf("%w; %w", cause, o.offline)
+	}
+	for _, q := range all {
+		if q.isAcknowledged() {
+			o.lost.add(1, cause)
+		}
+	}
+	o.mu.Unlock()
+	for _, q := range all {
+		_ = o.drop(q, reason, cause)
+	}
+}
+
+// setOffline records why there is no connection.
+func (o *sendQueue) setOffline(cause error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.offline = cause
+}
+
+// drop gives up a message. An asker learns the cause; other messages become dead letters.
+func (o *sendQueue) drop(q queued, reason actor.DropReason, cause error) error {
+	warned := reason == actor.DropEncode && unregistered.Report(o.sys, cause)
+	if q.frame.Kind == core.Ask {
+		_ = q.from.TryTell(actor.Failure{Err: cause}) // the asker may have given up
+		return cause
+	}
+	if reason == actor.DropEncode && !warned {
+		o.sys.Log().Error().Err(cause).Stringer("to", q.frame.Target).Msg("can't encode a message to the cluster")
+	}
+	o.sys.Drop(q.to, q.msg, q.from, reason)
+	return cause
+}
+
+// start makes messages wait for a connection, also after the connector was restarted.
+func (o *sendQueue) start() {
+	o.mu.Lock()
+	o.closed = false
+	o.mu.Unlock()
+}
+
+// open sends what has waited, and from now on everything at once.
+func (o *sendQueue) open(l *framing.Conn) {
+	now := o.sys.Clock().Now()
+	o.mu.Lock()
+	for _, s := range o.inOrder(slices.Collect(maps.Keys(o.subscriptions))) { //det:ok they are sorted
+		l.Put(s.frame(core.Subscribe))
+	}
+	for _, q := range o.queue.take() {
+		if q.deadline.IsZero() || now.Before(q.deadline) {
+			o.put(l, q, now)
+		}
+	}
+	o.conn, o.offline = l, nil
+	defer backpressure.Open(o.senders.Release())
+	o.mu.Unlock()
+	l.Flush()
+}
+
+// disconnect makes messages wait. Those that were sent may still be answered.
+func (o *sendQueue) disconnect() {
+	o.mu.Lock()
+	if u := o.unacked[o.conn]; u != nil {
+		u.request(o.conn) // no request may follow a goodbye
+	}
+	o.conn = nil
+	defer backpressure.Open(o.senders.Release())
+	o.mu.Unlock()
+}
+
+// beginClose refuses further messages, and fails the asks that wait for a connection.
+func (o *sendQueue) beginClose() {
+	o.mu.Lock()
+	o.closing = true
+	defer backpressure.Open(o.senders.Release())
+	o.mu.Unlock()
+	o.failWaitingAsks(ErrClosed)
+}
+
+// isOpen reports whether messages go to a connection.
+func (o *sendQueue) isOpen(l *framing.Conn) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.conn == l
+}
+
+// close gives up what waits, and everything that comes later.
+func (o *sendQueue) close() {
+	o.mu.Lock()
+	o.conn, o.closed = nil, true
+	defer backpressure.Open(o.senders.Release())
+	waiting := o.queue.take()
+	o.mu.Unlock()
+	o.dropQueued(waiting, actor.DropStopped, ErrClosed)
+	o.fail(nil, ErrClosed)
+}
+
+// failWaitingAsks fails the asks that wait for a connection. Other messages keep waiting.
+func (o *sendQueue) failWaitingAsks(cause error) {
+	o.mu.Lock()
+	var asks []queued
+	for _, q := range o.queue.take() {
+		if q.frame.Kind == core.Ask {
+			asks = append(asks, q)
+		} else {
+			o.queue.add(q) // it had room before
+		}
+	}
+	o.mu.Unlock()
+	for _, q := range asks {
+		_ = o.drop(q, actor.DropRefused, cause)
+	}
+}
+
+func (o *sendQueue) answered(number uint64, answer any) {
+	o.mu.Lock()
+	ask, waits := o.asks[number]
+	delete(o.asks, number)
+	o.mu.Unlock()
+	if !waits {
+		return
+	}
+	if _, failed := answer.(actor.Failure); failed && !o.sys.Clock().Now().Before(ask.deadline) {
+		return // the asker knows that its time is up
+	}
+	_ = ask.from.TryTell(answer) // the asker may have given up
+}
+
+// handlerFailed gives an open ask the failure that its timeout will name.
+func (o *sendQueue) handlerFailed(number uint64, cause string) {
+	o.mu.Lock()
+	ask, waits := o.asks[number]
+	o.mu.Unlock()
+	if waits {
+		access.System(o.sys).Asks.ReportFailure(ask.from, wire.BoundedErrorText(cause))
+	}
+}
+
+// fail answers the requests that were sent on a connection, and reports its unacknowledged
+// messages; nil means all connections.
+func (o *sendQueue) fail(on *framing.Conn, err error) {
+	var askers []actor.PID
+	o.mu.Lock()
+	for _, n := range slices.Sorted(maps.Keys(o.asks)) {
+		if ask := o.asks[n]; on == nil || ask.conn == on {
+			delete(o.asks, n)
+			askers = append(askers, ask.from)
+		}
+	}
+	o.mu.Unlock()
+	for _, who := range askers {
+		_ = who.TryTell(actor.Failure{Err: err}) // the asker may have given up
+	}
+	o.abandon(on, err)
+}
+
+// subscribe begins or ends subscriptions. Like a message, it keeps its place among those of its
+// sender.
+func (o *sendQueue) subscribe(yes bool, all ...subscription) {
+	o.mu.Lock()
+	l := o.conn
+	for _, s := range all {
+		if (o.subscriptions[s] != 0) == yes {
+			continue
+		}
+		kind := core.Subscribe
+		if yes {
+			o.lastSubscription++
+			o.subscriptions[s] = o.lastSubscription
+		} else {
+			kind = core.Unsubscribe
+			delete(o.subscriptions, s)
+		}
+		if l != nil {
+			l.Put(s.frame(kind))
+		}
+	}
+	o.mu.Unlock()
+	if l != nil {
+		l.Flush()
+	}
+}
+
+func (o *sendQueue) subscribed(who actor.PID) (all []subscription) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for s := range o.subscriptions { //det:ok they are sorted
+		if s.who == who {
+			all = append(all, s)
+		}
+	}
+	return o.inOrder(all)
+}
+
+// inOrder sorts subscriptions by age, so that a simulation repeats. The caller holds the lock.
+func (o *sendQueue) inOrder(all []subscription) []subscription {
+	slices.SortFunc(all, func(a, b subscription) int { return cmp.Compare(o.subscriptions[a], o.subscriptions[b]) })
+	return all
+}

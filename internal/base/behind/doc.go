@@ -1,2 +1,0 @@
-// Package behind finds the journal behind the circuit breakers of persistence.WithBreaker.
-package behind

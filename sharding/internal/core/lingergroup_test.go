@@ -1,0 +1,205 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// In the simulation, each shard has a second entity, which may be busy at a hand-off.
+
+// simLingerGroup is a busy entity that has stayed behind.
+type simLingerGroup struct {
+	runs    bool
+	session uint64
+}
+
+// linger makes the busy entity of a stopping shard a remnant.
+func (s *sim) linger(n *simNode, shard uint32) {
+	slot := &n.slots[shard]
+	g := Grant{Shard: shard, Epoch: slot.epoch}
+	s.note("%v keeps a remnant of %d under %v", n.node.Addr, shard, g.Epoch)
+	s.lingered++
+	n.lingerGroups[g] = &simLingerGroup{runs: true, session: slot.session}
+	s.finish(n, g, s.Jitter(40*time.Second))
+	n.region.ShardLingers(s.Now, g)
+}
+
+// finish ends the work of a remnant after some time. A remnant that nobody collects stops later.
+func (s *sim) finish(n *simNode, g Grant, after time.Duration) {
+	s.After(after, func() {
+		if m := n.lingerGroups[g]; m != nil {
+			m.runs = false
+		}
+	})
+	s.After(after+8*time.Second, func() { s.awake(n, func() { s.stopLingerGroup(n, g) }) })
+}
+
+func (s *sim) stopLingerGroup(n *simNode, g Grant) {
+	if n.alive && n.lingerGroups[g] != nil {
+		delete(n.lingerGroups, g)
+		n.region.LingerGroupStopped(s.Now, g)
+		s.carryOut(n)
+	}
+}
+
+func (s *sim) hurried(n *simNode, e HurryLingerGroup) {
+	if e.Urgency == Soon {
+		s.finish(n, e.Grant, s.Jitter(8*time.Second))
+		return
+	}
+	n.lingerGroups[e.Grant].runs = false
+	s.finish(n, e.Grant, 0)
+}
+
+// collect asks the remnants of a hosted shard until they are over.
+func (s *sim) collect(n *simNode, g Grant) {
+	slot := &n.slots[g.Shard]
+	if !n.alive || !slot.hosted || slot.epoch != g.Epoch || len(slot.awaits) == 0 {
+		return
+	}
+	for _, h := range slices.Clone(slot.awaits) {
+		i := slices.IndexFunc(s.nodes, func(o *simNode) bool { return o.node == h.Node })
+		holder, of := s.nodes[i], Grant{Shard: h.Shard, Epoch: h.Epoch}
+		if m := holder.lingerGroups[of]; holder.alive && s.reaches(n, h.Node) && (m == nil || !m.runs) {
+			s.stopLingerGroup(holder, of)
+			n.region.LingerGroupCollected(h)
+			s.released(n, h)
+		}
+	}
+	s.After(time.Second, func() { s.awake(n, func() { s.collect(n, g) }) })
+}
+
+func (s *sim) released(n *simNode, h Home) {
+	slot := &n.slots[h.Shard]
+	slot.awaits = slices.DeleteFunc(slot.awaits, func(other Home) bool { return other == h })
+	s.checkBusyEntity(n, h.Shard)
+}
+
+// checkBusyEntity checks that the busy entity of a shard runs nowhere else, if it may start on a node.
+func (s *sim) checkBusyEntity(n *simNode, shard uint32) {
+	if len(n.slots[shard].awaits) > 0 || !s.runs(n, shard) {
+		return
+	}
+	for _, o := range s.nodes {
+		for g, m := range o.lingerGroups {
+			twice := o.alive && g.Shard == shard && m.runs && s.during(o, m.session)
+			s.require(!twice, "seed %d: an entity of shard %d lingers on %v while it starts on %v", s.seed, shard, o.node, n.node)
+		}
+	}
+}
+
+// downgrade returns a message as release 0.4 sends or reads it.
+func downgrade(msg any) any {
+	switch m := msg.(type) {
+	case Register:
+		old := Register{Head: m.Head, Shards: m.Shards, Proxy: m.Proxy, Leaving: m.Leaving, Draining: m.Draining, Session: m.Session}
+		for _, g := range m.LingerGroups {
+			old.Hosted = append(old.Hosted, Hosted{Grant: g, Stopping: true})
+		}
+		old.Hosted = append(old.Hosted, m.Hosted...)
+		return old
+	case Registered:
+		return Registered{Head: m.Head}
+	case Stopped:
+		m.Lingers = false
+		return m
+	case HandOff:
+		m.ByEntity = false
+		return m
+	case HostShard:
+		m.LingerGroups = nil
+		return m
+	case LingerGroupsOver:
+		return nil
+	}
+	return msg
+}
+
+// Hosts of release 0.4 replace the others while entities linger, and one of them becomes the coordinator.
+func TestARollbackRunsNoEntityTwice(t *testing.T) {
+	lingered := 0
+	for seed := range *histories {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			s := newSim(t, seed)
+			s.Loss = []float64{0, 0.02, 0.2}[s.Random.IntN(3)]
+			s.begin()
+			s.join(false)
+			s.Run(s.Jitter(8 * time.Second))
+			newer := s.able(false)
+			s.Random.Shuffle(len(newer), func(i, j int) { newer[i], newer[j] = newer[j], newer[i] })
+			for _, n := range newer {
+				s.join(false).older = true
+				s.Run(2*time.Second + s.Jitter(4*time.Second))
+				if s.Random.IntN(4) == 0 {
+					s.crash(n)
+				} else {
+					s.leave(n)
+				}
+				s.Run(s.Jitter(4 * time.Second))
+			}
+			s.settle()
+			lingered += s.lingered
+		})
+	}
+	require.Positive(t, lingered)
+}
+
+// withLingerGroup returns a coordinator whose shard 1 has just left a remnant on a, and the grant to the next host.
+func withLingerGroup(t *testing.T, now time.Time) (*Coordinator, Send) {
+	c := of(t, now, member("a", "", membership.Up), member("b", "", membership.Up))
+	g := Grant{Shard: 1, Epoch: c.shards[1].epoch}
+	c.Take()
+	c.Receive(now, Stopped{Head: Head{From: c.Self, Term: c.Term, Seq: 2}, Grant: g, Lingers: true})
+	effects := c.Take()
+	require.Equal(t, []Home{homeOf(c.Self, g)}, sends[HostShard](effects)[0].LingerGroups)
+	return c, effects[0].(Send)
+}
+
+func TestARemnantIsOverOnlyWhenItsRegionSaysSo(t *testing.T) {
+	now := time.Unix(1000, 0)
+	c, granted := withLingerGroup(t, now)
+	awaits := granted.Msg.(HostShard).LingerGroups
+	c.Receive(now, Register{Head: Head{From: granted.To, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, Awaits: awaits})
+	require.Empty(t, sends[LingerGroupsOver](c.Take()))
+	c.Receive(now, Register{Head: Head{From: c.Self, Term: c.Term, Seq: 3}, Shards: 9, ByEntity: true})
+	require.Equal(t, awaits, sends[LingerGroupsOver](c.Take())[0].LingerGroups)
+}
+
+func TestTheRemnantOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
+	now, all := time.Unix(1000, 0), three()
+	c := of(t, now, all...)
+	c.Margin = 3 * time.Second
+	c.Receive(now, Register{Head: Head{From: all[1].Node, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, LingerGroups: []Grant{{Shard: 1}}})
+	c.Take()
+	members := c.roster.Clone()
+	members.Update(now, slices.Delete(all, 1, 2))
+	c.Members(now, members, nil)
+	c.Tick(now.Add(2 * time.Second))
+	require.Empty(t, sends[LingerGroupsOver](c.Take()))
+	c.Tick(now.Add(3 * time.Second))
+	require.Len(t, sends[LingerGroupsOver](c.Take()), 1)
+}
+
+func TestACoordinatorOfAnOlderReleaseTakesNoRemnantForStopped(t *testing.T) {
+	now, all := time.Unix(1000, 0), three()
+	members := of(t, now, all...).roster
+	r := NewRegion(RegionSettings{Self: all[0].Node, Shards: 3, Retry: time.Second, Refresh: time.Hour})
+	r.Members(now, members)
+	from := func(n, seq uint64) Head { return Head{From: all[1].Node, Term: term(n), Seq: seq} }
+	r.Receive(now, Registered{Head: from(1, 1), ByEntity: true})
+	r.Receive(now, HostShard{Head: from(1, 2), Grant: grant(1)})
+	r.Receive(now, HandOff{Head: from(1, 3), Grant: grant(1), ByEntity: true})
+	r.Receive(now, Registered{Head: from(2, 1)})
+	r.Take()
+	r.ShardLingers(now, grant(1))
+	r.Receive(now, HandOff{Head: from(2, 2), Grant: grant(1)})
+	effects := r.Take()
+	require.Empty(t, sends[Stopped](effects))
+	require.Contains(t, effects, HurryLingerGroup{Grant: grant(1), Urgency: Soon})
+}
