@@ -110,9 +110,9 @@ func TestEachGuaranteeOfTheReadmeNamesATest(t *testing.T) {
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "\n## What it guarantees\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(section, -1)
-	require.Greater(t, len(rows), 2, "the table of guarantees is missing")
-	for _, row := range rows[2:] {
-		require.Regexp(t, "\\[`Test[A-Z]\\w*`\\]\\(", row)
+	guarantees := strings.Split(section, "\n* ")[1:]
+	require.NotEmpty(t, guarantees, "the list of guarantees is missing")
+	for _, guarantee := range guarantees {
+		require.Regexp(t, "\\[`Test[A-Z]\\w*`\\]\\(", guarantee)
 	}
 }
