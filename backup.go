@@ -15,23 +15,26 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// backupDriver is a driver that copies a store while nodes use it.
+// backupDriver is implemented by drivers that can back up a store while nodes are using it.
 type backupDriver interface {
 	Backup(ctx context.Context, at persistence.Location, dir string) error
 }
 
-// backupIndex is a store whose backups can include other stores.
+// backupIndex is implemented by stores that keep a list of additional stores to include in their
+// backups.
 type backupIndex interface {
 	IncludeInBackups(ctx context.Context, scope string, journals map[string]persistence.Journal, snapshots map[string]persistence.SnapshotStore) error
 }
 
-// incompleteBackup is the error of a backup that was made, but lacks some of the other stores.
+// incompleteBackup is the error that a driver returns if it wrote a backup, but had to omit some of
+// the additional stores.
 type incompleteBackup interface {
 	error
 	Omitted() []string
 }
 
-// backUp carries out the flag -backup.
+// backUp implements the flag -backup: it copies the store of the named service into
+// asked.backupDir. If signals is set, an interrupt or SIGTERM cancels the backup.
 func backUp(ctx context.Context, name string, asked invocation, drivers []persistence.Driver, signals bool) error {
 	driver, at, err := locateStore(name, asked.settings, drivers)
 	if err != nil {
@@ -47,7 +50,7 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 	if url := setting.Trim(asked.settings.Store.SQL); url != "" && url != None && !asked.backupIncomplete {
 		return errors.New("-backup doesn't copy the database of -sql; use that database's own tool, and pass -backup-incomplete")
 	}
-	if signals { // so that an interrupted backup removes its partial copy
+	if signals { // lets an interrupted backup remove its partial copy
 		var release func()
 		ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer release()
@@ -63,7 +66,9 @@ func backUp(ctx context.Context, name string, asked invocation, drivers []persis
 	return nil
 }
 
-// includeInBackups records the stores of the hosted types in the node's store, because -backup doesn't run setup.
+// includeInBackups records in the node's main store which journals and snapshot stores the hosted
+// entity types use. The flag -backup doesn't run the setup function, so it has no other way to find
+// those stores.
 func (n *Node) includeInBackups() error {
 	store, ok := n.backend.Store.(backupIndex)
 	if !ok {
@@ -74,6 +79,7 @@ func (n *Node) includeInBackups() error {
 		journals[t.kind], snapshots[t.kind] = unwrap.Breakers(t.journal), t.snapshots
 	}
 	roles := slices.Sorted(slices.Values(n.cluster.Config().Roles))
-	// A stop during setup is no failure, and the store limits its own waits.
+	// Don't use the node's context: a stop during setup would then be reported as a failure. The
+	// store has its own timeouts.
 	return store.IncludeInBackups(context.Background(), "roles="+strings.Join(roles, ","), journals, snapshots)
 }

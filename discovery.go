@@ -7,14 +7,18 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 )
 
-// heldDiscovery keeps a node from looking for its cluster until setup has succeeded. Otherwise it could
-// become a member, and be given shards and singletons that it hasn't started.
+// heldDiscovery wraps a Bootstrapper, and delays the search for the cluster until the setup
+// function has succeeded. Otherwise the node could become a member, and be assigned shards and
+// singletons that it hasn't started.
 type heldDiscovery struct {
 	cluster.Bootstrapper
-	pending atomic.Pointer[func() string] // nil until release
+	// pending holds the wrapped Bootstrapper's function that explains why the node hasn't joined
+	// yet. It is nil until release has been called.
+	pending atomic.Pointer[func() string]
 }
 
-// Bootstrap implements [cluster.Bootstrapper], and starts nothing.
+// Bootstrap implements [cluster.Bootstrapper]. It doesn't start the search for the cluster; release
+// does that later.
 func (h *heldDiscovery) Bootstrap(*cluster.Cluster) (func() string, error) {
 	return func() string {
 		if pending := h.pending.Load(); pending != nil {
@@ -24,7 +28,7 @@ func (h *heldDiscovery) Bootstrap(*cluster.Cluster) (func() string, error) {
 	}, nil
 }
 
-// release starts the search. h may be nil.
+// release starts the delayed search for the cluster. It does nothing if h is nil.
 func (h *heldDiscovery) release(cl *cluster.Cluster) error {
 	if h == nil {
 		return nil

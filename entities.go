@@ -21,56 +21,67 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Entities are the entities of one type, which take messages of type M. The method Ref returns the
-// ref to an entity, wherever in the cluster it runs.
+// Entities is the handle for one entity type, whose entities receive messages of type M. Its method
+// Ref returns the ref to an entity, wherever in the cluster that entity runs.
 type Entities[M any] = sharding.Sharding[M]
 
-// Entity tells a factory which entity to make.
+// Entity identifies the entity that a factory is asked to create.
 type Entity = sharding.Entity
 
-// EntityConfig configures persistent entities with states S and commands C. The zero value is fit
-// for production.
+// EntityConfig configures persistent entities with the state type S and the command type C. The
+// zero value is suitable for production.
 type EntityConfig[S, C any] struct {
-	// Sharding configures where the entities run. Leave Name and New empty. Its zero fields are
-	// filled from [Settings]. With LeaseFailover, Leases defaults to the database of the journal.
+	// Sharding configures where the entities run. Leave its Name and New empty. Its other zero
+	// fields are filled in from [Settings]. If LeaseFailover is set, Leases defaults to the
+	// journal's database.
 	Sharding sharding.Config[C]
-	// Persistence configures how the entities are stored. Leave ID, Epoch and Reminders empty: the id
-	// is the type's name, "/" and the entity's id. Journal and Snapshots default to the node's store.
-	// The projections of the entities read their Journal, and a node with another one can't join.
+	// Persistence configures how the entities are stored. Leave its ID, Epoch and Reminders empty,
+	// because they are set for each entity; the persistence id is "<type name>/<entity id>".
+	// Journal and Snapshots default to the node's store. Projections of these entities read from
+	// Journal. A node that uses a different journal for the type can't join the cluster.
 	Persistence persistence.Config[S]
-	// ResendCommands makes this node send an ask again if its command has an id ([persistence.Identified]), and the entity's host
-	// fails before the answer. The ask then succeeds if its deadline outlasts the failover. It needs Persistence.RememberCommands,
-	// which must exceed the number of commands that an entity gets from all nodes during a failover. A command that leads to no events
-	// may reach Decide twice. Nothing is sent again while some host lacks RememberCommands, or runs release 0.5. The setting may
-	// differ between nodes. If the second host fails too, the ask fails. Default false: such an ask fails, and its outcome is unknown.
+	// ResendCommands makes this node resend an ask if the entity's host fails before it replies,
+	// provided that the command has an id ([persistence.Identified]). The ask then succeeds if the
+	// failover completes before its deadline. If the second host fails too, the ask fails.
+	//
+	// To detect duplicates, Persistence.RememberCommands must exceed the number of commands that
+	// one entity receives from all nodes during a failover. A command that stores no events may
+	// reach Decide twice. Nothing is resent while any host lacks RememberCommands or runs release
+	// 0.5. The setting may differ between nodes. Default false: such an ask fails, and its outcome
+	// is unknown.
 	ResendCommands bool
 }
 
-// entityType is what the components of a node know about one type of entities.
+// entityType is the node's record of one entity type. Projections, outboxes, readers and reminders
+// look it up by the type's name.
 type entityType struct {
 	started      bool
 	persistent   bool
-	ignoresState bool // a durable state with SkipRecovery
+	ignoresState bool // set for a durable state type with SkipRecovery
 	adapters     *persistence.Adapters
-	journal      persistence.Journal // nil: the node's store
-	reminders    *entityReminders    // nil: none
+	journal      persistence.Journal // the type's own journal; nil if it uses the node's store
+	reminders    *entityReminders    // the type's reminder service; nil if it has none
 
-	// These are set once the type has started.
+	// The following fields are set once the entity type has started.
 	role     string
 	commands reflect.Type
 	entity   func(id string) actor.PID
 	entities interface{ ShardOf(id string) int }
-	readable any // a *readableType if the entities are persistent; as a precise type, it would add generic code to all users of Node
+	// readable holds a *readableType if the entities are persistent. It is declared as any because
+	// the concrete type would add generic code to every package that uses Node.
+	readable any
 }
 
-// entityReminders is a [reminder.Service] without its type parameter, so that a program without reminders doesn't compile one.
+// entityReminders wraps a [reminder.Service] and hides its type parameter, so that programs without
+// reminders don't have to compile that generic type.
 type entityReminders struct {
-	entities reflect.Type // the *Entities that take the messages
+	entities reflect.Type // type *Entities[M], where M is the reminders' message type
 	of       func(id string) persistence.Reminders
 	start    func(entity func(id string) actor.PID) error
 }
 
-// check refuses entities with another type of messages.
+// check returns an error if entities, which is a type *Entities[M], has a different message type
+// from the reminders. It returns nil if r is nil.
 func (r *entityReminders) check(entities reflect.Type) error {
 	if r == nil || r.entities == entities {
 		return nil
@@ -82,6 +93,7 @@ func (r *entityReminders) check(entities reflect.Type) error {
 	return fmt.Errorf("their reminders are a %s, not a %s: make Reminders return the entities' type of messages", service(r.entities), service(entities))
 }
 
+// entityType returns the record of the named entity type, and creates it if necessary.
 func (n *Node) entityType(name string) *entityType {
 	if n.types[name] == nil {
 		n.types[name] = &entityType{}
@@ -89,7 +101,7 @@ func (n *Node) entityType(name string) *entityType {
 	return n.types[name]
 }
 
-// checkTypes reports reminders that no entity would get.
+// checkTypes returns an error for each call of [Reminders] whose entity type was never started.
 func (n *Node) checkTypes() error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(n.types)) {
@@ -100,11 +112,11 @@ func (n *Node) checkTypes() error {
 	return errors.Join(errs...)
 }
 
-// Sharded starts a type of entities that keep their state in memory. An entity is made when its first
-// message arrives, and runs on one node at a time. Call Sharded on every node that sends to the
-// entities; a Role in the config limits which nodes host them.
+// Sharded starts an entity type whose entities keep their state in memory. newEntity creates an
+// entity when its first message arrives, and each entity runs on one node at a time. Call Sharded
+// on every node that sends to the entities; a Role in the config limits which nodes host them.
 func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiver[M], cfg ...sharding.Config[M]) (*Entities[M], error) {
-	c, err := admit(n, cfg)
+	c, err := componentConfig(n, cfg)
 	if err == nil {
 		err = n.nameSharding(name, &c.Name, c.New != nil)
 	}
@@ -113,15 +125,18 @@ func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiv
 	}
 	c = config.Entities(c, n.settings.Config)
 	c.New = newEntity
-	return startEntities(n, &c, n.backend.Store, n.backend.Store) // the factory may make persistent actors
+	// The stores are for any persistent actors from newEntity.
+	return startEntities(n, &c, n.backend.Store, n.backend.Store)
 }
 
-// entitiesError isn't inlined, because generic functions would take a copy into each user's package.
+// entitiesError adds the entity type's name to err. Inlining is disabled, because its generic
+// callers would otherwise copy the code into each user's package.
 //
 //go:noinline
 func entitiesError(name string, err error) error { return fmt.Errorf("entities %q: %w", name, err) }
 
-// nameSharding checks the config of a type of entities, and puts the type's name into it.
+// nameSharding stores the entity type's name in *nameInConfig. It returns an error if the user's
+// sharding config has a factory or a different name, or if the type has already started.
 func (n *Node) nameSharding(name string, nameInConfig *string, hasFactory bool) error {
 	if hasFactory {
 		return errors.New("the config has a factory: leave New empty")
@@ -134,10 +149,12 @@ func (n *Node) nameSharding(name string, nameInConfig *string, hasFactory bool) 
 	return err
 }
 
-// hosts reports whether the node runs entities with these settings.
+// hosts reports whether this node runs the entities of a type with the given Role and ProxyOnly
+// settings.
 func (n *Node) hosts(role string, proxyOnly bool) bool { return !proxyOnly && n.HasRole(role) }
 
-// startEntities starts entities, and completes their postponed erasures in the stores unless journal is nil.
+// startEntities starts the sharding of the entity type that c describes. Unless journal is nil, a
+// host also completes the type's postponed erasures in journal and snapshots.
 func startEntities[M any](n *Node, c *sharding.Config[M], journal persistence.Journal, snapshots persistence.SnapshotStore) (*Entities[M], error) {
 	var entities *Entities[M]
 	kind := erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}
@@ -157,7 +174,9 @@ func (t *entityType) describe(entities interface{ ShardOf(id string) int }, role
 	t.entities, t.role, t.commands = entities, role, commands
 }
 
-// startType is the part of startEntities that is compiled once. entity may be called after start has succeeded.
+// startType is the non-generic part of startEntities. It calls start, which starts the sharding,
+// and then starts the type's postponed erasures and its reminders. The function entity returns the
+// ref for an id, and is only called after start has succeeded.
 func (n *Node) startType(kind erasures.Kind, hosts bool, entities reflect.Type, start func() error, entity func(id string) actor.PID) (err error) {
 	t := n.entityType(kind.Name)
 	if err := t.reminders.check(entities); err != nil {
@@ -188,9 +207,9 @@ func (n *Node) startType(kind erasures.Kind, hosts bool, entities reflect.Type, 
 	return t.reminders.start(entity)
 }
 
-// EventSourced starts a type of entities that are stored as events; see [persistence.New] and
-// [Sharded]. The name is part of the persistence ids, so it must never change. All entities share the
-// behaviour, which must be safe for concurrent use.
+// EventSourced starts an entity type whose entities are stored as events; see [persistence.New] and
+// [Sharded]. The name is part of the persistence ids, so it must never change. All entities share
+// the behaviour, which must be safe for concurrent use.
 func EventSourced[S, C, E any](n *Node, name string, behaviour persistence.Behaviour[S, C, E], cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if behaviour == nil {
 		return nil, entitiesError(name, errNoBehaviour)
@@ -198,7 +217,8 @@ func EventSourced[S, C, E any](n *Node, name string, behaviour persistence.Behav
 	return EventSourcedFunc(n, name, func(*Entity) persistence.Behaviour[S, C, E] { return behaviour }, cfg...)
 }
 
-// EventSourcedFunc is [EventSourced] with a behaviour for each entity, such as one that knows its id.
+// EventSourcedFunc is like [EventSourced], but calls newBehaviour to create a separate behaviour
+// for each entity. Use it if the behaviour needs the entity's id, for example.
 func EventSourcedFunc[S, C, E any, B persistence.Behaviour[S, C, E]](n *Node, name string, newBehaviour func(e *Entity) B, cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if newBehaviour == nil {
 		return nil, entitiesError(name, errNoFactory)
@@ -208,8 +228,8 @@ func EventSourcedFunc[S, C, E any, B persistence.Behaviour[S, C, E]](n *Node, na
 	})
 }
 
-// DurableState starts a type of entities whose state is stored whole; see [persistence.NewState].
-// Everything else is as for [EventSourced].
+// DurableState starts an entity type whose entities store their whole state at each change; see
+// [persistence.NewState]. In all other respects it is like [EventSourced].
 func DurableState[S, C any](n *Node, name string, behaviour persistence.StateBehaviour[S, C], cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if behaviour == nil {
 		return nil, entitiesError(name, errNoBehaviour)
@@ -217,7 +237,8 @@ func DurableState[S, C any](n *Node, name string, behaviour persistence.StateBeh
 	return DurableStateFunc(n, name, func(*Entity) persistence.StateBehaviour[S, C] { return behaviour }, cfg...)
 }
 
-// DurableStateFunc is [DurableState] with a behaviour for each entity.
+// DurableStateFunc is like [DurableState], but calls newBehaviour to create a separate behaviour
+// for each entity.
 func DurableStateFunc[S, C any, B persistence.StateBehaviour[S, C]](n *Node, name string, newBehaviour func(e *Entity) B, cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if newBehaviour == nil {
 		return nil, entitiesError(name, errNoFactory)
@@ -232,18 +253,20 @@ var (
 	errNoFactory   = errors.New("the factory is nil")
 )
 
-// startPersistent starts entities with a type of events, or with nil durable states.
+// startPersistent starts a persistent entity type. event is the Go type of its events, or nil for a
+// durable state type.
 func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, C], event reflect.Type,
 	newEntity func(*Entity, persistence.Config[S]) actor.Receiver[C]) (*Entities[C], error) {
 	var cfg EntityConfig[S, C]
 	if len(optional) > 0 {
 		cfg = optional[0]
 	}
-	if err := n.admitType(name, len(optional), &cfg.Sharding.Name, cfg.Sharding.New != nil); err != nil {
+	if err := n.checkTypeCall(name, len(optional), &cfg.Sharding.Name, cfg.Sharding.New != nil); err != nil {
 		return nil, err
 	}
 	cfg.Sharding = config.Entities(cfg.Sharding, n.settings.Config)
-	// No field depends on S, so the conversion lets all types share the code that completes the config.
+	// No field of the config depends on S. Converting it to Config[any] lets all entity types share
+	// the non-generic code that fills it in.
 	stored := newStoredType(name, reflect.TypeFor[S](), event, persistence.Config[any](cfg.Persistence))
 	if err := stored.complete(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly); err != nil {
 		return nil, err
@@ -269,9 +292,10 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	return entities, stored.startReading(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly, newActor)
 }
 
-// admitType checks a call that starts persistent entities, and puts their name into their config.
-func (n *Node) admitType(name string, configs int, nameInConfig *string, hasFactory bool) error {
-	err := n.admitConfigs(configs)
+// checkTypeCall validates a call that starts a persistent entity type, and stores name in
+// *nameInConfig. configs is the number of optional configs that the user passed.
+func (n *Node) checkTypeCall(name string, configs int, nameInConfig *string, hasFactory bool) error {
+	err := n.checkComponentCall(configs)
 	if err == nil {
 		err = n.nameSharding(name, nameInConfig, hasFactory)
 	}
@@ -281,13 +305,13 @@ func (n *Node) admitType(name string, configs int, nameInConfig *string, hasFact
 	return nil
 }
 
-// storedType says how the entities of one type are stored.
+// storedType describes how the entities of one persistent type are stored.
 type storedType struct {
 	name         string
 	eventSourced bool
 	state, event reflect.Type
 	config       persistence.Config[any]
-	reminders    *entityReminders // nil: effects set none
+	reminders    *entityReminders // service for Effect.Remind; nil if effects can't set reminders
 }
 
 //go:noinline
@@ -295,7 +319,8 @@ func newStoredType(name string, state, event reflect.Type, cfg persistence.Confi
 	return &storedType{name: name, eventSourced: event != nil, state: state, event: cmp.Or(event, state), config: cfg}
 }
 
-// complete records the type in the node, and fills in the config if the node hosts the entities.
+// complete records the persistent type in n.types. If n hosts the entities, it also fills in the
+// default stores and validates the config.
 func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 	own := s.config.Journal
 	if n.hosts(role, proxyOnly) {
@@ -315,7 +340,9 @@ func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 	return nil
 }
 
-// declareCommands tells sharding whether the entities on this node deduplicate commands, and which commands it may send again.
+// declareCommands informs sharding whether the type's entities on this node deduplicate commands.
+// If resend is set, it also allows sharding to resend commands that have an id, or returns an error
+// if the type can't deduplicate them.
 func (s *storedType) declareCommands(n *Node, resend bool, commands reflect.Type, hosts bool) error {
 	c := failover.Commands{Deduplicated: s.config.RememberCommands > 0}
 	switch {
@@ -336,7 +363,8 @@ func hasCommandID(msg any) bool {
 	return ok && command.CommandID().Key != ""
 }
 
-// fillStores fills in the stores, and reports now what would stop every entity at its start.
+// fillStores sets the default journal and snapshot store, and validates the config. An invalid
+// config thus fails the node's start, instead of the start of every entity.
 func (s *storedType) fillStores(n *Node) error {
 	c := &s.config
 	switch {
@@ -350,7 +378,8 @@ func (s *storedType) fillStores(n *Node) error {
 		return errors.New("durable state takes no snapshots: leave Snapshots and SnapshotEvery empty")
 	case c.Journal == nil:
 		c.Journal = n.backend.Store
-		// Also without SnapshotEvery: an earlier release may have deleted the events before a snapshot.
+		// Recovery needs the snapshot store even without SnapshotEvery, because an earlier release
+		// of the application may have taken a snapshot and deleted the events before it.
 		if s.eventSourced && c.Snapshots == nil {
 			c.Snapshots = n.backend.Store
 		}
@@ -360,7 +389,8 @@ func (s *storedType) fillStores(n *Node) error {
 	return sample.Validate()
 }
 
-// configOf returns the config of one entity, or why no store accepts its id.
+// configOf returns the persistence config for the entity e, or an error if e's id doesn't form a
+// valid persistence id.
 func (s *storedType) configOf(e *Entity) (persistence.Config[any], error) {
 	c := s.config
 	c.ID, c.Epoch = s.name+"/"+e.ID(), e.Epoch()
@@ -373,11 +403,13 @@ func (s *storedType) configOf(e *Entity) (persistence.Config[any], error) {
 	return c, nil
 }
 
-// unstorable stands in for an entity whose id no store accepts. The sender is at fault, so it refuses
-// each message instead of failing, which would raise an alarm.
+// unstorable is the actor that runs in place of an entity whose id isn't valid in a store. The
+// invalid id is the sender's mistake, so the actor refuses each message instead of failing, which
+// would raise an alarm.
 type unstorable[C any] struct{ cause error }
 
-// Receive refuses the message.
+// Receive answers an ask with the invalid-id error, or reports a tell as a dead letter, and then
+// passivates the entity.
 func (u unstorable[C]) Receive(ctx *actor.Context, msg C) { refuseUnstorable(ctx, msg, u.cause) }
 
 func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
@@ -389,14 +421,18 @@ func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
 	sharding.Passivate(ctx)
 }
 
-// Reminders gives the named type of entities stored timers; see package persistence/reminder. The effects
-// of [EventSourced] entities can then set them with [persistence.Effect.Remind]. Call Reminders
-// before the function that starts the entities. message makes the message that an entity gets; it
-// may be nil if a [reminder.Delivery] is an M. The reminders take the role of their entities, unless the
-// config has a Role. Call Reminders on all nodes of that role, which need a store. A store without SQL
-// may also need [StoreSettings].SQL.
+// Reminders enables stored timers for the named entity type; see package persistence/reminder. The
+// effects of [EventSourced] entities can then set reminders with [persistence.Effect.Remind]. Call
+// Reminders before the function that starts the entities.
+//
+// The function message converts a due reminder into the message that the entity receives. It may be
+// nil if a [reminder.Delivery] is assignable to M.
+//
+// The reminders run on the nodes with the entities' role, unless the config sets a Role. Call
+// Reminders on all nodes with that role. Those nodes need a store, and a store without SQL may also
+// need [StoreSettings].SQL.
 func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M, cfg ...reminder.Config[M]) (*reminder.Service[M], error) {
-	c, err := admit(n, cfg)
+	c, err := componentConfig(n, cfg)
 	if c.Store == nil {
 		c.Store = n.backend.Reminders
 	}

@@ -7,12 +7,13 @@ import (
 	"github.com/troupe-go/troupe/feed"
 )
 
-// Feed passes the records of a message broker to entities, in order per key; see package feed. decode makes
-// a record's message, and the record's key is the entity's id. Each record has exactly one effect on
-// [EventSourced] entities, which store their progress under the name: it must never change. Leave Name, Source and
+// Feed delivers the records of a message broker to entities, in order for each key; see package
+// feed. decode converts a record into a message, and the record's key is the id of the receiving
+// entity. Each record takes effect exactly once on [EventSourced] entities. The entities store
+// their progress under the feed's name, so the name must never change. Leave Name, Source and
 // Decode in the config empty.
 func Feed[M any](n *Node, name string, source feed.Source, to *Entities[M], decode func(r *feed.Record) (M, error), cfg ...feed.Config[M]) (*feed.Feed, error) {
-	c, err := admit(n, cfg)
+	c, err := componentConfig(n, cfg)
 	if err == nil {
 		err = checkName(name, c.Name)
 	}

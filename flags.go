@@ -22,14 +22,17 @@ import (
 
 var errUsage = errors.New("see -help")
 
-// commandLine has the application's flags, and those of this package whose names are still free.
+// commandLine is a flag set with the application's flags and this package's built-in flags. If both
+// define a name, the application's flag is used.
 type commandLine struct {
 	*flag.FlagSet
-	replaced map[string]bool // the built-in flags whose names the application has taken
+	replaced map[string]bool // names of the built-in flags that the application redefines
 }
 
-// values returns the arguments of the built-in flags in args, without applying them. The application's own -config counts
-// as the built-in flag if its file has nothing but valid settings: to ignore such a file would start the node on another store.
+// values returns the value of each built-in flag in args by name, without applying the flags. If
+// the application defines its own -config, that flag still counts as built-in when isSettings
+// reports that its file contains only valid settings. Ignoring such a file could start the node on
+// the wrong store.
 func (c commandLine) values(args []string, isSettings func(file string) bool) (map[string]string, error) {
 	given, err := checkFlags(c.FlagSet, args)
 	if c.replaced["config"] && given["config"] != "" && isSettings(given["config"]) {
@@ -39,7 +42,8 @@ func (c commandLine) values(args []string, isSettings func(file string) bool) (m
 	return given, err
 }
 
-// isOn reports whether a built-in boolean flag is true, once the flags have been applied.
+// isOn reports whether the named built-in boolean flag is true. Call it after the flags have been
+// parsed.
 func (c commandLine) isOn(name string) bool {
 	return !c.replaced[name] && c.Lookup(name).Value.String() == "true"
 }
@@ -107,10 +111,12 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	flags.BoolFunc("proof-of-death", "replace a killed node at once; only if no proxy between nodes preserves both addresses and ports", s.setProofOfDeath)
 }
 
-// mayHavePassword matches a URL with credentials or parameters, and a list of keywords with a password.
+// mayHavePassword matches a URL with credentials or query parameters, and a key=value connection
+// string with a password.
 var mayHavePassword = regexp.MustCompile(`(?i):.*@|://.*=|(password|pwd)\s*=`)
 
-// withoutPassword returns a path or a URL as it is, unless it may contain a password.
+// withoutPassword returns url unchanged, unless it may contain a password. In that case it returns
+// a description without the credentials.
 func withoutPassword(url string) string {
 	if mayHavePassword.MatchString(url) {
 		return describeStore(url)
@@ -119,7 +125,7 @@ func withoutPassword(url string) string {
 }
 
 func (s *Settings) setConnectionsMax(text string) error {
-	if setting.Trim(text) == "" { // as for the other flags, an unset variable changes nothing
+	if setting.Trim(text) == "" { // ignore an empty value, as from an unset shell variable
 		return nil
 	}
 	most, err := strconv.Atoi(setting.Trim(text))
@@ -143,7 +149,7 @@ func (s *Settings) setLogLevel(name string) error {
 }
 
 func (s *Settings) setStopBudget(text string) error {
-	if setting.Trim(text) == "" { // as for the other flags, an unset variable changes nothing
+	if setting.Trim(text) == "" { // ignore an empty value, as from an unset shell variable
 		return nil
 	}
 	budget, err := time.ParseDuration(setting.Trim(text))
@@ -155,7 +161,7 @@ func (s *Settings) setStopBudget(text string) error {
 }
 
 func (s *Settings) setProofOfDeath(text string) (err error) {
-	if setting.Trim(text) == "" { // as for the other flags, an unset variable changes nothing
+	if setting.Trim(text) == "" { // ignore an empty value, as from an unset shell variable
 		return nil
 	}
 	s.Cluster.ProofOfDeath, err = setting.ParseBool(text)
@@ -175,7 +181,8 @@ func (s *Settings) setTLS(list string) error {
 	return nil
 }
 
-// checkFlags checks the syntax of a command line without applying it, and returns the values of the flags that it has.
+// checkFlags checks the syntax of args without applying any flag, and returns the value of each
+// flag in args by name. For -help, it prints the usage and returns flag.ErrHelp.
 func checkFlags(flags *flag.FlagSet, args []string) (given map[string]string, err error) {
 	dry := flag.NewFlagSet(flags.Name(), flag.ContinueOnError)
 	dry.SetOutput(io.Discard)

@@ -20,31 +20,37 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
+// web holds the state of a node's HTTP API.
 type web struct {
-	handler   http.Handler     // nil: setup hasn't called Serve
-	port      *httpserver.Port // of all servers of the node; nil until the first has a handler
-	portMu    sync.Mutex       // held while port is made
+	handler http.Handler // the node's HTTP API; nil until Serve is called
+	// port enforces the limits that all HTTP servers of the node share. It is nil until the first
+	// call of Serve or Adopt.
+	port      *httpserver.Port
+	portMu    sync.Mutex // guards the creation of port
 	configure []func(*http.Server)
-	server    opaque.Pointer[httpserver.Server] // nil: no port is open
+	server    opaque.Pointer[httpserver.Server] // the node's own HTTP server; nil unless it has started
 }
 
-// Serve makes handler the node's HTTP API. The port opens when setup has returned; until the node is
-// Up, asks wait for their timeout at most. When the node stops, it first reports that it isn't ready,
-// then drains its connections as [HTTPSettings] describes, and only then hands over its shards.
+// Serve sets handler as the node's HTTP API. The port opens when the setup function has returned.
+// Asks that the handler makes before the node is Up wait, at most until their timeout. When the
+// node stops, it first reports that it isn't ready, then drains its connections as [HTTPSettings]
+// describes, and only then hands off its shards.
 //
-// WebSockets are drained too. After [HTTPSettings].Drain, the context of their request ends, and a second later their reads
-// fail. The node then waits up to Grace for the handlers to say goodbye and close their connections.
+// WebSockets are drained too. After [HTTPSettings].Drain, their request contexts are cancelled, and
+// a second later their reads fail. The node then waits up to Grace for the handlers to send their
+// last frames and close their connections.
 //
 // A program that runs its own server calls [Node.Adopt] instead.
 //
 // The server limits request headers to 5 s and 64 KiB, whole requests to a minute, and idle
-// connections to two minutes. configure may change these and other fields of the server. [HTTPSettings]
-// limit connections and open requests. A request beyond a limit is answered like [actor.ErrOverloaded], unless it
-// is a probe: a GET of /ready, /alive, /startup, /health, /healthz, /livez or /readyz, or the health check of gRPC.
+// connections to two minutes. The configure functions may change these and other fields of the
+// server. [HTTPSettings] limits the number of connections and of requests in progress. A request
+// beyond a limit receives the status 503, as for [actor.ErrOverloaded]. Health probes are exempt: a
+// GET of /ready, /alive, /startup, /health, /healthz, /livez or /readyz, or the gRPC health check.
 func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server)) error {
 	switch {
-	case n.sealed:
-		return fmt.Errorf("Serve: %w", errSealed)
+	case n.setupDone:
+		return fmt.Errorf("Serve: %w", errSetupDone)
 	case handler == nil:
 		return errors.New("Serve: the handler is nil")
 	case n.web.handler != nil:
@@ -58,7 +64,9 @@ func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server
 	return nil
 }
 
-// wrap returns handler behind what a node does for each request, on its own server or on the program's.
+// wrap adds the node's middleware to handler, for both Serve and Adopt. The middleware enforces the
+// request limits, stores the node in the request's context, and treats requests for server-sent
+// events as streams.
 func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
 	port, err := n.sharedPort()
 	if err != nil {
@@ -73,7 +81,7 @@ func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
 		}
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Context().Value(nodeKey{}) == n { // an adopted server has a route to Node.Handler
+		if r.Context().Value(nodeKey{}) == n { // already counted: an adopted server routes to Node.Handler
 			handler.ServeHTTP(w, r)
 			return
 		}
@@ -81,7 +89,8 @@ func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
 	}), nil
 }
 
-// sharedPort returns the port that counts the requests of all the node's servers.
+// sharedPort returns the Port that counts and limits the requests of all the node's HTTP servers.
+// The first call creates it.
 func (n *Node) sharedPort() (*httpserver.Port, error) {
 	n.web.portMu.Lock()
 	defer n.web.portMu.Unlock()
@@ -101,7 +110,9 @@ func (n *Node) newPort() *httpserver.Port {
 		Refuse:  func(w http.ResponseWriter, r *http.Request) { Statuses{}.Respond(w, r, nil, errPortFull) },
 		Callers: &access.System(n.System()).Account.Callers,
 	}
-	if h.RequestsMax <= 0 { // a chosen limit may protect something other than memory
+	// The clock lets the port stop counting long-running requests. Only the default limit does
+	// that, because an explicit limit may protect something other than memory.
+	if h.RequestsMax <= 0 {
 		cfg.Now = n.System().Clock().Now
 	}
 	return httpserver.NewPort(cfg)
@@ -109,15 +120,18 @@ func (n *Node) newPort() *httpserver.Port {
 
 var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloaded)
 
+// nodeKey is the context key for the *Node that serves a request.
 type nodeKey struct{}
 
-// streamGrace is how long a stream may still write when the node stops.
+// streamGrace is how long a streaming handler may continue to write after the node has begun to
+// stop.
 const streamGrace = time.Second
 
-// Stream marks a handler that runs until its client disconnects, such as one for server-sent events.
-// The context of its request also ends when the node begins to stop, and a second later its writes fail,
-// so that the handler doesn't delay the shutdown. GET requests that accept text/event-stream are treated so on every route.
-// Streams have a limit of their own; see [HTTPSettings].RequestsMax.
+// Stream wraps a handler that runs until its client disconnects, such as one for server-sent
+// events, so that it doesn't delay the shutdown. When the node begins to stop, the request's
+// context is cancelled, and a second later the handler's writes fail. GET requests that accept
+// text/event-stream are wrapped automatically on every route. Streams are limited separately from
+// other requests; see [HTTPSettings].RequestsMax.
 func (n *Node) Stream(handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !httpserver.AdmitStream(w, r) {
@@ -125,12 +139,12 @@ func (n *Node) Stream(handler http.HandlerFunc) http.HandlerFunc {
 		}
 		ctx, cancel := context.WithCancelCause(r.Context())
 		defer cancel(nil)
-		var mu sync.Mutex // w must not be used after the handler has returned
+		var mu sync.Mutex // keeps the callback from using w after the handler returns
 		returned := false
 		stop := ending.AfterFunc(n.life, func() {
 			mu.Lock()
 			defer mu.Unlock()
-			if !returned { // a write to a client that has stopped reading doesn't notice ctx
+			if !returned { // cancelling ctx doesn't interrupt a blocked write
 				deadline := n.System().Clock().Now().Add(min(streamGrace, n.settings.HTTP.grace()/2))
 				_ = http.NewResponseController(w).SetWriteDeadline(deadline) // not every writer has deadlines
 			}
@@ -146,8 +160,8 @@ func (n *Node) Stream(handler http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// Handler returns the HTTP API that setup has passed to [Node.Serve]. Without one, every request gets
-// the status 404.
+// Handler returns the HTTP API that was passed to [Node.Serve]. If Serve wasn't called, it returns
+// a handler that answers every request with the status 404.
 func (n *Node) Handler() http.Handler {
 	if n.web.handler == nil {
 		return http.NotFoundHandler()
@@ -164,7 +178,8 @@ func (n *Node) HTTPAddr() string {
 	return ""
 }
 
-// listenHTTP opens the port, and ties the server to the node's shutdown.
+// listenHTTP starts the node's HTTP server, and arranges for it to be drained when the node stops.
+// It does nothing if Serve wasn't called or HTTP.Listen is None.
 func (n *Node) listenHTTP() error {
 	h := n.settings.HTTP
 	if n.web.handler == nil || h.listen() == None {
@@ -191,7 +206,7 @@ func (n *Node) listenHTTP() error {
 	return n.drainAtStop(server)
 }
 
-// drainAtStop makes the shutdown of server a part of the node's shutdown.
+// drainAtStop registers a stop task that drains server and shuts it down when the node stops.
 func (n *Node) drainAtStop(server *httpserver.Server) error {
 	h := n.settings.HTTP
 	return n.System().OnStop(actor.PhaseServiceUnbind, "stop HTTP", func(ctx context.Context) error {
@@ -204,7 +219,8 @@ func (n *Node) drainAtStop(server *httpserver.Server) error {
 	})
 }
 
-// closeHTTP closes the port if the shutdown has skipped its phase.
+// closeHTTP closes the node's HTTP server at once. It is needed if the start has failed, or if the
+// shutdown has skipped the phase that drains the server.
 func (n *Node) closeHTTP() {
 	if server := opaque.Load(&n.web.server); server != nil {
 		server.Close()

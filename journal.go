@@ -18,14 +18,16 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// hostedType is a type of persistent entities or sagas that the node hosts.
+// hostedType names a persistent entity type or saga type that this node hosts, together with its
+// stores.
 type hostedType struct {
 	kind      string
-	journal   persistence.Journal       // nil: the node's store
-	snapshots persistence.SnapshotStore // nil: none
+	journal   persistence.Journal       // the type's own journal; nil if it uses the node's store
+	snapshots persistence.SnapshotStore // the type's snapshot store; nil if it has none
 }
 
-// journalID returns the id of a type's journal, or "" if the journal has none.
+// journalID returns the unique id of the journal that t uses, or "" if that journal doesn't provide
+// an id.
 func (n *Node) journalID(t hostedType) string {
 	journal := unwrap.Breakers(t.journal)
 	if journal == nil {
@@ -41,27 +43,31 @@ func (t hostedType) joinSetting(id string) membership.Setting {
 	return membership.Setting{Key: journalSetting + "." + t.kind, Value: id}
 }
 
-// reportJournal keeps nodes apart that give one type different journals. A node that reports no id fits every cluster.
-// Call it before the type's sharding starts.
+// reportJournal records t as hosted, and publishes the id of its journal, so that the cluster can
+// reject a node that uses a different journal for the same type. A journal without an id is never
+// rejected. Call reportJournal before the type's sharding starts.
 func (n *Node) reportJournal(t hostedType) error {
 	n.hosted = append(n.hosted, t)
 	id := n.journalID(t)
 	if id == "" {
 		return nil
 	}
-	// A joining node is compared with one member, which may not host the type. Sharding compares all hosts.
+	// The check at the join isn't enough: it compares the new node with a single member, which may
+	// not host the type. Give the id to sharding too, which compares all hosts.
 	if n.cluster.Config().Membership.Compatibility == membership.Enforce {
 		journalid.Set(n.System(), t.kind, id)
 	}
 	if t.journal == nil {
-		return nil // see reportMainJournal
+		return nil // reportMainJournal adds the join setting after setup
 	}
 	n.cluster.AddSetting(t.joinSetting(id))
 	declaration := cluster.Declaration{Kind: "entities", Name: t.kind} // release 0.5 compares only this declaration
 	return declareShared(n.cluster, declaration, membership.Setting{Key: "Journal", Value: id})
 }
 
-// declareShared declares a setting on which nodes must agree, or only should if the cluster doesn't enforce compatibility.
+// declareShared declares s as a setting of the component d that has to be equal on all nodes. The
+// setting is mandatory (Must) if the cluster enforces compatibility, and advisory (Should)
+// otherwise.
 func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Setting) error {
 	if cl.Config().Membership.Compatibility == membership.Enforce {
 		d.Must = []membership.Setting{s}
@@ -71,8 +77,9 @@ func declareShared(cl *cluster.Cluster, d cluster.Declaration, s membership.Sett
 	return cl.Declare(d)
 }
 
-// watchStores has the node's store and the journals of its types checked for dangerous settings, and
-// adds their statistics to the metrics. A store that several types share is watched once.
+// watchStores starts monitoring the node's store and the journals of its hosted types: they are
+// checked for dangerous database settings, and their statistics are added to the metrics. A store
+// that several types share is monitored only once.
 func (n *Node) watchStores() error {
 	var watched []persistence.Journal
 	watch := func(name, kind string, journal persistence.Journal) (err error) {
@@ -96,33 +103,37 @@ func (n *Node) watchStores() error {
 	return err
 }
 
-// maxJoinSettings is how many of the 128 settings of a join reportMainJournal fills. The rest is for the cluster and the application.
+// maxJoinSettings is the number of settings in a join request at which reportMainJournal stops
+// adding more. A request can carry 128; the remainder is reserved for the cluster and the
+// application.
 const maxJoinSettings = 112
 
-// reportMainJournal adds the types in the node's store to the settings of the join, as far as setup has left room.
+// reportMainJournal adds a setting with the journal's id to the join request for each hosted type
+// that uses the node's main store. It runs after the setup function, and omits the types that no
+// longer fit into the request.
 func (n *Node) reportMainJournal() {
 	cfg := n.cluster.Config()
 	inMain := slices.DeleteFunc(slices.Clone(n.hosted), func(t hostedType) bool { return t.journal != nil })
-	room := maxJoinSettings - len(cfg.Membership.Settings) - (len(n.hosted) - len(inMain))
-	bytesLeft := cmp.Or(cfg.Remote.FrameMax, math.MaxInt) / 4 // a join must fit into one frame, as it does by default
+	freeSlots := maxJoinSettings - len(cfg.Membership.Settings) - (len(n.hosted) - len(inMain))
+	bytesLeft := cmp.Or(cfg.Remote.FrameMax, math.MaxInt) / 4 // the join request must fit into one frame
 	for i, t := range inMain {
 		s := t.joinSetting(n.journalID(t))
 		bytesLeft -= len(s.Key) + len(s.Value)
-		if s.Value != "" && i < room && bytesLeft >= 0 {
+		if s.Value != "" && i < freeSlots && bytesLeft >= 0 {
 			n.cluster.AddSetting(s)
 		}
 	}
 }
 
-// journalToProject returns the journal for a projection of entities with the given journal of their own, or nil
-// for the node's store.
+// journalToProject returns the journal that the named projection should read. own is the journal in
+// its entities' config, if any. A nil result means that the projection reads the node's store.
 func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
 	own = unwrap.Breakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch {
-	case isNil(own): // a node that doesn't host the entities needn't open it
+	case isNil(own): // may be a nil pointer on a node that isn't a host
 		return nil
-	case !ok: // it may wrap the node's store
+	case !ok: // not an error: own may be a wrapper of the node's store
 		n.Log().Warn("the projection reads the node's store, because the journal of its entities isn't a persistence.ReadJournal; "+
 			"if their events are elsewhere, set Journal in the projection's config, which is ProjectionConfig.Projection", "projection", name, "journal", fmt.Sprintf("%T", own))
 		return nil
@@ -132,14 +143,16 @@ func (n *Node) journalToProject(name string, own persistence.Journal) persistenc
 	return entityJournal{readable, n.backend.Store}
 }
 
-// entityJournal is the journal of a type of entities, together with the node's store. The progress of projections is
-// stored beside the node's store, and may stem from it.
+// entityJournal pairs an entity type's own journal with the node's main store. A projection needs
+// both, because its stored offset is kept beside the main store, and may have been recorded while
+// the projection was reading that store.
 type entityJournal struct {
 	persistence.ReadJournal
 	node persistence.ReadJournal
 }
 
-// EntityAndNodeJournal is for package projection.
+// EntityAndNodeJournal returns the entity type's journal and the node's main store. Package
+// projection finds this method by a type assertion.
 func (j entityJournal) EntityAndNodeJournal() (entities, node persistence.ReadJournal) {
 	return j.ReadJournal, j.node
 }

@@ -10,8 +10,10 @@ import (
 var errNoLeases = errors.New("LeaseFailover: this node has no journal that stores leases, which every node of the role needs, also with ProxyOnly: " +
 	"give the node a store with leases, such as that of PostgreSQL or SQLite, without a wrapper, or set Sharding.Leases, or leave LeaseFailover out")
 
-// fillLeases completes the settings of a persistent type for LeaseFailover: by default, the leases are in the database
-// of the journal. A node without the role holds and reads no leases, so it needs no store.
+// fillLeases sets *leases to the lease store of the journal's database, if *failover (the
+// LeaseFailover setting) is true and *leases is nil. If the journal can't store leases, that is an
+// error on a node with the role. Other nodes neither hold nor read leases, so for them it just
+// clears *failover.
 func (n *Node) fillLeases(role string, journal persistence.Journal, failover *bool, leases *lease.Store) error {
 	if !*failover || *leases != nil {
 		return nil

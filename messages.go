@@ -2,8 +2,8 @@ package troupe
 
 import "github.com/troupe-go/troupe/codec"
 
-// Register gives stable names to everything that travels between nodes or is stored: commands, replies,
-// events, states and errors. Call it first in setup:
+// Register assigns wire names to the types that are sent between nodes or stored: commands,
+// replies, events, states and errors. Call it first in the setup function:
 //
 //	err := n.Register(
 //		troupe.Named[Deposit]("bank.Deposit.v1"),

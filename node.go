@@ -22,44 +22,51 @@ import (
 	"github.com/troupe-go/troupe/receptionist"
 )
 
-// Node is one member of a service's cluster. [Main], [Run], [Start] and [Attach] make one and pass it to setup.
+// Node is one member of a service's cluster. [Main], [Run], [Start] and [Attach] create a Node and
+// pass it to the application's setup function.
 //
-// The functions that start a component, [Node.Serve] and [Node.OnUp] are for setup, and must not be
-// called concurrently. The other methods are safe for concurrent use.
+// Call [Node.Serve], [Node.OnUp] and the functions that start a component only from the setup
+// function, and not concurrently. The other methods are safe for concurrent use.
 type Node struct {
-	cluster  *cluster.Cluster
-	settings *Settings
-	backend  Backend
-	life     *ending.Context
-	types    map[string]*entityType
-	hosted   []hostedType
-	outboxes []declaredOutbox
-	tasks    []func(context.Context) error
-	web      web
-	sealed   bool // setup has returned
+	cluster   *cluster.Cluster
+	settings  *Settings
+	backend   Backend
+	life      *ending.Context
+	types     map[string]*entityType
+	hosted    []hostedType
+	outboxes  []declaredOutbox
+	tasks     []func(context.Context) error
+	web       web
+	setupDone bool // set once the setup function has returned
 
-	background *background // nil unless Start has made the node
+	background *background // goroutine that runs the node; nil unless Start created it
 
 	failureMu sync.Mutex
 	failure   error
 }
 
-// Backend has the stores of a node. A component that needs a missing one refuses to start.
+// Backend holds the stores of a node. A field may be nil; a component that needs that store then
+// fails to start.
 type Backend struct {
-	// Store has events and snapshots.
+	// Store holds the events and snapshots of persistent entities.
 	Store persistence.Store
-	// Reminders has the reminders of entities and sagas.
+	// Reminders stores the reminders of entities and sagas.
 	Reminders reminder.Store
-	// Offsets has the progress of each [Projection].
+	// Offsets stores how far each [Projection] has read.
 	Offsets projection.Offsets
-	// DB has the application's tables, and the progress of each [SQLProjection].
+	// DB is the SQL database for the application's tables and for the offset of each
+	// [SQLProjection].
 	DB *sql.DB
 }
 
-// Attach runs setup on a cluster node that the caller has opened, and returns the node. It is for test
-// kits, and for programs that assemble their cluster and stores themselves; other programs use [Start]. Attach opens no
-// port and doesn't join: the caller serves [Node.Handler] or calls [Node.Adopt], and stops the system and closes the stores, also
-// after an error. Of the settings, only Sharding, EntityTypes and HTTP without Listen and TLS have an effect.
+// Attach runs setup on cl, a cluster node that the caller has opened, and returns the resulting
+// Node. It is for test kits, and for programs that assemble their cluster and stores themselves;
+// other programs use [Start].
+//
+// Attach opens no port and doesn't join the cluster. The caller serves [Node.Handler] or calls
+// [Node.Adopt]. The caller must also stop the actor system and close the stores, even if Attach
+// fails. Attach uses only the sections Sharding, EntityTypes and HTTP of s, and ignores HTTP.Listen
+// and HTTP.TLS.
 func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) error) (*Node, error) {
 	if cl == nil || setup == nil {
 		return nil, errors.New("a node needs a cluster and a setup function")
@@ -67,7 +74,7 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	n := &Node{cluster: cl, settings: s.clone(), backend: b, life: ending.New(), types: map[string]*entityType{}}
 	sys := cl.System()
 	end := func() { n.life.End(fmt.Errorf("node %v: %w", cl.Self(), actor.ErrStopped)) }
-	sys.Stopped().Notify(end) // phases can be skipped
+	sys.Stopped().Notify(end) // in case the shutdown skips the phase below
 	if err := sys.OnStop(actor.PhaseBeforeServiceUnbind, "end the node's context", func(context.Context) error {
 		end()
 		return nil
@@ -84,10 +91,11 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 		}
 		return nil, fmt.Errorf("setup: %w", err)
 	}
-	n.sealed = true
+	n.setupDone = true
 	if err := errors.Join(n.checkTypes(), config.CheckEntityTypes(sys, n.settings.Config)); err != nil {
 		return nil, err
 	}
+	// Couriers start only after setup, because an outbox may be declared before its entity types.
 	if err := n.startCouriers(); err != nil {
 		return nil, err
 	}
@@ -115,16 +123,17 @@ func (n *Node) Cluster() *cluster.Cluster { return n.cluster }
 // Log returns the node's logger.
 func (n *Node) Log() *slog.Logger { return n.System().Slog() }
 
-// Settings returns the node's settings. Management starts after setup, so setup may still add checks
-// and metrics to that section. Nothing may change the settings afterwards.
+// Settings returns the node's settings. The management API starts after the setup function returns,
+// so that function may still add checks and metrics to the Management section. The settings must
+// not be changed after that.
 func (n *Node) Settings() *Settings { return n.settings }
 
 // Backend returns the node's stores, for components that the application starts itself.
 func (n *Node) Backend() Backend { return n.backend }
 
-// DB returns the database for the application's tables, or an error if the node has none. In
-// PostgreSQL it is the database of the journal; with SQLite it is a second file. Beside a store without SQL, it is the
-// database of [StoreSettings].SQL.
+// DB returns the database for the application's tables, or an error if the node has none. With
+// PostgreSQL it is the journal's database, and with SQLite it is a second file. If the store
+// doesn't support SQL, it is the database that [StoreSettings].SQL names.
 func (n *Node) DB() (*sql.DB, error) {
 	const inTest = ", or in a test set troupetest.Config.Driver"
 	switch {
@@ -141,11 +150,13 @@ func (n *Node) HasRole(role string) bool {
 	return role == "" || slices.Contains(n.cluster.Config().Roles, role)
 }
 
-// Context returns a context that ends when the node begins to stop. Requests are still served then.
+// Context returns a context that is cancelled when the node begins to stop. The node is still
+// serving requests at that point.
 func (n *Node) Context() context.Context { return n.life }
 
-// Ready returns nil if the node should get requests: it is Up, isn't stopping, and its store accepts
-// writes. [cluster.Cluster.ReadyWhen] adds conditions.
+// Ready returns nil if the node should receive requests: it is Up, isn't stopping, and its store
+// accepts writes. Otherwise the error gives the reason. [cluster.Cluster.ReadyWhen] adds further
+// conditions.
 func (n *Node) Ready() error {
 	if sys := n.System(); sys.Stopping() {
 		return fmt.Errorf("%w: node %v is shutting down: %s", cluster.ErrNotReady, n.cluster.Self(), sys.StopReason())
@@ -153,14 +164,17 @@ func (n *Node) Ready() error {
 	return n.cluster.Ready()
 }
 
-// OnUp runs task in the background once the node is Up. ctx is [Node.Context], and the node waits for
-// the task to return before it hands over its shards, up to the timeout of [actor.PhaseServiceStop]. If
-// the task returns an error or panics, the node stops with that error; once ctx has ended, an error that
-// only reports the end doesn't count. A task that outlasts the timeout is an error too.
+// OnUp runs task in the background once the node is Up, and passes it [Node.Context]. A stopping
+// node waits for the task to return before it hands off its shards. If the task is still running
+// after the timeout of [actor.PhaseServiceStop], the stop continues, and [Node.Err] reports an
+// error.
+//
+// If the task returns an error or panics, the node stops with that error. Once ctx is cancelled,
+// errors that merely report the shutdown, such as ctx.Err(), are ignored.
 func (n *Node) OnUp(task func(ctx context.Context) error) error {
 	switch {
-	case n.sealed:
-		return fmt.Errorf("OnUp: %w", errSealed)
+	case n.setupDone:
+		return fmt.Errorf("OnUp: %w", errSetupDone)
 	case task == nil:
 		return errors.New("OnUp: the task is nil")
 	}
@@ -168,8 +182,10 @@ func (n *Node) OnUp(task func(ctx context.Context) error) error {
 	return nil
 }
 
-var errSealed = errors.New("setup has returned; make this call in setup")
+var errSetupDone = errors.New("setup has returned; make this call in setup")
 
+// schedule arranges for an OnUp task to run when the node is Up, and for the shutdown to wait for
+// it.
 func (n *Node) schedule(task func(context.Context) error) error {
 	sys := n.System()
 	var due, done actor.Latch
@@ -185,6 +201,8 @@ func (n *Node) schedule(task func(context.Context) error) error {
 		return err
 	}
 	n.cluster.Up().Notify(func() { due.Open() })
+	// If the node stops before it is Up, runTask skips the task. done must open all the same, or
+	// the stop task above would wait until its timeout.
 	ending.AfterFunc(n.life, func() { due.Open() })
 	due.Notify(func() {
 		sys.Executor().Go(func() {
@@ -212,15 +230,17 @@ func callTask(ctx context.Context, task func(context.Context) error) (err error)
 	return task(ctx)
 }
 
-// Err returns the failure that has made the node stop, or that lost work while it stopped: that of
-// a task of [Node.OnUp], of the HTTP server or of the store. [Run] returns it too.
+// Err returns the first failure of a [Node.OnUp] task, the HTTP server or the store, or nil if
+// there was none. That failure either caused the node to stop, or lost work during the stop. [Run]
+// returns it too.
 func (n *Node) Err() error {
 	n.failureMu.Lock()
 	defer n.failureMu.Unlock()
 	return n.failure
 }
 
-// fail stops the node in order, unless err is nil. The first failure counts.
+// fail records err as the node's failure, logs it, and begins a graceful stop. It does nothing if
+// err is nil or a failure is already recorded.
 func (n *Node) fail(err error) {
 	n.failureMu.Lock()
 	first := err != nil && n.failure == nil
@@ -239,26 +259,30 @@ func (n *Node) fail(err error) {
 	n.System().BeginStop(err.Error())
 }
 
-// admit checks a call that starts a component, and returns its optional config.
-func admit[C any](n *Node, optional []C) (cfg C, err error) {
+// componentConfig returns the optional config of a call that starts a component, or the zero config
+// if none was passed. It returns an error if the setup function has already returned, or if there
+// is more than one config.
+func componentConfig[C any](n *Node, optional []C) (cfg C, err error) {
 	if len(optional) == 1 {
 		cfg = optional[0]
 	}
-	return cfg, n.admitConfigs(len(optional))
+	return cfg, n.checkComponentCall(len(optional))
 }
 
-// admitConfigs is the part of admit that is compiled once.
-func (n *Node) admitConfigs(count int) error {
+// checkComponentCall is the non-generic part of componentConfig. It returns an error if the setup
+// function has returned, or if count, the number of configs passed, exceeds one.
+func (n *Node) checkComponentCall(count int) error {
 	switch {
-	case n.sealed:
-		return errSealed
+	case n.setupDone:
+		return errSetupDone
 	case count > 1:
 		return fmt.Errorf("%d configs: pass at most one", count)
 	}
 	return nil
 }
 
-// checkName refuses a config that contradicts the name in the call.
+// checkName returns an error if inConfig, the Name in a component's config, is set and differs from
+// name.
 func checkName(name, inConfig string) error {
 	if inConfig != "" && inConfig != name {
 		return fmt.Errorf("the config has the name %q: leave that field empty", inConfig)
@@ -271,7 +295,7 @@ var (
 	errNoStore       = fmt.Errorf("%w, or set a Role that this node doesn't have", errStoreRequired)
 )
 
-// errNoReminders says why the node's backend has no reminders.
+// errNoReminders returns an error that explains why the node has no store for reminders.
 func (n *Node) errNoReminders() error {
 	if n.backend.Store == nil {
 		return errStoreRequired

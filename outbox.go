@@ -19,30 +19,35 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// OutboxConfig configures an [Outbox]. The zero value is fit for production.
+// OutboxConfig configures an [Outbox]. The zero value is suitable for production.
 type OutboxConfig struct {
-	// LagMax is how far the delivery of the senders' messages may lag before commands that would send are refused with
-	// actor.ErrOverloaded, once that has lasted for 3 s. Durable messages are never refused for that reason. Messages that
-	// wait for a stuck receiver, or behind the backlog of one busy receiver, don't count as lag.
-	// Default 1 minute; negative means no limit. A higher value lets the backlog grow further. If a type has several
-	// outboxes, the lowest limit applies.
+	// LagMax limits how far the delivery of durable messages may fall behind. Once the lag has
+	// exceeded LagMax for 3 s, the sending entities refuse commands that would send further
+	// messages, with actor.ErrOverloaded. A command that is itself a durable message is never
+	// refused for that reason. Messages that wait for a stuck receiver, or behind the backlog of
+	// one busy receiver, don't count as lag. Default 1 minute; negative means no limit. A higher
+	// value lets the backlog grow further. If an entity type has several outboxes, the lowest limit
+	// applies.
 	LagMax time.Duration
 }
 
-// Outbox declares that the entities of the type from send durable messages to those of the type to, whose commands are C; see
-// [persistence.Effect.Send]. Give the result to the senders' behaviour. Both types must be [EventSourced] or [DurableState], and
-// may be the same. setup may start the types before or after this call.
+// Outbox declares that one entity type sends durable messages to another; see
+// [persistence.Effect.Send]. from and to are the names of the sending and the receiving type, and C
+// is the receivers' command type. Pass the result to the senders' behaviour. Both types must be
+// [EventSourced] or [DurableState], and they may be the same type. The setup function may start
+// them before or after this call.
 //
 //	drivers, err := troupe.Outbox[DriverCommand](n, "trip", "driver")
 //
-// Each of the two types gets a courier, which delivers its messages and refusals. A courier is a projection named "outbox-" and
-// the type's name, so every node with the type's role must call Outbox, and needs the type's journal. Events are deleted
-// only after the messages among them are delivered or parked.
+// A courier is started for each of the two types: the senders' courier delivers the messages, and
+// the receivers' courier returns refusals. A courier is a projection named "outbox-<type name>", so
+// every node with the type's role must call Outbox, and needs the type's journal. An entity's
+// events are deleted only after the messages stored with them have been delivered or parked.
 func Outbox[C any](n *Node, from, to string, cfg ...OutboxConfig) (persistence.Outbox[C], error) {
 	return persistence.Outbox[C]{Type: to}, n.declareOutbox(declaredOutbox{from: from, to: to, commands: reflect.TypeFor[C]()}, cfg)
 }
 
-// declaredOutbox is a call of [Outbox].
+// declaredOutbox records the arguments of one call of [Outbox], until the couriers start.
 type declaredOutbox struct {
 	from, to string
 	commands reflect.Type
@@ -56,7 +61,7 @@ func (o declaredOutbox) wrap(err error) error {
 const lagMaxDefault = time.Minute
 
 func (n *Node) declareOutbox(o declaredOutbox, optional []OutboxConfig) error {
-	cfg, err := admit(n, optional)
+	cfg, err := componentConfig(n, optional)
 	if err != nil {
 		return o.wrap(err)
 	}
@@ -73,7 +78,8 @@ func (n *Node) startCouriers() error {
 			return o.wrap(err)
 		}
 		bySender[o.from] = append(bySender[o.from], o)
-		bySender[o.to] = slices.Clip(bySender[o.to]) // a receiver sends its refusals
+		// The receiving type needs a courier too, for its refusals.
+		bySender[o.to] = slices.Clip(bySender[o.to])
 	}
 	for _, name := range slices.Sorted(maps.Keys(bySender)) {
 		if err := n.startCourier(name, bySender[name]); err != nil {
@@ -83,7 +89,9 @@ func (n *Node) startCouriers() error {
 	return courier.WatchJournals(n.life, n.cluster, n.journalsWithMessages())
 }
 
-// journalsWithMessages returns the journals in which another release may have left durable messages.
+// journalsWithMessages returns the node's readable journals, each with the hosted types that use
+// it. Any of them may hold durable messages from another release of the application, even if this
+// release declares no outbox.
 func (n *Node) journalsWithMessages() (all []courier.Journal) {
 	main := courier.Journal{Journal: n.backend.Store, Reader: n.backend.Store}
 	for _, t := range n.hosted {
@@ -116,7 +124,8 @@ func (n *Node) checkOutbox(o declaredOutbox) error {
 	return nil
 }
 
-// startCourier starts the courier of a type, and then lets the type send through its outboxes.
+// startCourier starts the courier of the named entity type, and then allows the type's entities to
+// send through the given outboxes.
 func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) {
 	role := n.types[name].role
 	cfg := courier.Config{Senders: name, Cluster: n.cluster, Entity: n.receiverAt, LagMax: -1}
@@ -170,7 +179,9 @@ func (n *Node) receiverNamed(name string) outbox.Receiver {
 	}}
 }
 
-// receiverAt returns the ref to an entity of any persistent type, so that pending messages outlast the declaration of their outbox.
+// receiverAt returns the ref of the entity that a durable message is addressed to. It accepts every
+// persistent type on the node, so that pending messages are still delivered after their outbox has
+// been removed from the program.
 func (n *Node) receiverAt(to outbox.Address) (actor.PID, error) {
 	t := n.types[to.Type]
 	if t == nil || !t.started || !t.persistent {

@@ -14,27 +14,31 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// ProjectionConfig configures a [Projection] or a [SQLProjection]. The zero value is fit for
+// ProjectionConfig configures a [Projection] or a [SQLProjection]. The zero value is suitable for
 // production.
 type ProjectionConfig struct {
 	// Role is the role of the nodes that may run the projection. Default: that of its entities.
 	Role string
-	// Projection configures how events are read and retried. Leave Name, Target and Epoch empty.
-	// Journal, Filter.Kind and Adapters default to those of the entities. Journal defaults to the node's store
-	// if there are no entities, or if their journal isn't a persistence.ReadJournal.
+	// Projection configures how events are read and retried. Leave its Name, Target and Epoch
+	// empty. Journal, Filter.Kind and Adapters default to the settings of the projected entity
+	// type. Journal defaults to the node's store if no entity type is given, or if the type's
+	// journal isn't a persistence.ReadJournal.
 	Projection projection.Config
-	// HoldDeletions keeps the events that the entities delete until the projection has handled them; see
-	// [projection.HoldDeletions]. Default false: a projection that is behind misses such events.
+	// HoldDeletions postpones the deletion of an entity's events until the projection has handled
+	// them; see [projection.HoldDeletions]. Default false: a projection that is behind misses the
+	// deleted events.
 	HoldDeletions bool
-	// StateBytes limits the states that a [StateProjection] or a [SQLStateProjection] keeps in memory. Default 64 MiB, which holds
-	// about 30,000 small states. With a lower value, more events need a read of their entity's state.
+	// StateBytes is the size of the in-memory cache of entity states in a [StateProjection] or a
+	// [SQLStateProjection]. Default 64 MiB, which holds about 30,000 small states. With a lower
+	// value, states have to be read from the store more often.
 	StateBytes int
 }
 
-// Projection passes the events of a type of entities to handle, in order and at least once; see
-// package persistence/projection. If of is nil, the Filter in the config selects the events. The
-// projection runs on one node at a time, and the projections of a cluster are spread evenly over the nodes
-// that have been ready. Its progress is stored under its name, which must never change.
+// Projection starts a projection that passes the events of an entity type to handle, in order and
+// at least once; see package persistence/projection. The parameter of is the entity type; if it is
+// nil, the Filter in the config selects the events. The projection runs on one node at a time, and
+// a cluster's projections are spread evenly over the nodes that have been ready at least once. The
+// offset is stored under name, which must never change.
 func Projection(n *Node, name string, of sharding.Region, handle func(ctx context.Context, events []projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	return startProjection(n, name, of, cfg, func() (projection.Target, error) { return n.atLeastOnce(handle) })
@@ -52,8 +56,9 @@ func (n *Node) atLeastOnce(handle func(ctx context.Context, events []projection.
 	return projection.AtLeastOnce(n.backend.Offsets, handle), nil
 }
 
-// SQLProjection is a [Projection] into the tables of [Node.DB]. The transaction also stores the
-// progress, so each event takes effect exactly once. handle must neither commit nor roll back.
+// SQLProjection starts a [Projection] that writes to the tables of [Node.DB]. The transaction that
+// handle receives also stores the offset, so each event takes effect exactly once. handle must
+// neither commit nor roll back.
 func SQLProjection(n *Node, name string, of sharding.Region, handle func(ctx context.Context, tx *sql.Tx, events []projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	return startProjection(n, name, of, cfg, func() (projection.Target, error) { return n.inTransaction(handle) })
@@ -70,7 +75,7 @@ func (n *Node) inTransaction(handle func(ctx context.Context, tx *sql.Tx, events
 var errNoHandler = errors.New("the handler is nil")
 
 func startProjection(n *Node, name string, of sharding.Region, optional []ProjectionConfig, target func() (projection.Target, error)) (actor.Ref[projection.Command], error) {
-	cfg, err := admit(n, optional)
+	cfg, err := componentConfig(n, optional)
 	if err == nil {
 		err = cfg.complete(n, name, of, target)
 	}
@@ -87,7 +92,9 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 		NewWithEpoch: func(epoch actor.Epoch) actor.Receiver[projection.Command] {
 			c := cfg.Projection
 			c.Epoch = epoch
-			c.Target, _ = target() // complete has checked the target. Each instance has its own, which may keep states in memory
+			// Each instance needs its own target, because a target may cache states. cfg.complete
+			// has already checked that target succeeds.
+			c.Target, _ = target()
 			return projection.New(c)
 		},
 	})
@@ -113,7 +120,7 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	}
 	switch {
 	case !n.HasRole(cfg.Role):
-		return nil // this node only sends commands
+		return nil // this node never runs the projection, so it needs no store
 	case c.Journal == nil && n.backend.Store == nil:
 		return errNoStore
 	case c.Journal == nil:
@@ -125,6 +132,8 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	return c.Validate()
 }
 
+// follow fills in the projection's filter, adapters, role and journal from the entity type that it
+// projects.
 func (cfg *ProjectionConfig) follow(n *Node, of sharding.Region) error {
 	c, t := &cfg.Projection, n.types[of.Name()]
 	switch {

@@ -15,16 +15,17 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// StateProjection is a [Projection] whose handler gets each event together with the state of its entity after that event, so that
-// the handler needs no second Evolve. After a [persistence.Effects.Delete], the state is Deleted, and events of that entity that
-// the projection hadn't handled yet may be left out. The events that an adapter makes of one stored event all come with the state
-// after the last of them.
+// StateProjection starts a [Projection] whose handler receives each event together with the
+// entity's state after that event, so the handler doesn't have to duplicate Evolve. After a
+// [persistence.Effects.Delete], State.Deleted is set, and the entity's events that the projection
+// hadn't handled yet may be skipped. If an adapter splits one stored event into several, each of
+// them is passed with the state after the last one.
 //
 // The states after a damaged event can't be computed. If the entity has a later snapshot, the
-// projection leaves out the events in between, logs a warning, and continues with that snapshot.
+// projection skips the events in between, logs a warning, and continues from that snapshot.
 //
-// The projection rebuilds states from events, so it refuses entities with DeleteEvents. It keeps recent states in memory, up to
-// [ProjectionConfig].StateBytes.
+// The projection rebuilds states from events, so StateProjection returns an error for an entity
+// type with DeleteEvents. Recent states are cached in memory, up to [ProjectionConfig].StateBytes.
 func StateProjection[S any](n *Node, name string, of sharding.Region, handle func(ctx context.Context, state State[S], event projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	p := stateProjection{name: name, of: of, state: reflect.TypeFor[S]()}
@@ -36,7 +37,8 @@ func StateProjection[S any](n *Node, name string, of sharding.Region, handle fun
 	return p.start(n, cfg)
 }
 
-// SQLStateProjection is a [StateProjection] into the tables of [Node.DB], where each event takes effect exactly once; see [SQLProjection].
+// SQLStateProjection starts a [StateProjection] that writes to the tables of [Node.DB]. Each event
+// takes effect exactly once; see [SQLProjection].
 func SQLStateProjection[S any](n *Node, name string, of sharding.Region, handle func(ctx context.Context, tx *sql.Tx, state State[S], event projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	p := stateProjection{name: name, of: of, state: reflect.TypeFor[S](), inTransaction: true}
@@ -48,7 +50,8 @@ func SQLStateProjection[S any](n *Node, name string, of sharding.Region, handle 
 	return p.start(n, cfg)
 }
 
-// stateProjection is a projection of states without their type.
+// stateProjection holds the arguments of [StateProjection] or [SQLStateProjection] in non-generic
+// form.
 type stateProjection struct {
 	name          string
 	of            sharding.Region
@@ -60,7 +63,7 @@ type stateProjection struct {
 const stateBytesDefault = 64 << 20
 
 func (p stateProjection) start(n *Node, optional []ProjectionConfig) (actor.Ref[projection.Command], error) {
-	cfg, err := admit(n, optional)
+	cfg, err := componentConfig(n, optional)
 	var t *readableType
 	if err == nil {
 		t, err = p.check(n, cfg)
@@ -114,7 +117,8 @@ func (p stateProjection) target(n *Node, projector *reading.Projector) (projecti
 	})
 }
 
-// preparedTarget reads the states of a batch before its transaction begins.
+// preparedTarget wraps a projection target, and loads the entity states for each batch of events
+// before the target begins its transaction.
 type preparedTarget struct {
 	projection.Target
 	projector *reading.Projector

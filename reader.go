@@ -20,13 +20,15 @@ import (
 type State[S any] struct {
 	// ID is the id of the entity.
 	ID string
-	// Seq is the number of the last event in the state, as in [persistence.Position]; 0 if nothing was ever stored.
+	// Seq is the sequence number of the last event that the state includes, as in
+	// [persistence.Position]. It is 0 if the entity has never stored anything.
 	Seq uint64
-	// Value is a deep copy, including unexported fields, which the caller may keep and change. It shares only what is
-	// immutable or isn't data: errors such as io.EOF, functions, channels, refs, and services such
-	// as a *sql.DB.
+	// Value is a deep copy of the entity's state, including unexported fields, so the caller may
+	// keep and change it. Only values that are immutable or aren't data are shared with the
+	// original: errors such as io.EOF, functions, channels, refs, and services such as a *sql.DB.
 	Value S
-	// Deleted says that the entity has just deleted its data. Value is then the initial state.
+	// Deleted reports that the entity's latest change was to delete its data. Value is then the
+	// initial state.
 	Deleted bool
 }
 
@@ -37,28 +39,31 @@ func stateOf[S any](id string, s states.State) State[S] {
 
 // Event is a stored event of an entity, decoded.
 type Event[E any] struct {
-	// Seq is the number of the event. The numbers of Troupe's own records are left out. If an adapter makes several events of
-	// a stored event, they have the same number.
+	// Seq is the event's sequence number. There can be gaps, because Troupe's internal records use
+	// numbers too. If an adapter splits a stored event into several events, they all have the same
+	// number.
 	Seq uint64
 	// Time is when the event was stored, by the clock of the entity's host.
 	Time time.Time
-	// Value is the event, as Evolve gets it.
+	// Value is the decoded event, as it is passed to Evolve.
 	Value E
 }
 
-// Reader reads persistent entities with states S and events E from their journal. It neither starts nor delays an entity, and
-// is safe for concurrent use. Its methods block, so use them outside of an actor's turn. Make one with [NewReader].
+// Reader reads the states (of type S) and events (of type E) of persistent entities from their
+// journal. It neither starts nor delays an entity, and is safe for concurrent use. Its methods
+// block, so don't call them in an actor's turn. Create a Reader with [NewReader].
 //
-// For an id that an ask would refuse, each method reports [sharding.ErrInvalidID].
+// Each method reports [sharding.ErrInvalidID] for an invalid entity id, as an ask would.
 type Reader[S, E any] struct{ of *reading.Type }
 
-// NewReader returns a reader of entities that [EventSourced] or [DurableState] has started; the events of a durable state are its states.
-// Call NewReader in setup, on any node. A node that doesn't host the entities reads through a host, and needs no store.
+// NewReader returns a reader for an entity type that [EventSourced] or [DurableState] has started.
+// For a durable state, use the state type as E. Call NewReader in the setup function, on any node.
+// A node that doesn't host the entities reads through a host, and needs no store.
 //
 //	reader, err := troupe.NewReader[Trip, TripEvent](n, trips)
 //
-// The reader calls InitialState and Evolve on this node. The factory of [EventSourcedFunc] is called for each entity that is read,
-// with a zero epoch.
+// The reader calls InitialState and Evolve on this node. With [EventSourcedFunc], it calls the
+// factory for each entity that it reads, with a zero epoch.
 func NewReader[S, E any](n *Node, of sharding.Region) (Reader[S, E], error) {
 	t, err := findReadable(n, of, reflect.TypeFor[S](), reflect.TypeFor[E]())
 	if err != nil {
@@ -78,41 +83,45 @@ func (r Reader[S, E]) Get(ctx context.Context, id string) (State[S], error) {
 	return stateOf[S](id, state), err
 }
 
-// Follow yields the current state of an entity, and then later states, wherever the entity runs. The first state has all that was
-// stored before; if nothing was, it is the initial state. Seq grows with each state. A slow caller gets the latest state, and skips
-// those in between.
+// Follow yields the current state of an entity, and then its later states, wherever the entity
+// runs. The first state includes every earlier write; if there was none, it is the initial state.
+// Seq increases with each state. A slow caller receives the latest state, and misses the states in
+// between.
 //
-// The iteration ends only with an error, which is the last pair: when ctx ends, when the node begins to stop, when the store has
-// failed for a minute, or when an event can't be read or applied. A node that drains still yields
-// the first state.
+// Unless the caller breaks off, the iteration always ends by yielding an error. That happens when
+// ctx is done, when the node begins to stop, when the store has been failing for a minute, or when
+// an event can't be read or applied. A node that is draining still yields the first state.
 //
-// If the journal loses events that the caller has seen, as in a failover of the database, Follow
-// continues with the stored state if that has a higher Seq. Otherwise it ends with
-// [persistence.ErrOffsetAhead]; follow the entity again.
+// If the journal loses events that the caller has seen, as in a database failover, Follow continues
+// with the stored state if that state has a higher Seq. Otherwise it yields
+// [persistence.ErrOffsetAhead], and the caller should call Follow again.
 func (r Reader[S, E]) Follow(ctx context.Context, id string) iter.Seq2[State[S], error] {
 	return func(yield func(State[S], error) bool) {
 		r.of.Follow(ctx, id)(func(s states.State, err error) bool { return yield(stateOf[S](id, s), err) })
 	}
 }
 
-// History yields the stored events of an event-sourced entity, oldest first, and ends. It leaves out Troupe's own records, the
-// events before a [persistence.Effects.Delete], and the events that DeleteEvents has removed. An error is the last pair.
+// History yields the stored events of an event-sourced entity, oldest first. It doesn't wait for
+// new events. It omits Troupe's internal records, the events before a [persistence.Effects.Delete],
+// and the events that DeleteEvents has removed. The iteration stops after yielding an error.
 func (r Reader[S, E]) History(ctx context.Context, id string) iter.Seq2[Event[E], error] {
 	return func(yield func(Event[E], error) bool) {
 		r.of.History(ctx, id)(func(e states.Event, err error) bool {
-			value, _ := e.Value.(E) // nil with an error
+			value, _ := e.Value.(E) // e.Value is nil if err is set
 			return yield(Event[E]{Seq: e.Seq, Time: e.Time, Value: value}, err)
 		})
 	}
 }
 
-// readableType is a type of persistent entities that has started.
+// readableType gives readers and state projections access to a persistent entity type that has
+// started.
 type readableType struct {
 	stored  *storedType
 	reading *reading.Type
 }
 
-// findReadable returns a type of persistent entities, if it has the given states and events. With nil, any events fit.
+// findReadable looks up the persistent entity type behind the given region, and checks that its Go
+// types match state and event. If event is nil, the event type isn't checked.
 func findReadable(n *Node, of sharding.Region, state, event reflect.Type) (*readableType, error) {
 	if v := reflect.ValueOf(of); of == nil || v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil, errors.New("the entities are nil: pass the result of EventSourced or DurableState")
@@ -132,7 +141,8 @@ func findReadable(n *Node, of sharding.Region, state, event reflect.Type) (*read
 	return t, nil
 }
 
-// startReading lets readers, projections of states and management read a type whose sharding has started.
+// startReading makes the entity type available to readers, state projections and the management
+// API. Call it after the type's sharding has started.
 func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor func(*Entity, persistence.Config[any]) any) error {
 	cfg := reading.Config{
 		Name: s.name, Life: n.life, ErrInvalidID: sharding.ErrInvalidID, Persistence: s.config, Durable: !s.eventSourced,
@@ -151,7 +161,8 @@ func (s *storedType) startReading(n *Node, role string, proxyOnly bool, newActor
 	return nil
 }
 
-// reachablePeers returns the addresses of the other members with a role that are up and reachable.
+// reachablePeers returns the addresses of the other members that are up, are reachable and have the
+// given role. The role "" matches every member.
 func (n *Node) reachablePeers(role string) (addresses []string) {
 	view := n.cluster.State()
 	unreachable := view.Unreachable()

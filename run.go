@@ -20,38 +20,44 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Options are what a program decides about its nodes. The zero value runs a node without a store.
+// Options holds the choices that a program makes in code, such as its database drivers and default
+// settings. The zero value runs a node without a store.
 type Options struct {
 	// Drivers are the databases that the program supports, such as sqlite.Driver{} and
 	// postgres.Driver{}. Default: none, so the node has no store.
 	Drivers []persistence.Driver
-	// Settings has the program's defaults, and receives the settings from the file, the environment
-	// and the flags before setup is called. Default: zero [Settings].
+	// Settings points to the program's default settings. The values from the configuration file,
+	// the environment and the flags are written into it before the setup function is called.
+	// Default: zero [Settings].
 	Settings Configurable
-	// Flags defines the application's flags. They may set fields of Settings, and win over the file.
-	// A flag replaces the built-in flag with the same name. The node reads the file of such a -config only
-	// if that file is a regular file with nothing but valid settings. Default: only the built-in flags.
+	// Flags defines the application's command-line flags. They may set fields of Settings, and
+	// override the configuration file. An application flag replaces the built-in flag with the same
+	// name. If the application defines its own -config, the node reads that file only if it is a
+	// regular file that contains nothing but valid settings. Default: only the built-in flags.
 	Flags func(flags *flag.FlagSet)
-	// Configure changes or checks the settings after all sources were read. It is the place for
-	// what no file can contain, such as a logger or a tracer. Default: nothing is changed.
+	// Configure is called to change or check the settings after the file, the environment and the
+	// flags have been read. Use it for values that a file can't express, such as a logger or a
+	// tracer. Default: nothing is changed.
 	Configure func(s *Settings) error
-	// Forms are further ways to write values in the file; see [config.As]. Default: none.
+	// Forms defines how values of additional Go types are written in the configuration file; see
+	// [config.As]. Default: none.
 	Forms []config.Form
 	// Args is the command line without the program's name. Default: that of the process for
 	// [Main], and none for [Run] and [Start].
 	Args []string
-	// Loaded says that the program has read Settings itself, so that no file, variable or flag is
-	// read, and Flags, Forms and Args have no effect. Default false.
+	// Loaded indicates that the program has already loaded Settings itself. The node then reads no
+	// file, environment variable or flag, and ignores Flags, Forms and Args. Default false.
 	Loaded bool
-	// JournalKey is the key of the cluster setting that has the journal's id, and keeps nodes with
-	// another journal out. Default "troupe.journal". A running service that moves onto this package
-	// sets the key that it has used so far, so that old and new nodes check each other.
+	// JournalKey is the name of the cluster setting in which a node publishes its journal's id, so
+	// that nodes with a different journal can't join. Default "troupe.journal". When you migrate a
+	// running service to this package, set the key that the service already uses, so that old and
+	// new nodes check each other.
 	JournalKey string
 }
 
-// Main is the whole main function of a service. It is [Run] with the command line of the process, and
-// leaves the cluster on an interrupt or SIGTERM; a second signal ends the process at once. Main
-// prints the error, if there is one, and exits with its [ExitCode].
+// Main is the whole main function of a service. It is like [Run], but uses the command line of the
+// process, and leaves the cluster on an interrupt or SIGTERM; a second signal terminates the
+// process at once. Main prints the error, if there is one, and exits with its [ExitCode].
 func Main(name string, o Options, setup func(n *Node) error) {
 	if o.Args == nil {
 		o.Args = os.Args[1:]
@@ -63,13 +69,15 @@ func Main(name string, o Options, setup func(n *Node) error) {
 	os.Exit(ExitCode(err))
 }
 
-// Run runs a node of the named service until it has left its cluster, because ctx has ended or an
-// operator has asked it to; it then returns nil. Otherwise it returns why the node didn't start, why
-// it ended, or what was lost when it stopped. Nothing of the node is left when Run returns.
+// Run runs a node of the named service, and blocks until the node has stopped. It returns nil if
+// the node left its cluster because ctx was done or an operator asked it to. Otherwise the error
+// explains why the node didn't start, why it stopped, or which work was lost during the stop. All
+// of the node's resources are released when Run returns.
 //
-// The name is that of the actor system and, by default, of the cluster. Run calls setup once, before
-// the node joins. So setup starts components, but can't ask them; see [Node.OnUp]. If the node is asked
-// to stop during setup, [Node.Context] ends. A panic in setup is an error with the stack.
+// name is the name of the actor system and, by default, of the cluster. Run calls setup once,
+// before the node joins. The setup function can therefore start components, but can't ask them; use
+// [Node.OnUp] for that. If the node is asked to stop during setup, [Node.Context] is cancelled. A
+// panic in setup is returned as an error that includes the stack trace.
 //
 // With the flag -backup, Run starts no node: it copies the store's files, and returns.
 func Run(ctx context.Context, name string, o Options, setup func(n *Node) error) error {
@@ -78,8 +86,8 @@ func Run(ctx context.Context, name string, o Options, setup func(n *Node) error)
 
 const exitUsage = 2
 
-// ExitCode returns the exit code for the result of [Run]: 0 after -help, 2 for a wrong command line,
-// and otherwise that of [cluster.ExitCode].
+// ExitCode returns the process's exit code for an error from [Run]: 0 after -help, 2 for an invalid
+// command line, and otherwise the result of [cluster.ExitCode].
 func ExitCode(err error) int {
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -103,29 +111,33 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 	return p.run(ctx, name, o, signals)
 }
 
-// process is what [Run] and [Start] add to a [Node]: the storage, the servers, and joining.
+// process runs a [Node] for [Run] and [Start]. It opens the storage, starts the HTTP and management
+// servers, and joins the cluster.
 type process struct {
 	settings  *Settings
-	warnings  []string // about the settings; they wait for the node's logger
+	warnings  []string // warnings about the settings, kept until there is a logger
 	setup     func(*Node) error
 	storage   *storage
-	discovery *heldDiscovery // nil with seeds
-	node      *Node          // nil unless open has succeeded
-	opened    chan<- *Node   // gets node; nil unless [Start] waits for it
-	refusal   error          // of open
+	discovery *heldDiscovery // delayed cluster discovery; nil without a Bootstrapper
+	node      *Node          // the running node; nil unless open has succeeded
+	opened    chan<- *Node   // passes the started node to Start; nil for Run and Main
+	openErr   error          // error from the setup function or from starting the node
 }
 
-// run opens the storage, and runs the node to its end.
+// run opens the storage, runs the node until it has stopped, and closes the storage. If signals is
+// set, an interrupt or SIGTERM stops the node.
 func (p *process) run(ctx context.Context, name string, o Options, signals bool) (err error) {
 	s := p.settings
 	if stopped, err := p.openStorage(ctx, name, o.Drivers, signals); stopped || err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.storage.close()) }() // after the actors that use it
+	// Runs after the actors that use the store have stopped.
+	defer func() { err = errors.Join(err, p.storage.close()) }()
 	p.storage.configure(s, cmp.Or(o.JournalKey, journalSetting))
 	p.warnings = append(p.warnings, s.reserveShutdown()...)
 
 	runner := cluster.Runner{Name: name, System: s.System, Cluster: s.Cluster, Signals: signals, Open: p.open, Up: p.up}
+	// Keep the runner from joining at once. p.start joins after the setup function has succeeded.
 	if s.Cluster.Bootstrap == nil {
 		runner.Cluster.JoinLater = true
 	} else {
@@ -134,8 +146,8 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 	}
 	err = runner.Run(ctx)
 	if p.node == nil {
-		if p.refusal != nil && err != nil {
-			return p.refusal // the runner would say that the node was joining
+		if p.openErr != nil && err != nil {
+			return p.openErr // the runner's error would blame the join instead
 		}
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "listen" {
 			return fmt.Errorf("%w; choose another address with -listen", err)
@@ -144,19 +156,19 @@ func (p *process) run(ctx context.Context, name string, o Options, signals bool)
 	}
 	p.node.closeHTTP()
 	if errors.Is(err, cluster.ErrSuperseded) && errors.Is(p.node.Err(), persistence.ErrFenced) {
-		return p.node.Err() // the cause of the cluster's end
+		return p.node.Err() // the underlying cause of ErrSuperseded
 	}
 	return errors.Join(err, p.node.Err())
 }
 
-// openStorage may wait long for a database. It reports whether the node was asked to stop meanwhile, and
-// then leaves nothing open.
+// openStorage opens the node's databases, which may take a long time. stopped reports that ctx or a
+// signal asked the node to stop in the meantime; nothing is left open in that case.
 func (p *process) openStorage(ctx context.Context, name string, drivers []persistence.Driver, signals bool) (stopped bool, err error) {
-	if signals { // until the actor system exists, and handles them
+	if signals { // no actor system exists yet to handle signals
 		var release func()
 		ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer release()
-		context.AfterFunc(ctx, release) // a second signal ends the process
+		context.AfterFunc(ctx, release) // lets a second signal terminate the process
 	}
 	p.storage, err = openStorage(ctx, name, p.settings, drivers)
 	switch {
@@ -172,7 +184,8 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 	for _, warning := range p.warnings {
 		cl.System().Log().Warn().Msg(warning)
 	}
-	// The runner sees the end of ctx only after setup, which may be waiting for the node's context.
+	// The runner checks ctx only after setup has returned, but setup may be blocked until the
+	// node's context is cancelled. So begin the stop from here.
 	defer context.AfterFunc(ctx, func() { cl.System().BeginStop("it was asked to stop during setup") })()
 	n, err := Attach(cl, p.storage.backend(cl.System()), *p.settings, p.setup)
 	if err == nil && ctx.Err() != nil {
@@ -183,7 +196,7 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 			n.closeHTTP()
 		}
 	}
-	p.refusal = err
+	p.openErr = err
 	if err != nil {
 		return err
 	}
@@ -194,7 +207,8 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 	return nil
 }
 
-// up stops a node that has joined a cluster whose writes its journal would refuse.
+// up is called when the node is Up. It stops the node if the journal has been written by a newer
+// cluster than the one that the node joined, because the journal would refuse the node's writes.
 func (p *process) up(context.Context, *cluster.Cluster) error {
 	if p.node != nil {
 		p.storage.checkStamp(p.node, p.storage.stamp)
@@ -211,7 +225,8 @@ func (p *process) start(n *Node) error {
 	if err := n.listenHTTP(); err != nil {
 		return err
 	}
-	if err := p.discovery.release(n.cluster); err != nil { // management serves the discovery's route
+	// Must precede manage, which serves the discovery's route.
+	if err := p.discovery.release(n.cluster); err != nil {
 		return err
 	}
 	if err := manage(n); err != nil {
@@ -226,7 +241,8 @@ func (p *process) start(n *Node) error {
 	return n.cluster.JoinSeeds(n.cluster.Self().Addr)
 }
 
-// manage starts the management. Without a port, it still answers the management of other nodes.
+// manage starts the node's management API. If Management.Listen is None, it opens no port, but the
+// node still answers management requests from other nodes.
 func manage(n *Node) (err error) {
 	c := n.settings.Management
 	if c.Journal == nil && c.Token != "" && n.backend.Store != nil {
@@ -241,10 +257,12 @@ func manage(n *Node) (err error) {
 	return err
 }
 
-// unbindMargin is the time that closing the HTTP server may take besides Drain and Grace.
+// unbindMargin is the time allowed for closing the HTTP server, in addition to Drain and Grace.
 const unbindMargin = 2 * time.Second
 
-// reserveShutdown makes the phase in which HTTP stops long enough, unless the phase has its own timeout.
+// reserveShutdown sets the timeout of the shutdown phase that stops the HTTP server, so that it
+// covers Drain and Grace. It keeps a timeout that the user has set, and returns a warning if that
+// timeout is too short.
 func (s *Settings) reserveShutdown() (warnings []string) {
 	if s.System.Shutdown == nil {
 		s.System.Shutdown = map[actor.Phase]actor.PhaseConfig{}

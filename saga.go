@@ -11,12 +11,13 @@ import (
 	"github.com/troupe-go/troupe/sharding/remember"
 )
 
-// Saga starts a type of sagas with states S; see package saga. The name must never change. In the
-// config, leave Name and Steps empty; Journal and Reminders default to the node's stores. The section
-// of [Settings].EntityTypes for the sagas is "saga-" and the name. Saga needs a store on every node that
-// calls it. Sagas set reminders, so a store without SQL may also need [StoreSettings].SQL.
+// Saga starts a saga type with the state type S; see package saga. The name must never change. In
+// the config, leave Name and Steps empty; Journal and Reminders default to the node's stores. The
+// sagas' sharding settings are under the key "saga-<name>" in [Settings].EntityTypes. Saga needs a
+// store on every node that calls it. Sagas set reminders, so a store without SQL may also need
+// [StoreSettings].SQL.
 func Saga[S any](n *Node, name string, steps []saga.Step[S], cfg ...saga.Config[S]) (*saga.Sagas[S], error) {
-	c, err := admit(n, cfg)
+	c, err := componentConfig(n, cfg)
 	if err == nil {
 		err = checkName(name, c.Name)
 	}
@@ -48,7 +49,8 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	case *reminders == nil:
 		return n.errNoReminders()
 	}
-	// Sagas are remembered entities, so they must take no settings of passivation from the file.
+	// Sagas are remembered entities. Set Remember temporarily, so that config.Entities doesn't
+	// apply the passivation settings from the file.
 	entities := *given
 	if entities.Remember == nil {
 		entities.Remember = remember.New(*journal)

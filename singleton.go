@@ -8,11 +8,11 @@ import (
 )
 
 // Singleton starts an actor that runs on one node of the cluster at a time, and returns a ref that
-// follows it; see package singleton. Call it on every node that sends to the actor; a Role in the
-// config limits which nodes run it. For an actor that needs its epoch, pass nil as newActor and set
-// NewWithEpoch in the config.
+// reaches the actor wherever it runs; see package singleton. Call Singleton on every node that
+// sends to the actor; a Role in the config limits which nodes run it. For an actor that needs its
+// epoch, pass nil as newActor and set NewWithEpoch in the config.
 func Singleton[M any](n *Node, name string, newActor func() actor.Receiver[M], cfg ...singleton.Config[M]) (actor.Ref[M], error) {
-	c, err := admit(n, cfg)
+	c, err := componentConfig(n, cfg)
 	if err == nil {
 		err = checkName(name, c.Name)
 	}

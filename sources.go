@@ -17,18 +17,19 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// Variables that a node reads besides those of package config.
+// Environment variables that a node reads in addition to those that package config reads.
 const (
-	tokenVariable  = "TROUPE_TOKEN" // as for the troupe command
+	tokenVariable  = "TROUPE_TOKEN" // management token; the troupe command reads it too
 	secretVariable = "CLUSTER_SECRET"
 )
 
-// storeVariable is the variable of package config for Store.URL.
+// storeVariable is the environment variable from which package config reads Store.URL.
 const storeVariable = "TROUPE_STORE_URL"
 
-// Check reads the file, the variables and the flags as [Run] does, and returns why a node would refuse
-// the settings; see [config.Check]. The warnings are those that the node would log. Check opens no
-// store and no port, and leaves Options.Settings of no use for a node. Options.Loaded must be false.
+// Check reads the configuration file, the environment and the flags as [Run] does, and returns the
+// error with which a node would reject the settings; see [config.Check]. It also returns the
+// warnings that the node would log. Check opens no store and no port. It modifies Options.Settings,
+// so don't start a node with that value afterwards. Options.Loaded must be false.
 func Check(name string, o Options) (warnings []string, err error) {
 	if o.Loaded {
 		return nil, errors.New("with Options.Loaded there is no source to check: call config.Check where the program reads its settings")
@@ -40,14 +41,16 @@ func Check(name string, o Options) (warnings []string, err error) {
 	return asked.warnings, err
 }
 
-// minConnections is the smallest budget that the driver for PostgreSQL accepts.
+// minConnections is the smallest Store.ConnectionsMax that the PostgreSQL driver accepts.
 const minConnections = 4
 
 // postgresURL matches the URLs and connection strings of PostgreSQL.
 var postgresURL = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|dbname)=`)
 
-// checkConnectionsMax anticipates the check of the driver for PostgreSQL, which the caller of [Check] may lack. Other
-// stores ignore the budget. Without a URL and without drivers the store is unknown, and the budget must be valid.
+// checkConnectionsMax returns an error if s.ConnectionsMax is too low for PostgreSQL. It duplicates
+// the driver's check, because the caller of [Check] may not include that driver. Other stores
+// ignore the setting. If there is neither a URL nor a driver, the kind of store is unknown, and the
+// check applies.
 func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Driver) error {
 	url := setting.Trim(s.URL)
 	if url == "" && len(drivers) > 0 {
@@ -60,16 +63,19 @@ func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Dri
 	return nil
 }
 
-// invocation is what the sources ask of a process.
+// invocation is the result of reading the configuration file, the environment and the flags: the
+// settings, and whether to make a backup instead of running a node.
 type invocation struct {
 	settings  *Settings
-	warnings  []string // about the settings
-	backupDir string   // of the flag -backup; empty: run a node
-	// backupIncomplete accepts a backup that lacks a second journal.
+	warnings  []string // warnings about the settings, for the node's log
+	backupDir string   // directory given with -backup; empty to run a node
+	// backupIncomplete is the flag -backup-incomplete, which lets a backup succeed even if an
+	// additional journal can't be copied.
 	backupIncomplete bool
 }
 
-// load reads all sources. read is a method of the loader.
+// load reads the settings from the configuration file, the environment and the flags. read is
+// config.Loader.Load or config.Loader.Check.
 func load(name string, o Options, read func(config.Loader, string, any) error) (_ invocation, err error) {
 	into := o.Settings
 	if into == nil {
@@ -81,7 +87,8 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		return invocation{settings: s.clone()}, err
 	}
 	flags := newFlags(name, s, o.Flags)
-	// Flags win over the file, so they are applied after it, but one of them names the file.
+	// Flags override the file, so they are applied after it. But -config names the file, so parse
+	// the flags once beforehand without applying them.
 	given, err := flags.values(o.Args, func(file string) bool { return hasOnlySettings(file, into, o.Forms) })
 	if err != nil {
 		return invocation{}, err
@@ -106,7 +113,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 			if source == "" || chosen || len(o.Drivers) == 0 || !isNewFile(fallback) {
 				return nil
 			}
-			warning, err := judgeNewFile(source, fallback, o.Drivers)
+			warning, err := checkNewFile(source, fallback, o.Drivers)
 			if err == nil {
 				warnings = append(warnings, warning)
 			}
@@ -120,8 +127,9 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 	return asked, err
 }
 
-// hasOnlySettings reports whether a file would load without an error into settings of the type of like. A pipe can be read
-// only once, so it is left to the application.
+// hasOnlySettings reports whether file loads without an error into a new value of the same type as
+// like. It returns false for anything but a regular file, because a pipe can be read only once, and
+// the application needs its contents.
 func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 	t := reflect.TypeOf(like)
 	info, err := os.Stat(file)
@@ -132,7 +140,9 @@ func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 	return trial.Load(file, reflect.New(t.Elem()).Interface()) == nil
 }
 
-// emptyStoreSource returns the flag, variable or key that is meant to name the store, but is empty.
+// emptyStoreSource returns the name of the flag or environment variable for the store's URL, if one
+// was given with an empty value. Otherwise it returns "store.url" if keyIsSet reports that the
+// configuration has that key, and "" if not.
 func emptyStoreSource(flags map[string]string, keyIsSet bool) string {
 	if value, given := flags["data"]; given && setting.Trim(value) == "" {
 		return "-data"
@@ -146,7 +156,8 @@ func emptyStoreSource(flags map[string]string, keyIsSet bool) string {
 	return ""
 }
 
-// isNewFile reports whether a store is a file that doesn't exist.
+// isNewFile reports whether url, the location of a store, is the path of a file that doesn't exist
+// yet.
 func isNewFile(url string) bool {
 	if url == None || strings.Contains(url, "://") || strings.Contains(url, "=") {
 		return false
@@ -155,16 +166,19 @@ func isNewFile(url string) bool {
 	return err != nil
 }
 
-// judgeNewFile decides whether an empty source may fall back to a new file. An empty value usually comes from an unset
-// variable. If the program supports another database, its data is probably there, and a new file would give wrong answers.
-func judgeNewFile(source, file string, drivers []persistence.Driver) (warning string, err error) {
+// checkNewFile decides whether the node may create file as its store, when the flag, variable or
+// key named source is empty. An empty value usually results from an unset variable. If drivers
+// supports another kind of database, the data is probably there, and a new file would give wrong
+// answers, so the result is an error. Otherwise it is a warning.
+func checkNewFile(source, file string, drivers []persistence.Driver) (warning string, err error) {
 	if slices.ContainsFunc(drivers, func(d persistence.Driver) bool { return d == nil || !d.Accepts(file) }) {
 		return "", fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", source, file, errUsage)
 	}
 	return fmt.Sprintf("%s is empty, so the node creates %s: name a file on a disk that outlasts the process, or leave it out", source, file), nil
 }
 
-// readFlags applies the flags, and the variables that stand in for missing settings.
+// readFlags applies the flags in args to s. It also reads the management token and the cluster
+// secret from the environment, unless they are already set.
 func (s *Settings) readFlags(flags *flag.FlagSet, args []string, plaintextIsSet bool) error {
 	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(tokenVariable)))
 	if err := flags.Parse(args); err != nil {
@@ -174,7 +188,9 @@ func (s *Settings) readFlags(flags *flag.FlagSet, args []string, plaintextIsSet 
 	return s.readSecretVariable(plaintextIsSet)
 }
 
-// readSecretVariable applies the variable with the nodes' secret, unless another source has a secret.
+// readSecretVariable reads the cluster's shared secret from CLUSTER_SECRET, unless a secret is
+// already configured. Using the variable also allows unencrypted connections, unless plaintextIsSet
+// reports that the user has set Plaintext explicitly.
 func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
 	wire, text := &s.Cluster.Remote, os.Getenv(secretVariable)
 	if text == "" || len(wire.Secrets) > 0 {
@@ -184,8 +200,8 @@ func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", secretVariable, err)
 	}
-	// The variable is the short way to run in a private network. TLS, if it is configured, still applies,
-	// and package remote and the doctor report unencrypted traffic.
+	// The variable is a shortcut for private networks, so it implies Plaintext. TLS still applies
+	// if it is configured, and package remote and the doctor report unencrypted traffic.
 	wire.Secrets = []remote.Secret{secret}
 	if !plaintextIsSet {
 		wire.Plaintext = true
@@ -193,7 +209,8 @@ func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
 	return nil
 }
 
-// complete adds the defaults of this package, and lets the program change the result.
+// complete fills in this package's defaults, calls o.Configure, and validates the Store and HTTP
+// settings.
 func (s *Settings) complete(o Options) error {
 	if s.Cluster.Remote.Listen == "" {
 		s.Cluster.Listen = cmp.Or(s.Cluster.Listen, clusterListenDefault)

@@ -17,21 +17,27 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// sqlAdvice says how a node whose store has no SQL gets a SQL database.
+// sqlAdvice is the part of an error message that explains how to add a SQL database to a node whose
+// store doesn't support SQL.
 const sqlAdvice = "name one with -sql, such as postgres://host/database, and add its driver to Options.Drivers"
 
-// pools are the connections to a SQL database. Both are nil if there is no such database.
+// pools holds the connection pools of the node's SQL database. Both are nil if the node has no SQL
+// database.
 type pools struct {
 	application *sql.DB
-	runtime     *sql.DB // for reminders and offsets; nil: they use application
+	// runtime is the pool for reminders and projection offsets. If it is nil, they use the
+	// application's pool.
+	runtime *sql.DB
 }
 
-// runtimeDriver is a driver that keeps Troupe's tables out of the way of the application's queries and transactions.
+// runtimeDriver is implemented by drivers that offer a separate pool for Troupe's own tables, so
+// that the application's queries and transactions can't block access to them.
 type runtimeDriver interface {
 	OpenRuntimeDB(at persistence.Location) (*sql.DB, error)
 }
 
-// openPools returns zero pools for a driver without SQL.
+// openPools opens the driver's SQL connection pools. If the driver doesn't support SQL, it returns
+// the zero value and no error.
 func openPools(driver persistence.Driver, at persistence.Location) (p pools, err error) {
 	if d, ok := driver.(runtimeDriver); ok {
 		if p.runtime, err = ifSupported(d.OpenRuntimeDB(at)); err != nil {
@@ -45,8 +51,9 @@ func openPools(driver persistence.Driver, at persistence.Location) (p pools, err
 	return p, nil
 }
 
-// ifSupported drops the error by which a driver says that it has no SQL. Some errors of the operating system also match
-// errors.ErrUnsupported, but are failures of a driver that has SQL.
+// ifSupported converts errors.ErrUnsupported, with which a driver reports that it doesn't support
+// SQL, into (nil, nil). Some operating system errors also match errors.ErrUnsupported; those are
+// real failures, and are returned.
 func ifSupported(db *sql.DB, err error) (*sql.DB, error) {
 	_, ofSystem := errors.AsType[syscall.Errno](err)
 	switch {
@@ -69,15 +76,17 @@ func (p pools) close() (err error) {
 	return err
 }
 
-// sqlSetting is the cluster setting that keeps nodes with different databases of -sql apart.
+// sqlSetting is the key of the cluster setting that holds the id of the -sql database. A node with
+// a different id can't join.
 const sqlSetting = "troupe.sql"
 
-// separateSQL is the database of Store.SQL. Its driver is nil if that setting is empty.
+// separateSQL describes the additional SQL database that Store.SQL names. Its driver is nil if that
+// setting is empty.
 type separateSQL struct {
 	driver persistence.Driver
 	at     persistence.Location
-	id     string // empty on a node without a store
-	isNew  bool   // no node of the journal has used the database before
+	id     string // random id of the database; empty if the node has no store
+	isNew  bool   // set if the database has never been used with this journal
 }
 
 func locateSQL(s StoreSettings, drivers []persistence.Driver) (separateSQL, error) {
@@ -89,10 +98,13 @@ func locateSQL(s StoreSettings, drivers []persistence.Driver) (separateSQL, erro
 	return separateSQL{driver: driver, at: persistence.Location{URL: url, ConnectionsMax: s.ConnectionsMax}}, err
 }
 
-// sqlOpenTimeout limits the first use of the database, for drivers without a limit of their own.
+// sqlOpenTimeout is the timeout for connecting to the -sql database and reading its id, in case the
+// driver has no timeout of its own.
 const sqlOpenTimeout = time.Minute
 
-// open connects, so that a wrong setting fails the start. journal is nil on a node without a store.
+// open opens the pools of the -sql database and connects at once, so that a wrong setting fails the
+// node's start. It also reads the database's id, unless journal is nil because the node has no
+// store.
 func (s *separateSQL) open(ctx context.Context, journal persistence.DurableStore) (pools, error) {
 	p, err := openPools(s.driver, s.at)
 	switch {
@@ -112,8 +124,9 @@ func (s *separateSQL) open(ctx context.Context, journal persistence.DurableStore
 	return p, nil
 }
 
-// The table has a random id for each journal whose nodes use the database. Different URLs may lead to one database, and one
-// path to a different file on each machine, so nodes compare that id.
+// The identity table holds a random id for each journal whose nodes use this SQL database. Nodes
+// compare that id instead of the URL, because different URLs may lead to one database, and one path
+// may lead to a different file on each machine.
 const (
 	identityTable  = "troupe_database"
 	createIdentity = "CREATE TABLE troupe_database (journal TEXT NOT NULL PRIMARY KEY, id TEXT NOT NULL)"
@@ -125,6 +138,7 @@ func (s *separateSQL) identify(ctx context.Context, db *sql.DB, journal string) 
 	if err := new(sqltable.Table).Make(ctx, db, identityTable, createIdentity); err != nil {
 		return err
 	}
+	// Several nodes may start at once. Only the first insert takes effect, so read the id back.
 	rows, err := new(sqltable.Writer).Exec(ctx, db, insertIdentity, journal, rand.Text())
 	if err != nil {
 		return err
@@ -133,15 +147,18 @@ func (s *separateSQL) identify(ctx context.Context, db *sql.DB, journal string) 
 	return db.QueryRowContext(ctx, selectIdentity, journal).Scan(&s.id)
 }
 
-// configure keeps nodes with another database from joining. A node without a database fits every cluster, so a rolling update
-// can add -sql.
+// configure adds the database's id to the settings that are compared at a join, so that a node with
+// a different -sql database can't join. A node without such a database is always accepted, so a
+// rolling update can add -sql.
 func (s *separateSQL) configure(m *membership.Config) {
 	if s.id != "" {
 		m.Settings = append(m.Settings, membership.Setting{Key: sqlSetting, Value: s.id})
 	}
 }
 
-// declare exposes a node with another database that has joined through a member without one.
+// declare publishes the database's id to all members. This detects a node with a different -sql
+// database that passed the join check, because the member that it joined through has no such
+// database.
 func (s *separateSQL) declare(cl *cluster.Cluster) error {
 	if s.id == "" {
 		return nil

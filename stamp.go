@@ -15,8 +15,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// checkStamp tells the membership protocol the journal's stamp, and stops the node if the journal would refuse the
-// writes of its cluster. The protocol then ends the other members, including those without a store.
+// checkStamp compares stamp, the formation time of the newest cluster that has written to the
+// journal, with that of n's cluster. If stamp is newer, the journal would refuse this cluster's
+// writes, so checkStamp stops the node. It also reports stamp to the membership protocol, which
+// then stops the other members, including those without a store.
 func (st *storage) checkStamp(n *Node, stamp uint64) {
 	cl := n.cluster
 	created := uint64(cl.State().Created)
@@ -30,8 +32,8 @@ func (st *storage) checkStamp(n *Node, stamp uint64) {
 	}
 }
 
-// watch ties the node's readiness to the store, and stops the node when another cluster has taken the
-// store over.
+// watch makes the node's readiness depend on the health of the store. It also starts the
+// storeWatcher, which stops the node if another cluster takes the store over.
 func (st *storage) watch(n *Node) error {
 	if st.store == nil {
 		return nil
@@ -53,26 +55,32 @@ func (st *storage) watch(n *Node) error {
 }
 
 const (
-	// stampEvery limits how often refused writes and removed members make the node read the stamp.
+	// stampEvery is the minimum interval between the reads of the journal's stamp that refused
+	// writes and removed members trigger.
 	stampEvery = 10 * time.Second
-	// rivalStampEvery is the time between two reads while there is another cluster, which may write at any moment.
-	rivalStampEvery = time.Second
-	// rivalFor is how long the report of another cluster counts. Reports repeat once a minute.
-	rivalFor = 2 * time.Minute
+	// otherClusterStampEvery is the interval between reads of the journal's stamp while a second
+	// cluster is known to exist. It is short because that cluster may write at any moment.
+	otherClusterStampEvery = time.Second
+	// otherClusterTTL is how long a second cluster is assumed to exist after it was last reported.
+	// The reports repeat once a minute.
+	otherClusterTTL = 2 * time.Minute
 )
 
-// storeWatcher tells two causes of a refused write apart. If the entity has moved, the cluster handles
-// that. If another cluster has written, no entity of this cluster can recover until it restarts. The watcher
-// also follows the stamp while two clusters exist, because the stamp decides which of them ends.
+// storeWatcher is an actor that stops the node if another cluster has written to its journal.
+//
+// A fenced write has two possible causes, which the watcher distinguishes by reading the journal's
+// stamp. If the entity has merely moved, sharding handles that. If a newer cluster has written, no
+// entity of this cluster can recover until the cluster restarts. The watcher also polls the stamp
+// while two clusters exist, because the stamp decides which of them has to stop.
 type storeWatcher struct {
 	*storage
-	node       *Node
-	pausing    bool // the stamp is being read, or the pause after a read lasts
-	pending    bool // there has been a reason to read since that read began
-	rivalUntil time.Time
+	node              *Node
+	pausing           bool // set during a read of the stamp and the pause after it
+	pending           bool // set if the journal's stamp needs to be read again
+	otherClusterUntil time.Time
 }
 
-// stampDue ends the pause after a read of the stamp.
+// stampDue is the timer message that allows the storeWatcher to read the journal's stamp again.
 type stampDue struct{}
 
 func (w *storeWatcher) Receive(ctx *actor.Context) {
@@ -84,28 +92,30 @@ func (w *storeWatcher) Receive(ctx *actor.Context) {
 	case condition.Refusal:
 		w.refused(m.Err, m.Newest)
 	case fencing.Refused:
-		w.refused(m, actor.Epoch{}) // a guard may compare the epochs of another service
+		w.refused(m, actor.Epoch{}) // pass no epoch: a guard's may be from another service
 	case cluster.Change:
-		if slices.ContainsFunc(m.Events, isRival) {
-			w.pending, w.rivalUntil = true, ctx.Now().Add(rivalFor)
+		if slices.ContainsFunc(m.Events, isOtherCluster) {
+			w.pending, w.otherClusterUntil = true, ctx.Now().Add(otherClusterTTL)
 		}
 		w.pending = w.pending || slices.ContainsFunc(m.Events, isRemoval)
 	case stampDue:
 		w.pausing = false
-		w.pending = w.pending || ctx.Now().Before(w.rivalUntil)
+		w.pending = w.pending || ctx.Now().Before(w.otherClusterUntil)
 	}
 	if w.pending && !w.pausing {
 		w.read(ctx)
 	}
 }
 
-// isRival reports whether an event tells of a cluster that was formed separately.
-func isRival(e membership.Event) bool {
+// isOtherCluster reports whether e announces a second cluster that was formed separately from this
+// one.
+func isOtherCluster(e membership.Event) bool {
 	other, ok := e.(membership.OtherCluster)
 	return ok && other.Created != other.Own
 }
 
-// isRemoval reports whether an event tells of a member that has gone, perhaps because it found the cluster fenced.
+// isRemoval reports whether e is the removal of a member. That member may have stopped because it
+// found that the journal has fenced this cluster.
 func isRemoval(e membership.Event) bool {
 	_, ok := e.(membership.MemberRemoved)
 	return ok
@@ -115,8 +125,8 @@ func (w *storeWatcher) read(ctx *actor.Context) {
 	w.pending, w.pausing = false, true
 	actor.Go(ctx, w.store.Stamp, func(stamp uint64, err error) {
 		pause := stampEvery
-		if ctx.Now().Before(w.rivalUntil) {
-			pause = rivalStampEvery
+		if ctx.Now().Before(w.otherClusterUntil) {
+			pause = otherClusterStampEvery
 		}
 		ctx.After(pause, stampDue{})
 		if err != nil {
@@ -127,7 +137,10 @@ func (w *storeWatcher) read(ctx *actor.Context) {
 	})
 }
 
-// refused stops the node if the refusal proves that the node was replaced, and otherwise asks for the stamp.
+// refused handles a write that the store refused with err. newest is the store's newest epoch, or
+// zero if unknown. If they prove that another cluster has taken over, refused stops the node.
+// Otherwise it schedules a read of the journal's stamp, provided that the journal is exclusive to
+// this cluster.
 func (w *storeWatcher) refused(err error, newest actor.Epoch) {
 	if persistence.IsOwned(err) {
 		w.node.fail(explainOwner(err))

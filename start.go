@@ -8,15 +8,18 @@ import (
 	"github.com/troupe-go/troupe/config"
 )
 
-// Start starts a node inside a program that has its own main function. It is [Run] in the background: Start returns when setup
-// has succeeded, the ports are open and the node has begun to join. From then on, asks wait for the node to be Up, and
-// [Node.Ready] says when it is. After an error, nothing of the node is left.
+// Start starts a node inside a program that has its own main function. It is like [Run], but runs
+// the node in the background. Start returns when setup has succeeded, the ports are open and the
+// node has begun to join. Asks then wait until the node is Up; use [Node.Ready] to check for that.
+// If Start fails, all of the node's resources have been released.
 //
-// ctx limits only the start, so it may be the context of the program's signals. The node runs until [Node.Stop], until an
-// operator asks it to leave, or until it fails. [Node.Context] ends in each case; call Stop then, for the result.
+// ctx applies only to the start, so it may be a context that the program's signals cancel. The node
+// runs until [Node.Stop] is called, an operator asks it to leave, or it fails. [Node.Context] is
+// cancelled in each case; call Stop then to obtain the result.
 //
-// Start handles no signal, and neither defines nor reads a flag of the process. The program's flags set the fields of
-// Options.Settings, or those of the final settings in Options.Configure. [Node.Adopt] ties the program's HTTP server to the node.
+// Start handles no signals, and neither defines nor reads the flags of the process. To apply the
+// program's own flags, set the fields of Options.Settings, or change the final settings in
+// Options.Configure. Use [Node.Adopt] to include the program's HTTP server in the node's shutdown.
 func Start(ctx context.Context, name string, o Options, setup func(n *Node) error) (*Node, error) {
 	if setup == nil {
 		return nil, errors.New("a node needs a setup function")
@@ -28,6 +31,8 @@ func Start(ctx context.Context, name string, o Options, setup func(n *Node) erro
 	if asked.backupDir != "" {
 		return nil, fmt.Errorf("-backup starts no node: pass these arguments to Run instead of Start; %w", errUsage)
 	}
+	// ctx may abort the start, but must not stop a node that has started. Calling keep detaches the
+	// node from ctx, and returns false if it is too late for that.
 	life, abort := context.WithCancel(context.WithoutCancel(ctx))
 	keep := context.AfterFunc(ctx, abort)
 	defer keep()
@@ -59,19 +64,21 @@ func Start(ctx context.Context, name string, o Options, setup func(n *Node) erro
 	return nil, errors.New("start node: the node was stopped before it had started")
 }
 
-// background is the goroutine on which [Start] runs a node.
+// background tracks the goroutine on which [Start] runs a node.
 type background struct {
 	ended chan struct{}
-	err   error // the result, as of Run; valid once ended is closed
+	err   error // the error that Run would return; valid once ended is closed
 }
 
-// Stop stops the node in order: the node reports that it isn't ready, drains and ends its HTTP servers, hands over its shards,
-// and leaves the cluster. For a node of [Start], Stop also waits until the store is closed, and returns what [Run] would return,
-// so [ExitCode] applies. Stop may be called repeatedly, and after the node has ended by itself.
+// Stop stops the node gracefully: the node reports that it isn't ready, drains and shuts down its
+// HTTP servers, hands off its shards, and leaves the cluster. If [Start] created the node, Stop
+// also waits until the store is closed, and returns the error that [Run] would return, which can be
+// passed to [ExitCode]. Stop may be called repeatedly, and after the node has stopped by itself.
 //
-// The end of ctx ends only the call, so don't pass the context of the signal that has caused the stop. Settings.System.StopBudget
-// limits the stop itself. Inside an actor, a request or a task of [Node.OnUp], Stop would wait for its own caller: call
-// BeginStop of [Node.System] there.
+// If ctx is done, Stop returns early while the node continues to stop, so don't pass the context
+// that the stop signal has already cancelled. Settings.System.StopBudget limits the stop itself.
+// Don't call Stop from an actor, an HTTP handler or a [Node.OnUp] task, where it would wait for its
+// own caller; call BeginStop on [Node.System] instead.
 func (n *Node) Stop(ctx context.Context) error {
 	err := n.System().Stop(ctx)
 	b := n.background

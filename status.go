@@ -16,34 +16,41 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Statuses maps the application's errors to HTTP status codes. It may be nil. An error that comes from
-// another node only matches if it is registered.
+// Statuses maps the application's errors to HTTP status codes. It may be nil. An error that was
+// returned on another node matches its entry only if it is registered; see [NamedError].
 type Statuses map[error]int
 
-// Of returns the status code for the error of an ask:
+// Of returns the HTTP status code for err, the error of an ask:
 //
 //   - 200 for nil;
-//   - the code of the entry that the error wraps, or the lowest code if it wraps several. A parked saga
-//     matches no entry for its cause, because its steps aren't undone;
-//   - 400 for an invalid entity id or an overlong key of a command, and 413 for a message, or the state or signal of a saga, that is too large;
-//   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status rules the call out;
-//   - 409 for a repeated command that took effect before, and whose reply isn't stored (persistence.ErrRepeated);
-//   - 503 if the same request may succeed later: after a timeout, overload, a failure of a node or of
-//     a database. The status is the same for a write whose outcome is unknown: only [NotDone] proves that a request had no effect;
-//   - 500 if the handler has panicked, and for all other errors.
+//   - the code of the entry in s that err wraps, or the lowest code if it wraps several. The error
+//     of a parked saga doesn't match the entry for its cause, because the saga's steps haven't been
+//     undone;
+//   - 400 for an invalid entity id or a command key that is too long;
+//   - 413 if a message, or the state or signal of a saga, is too large;
+//   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status doesn't
+//     allow the call;
+//   - 409 for a repeated command that took effect before, and whose reply isn't stored
+//     (persistence.ErrRepeated);
+//   - 503 if the same request may succeed later: after a timeout, overload, or the failure of a
+//     node or database. This includes a write whose outcome is unknown; only [NotDone] proves that
+//     a request had no effect;
+//   - 500 if the actor's handler has panicked, and for all other errors.
 func (s Statuses) Of(err error) int {
 	status, _ := s.classify(err)
 	return status
 }
 
-// Respond answers a request with the result of an ask: with value as JSON if err is nil, and otherwise
-// with the status of [Statuses.Of] and a line of text. The text is that of the entry in s, or a general
-// one, so that clients learn nothing about the cluster. Errors with the status 500 are logged: to the node's log if the request came
-// through [Node.Serve] or [Node.Adopt], and otherwise to [slog.Default].
+// Respond writes the result of an ask as the response to r. If err is nil, it writes value as JSON.
+// Otherwise it writes the status from [Statuses.Of] and one line of text. That line is the message
+// of the matching error in s, or a generic message, so that clients learn nothing about the
+// cluster. Errors with the status 500 are logged: to the node's log if the request arrived through
+// [Node.Serve] or [Node.Adopt], and otherwise to [slog.Default].
 //
-// A response with the status 503 has two headers. Retry-After is 1 or 2 seconds at random. Troupe-Outcome is
-// "not-done" if [NotDone] holds, and otherwise "unknown". The 409 for a repeated command has the Troupe-Outcome "done".
-// If the client has disconnected, the status is 499.
+// A response with the status 503 has two extra headers. Retry-After is 1 or 2 seconds, chosen at
+// random. Troupe-Outcome is "not-done" if [NotDone] is true, and otherwise "unknown". The 409
+// response for a repeated command has the Troupe-Outcome "done". If the client has disconnected,
+// the status is 499.
 func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err error) {
 	var body []byte
 	if err == nil {
@@ -63,7 +70,7 @@ func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err
 	if n, ok := r.Context().Value(nodeKey{}).(*Node); ok {
 		port, log = n.web.port, n.Log()
 	}
-	level := slog.LevelDebug // an outage would flood the log, and has its own lines
+	level := slog.LevelDebug // an outage would flood the log, and is logged elsewhere
 	if status == http.StatusInternalServerError {
 		level = slog.LevelError
 	}
@@ -87,16 +94,19 @@ const textRepeated = "an earlier attempt of the request has had its effect; the 
 // statusClientClosedRequest is the customary status in logs and metrics for a request whose client has gone.
 const statusClientClosedRequest = 499
 
-// NotDone reports whether the error of an ask proves that the request had no effect, so that repeating it is safe:
-// the request was refused because of overload, never reached its actor, or the store was unavailable. A lost connection or a
-// write in doubt proves nothing. Neither does a timeout, unless the request was still waiting on this node for the host of its
-// entity or singleton.
+// NotDone reports whether err, the error of an ask, proves that the request had no effect, so that
+// it is safe to retry. That is the case if the request was refused because of overload, if it never
+// reached its actor, or if the store was unavailable. NotDone is false for a lost connection and
+// for a write in doubt. It is also false for a timeout, unless the request was still waiting on
+// this node for the host of its entity or singleton.
 //
-// Once a handler has had the request, NotDone is false, whichever error the handler answers with, and also if the
-// handler forwards the request to an actor that refuses it. A request that waits in a stash counts as not handled.
+// Once a handler has received the request, NotDone is false, whichever error the handler replies
+// with, and even if the handler forwards the request to an actor that refuses it. A request that
+// waits in a stash counts as not handled.
 //
-// The proof covers one ask: code outside of actors that makes several asks has to account for the earlier ones itself.
-// A request that is broadcast to several actors proves nothing.
+// The result applies to a single ask. Code outside of actors that makes several asks has to account
+// for the effects of the earlier ones itself. If a request was broadcast to several actors, its
+// error proves nothing.
 func NotDone(err error) bool { return clusterclass.Of(err) == errclass.NotDone }
 
 func (s Statuses) classify(err error) (status int, text string) {
@@ -115,8 +125,8 @@ func (s Statuses) classify(err error) (status int, text string) {
 	switch class := clusterclass.Of(err); {
 	case status >= 200 && status <= 599:
 		return status, text
-	case status != 0: // net/http would panic
-	case parked: // it needs an operator
+	case status != 0: // 500: net/http would panic on an invalid code
+	case parked: // 500: a parked saga needs an operator, not a retry
 	case errors.Is(err, sharding.ErrInvalidID):
 		return http.StatusBadRequest, "the id is empty, too long or otherwise invalid"
 	case errors.Is(err, errclass.ErrCommandKey):
@@ -129,7 +139,7 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusNotFound, "not found"
 	case errors.Is(err, persistence.ErrRepeated):
 		return http.StatusConflict, textRepeated
-	case isPanicOfHandler(err): // a repetition would panic again
+	case isPanicOfHandler(err): // 500: a retry would panic again
 	case class == errclass.Invalid: // the other invalid requests have their cases above
 		return http.StatusRequestEntityTooLarge, "the request is too large"
 	case class == errclass.NotDone:
@@ -140,7 +150,8 @@ func (s Statuses) classify(err error) (status int, text string) {
 	return http.StatusInternalServerError, "internal error"
 }
 
-// isPanicOfHandler reports whether an ask has ended without an answer, because its handler has panicked.
+// isPanicOfHandler reports whether err means that an ask received no reply because its handler
+// panicked.
 func isPanicOfHandler(err error) bool {
 	_, panicked := errors.AsType[*actor.PanicError](err)
 	return panicked && errors.Is(err, actor.ErrTimeout)

@@ -23,20 +23,24 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// journalSetting is the cluster setting that keeps nodes with different journals apart.
+// journalSetting is the default key of the cluster setting that holds the journal's id. A node with
+// a different id can't join.
 const journalSetting = "troupe.journal"
 
-// storage is the database of a process. Its store is nil if the node has none.
+// storage holds the open databases of a node. Its field store is nil if the node has no store.
 type storage struct {
 	store       persistence.DurableStore
-	pools       pools // of the store's driver, or else of separate
+	pools       pools // SQL pools of the store's database, or of the -sql database
 	separate    separateSQL
 	driver, url string
-	journalKey  string // of the cluster setting that has the journal's id
-	stamp       uint64 // of the newest cluster that the journal had seen when it was opened
-	// exclusive says that only this cluster uses the journal, so that a newer stamp is a fault.
+	journalKey  string // key of the cluster setting that holds the journal's id
+	// stamp is the formation time of the newest cluster that had written to the journal when this
+	// node opened it.
+	stamp uint64
+	// exclusive is set if only this cluster may use the journal. A journal stamp that is newer than
+	// the cluster then means that another cluster has taken over.
 	exclusive bool
-	sys       atomic.Pointer[actor.System] // for its log
+	sys       atomic.Pointer[actor.System] // system that logs the store's health; nil until it exists
 }
 
 // locateStore returns the driver and the location of a node's store. The driver is nil if the node has no store.
@@ -56,7 +60,8 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 	return driver, at, err
 }
 
-// driverFor returns the first driver that accepts the URL of a flag.
+// driverFor returns the first of drivers that accepts url. flag names the command-line flag for the
+// error message.
 func driverFor(url, flag string, drivers []persistence.Driver) (persistence.Driver, error) {
 	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(url) })
 	if i < 0 {
@@ -65,7 +70,8 @@ func driverFor(url, flag string, drivers []persistence.Driver) (persistence.Driv
 	return drivers[i], nil
 }
 
-// defaultStore returns the URL of a node whose settings have none.
+// defaultStore returns the store's URL for the case that Store.URL is empty: the first default URL
+// that a driver offers, or else name + ".db".
 func defaultStore(name string, drivers []persistence.Driver) string {
 	for _, driver := range drivers {
 		if d, ok := driver.(interface{ DefaultURL() string }); ok && d.DefaultURL() != "" {
@@ -101,7 +107,8 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 	return st, nil
 }
 
-// openStore opens the store, and the pools of its driver. The caller closes the storage, also after an error.
+// openStore opens the store and the driver's SQL pools, and reads the journal's stamp. The caller
+// must close st, even after an error.
 func (st *storage) openStore(ctx context.Context, driver persistence.Driver, at persistence.Location) error {
 	st.driver, st.url = fmt.Sprintf("%T", driver), at.URL
 	at.OnChange = st.logChange
@@ -117,7 +124,8 @@ func (st *storage) openStore(ctx context.Context, driver persistence.Driver, at 
 	return err
 }
 
-// errNoDriver quotes only the scheme of the URL, because the rest may contain a password.
+// errNoDriver returns the error for a url that none of drivers accepts. It quotes only the scheme
+// of a URL, because the remainder may contain a password.
 func errNoDriver(url, flag string, drivers []persistence.Driver) error {
 	what := fmt.Sprintf("%.100q", url)
 	if scheme, _, found := strings.Cut(url, ":/"); found && !strings.ContainsAny(scheme, "=@: ") {
@@ -132,10 +140,11 @@ func errNoDriver(url, flag string, drivers []persistence.Driver) error {
 	return fmt.Errorf("no driver opens %s: correct %s, or add a driver to Options.Drivers, which has [%s]", what, flag, strings.Join(names, ", "))
 }
 
-// plainURL matches a URL whose host and path can be told from its password, and captures the scheme and the two.
+// plainURL matches a URL in which the credentials can be identified unambiguously. Group 1 is the
+// scheme, and group 2 is the host and path.
 var plainURL = regexp.MustCompile(`^(\w+://)(?:[^@/]*@)?([^@?=]*)(?:\?[^@]*)?$`)
 
-// describeStore says where a store is, without credentials.
+// describeStore returns the store's location in a form that is safe to log, without credentials.
 func describeStore(url string) string {
 	if _, err := os.Stat(url); err == nil && !strings.ContainsAny(url, "=@") {
 		path, _ := filepath.Abs(url)
@@ -158,7 +167,8 @@ func explainOwner(err error) error {
 	return foreignStore{owner}
 }
 
-// foreignStore is an OwnerError in terms of this package's flags.
+// foreignStore wraps the error that a store belongs to another cluster. Its message names the flags
+// that resolve the problem.
 type foreignStore struct{ cause *persistence.OwnerError }
 
 func (e foreignStore) Unwrap() error { return e.cause }
@@ -180,8 +190,9 @@ func (st *storage) logChange(err error) {
 	}
 }
 
-// configure makes a cluster that this node forms newer than all that the journal has seen, whatever the
-// clock says, and keeps nodes with another journal out.
+// configure adds two protections to the membership settings in s. A cluster that this node forms
+// gets a newer stamp than any in the journal, even if the clock is behind. And the journal's id is
+// published under journalKey, so that nodes with a different journal can't join.
 func (st *storage) configure(s *Settings, journalKey string) {
 	if st.store == nil {
 		return
@@ -211,8 +222,9 @@ func (st *storage) backend(sys *actor.System) Backend {
 	return b
 }
 
-// preferStore uses the offsets and reminders of a store without SQL. They take precedence over those in the database of -sql,
-// so that adding that flag restarts no projection and loses no reminder.
+// preferStore makes b use the store's own storage for offsets and reminders, if a store without SQL
+// provides it. That storage takes precedence over the -sql database, so that adding the flag
+// neither restarts projections nor loses reminders.
 func (st *storage) preferStore(b *Backend) {
 	if provider, ok := st.store.(projection.OffsetsProvider); ok {
 		if offsets := provider.Offsets(); !isNil(offsets) {
@@ -226,7 +238,7 @@ func (st *storage) preferStore(b *Backend) {
 	}
 }
 
-// isNil reports whether an interface is nil or has a nil pointer.
+// isNil reports whether value is nil or holds a nil pointer.
 func isNil(value any) bool {
 	v := reflect.ValueOf(value)
 	return value == nil || v.Kind() == reflect.Pointer && v.IsNil()

@@ -10,14 +10,16 @@ import (
 	"github.com/troupe-go/troupe/pubsub"
 )
 
-// TopicRef is a topic of the whole cluster, as one node reaches it. Make one with [Topic]. It is safe
-// for concurrent use. Package pubsub states the guarantees, and has further operations.
+// TopicRef is one node's handle for a cluster-wide publish-subscribe topic. Create one with
+// [Topic]. It is safe for concurrent use. Package pubsub documents the delivery guarantees, and
+// offers further operations.
 type TopicRef[M any] struct {
 	topic pubsub.Topic[M]
 	sys   *actor.System
 }
 
-// Topic returns the topic with a name. Unless M is an interface, it must be registered.
+// Topic returns a handle for the named topic. The message type M must have been registered with
+// [Node.Register], unless it is an interface type.
 func Topic[M any](n *Node, name string) (*TopicRef[M], error) {
 	if name == "" {
 		return nil, errors.New("a topic needs a name")
@@ -30,19 +32,20 @@ func Topic[M any](n *Node, name string) (*TopicRef[M], error) {
 	return &TopicRef[M]{pubsub.Topic[M](name), n.System()}, nil
 }
 
-// Topic returns the topic for the functions of package pubsub.
+// Topic returns the underlying topic, for use with package pubsub.
 func (t *TopicRef[M]) Topic() pubsub.Topic[M] { return t.topic }
 
 // Publish sends a message to the current subscribers on all nodes, at most once. It doesn't block.
 func (t *TopicRef[M]) Publish(msg M) error { return t.topic.Publish(t.sys, msg) }
 
-// PublishContext is Publish for a message that carries the trace and the metadata of ctx.
+// PublishContext is like Publish, but attaches the trace and the metadata of ctx to the message.
 func (t *TopicRef[M]) PublishContext(ctx context.Context, msg M) error {
 	return t.topic.PublishContext(ctx, t.sys, msg)
 }
 
-// Stream subscribes code outside of actors, such as an HTTP handler, until ctx ends or the stream is
-// closed; see [pubsub.Topic.Stream], which also takes a config.
+// Stream subscribes to the topic from code outside of actors, such as an HTTP handler. The
+// subscription lasts until ctx is done or the stream is closed. To pass a config, use
+// [pubsub.Topic.Stream].
 func (t *TopicRef[M]) Stream(ctx context.Context) (*pubsub.Stream[M], error) {
 	return t.topic.Stream(ctx, t.sys, pubsub.StreamConfig{})
 }
@@ -50,5 +53,5 @@ func (t *TopicRef[M]) Stream(ctx context.Context) (*pubsub.Stream[M], error) {
 // Subscribe sends the topic's messages to an actor, until the actor stops or is unsubscribed.
 func (t *TopicRef[M]) Subscribe(who actor.Ref[M]) error { return t.topic.Subscribe(t.sys, who) }
 
-// Unsubscribe ends the subscription of an actor.
+// Unsubscribe cancels the given actor's subscription to the topic.
 func (t *TopicRef[M]) Unsubscribe(who actor.Ref[M]) error { return t.topic.Unsubscribe(t.sys, who) }

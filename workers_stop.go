@@ -18,14 +18,17 @@ import (
 )
 
 const (
-	// workersCheckEvery is how often a stopping node inspects its pool, or asks a router again.
+	// workersCheckEvery is the interval at which a stopping node polls the backlog of its worker
+	// pool, and polls the routers that still send it jobs.
 	workersCheckEvery = 100 * time.Millisecond
-	// handOverTime is the time that a stopping node reserves for sending its queue to other nodes.
+	// handOverTime is the time that a stopping node reserves for sending its queued jobs to other
+	// nodes.
 	handOverTime = 500 * time.Millisecond
 )
 
-// workersStop holds the two stop tasks of a node's pool; see "When a node stops" at [Workers]. Its
-// methods express points in time as durations since the beginning of the stop.
+// workersStop implements the two shutdown tasks of a worker pool, workOff and finish; see "When a
+// node stops" at [Workers]. Its methods express points in time as durations since the beginning of
+// the stop.
 type workersStop struct {
 	cluster *cluster.Cluster
 	sys     *actor.System
@@ -35,19 +38,23 @@ type workersStop struct {
 	siblings *nodePools
 }
 
-// nodePools is shared by the pools of one node. The jobs of one pool may create jobs for another, so
-// an idle pool keeps watching its queue until all pools have been idle for a moment.
+// nodePools coordinates the shutdown of all worker pools on one node. The jobs of one pool may
+// create jobs for another, so an idle pool keeps watching its queue until all pools have been idle
+// for allIdleFor.
 type nodePools struct {
 	count      atomic.Int64
-	announcing atomic.Int64 // pools that haven't checked their backlog yet
-	lastBusy   atomic.Int64 // when some pool last had work, as a time.Duration
+	announcing atomic.Int64 // number of pools that are still announcing the stop
+	lastBusy   atomic.Int64 // when any pool last had work, in ns since the stop began
 }
 
-// allIdleFor spans two checks of each pool, so a job that passes between pools isn't overlooked.
+// allIdleFor is how long all worker pools of a stopping node must be idle before they count as
+// finished. It spans two polls of each pool, so that a job in transit between pools isn't
+// overlooked.
 const allIdleFor = 2 * workersCheckEvery
 
 func (p *nodePools) noteBusy(now time.Duration) { p.lastBusy.Store(int64(now)) }
 
+// mayPassJobs reports whether one of the node's pools might still send jobs to another.
 func (p *nodePools) mayPassJobs(now time.Duration) bool {
 	return p.count.Load() > 1 && (p.announcing.Load() > 0 || now-time.Duration(p.lastBusy.Load()) < allIdleFor)
 }
@@ -66,8 +73,8 @@ func (s *workersStop) addTasks(pool actor.PID) error {
 	return err
 }
 
-// workOff diverts new jobs to other nodes, and delays the stop of this node's services and entities
-// while the workers finish the jobs that they have.
+// workOff is the pool's first shutdown task. It diverts new jobs to other nodes, and delays the
+// stop of this node's services and entities while the workers finish their backlog.
 func (s *workersStop) workOff(context.Context) error {
 	if s.workOffEnd() <= 0 || s.isOutOfCluster() {
 		return nil
@@ -76,9 +83,10 @@ func (s *workersStop) workOff(context.Context) error {
 	var progress workpool.WorkOff
 	lastWaiting := s.elapsed()
 	for !s.isOutOfCluster() {
-		// The end can change, because Stop may be called with a deadline during the stop.
+		// Recompute the deadline each time, because Stop may be called with a deadline during the
+		// stop.
 		backlog, end := s.pool.Backlog(), s.workOffEnd()
-		// If this step ends before the hand-over is due, finish hands the queue over.
+		// If workOff returns before it is time to send the queue to other nodes, finish sends it.
 		if backlog.Failing || end >= s.timeout() && s.elapsed() >= min(s.timeout(), latestStart(backlog, end)) {
 			s.handOver(false)
 		}
@@ -87,7 +95,8 @@ func (s *workersStop) workOff(context.Context) error {
 		if waiting || !busy {
 			lastWaiting = s.elapsed()
 		}
-		// A running job may last until a service is closed, so it can't have all the time.
+		// Limit the wait for running jobs. A job may block until a service is closed, which happens
+		// only in a later phase.
 		busy = busy && s.elapsed() < lastWaiting+s.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)
 		if busy {
 			s.siblings.noteBusy(s.elapsed())
@@ -103,7 +112,8 @@ func (s *workersStop) workOff(context.Context) error {
 	return nil
 }
 
-// announce tells the routers of the stop, and waits briefly until they have sent the jobs that they hold.
+// announce notifies the routers that this node is stopping, and waits briefly until they have sent
+// the jobs that they are holding back.
 func (s *workersStop) announce() {
 	s.siblings.announcing.Add(1)
 	defer s.siblings.announcing.Add(-1)
@@ -113,12 +123,13 @@ func (s *workersStop) announce() {
 		wait := min(workpool.StopWindow, max(s.workOffEnd()-s.elapsed(), workersCheckEvery))
 		await.Within(context.Background(), s.sys, confirmed, wait)
 	}
-	s.siblings.noteBusy(s.elapsed()) // until the first check shows otherwise
+	s.siblings.noteBusy(s.elapsed()) // count as busy until the backlog has been checked
 }
 
-// workOffEnd returns when workOff has to end. Together with finish, it uses half of a stated limit
-// and leaves the other half to the rest of the program. Without a limit, both tasks together fit
-// into the 30 s that Kubernetes allows by default.
+// workOffEnd returns the deadline of workOff, measured from the beginning of the stop. If the stop
+// has a time limit, workOff and finish together use half of it, and leave the other half to the
+// rest of the program. Without a limit, both tasks together fit into the 30 s that Kubernetes
+// allows by default.
 func (s *workersStop) workOffEnd() time.Duration {
 	if limit := s.limit(); limit > 0 {
 		return limit/2 - s.timeout()
@@ -131,7 +142,8 @@ func latestStart(b workpool.Backlog, end time.Duration) time.Duration {
 	return end - handOverTime - b.Service
 }
 
-// finish stops the pool once it has handled or handed over the last jobs that routers have sent.
+// finish is the pool's second shutdown task. It waits for the routers' last jobs, lets the workers
+// or other nodes handle them, and then stops the pool.
 func (s *workersStop) finish(pool actor.PID) error {
 	s.awaitRouters()
 	began := s.elapsed()
@@ -149,9 +161,11 @@ func (s *workersStop) finish(pool actor.PID) error {
 	})
 }
 
-// emptyMailboxes gives the jobs that can't be handed over the time that workOff hasn't used; workOff
-// may have ended early so that the keys move. It returns when the backlog last shrank, or 0. A
-// backlog that doesn't shrink, as with workers that tell themselves jobs, gains no time.
+// emptyMailboxes waits for the jobs in the workers' mailboxes, which can't be sent to other nodes.
+// It uses the time that is left until workOff's deadline; workOff may have returned early so that
+// keyed jobs are routed elsewhere sooner. The result is the time since the beginning of the stop at
+// which the backlog last shrank, or 0 if it never did. A backlog that doesn't shrink, as when
+// workers send themselves jobs, doesn't extend the stop.
 func (s *workersStop) emptyMailboxes() (shrankAt time.Duration) {
 	began, smallest := s.elapsed(), s.pool.Backlog().LongestWaiting()
 	for smallest > 1 && !s.isOutOfCluster() {
@@ -210,11 +224,12 @@ func (s *workersStop) awaitRouters() {
 		return 0
 	}
 	transit.AwaitCall(sys, transit.Transfer{What: s.transferName(), Progress: arrivals}, func(ctx context.Context) {
-		// Only the pauses are limited, because an answer that arrives behind many jobs takes long.
+		// Limit the number of pauses instead of the total time, because a router's reply may be
+		// queued behind many jobs.
 		pauses := transit.Patience(sys, actor.PhaseClusterExiting) / workersCheckEvery
 		for _, at := range routers {
 			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
-				_ = await.Sleep(ctx, sys, workersCheckEvery) // if ctx has ended, the next ask fails too
+				_ = await.Sleep(ctx, sys, workersCheckEvery) // if ctx is done, the next ask fails too
 			}
 			done.Add(1)
 		}
@@ -228,7 +243,7 @@ func isReachable(view membership.View, m membership.Member) bool {
 // sendsHere asks a router for its routees, and reports whether one of them is on this node.
 func sendsHere(ctx context.Context, at actor.PID) bool {
 	if _, err := actor.AskAs[actor.ActorIdentity](ctx, at, any(actor.Identify{})); err != nil {
-		return false // a member without the router wouldn't know the next message
+		return false // a member without the router wouldn't know GetRoutees
 	}
 	routees, err := actor.Ask(ctx, at, router.GetRoutees{})
 	return err == nil && slices.ContainsFunc(routees.Refs, actor.PID.IsLocal)
@@ -243,7 +258,8 @@ func (s *workersStop) isOutOfCluster() bool {
 
 // pause sleeps until the next check, but not beyond end.
 func (s *workersStop) pause(end time.Duration) {
-	_ = await.Sleep(context.Background(), s.sys, min(workersCheckEvery, end-s.elapsed())) // the context never ends
+	// Can't fail with a background context.
+	_ = await.Sleep(context.Background(), s.sys, min(workersCheckEvery, end-s.elapsed()))
 }
 
 func (s *workersStop) elapsed() time.Duration {
@@ -252,13 +268,14 @@ func (s *workersStop) elapsed() time.Duration {
 	return now.Sub(began)
 }
 
-// limit returns the time that the whole stop may take, or 0 if none is stated.
+// limit returns the time limit of the node's whole stop, or 0 if there is none.
 func (s *workersStop) limit() time.Duration {
 	_, limit := access.System(s.sys).Budget.Span(s.sys.Clock().Now())
 	return limit
 }
 
-// timeout returns the time from which the others are derived, 10 s by default.
+// timeout returns the timeout of PhaseClusterExiting, 10 s by default. The deadlines of the pool's
+// shutdown are derived from it.
 func (s *workersStop) timeout() time.Duration { return s.sys.PhaseTimeout(actor.PhaseClusterExiting) }
 
 func (s *workersStop) routerPath() string { return "/user/" + routerName(s.name) }
