@@ -11,35 +11,39 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// Adapters translate between what a journal contains and the event types of today's
-// program. Make them once with [NewAdapters] and give them to every actor and projection
-// that reads these events. A nil *Adapters translates nothing. Adapters are immutable and
-// safe for concurrent use.
+// Adapters translate between the events stored in a journal and the program's current event types.
+// Create them once with [NewAdapters], and pass them to every actor and projection that reads these
+// events. A nil *Adapters translates nothing. Adapters are immutable and safe for concurrent use.
 //
-// They apply to snapshots and whole states too ([NewState]). Those must become exactly one
-// state.
+// Adapters also apply to snapshots and durable states ([NewState]). An adapter for a state must
+// return exactly one value.
 type Adapters struct {
-	reg    *codec.Registry
-	read   map[string]*Adapter       // by the name of the stored event
-	byType map[*codec.Type]*Adapter  // for the names of a type that have no adapter in read
-	write  map[reflect.Type]*Adapter // by the type of today's event
+	reg  *codec.Registry
+	read map[string]*Adapter // adapters applied on reading, by stored wire name
+	// byType holds the adapter for reading each registered type. It is used for those wire names of
+	// the type that have no adapter of their own.
+	byType map[*codec.Type]*Adapter
+	write  map[reflect.Type]*Adapter // adapters applied on writing, by the event's Go type
 }
 
 // Adapter translates events of one type. Make one with [FromJournal], [ToJournal] or
 // [Drop].
 type Adapter struct {
-	writes    bool         // made by ToJournal
-	name      string       // of the stored event, unless it writes
-	from, to  reflect.Type // what translate takes and returns; nil for Drop
+	writes    bool         // whether the adapter applies on writing (ToJournal), not on reading
+	name      string       // wire name of the stored events to adapt; empty for ToJournal
+	from, to  reflect.Type // input and output event types of the adapter; nil for Drop
 	translate func(event any) []any
-	aliased   bool // name is an alias of its type
+	aliased   bool // whether the adapted wire name is an alias (codec.Alias)
 }
 
-// FromJournal returns an adapter that replaces each event stored under name by the events
-// that f returns: none, one or many. Old is the type that is registered under this name. The
-// results aren't adapted again. The adapter also gets the events under the type's other names
-// (codec.Alias), unless those have their own adapter. If name is an alias, the adapter applies to the other
-// names only where it replaces an event by events of other types.
+// FromJournal returns an adapter that replaces each event stored under the wire name name by the
+// events that f returns: none, one or many. Old is the type that is registered under this name. The
+// results aren't adapted again.
+//
+// The adapter also applies to events stored under the type's other wire names (codec.Alias), unless
+// those names have their own adapter. There is one restriction if name is itself an alias, because
+// Old may then still be in use: an event stored under another name is adapted only if f replaces it
+// by events of types other than Old.
 //
 // Recoveries call f years later, so its result must depend only on its argument.
 func FromJournal[Old, New any](name string, f func(Old) []New) Adapter {
@@ -57,9 +61,9 @@ func FromJournal[Old, New any](name string, f func(Old) []New) Adapter {
 	return a
 }
 
-// ToJournal returns an adapter that stores what f returns in place of events of type New.
-// New needn't be registered. What is stored must become an event of the actor again when it
-// is read, which usually takes a [FromJournal] too.
+// ToJournal returns an adapter that converts each event of type New with f before it is stored. New
+// needn't be registered. Reading the stored value must yield an event that the actor accepts, which
+// usually requires a matching [FromJournal] adapter.
 func ToJournal[New, Stored any](f func(New) Stored) Adapter {
 	a := Adapter{writes: true, from: reflect.TypeFor[New](), to: reflect.TypeFor[Stored]()}
 	if f != nil {
@@ -72,9 +76,9 @@ func ToJournal[New, Stored any](f func(New) Stored) Adapter {
 // so their type needn't exist any more. If name is a type's registered name, its aliases are dropped too.
 func Drop(name string) Adapter { return Adapter{name: name} }
 
-// NewAdapters returns adapters for a system with the registry reg. Register the types first.
-// It fails if a type is missing or isn't the one that an adapter takes, and if there are two
-// adapters for one name or type.
+// NewAdapters validates and combines adapters for a system with the registry reg. Register the
+// types first. NewAdapters fails if a type isn't registered or doesn't match an adapter's function,
+// or if two adapters apply to the same wire name or type.
 func NewAdapters(reg *codec.Registry, adapters ...Adapter) (*Adapters, error) {
 	adapters = slices.Clone(adapters)
 	all := &Adapters{reg: reg, byType: map[*codec.Type]*Adapter{}, read: map[string]*Adapter{}, write: map[reflect.Type]*Adapter{}}
@@ -137,11 +141,11 @@ func (a *Adapters) check(reg *codec.Registry, one *Adapter) error {
 			return fmt.Errorf("%w: %s: its function takes a %v, but the registered type is %v", ErrInvalid, one.label(), one.from, stored.GoType())
 		}
 	}
-	if one.to.Kind() == reflect.Interface { // checked when an event appears
+	if one.to.Kind() == reflect.Interface { // the concrete types are checked for each event
 		return nil
 	}
 	err := a.storable(reg, one.to)
-	if one.writes { // what it makes is stored as it is
+	if one.writes { // the result is stored without further adaptation, so it must be registered
 		_, err = reg.OfType(one.to)
 	}
 	if err != nil {
@@ -150,7 +154,8 @@ func (a *Adapters) check(reg *codec.Registry, one *Adapter) error {
 	return nil
 }
 
-// extend makes an adapter apply to all names of its type. The adapter for the registered name takes precedence.
+// extend makes the adapter one apply to all wire names of the type that it reads. An adapter for
+// the type's registered name takes precedence over one for an alias.
 func (a *Adapters) extend(one *Adapter) {
 	if one.writes || a.reg == nil {
 		return
@@ -168,7 +173,7 @@ func (a *Adapters) extend(one *Adapter) {
 	}
 }
 
-// storable returns an error if events of a type can't be stored.
+// storable returns an error if typ is neither registered nor converted by a [ToJournal] adapter.
 func (a *Adapters) storable(reg *codec.Registry, typ reflect.Type) error {
 	if a != nil && a.write[typ] != nil {
 		return nil
@@ -198,13 +203,13 @@ func (a *Adapters) drops(name string) bool {
 	return one != nil && one.from == nil
 }
 
-// Encode returns an event as it is stored. s is the scope of the system, or has at least its
-// registry.
+// Encode applies any [ToJournal] adapter to event, and returns the wire name and payload to store.
+// s is the actor system's codec scope, or a scope with at least the system's registry.
 func (a *Adapters) Encode(s codec.Scope, event any) (name string, payload []byte, err error) {
 	return a.appendTo(nil, s, event)
 }
 
-// appendTo is Encode into the room after b.
+// appendTo is like Encode, but appends the payload to b.
 func (a *Adapters) appendTo(b []byte, s codec.Scope, event any) (name string, payload []byte, err error) {
 	if a != nil {
 		if one := a.write[reflect.TypeOf(event)]; one != nil {
@@ -218,10 +223,12 @@ func (a *Adapters) appendTo(b []byte, s codec.Scope, event any) (name string, pa
 	return s.Registry.Encode(s, b, event)
 }
 
-// Decode returns what a stored event means today: one event, or as many as its adapter
-// returns. A deleted state is a [Deleted]; for a [HandledName], and for the records of remembered
-// entities, there is none. s is the scope of the system, or has at least its registry. Errors name
-// the persistence id, the number and the name of the event.
+// Decode decodes a stored event and applies its adapter, if any. It returns one event, or as many
+// as the adapter returns. The event [DeletedName] decodes to a [Deleted]. Troupe's internal events
+// ([HandledName], and the records of remembered entities) decode to no events.
+//
+// s is the actor system's codec scope, or a scope with at least the system's registry. Errors
+// include the event's persistence id, sequence number and name.
 func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 	if stored.Name == DeletedName {
 		return []any{Deleted{}}, nil
@@ -236,9 +243,9 @@ func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 	return events, nil
 }
 
-// DecodeSnapshot returns the state in a snapshot, as a recovery would read it today.
+// DecodeSnapshot decodes the state in snap and applies its adapter, as a recovery would.
 func (a *Adapters) DecodeSnapshot(s codec.Scope, snap Snapshot) (any, error) {
-	snap, _, err := unwrapMessage(snap)
+	snap, _, err := unwrapSnapshot(snap)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
 	}
@@ -251,7 +258,7 @@ func (a *Adapters) DecodeSnapshot(s codec.Scope, snap Snapshot) (any, error) {
 
 func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, error) {
 	one := a.reader(name)
-	if one != nil && one.from == nil { // dropped
+	if one != nil && one.from == nil { // a Drop adapter discards the event without decoding it
 		return nil, nil
 	}
 	event, err := s.Registry.Decode(s, name, payload)
@@ -279,8 +286,9 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 	return events, nil
 }
 
-// retires reports whether a result of run shows that the adapter replaces its type by other types. Otherwise the type may
-// still be in use, so an adapter for an alias corrects, drops or fails only on what was stored under the alias.
+// retires reports whether the adapter replaces its input type by other types, judging by events and
+// err, the results of one call of run. If not, the input type may still be in use, and an adapter
+// for an alias must affect only the events stored under that alias.
 func (a *Adapter) retires(events []any, err error) bool {
 	if err != nil {
 		return !a.from.AssignableTo(a.to)
@@ -288,14 +296,14 @@ func (a *Adapter) retires(events []any, err error) bool {
 	return len(events) > 0 && !slices.ContainsFunc(events, func(e any) bool { return reflect.TypeOf(e) == a.from })
 }
 
-// run translates an event. A panic becomes an error.
+// run calls the adapter's function on event, and returns a panic as an error.
 func (a *Adapter) run(event any) (events []any, err error) {
 	defer contain.Panic(func(p *actor.PanicError) { events, err = nil, fmt.Errorf("%s: %w", a.label(), p) })
 	return a.translate(event), nil
 }
 
-// decodeOne is decode for what must become exactly one value: a state, or an event without an
-// adapter. The latter allocates no list.
+// decodeOne decodes a payload that must yield exactly one value: a state, or an event without an
+// adapter. Without an adapter, it avoids allocating a slice.
 func (a *Adapters) decodeOne(s codec.Scope, name string, payload []byte) (any, error) {
 	if !a.reads(name) {
 		return s.Registry.Decode(s, name, payload)

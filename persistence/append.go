@@ -10,8 +10,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
-// append appends events and calls then with the result on a turn of the actor. Messages wait
-// meanwhile. Pass the error to [inDoubtIfSilent]. call is unused memory, which may be part of a larger object.
+// append writes events to the journal asynchronously, and calls then with the result on a turn of
+// the actor. The actor handles no messages meanwhile. The callback should pass its error to
+// [inDoubtIfTimedOut].
+//
+// call is a zero submission that the caller provides, so that it can be part of a larger
+// allocation.
 func (s *storage) append(ctx *actor.Context, call *submission, events []Event, then func(any, error)) {
 	access.Turn(ctx).WaitsIn(loadshed.InJournal)
 	journal, ok := s.cfg.Journal.(Submitter)
@@ -21,6 +25,8 @@ func (s *storage) append(ctx *actor.Context, call *submission, events []Event, t
 	}
 	actor.AwaitCall(ctx, func(c context.Context, done func(any, error)) {
 		call.store, call.done = s, done
+		// Start the deadline first: the journal may call back, and stop the deadline, before Submit
+		// returns.
 		s.counts.deadlines.start(&call.limit, call, ctx.Now(), s.cfg.writeTimeout())
 		if !journal.Submit(c, s.cfg.ID, s.cfg.Epoch, events, call.answer) {
 			s.counts.deadlines.stop(&call.limit)
@@ -33,7 +39,7 @@ func (s *storage) append(ctx *actor.Context, call *submission, events []Event, t
 type submission struct {
 	store *storage
 	limit deadline
-	done  func(any, error) // only its first call counts
+	done  func(any, error) // reports the append's result or timeout; later calls are ignored
 }
 
 func (s *submission) answer(err error) {
@@ -41,19 +47,20 @@ func (s *submission) answer(err error) {
 	s.done(nil, err)
 }
 
-func (s *submission) expire() { s.done(nil, silentFor(s.store.cfg.writeTimeout())) }
+func (s *submission) expire() { s.done(nil, storeTimeoutAfter(s.store.cfg.writeTimeout())) }
 
-// appendAndWait blocks until events are stored, or the time for a write is over. It runs
-// outside the actor's turns.
+// appendAndWait appends events, and blocks until the journal answers or the write timeout expires.
+// It runs outside the actor's turns.
 func (s *storage) appendAndWait(ctx context.Context, events []Event) (any, error) {
 	return attempt(ctx, s.sys, s.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
 		return nil, s.cfg.Journal.Append(l, s.cfg.ID, s.cfg.Epoch, events)
 	})
 }
 
-// inDoubtIfSilent classifies the error of an append: a journal that hasn't answered may still store the events.
-func inDoubtIfSilent(err error) error {
-	if errors.Is(err, errSilent) {
+// inDoubtIfTimedOut wraps err in [ErrInDoubt] if it is the timeout of an append, because the journal
+// may still store the events. It returns other errors unchanged.
+func inDoubtIfTimedOut(err error) error {
+	if errors.Is(err, errStoreTimeout) {
 		return fmt.Errorf("%w: %w", ErrInDoubt, err)
 	}
 	return err

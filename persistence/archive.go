@@ -13,16 +13,19 @@ type snapshotContent struct {
 	state    statePointer
 	outcomes []outcome
 	omissions
-	regained ignoredFields // the obsolete fields that this release knows
+	// regained lists the fields, from data written before Troupe 0.5, that were ignored when the
+	// snapshot was saved but that the running release knows.
+	regained ignoredFields
 }
 
-// read decodes a snapshot. It returns an error if the state lacks the effect of fields that this release knows,
-// unless those are obsolete.
+// read decodes a stored snapshot. It rejects a snapshot whose writer ignored stored fields that the
+// running release knows, because the state lacks their effect. Fields from data written before
+// Troupe 0.5 don't cause an error; read lists them in the result's regained field.
 func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	failed := func(err error) (snapshotContent, error) {
 		return snapshotContent{}, fmt.Errorf("snapshot of event %d: %w", stored.Seq, err)
 	}
-	snap, outcomes, err := unwrapMessage(stored)
+	snap, outcomes, err := unwrapSnapshot(stored)
 	if err != nil {
 		return failed(err)
 	}
@@ -50,10 +53,12 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	return content, nil
 }
 
-// save stores a snapshot, if it can be read back, and deletes what it makes superfluous:
-// the snapshots before the kept ones and, if so configured, the events that even the oldest
-// kept one contains. kept has the snapshots known to be stored, oldest first; save returns
-// the new list.
+// save checks that snap can be decoded, stores it, and deletes the snapshots beyond
+// Config.SnapshotsKept. With Config.DeleteEvents, it also deletes the events that the oldest
+// remaining snapshot covers.
+//
+// kept holds the sequence numbers of the snapshots known to be stored, oldest first. save returns
+// the updated list.
 func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, error) {
 	read, err := a.read(snap)
 	if err != nil {
@@ -64,6 +69,8 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 		return kept, err
 	}
 	l.progress()
+	// A release that knows the ignored fields will skip this snapshot, so it still needs the events
+	// and the earlier complete snapshots.
 	if len(read.ignored) > 0 {
 		return nil, a.dropIncomplete(l, snap.Seq)
 	}
@@ -71,7 +78,7 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 	if a.cfg.DeleteEvents {
 		most++ // the snapshot at which the remaining events begin stays too
 	}
-	kept, err = a.count(l, append(slices.Clone(kept), snap.Seq), most)
+	kept, err = a.findOlder(l, append(slices.Clone(kept), snap.Seq), most)
 	if err != nil || len(kept) < most {
 		return kept, err
 	}
@@ -80,7 +87,7 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 		to, err := a.oldEnough(l, kept[0])
 		if err == nil && to > 0 {
 			cfg := a.cfg
-			err = cfg.whenRead(l, a.deletion(to, false), func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
+			err = cfg.deleteWhenRead(l, a.deletion(to, false), func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
 		}
 		if err != nil {
 			return kept, err
@@ -90,8 +97,8 @@ func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, e
 	return kept, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, kept[0]-1)
 }
 
-// oldEnough returns the last event up to seq that Config.KeepEventsFor allows to delete; 0 for
-// none.
+// oldEnough returns the highest sequence number, at most seq, up to which the events are old enough
+// to delete under Config.KeepEventsFor. It returns 0 if none is.
 func (a archive) oldEnough(l *idleTimeout, seq uint64) (last uint64, err error) {
 	if a.cfg.KeepEventsFor == 0 {
 		return seq, nil
@@ -107,8 +114,9 @@ func (a archive) oldEnough(l *idleTimeout, seq uint64) (last uint64, err error) 
 	return last, nil
 }
 
-// count adds older readable snapshots to kept, until there are enough to delete something.
-func (a archive) count(l *idleTimeout, kept []uint64, most int) ([]uint64, error) {
+// findOlder prepends the sequence numbers of older usable snapshots in the store to kept, until the
+// list has most entries or no snapshot is left.
+func (a archive) findOlder(l *idleTimeout, kept []uint64, most int) ([]uint64, error) {
 	for to := kept[0] - 1; len(kept) < most && to > 0; {
 		older, err := a.cfg.Snapshots.LoadSnapshot(l, a.cfg.ID, to)
 		if err != nil || older.Seq == 0 {

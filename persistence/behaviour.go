@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Behaviour is an event-sourced actor as two pure functions over states S, commands C and
-// events E. Test it without an actor, with package persistencetest. A behaviour may also
+// Behaviour defines an event-sourced actor by two pure functions over states S, commands C and
+// events E. Package persistencetest tests a behaviour without an actor. A behaviour may also
 // implement [Initializer], [Signaler], [Snapshotter] and [Tagger].
 type Behaviour[S, C, E any] interface {
 	// Decide returns the effect of a command in a state. It must not change the state.
@@ -39,21 +39,22 @@ type Tagger[E any] interface {
 	Tags(event E) []string
 }
 
-// Snapshotter is a [Behaviour] that asks for snapshots at times of its own, besides those of
-// Config.SnapshotEvery: for example when an order is complete, because its state hardly changes
-// from then on. It needs Config.Snapshots.
+// Snapshotter is a [Behaviour] that chooses when to save snapshots, in addition to those of
+// Config.SnapshotEvery. For example, it may request one when an order is complete, because the
+// state hardly changes afterwards. It requires Config.Snapshots.
 type Snapshotter[S, E any] interface {
-	// SnapshotAfter reports whether the state that an event has led to is worth a snapshot. It must
-	// be pure. If a command has several events, they lead to one snapshot at most.
+	// SnapshotAfter reports whether to save a snapshot after event. state includes all events of
+	// the command, and a command causes at most one snapshot. SnapshotAfter must be pure.
 	SnapshotAfter(state S, event E) bool
 }
 
-// RecoveryCompleted signals that the state is restored. Commands follow.
+// RecoveryCompleted signals that the state is restored. It arrives before the first command.
 type RecoveryCompleted struct {
 	// Seq is the number of the last event in the state; 0 for a new id. With Config.SkipRecovery,
 	// it is the number of the last stored event.
 	Seq uint64
-	// Snapshot is the number of the snapshot that recovery began with; 0 for none.
+	// Snapshot is the sequence number of the snapshot that the recovery started from, or 0 if it
+	// used none.
 	Snapshot uint64
 }
 
@@ -69,20 +70,20 @@ type SnapshotSaved struct {
 type SnapshotFailed struct {
 	// Seq is the number of the last event in the snapshot.
 	Seq uint64
-	// Err says why.
+	// Err is the cause of the failure.
 	Err error
 }
 
 // Stored is published (actor.Subscribe) when the events of a command are stored, if
-// [Config.Publish] is set. E is the behaviour's type of events. Subscribers are in the same
-// process and may miss some; a projection gets all.
+// [Config.Publish] is set. E is the behaviour's event type. Only subscribers in the same process
+// receive it, and they may miss events; use a projection to process every event.
 type Stored[E any] struct {
 	// ID is the persistence id.
 	ID string
 	// Seq is the number of the last event.
 	Seq uint64
-	// Events are the events, as Evolve gets them. They must not be changed. If there are none, the
-	// actor has deleted its data.
+	// Events are the stored events, as they were passed to Evolve. Subscribers must not modify
+	// them. An empty slice means that the actor has deleted its data.
 	Events []E
 }
 
@@ -92,7 +93,7 @@ type Stored[E any] struct {
 type Failed struct {
 	// ID is the persistence id.
 	ID string
-	// Ref is the actor.
+	// Ref is the actor that failed.
 	Ref actor.PID
 	// Err is the *Error with which the actor failed.
 	Err error

@@ -9,11 +9,13 @@ import (
 	"github.com/troupe-go/troupe/actor/breaker"
 )
 
-// WithBreaker returns a journal that makes its claims, appends and deletions through a circuit
-// breaker. After several failures in a row, further calls are refused at once with
-// [ErrUnavailable], and don't wait for a store that doesn't answer. Only the store's failures
-// count, not its refusals. A call that exceeds the breaker's CallTimeout is in doubt, so choose
-// one above the timeouts of the store. Recoveries begin with a claim, so replays need no check.
+// WithBreaker returns a journal that passes claims, appends and deletions through the circuit
+// breaker b. After several consecutive failures, further calls fail at once with [ErrUnavailable]
+// instead of waiting for an unresponsive store. Refusals, such as [ErrConflict] or [ErrFenced],
+// don't count as failures.
+//
+// A call that exceeds the breaker's CallTimeout is in doubt, so set CallTimeout above the store's
+// own timeouts. Replays bypass the breaker, because a recovery begins with a claim.
 func WithBreaker(journal Journal, b *breaker.Breaker) Journal { return guarded{journal, b} }
 
 type guarded struct {
@@ -21,10 +23,11 @@ type guarded struct {
 	breaker *breaker.Breaker
 }
 
-// JournalBehindBreaker is for the parts of Troupe that need the optional methods of the journal.
+// JournalBehindBreaker returns the wrapped journal, so that Troupe can use its optional interfaces.
 func (g guarded) JournalBehindBreaker() Journal { return g.Journal }
 
-// response is what a working store has answered: the result or a refusal.
+// response is the result of a journal call that the breaker counts as a success. This includes
+// refusals such as ErrConflict, which show that the store works.
 type response struct {
 	highest uint64
 	refusal error

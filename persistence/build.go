@@ -13,45 +13,50 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
-// write is a command that changes something, with the results of the stage build.
+// write is a command that stores something, together with the batch of events and the next state
+// that were built for it.
 type write struct {
 	command
-	surviving positions // all that a deletion keeps; the command stays as it is, because build may still refuse it
+	// surviving holds the feed positions that a deletion preserves. They are kept apart from the
+	// command's own position, which is still needed if the deletion is refused.
+	surviving positions
 
-	deletion uint64 // the number of the event DeletedName
+	deletion uint64 // sequence number of the DeletedName event, if the command deletes
 	batch    batch
-	events   []any        // as Evolve gets them
-	next     statePointer // the state after events
-	outcome  outcome      // without a key unless the command is remembered
+	events   []any        // new events, decoded from their stored form for Evolve
+	next     statePointer // entity's state after the new events
+	outcome  outcome      // command's id and replies; zero if it isn't deduplicated
 
-	outcomeAt   int        // the place in batch that is reserved for outcome
-	positionsAt int        // the place of the positions
-	few         [2]any     // spares most commands an allocation for events
-	single      [1]Event   // and another for batch
-	call        submission // and another for the append
+	outcomeAt   int        // index in the batch of the event reserved for the id and replies
+	positionsAt int        // index in the batch of the event that holds feed positions
+	few         [2]any     // backing array for the decoded events; saves an allocation
+	single      [1]Event   // backing array for the batch's events; saves an allocation
+	call        submission // state of the pending append; inline to save an allocation
 }
 
-// batch is the events of one append. It numbers each event once, when the event is added.
+// batch collects the events of one append, and assigns their sequence numbers as they are added.
 type batch struct {
-	after  uint64 // the number of the last stored event
+	after  uint64 // sequence number of the last event stored before the batch
 	time   time.Time
 	events []Event
 }
 
-// add adds an event, and returns its place in the batch.
+// add gives e its sequence number and time, and returns a pointer to its copy in the batch.
 func (b *batch) add(e Event) *Event {
 	e.Seq, e.Time = b.last()+1, b.time
 	b.events = append(b.events, e)
 	return &b.events[len(b.events)-1]
 }
 
-// addRecord adds the event that stores o.
+// addRecord adds a [HandledName] event that contains the bookkeeping record o.
 func (b *batch) addRecord(o outcome) { b.add(Event{Name: HandledName, Payload: o.append(nil)}) }
 
 // last returns the number of the last event.
 func (b *batch) last() uint64 { return b.after + uint64(len(b.events)) }
 
-// reserveOutcome adds the event that will remember the command. Its payload has the replies, which need the next state.
+// reserveOutcome adds an empty event for the command's id and replies, if the command is
+// deduplicated. The payload is filled in after Evolve, because the replies may depend on the next
+// state.
 func (w *write) reserveOutcome() {
 	if w.id.Key != "" {
 		w.outcomeAt = len(w.batch.events)
@@ -59,16 +64,20 @@ func (w *write) reserveOutcome() {
 	}
 }
 
-// build lays out the append. It returns an error for a batch that can't be read back, or that no store accepts. Records
-// in brackets are left out if they are empty:
+// build encodes everything that the command stores into w.batch. It returns an error if the events
+// can't be decoded again, or exceed the limits of the journal.
+//
+// There are three layouts: for ordinary events, for entities that recover only from their last
+// events (see tail.go), and for deletions. The bookkeeping records in brackets are omitted if
+// empty:
 //
 //	events      [messages…] [command] [position] [tokens] events…
-//	tail        [messages…] events… [earlier commands] [command] [checkpoint] last event; see tail.go
+//	tail        [messages…] events… [earlier commands] [command] [checkpoint] last event
 //	deletion    [messages…] Deleted [earlier commands] [command] [all positions]
 func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	w.batch = batch{after: e.seq, time: ctx.Now(), events: slices.Grow(w.single[:0], len(w.plan.events))}
 	w.events = w.few[:0]
-	if w.postable {
+	if w.outboxReady {
 		if err := e.addMessages(ctx, w); err != nil {
 			return err
 		}
@@ -84,7 +93,7 @@ func (e *entity) build(ctx *actor.Context, w *write) (err error) {
 	if err != nil {
 		return err
 	}
-	if w.postable || w.durable {
+	if w.outboxReady || w.durable {
 		w.noteExtent()
 	}
 	return badData(e.checkLimits(w))
@@ -101,15 +110,18 @@ func (e *entity) checkLimits(w *write) error {
 	return e.checkWithJournal(w)
 }
 
-// maxOutcome is the longest stored outcome of a command. A reply's name has a byte or more, and its two lengths add at most two
-// bytes for each byte of the reply.
+// maxOutcome is an upper bound on the encoded size of a command's id and replies. maxAnswers counts
+// three times, because a reply takes at least one byte and its two length prefixes add at most two
+// bytes for each of its bytes.
 const maxOutcome = IDMax + 3*binary.MaxVarintLen64 + 3*maxAnswers
 
-// outcomeFiller stands in for an outcome whose replies are still unknown.
+// outcomeFiller is a placeholder payload of the maximum size. It stands in for a command's id and
+// replies when limits are checked before the replies are known.
 var outcomeFiller = make([]byte, maxOutcome)
 
-// checkWithJournal applies the journal's own limits. The replies of a remembered command are made after Evolve, when it is too
-// late to refuse the command, so they count with their greatest size.
+// checkWithJournal checks the batch against the limits of a journal that is an [AppendChecker]. It
+// assumes the maximum size for the stored replies, because they are computed after Evolve, when it
+// is too late to refuse the command.
 func (e *entity) checkWithJournal(w *write) error {
 	if w.id.Key != "" {
 		reserved := &w.batch.events[w.outcomeAt]
@@ -119,23 +131,26 @@ func (e *entity) checkWithJournal(w *write) error {
 	return e.store.checker.CheckAppendLimits(e.store.cfg.ID, w.batch.events)
 }
 
-// noteExtent stores where the append ends; see outbox.AppendExtent.
+// noteExtent writes the number of remaining events of the append into its first durable message, or
+// else into its positions record. Package repair uses that number to avoid truncating in the middle
+// of the append.
 func (w *write) noteExtent() {
 	at := w.positionsAt
-	if w.postable {
+	if w.outboxReady {
 		at = 0
 	}
 	record := &w.batch.events[at]
 	record.Payload = outbox.AppendExtent(record.Payload, len(w.batch.events)-at-1)
 }
 
-// addPositions adds a record with positions.
+// addPositions adds record, which holds feed positions, to the batch and remembers its index.
 func (w *write) addPositions(record outcome) {
 	w.positionsAt = len(w.batch.events)
 	w.batch.addRecord(record)
 }
 
-// layOutEvents puts the records first, so that the command's last event is the last of the append.
+// layOutEvents fills the batch of an ordinary event-sourced entity. The bookkeeping records come
+// first, so that the append ends with the command's last event.
 func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 	w.reserveOutcome()
 	if p := w.positions(); p != nil {
@@ -147,8 +162,10 @@ func (e *entity) layOutEvents(ctx *actor.Context, w *write) error {
 	return e.encode(ctx, w, w.plan.events)
 }
 
-// layOutTail repeats what a recovery must know just before the last event. If the command only sends or decides a durable message,
-// a durable state is stored again, because a recovery reads only the last events.
+// layOutTail fills the batch of an entity whose recovery reads only the last few events. It
+// therefore repeats the remembered commands and feed positions just before the last event. For the
+// same reason, it stores an unchanged durable state again if the command only sends or handles a
+// durable message.
 func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 	events := w.plan.events
 	if len(events) == 0 && e.states.last.exists {
@@ -170,7 +187,8 @@ func (e *entity) layOutTail(ctx *actor.Context, w *write) error {
 // maxDeletionEvents is the most events that layOutDeletion adds.
 const maxDeletionEvents = 4
 
-// layOutDeletion adds the deletion, followed by what recognises redeliveries.
+// layOutDeletion adds the [DeletedName] event to the batch, followed by the command ids and feed
+// positions that are needed to recognise redeliveries after the deletion.
 func (e *entity) layOutDeletion(w *write) {
 	w.deletion = w.batch.add(Event{Name: DeletedName, Tags: w.plan.tags}).Seq
 	e.addCommands(w)
@@ -179,7 +197,8 @@ func (e *entity) layOutDeletion(w *write) {
 	}
 }
 
-// addCommands adds the digests of the earlier commands, and the place for the current command.
+// addCommands adds a record with the hashed ids of the remembered commands to the batch, and
+// reserves an event for the current command's id and replies.
 func (e *entity) addCommands(w *write) {
 	if earlier := e.commands.erasedRecord(); len(earlier.answers) > 0 {
 		w.batch.addRecord(earlier)
@@ -187,7 +206,8 @@ func (e *entity) addCommands(w *write) {
 	w.reserveOutcome()
 }
 
-// encode adds events to the batch as they are stored, and to w.events as a recovery will read them.
+// encode adds the encoded events to w.batch. It also decodes them again into w.events, so that
+// Evolve sees the same values as in a later recovery.
 func (e *entity) encode(ctx *actor.Context, w *write, events []any) error {
 	store, first := &e.store, len(w.batch.events)
 	for _, event := range events {
@@ -203,7 +223,8 @@ func (e *entity) encode(ctx *actor.Context, w *write, events []any) error {
 		if len(w.events) == before {
 			return fmt.Errorf("%w: event %T isn't stored: the adapter for %s would drop it when it is read", ErrInvalid, event, name)
 		}
-		for _, read := range w.events[before:] { // a stored event has the tags of all that it becomes
+		// An adapter may split the event; store the tags of all parts.
+		for _, read := range w.events[before:] {
 			stored.Tags = union(stored.Tags, store.behaviour.tags(read))
 		}
 	}
@@ -213,18 +234,19 @@ func (e *entity) encode(ctx *actor.Context, w *write, events []any) error {
 	return nil
 }
 
-// The room that an event gets before it is encoded, in bytes: for the first event of an incarnation, and at most.
-const roomFirst, maxRoom = 128, 4096
+// Initial capacity, in bytes, of the buffer into which an event is encoded: the value for an
+// incarnation's first event, and the upper limit for later events.
+const firstSizeHint, maxSizeHint = 128, 4096
 
 // payloadOf returns the stored form of an event.
 func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload []byte, err error) {
 	store := &e.store
-	room := make([]byte, 0, cmp.Or(e.room, roomFirst)+fields.MarkSize)
-	name, payload, err = store.cfg.Adapters.appendTo(room, store.sys.Scope(), event)
+	buf := make([]byte, 0, cmp.Or(e.sizeHint, firstSizeHint)+fields.MarkSize)
+	name, payload, err = store.cfg.Adapters.appendTo(buf, store.sys.Scope(), event)
 	if err != nil {
 		return "", nil, fmt.Errorf("encode event: %w", err)
 	}
-	e.room = min(len(payload), maxRoom)
+	e.sizeHint = min(len(payload), maxSizeHint)
 	if rewriter, ok := store.hooks.(fields.Rewriter); ok {
 		payload = rewriter.RewritePayload(payload)
 	}
@@ -235,8 +257,8 @@ func (e *entity) payloadOf(ctx *actor.Context, event any) (name string, payload 
 	return name, store.counts.layouts.Mark(store.sys.Registry(), name, payload, PayloadMax), nil
 }
 
-// evolve completes a write that was built: it computes the next state, and the replies that are stored. An error is a
-// panic of the behaviour.
+// evolve computes w.next by applying the new events, and for a deduplicated command also the
+// replies to store. It returns an error only if the behaviour panics.
 func (e *entity) evolve(ctx *actor.Context, w *write) error {
 	behaviour, at := e.store.behaviour, Position{e.store.cfg.ID, w.batch.last()}
 	if w.plan.deletes {
@@ -255,7 +277,8 @@ func (e *entity) evolve(ctx *actor.Context, w *write) error {
 	return e.remember(ctx, w, at)
 }
 
-// remember makes the replies of a command, and puts its outcome into the reserved event.
+// remember computes the command's replies, and writes them with the command's id into the event
+// that reserveOutcome added. at is the position that [ReplyAt] reports.
 func (e *entity) remember(ctx *actor.Context, w *write, at Position) error {
 	var replies []any
 	err := guard("reply", func() {

@@ -15,12 +15,14 @@ import (
 const (
 	// changesWait is how long AwaitChanges waits for a change.
 	changesWait = time.Second
-	// maxHeld is how long an open transaction may hold back later events before readers look at their ids directly.
+	// maxHeld is how long an open transaction may hide later events from a journal scan. After
+	// that, followers poll their own persistence ids instead.
 	maxHeld = time.Second
 )
 
-// AwaitChanges implements [states.Cursor]. Its reads are bounded: beyond eventsMax new events, it moves to the end of the journal and
-// reports that all ids may have changed. So a few followers don't read all events of a busy kind.
+// AwaitChanges implements [states.Cursor]. If there are more than eventsMax new events, it skips to
+// the end of the journal and reports that any id may have changed. This keeps a few followers from
+// reading every event of a busy entity type.
 func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error) {
 	s, deadline := c.store, c.store.sys.Clock().Now().Add(changesWait)
 	journal, readable := unwrap.Breakers(s.cfg.Journal).(ReadJournal)
@@ -36,17 +38,19 @@ func (c *cursor) AwaitChanges(ctx context.Context, after states.Position, events
 	}
 }
 
-// pollChanges reads the changes. Unless the journal has listed some, it then waits for a commit or for the time of the next poll.
+// pollChanges returns the persistence ids that have changed since the position after. If it finds
+// no change, it waits for a commit or for [PollEvery] before it returns.
 func (s *storage) pollChanges(ctx context.Context, journal ReadJournal, after states.Position, eventsMax int) (states.Changes, error) {
 	var committed actor.Latch
 	if n, ok := journal.(Notifier); ok {
-		defer n.Notify(func() { committed.Open() })() // before reading, so that no commit goes unnoticed
+		// Subscribe before reading, so that no commit goes unnoticed.
+		defer n.Notify(func() { committed.Open() })()
 	}
-	found, err := readAside(ctx, s, func(l *idleTimeout) (scanned, error) { return s.scanChanges(l, journal, after, eventsMax) })
+	found, err := runRead(ctx, s, func(l *idleTimeout) (scanned, error) { return s.scanChanges(l, journal, after, eventsMax) })
 	switch {
 	case err != nil:
 		return states.Changes{}, err
-	case found.blind:
+	case found.incomplete:
 		return states.Changes{All: true, Next: found.Next}, await.Sleep(ctx, s.sys, PollEvery)
 	case found.All || len(found.IDs) > 0:
 		return found.Changes, nil
@@ -57,13 +61,14 @@ func (s *storage) pollChanges(ctx context.Context, journal ReadJournal, after st
 	return found.Changes, await.Sleep(ctx, s.sys, commitPause)
 }
 
-// commitPause limits the rate of reads while other kinds commit all the time.
+// commitPause is the minimum pause after a poll that found no changes. It limits the read rate when
+// commits of other entity types keep waking the poller.
 const commitPause = 2 * time.Millisecond
 
 // scanned is the result of scanChanges.
 type scanned struct {
 	states.Changes
-	blind bool // the journal can't list its changes at present
+	incomplete bool // whether the scan may have missed changes, so that every id must be polled
 }
 
 func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.Position, eventsMax int) (found scanned, err error) {
@@ -74,17 +79,19 @@ func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.
 		ids, last, err := s.idsOf(l, journal, page)
 		switch {
 		case errors.Is(err, ErrOffsetAhead):
-			return scanned{blind: true}, nil
-		case errors.Is(err, ErrCorrupt) && !request.Skip: // only the followers of the damaged id get that error
+			return scanned{incomplete: true}, nil
+		// Skip to the end and report all ids as changed, so that only the followers of the corrupt
+		// id see the error.
+		case errors.Is(err, ErrCorrupt) && !request.Skip:
 			request.Skip = true
 			continue
 		case err != nil:
 			return scanned{}, err
 		case !page.Complete || page.Distorted(len(ids), last):
-			return scanned{blind: true}, nil
+			return scanned{incomplete: true}, nil
 		}
 		found.Next = states.Position{Known: true, Commit: page.Reached.Commit, Index: page.Reached.Index}
-		found.blind = !page.Held.IsZero() && s.sys.Clock().Now().Sub(page.Held) > maxHeld
+		found.incomplete = !page.Held.IsZero() && s.sys.Clock().Now().Sub(page.Held) > maxHeld
 		if request.Skip {
 			found.IDs, found.All = nil, true
 			return found, nil
@@ -98,7 +105,8 @@ func (s *storage) scanChanges(l *idleTimeout, journal ReadJournal, after states.
 	}
 }
 
-// idsOf returns the id of each event of a page, and the offset of the last event. It stops if the journal ignores the scan.
+// idsOf reads the page of events that page requests, and returns the persistence id of each event
+// and the offset of the last one. It stops early if the journal doesn't honour the page's limits.
 func (s *storage) idsOf(ctx context.Context, journal ReadJournal, page *scan.Scan) (ids []string, last scan.Offset, err error) {
 	for e, err := range journal.Events(scan.With(ctx, page), Filter{Kind: KindOf(s.cfg.ID)}, Offset(page.After)) {
 		if err != nil {

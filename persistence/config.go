@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Config says how an event-sourced actor is stored. ID and Journal are required; the zero
-// values of all other fields are fit for production.
+// Config specifies how an event-sourced actor is stored. ID and Journal are required; the zero
+// values of all other fields are suitable for production.
 type Config[S any] struct {
 	// ID is the persistence id, under which the events are stored. It must never change,
 	// and only one actor may use it at a time. By convention it is "kind/id".
@@ -18,8 +18,8 @@ type Config[S any] struct {
 	// Epoch is the fencing epoch under which the actor writes. Shards and singletons provide
 	// it. Leave it zero only if the program has a single process.
 	Epoch actor.Epoch
-	// Adapters translate stored events, snapshots and states that aren't of today's types.
-	// Projections of the same events need them too. Default nil: nothing is translated.
+	// Adapters translate stored events, snapshots and states to the program's current types.
+	// Projections of the same events need the same adapters. Default nil: nothing is translated.
 	Adapters *Adapters
 	// Snapshots stores snapshots. Without it recovery replays every event.
 	Snapshots SnapshotStore
@@ -29,8 +29,8 @@ type Config[S any] struct {
 	// SnapshotsKept is the number of readable snapshots to keep, plus one with DeleteEvents.
 	// Default 2. More snapshots survive more damage and take more space.
 	SnapshotsKept int
-	// DeleteEvents deletes the events that all kept snapshots contain. It saves space, but
-	// the state can no longer be rebuilt from its beginning, and new readers miss these
+	// DeleteEvents deletes old events once every kept snapshot covers them. This saves space, but
+	// the state can no longer be rebuilt from the first event, and new readers miss the deleted
 	// events.
 	DeleteEvents bool
 	// KeepEventsFor is how old an event must be before DeleteEvents deletes it. Default 0: its
@@ -39,16 +39,17 @@ type Config[S any] struct {
 	// Publish makes the actor publish its events in its own process once they are stored, as a
 	// [Stored].
 	Publish bool
-	// RecoverTo makes the actor show the past: its state is the one after the event with this
-	// number. It never writes. Commands that lead to events are refused with an actor.Failure, and
-	// no snapshots are saved. It doesn't claim the id either, so it can run beside the owner. If
-	// the event isn't in the journal, the recovery fails. Default 0: the latest state.
+	// RecoverTo makes the actor a read-only view of the state after the event with this sequence
+	// number. Commands that produce events are refused with an actor.Failure, and no snapshots are
+	// saved. The actor doesn't claim the id, so it can run beside the owner. If the event isn't in
+	// the journal, the recovery fails. Default 0: the latest state.
 	RecoverTo uint64
-	// SkipRecovery makes the actor start in its initial state, whatever is stored: for actors that
-	// only add events, such as measurements, and don't need their state to decide. They start at
-	// once, however many events there are. New events get the numbers after the stored ones. No
-	// snapshots are saved, because they would lack the earlier events. Evolve must accept the
-	// events in both states, the one in memory and that of a full recovery. Default false.
+	// SkipRecovery makes the actor start in its initial state, without replaying its events. It
+	// suits actors that only record events, such as measurements, and don't need their state to
+	// decide: they start at once, however many events there are. New events are numbered after the
+	// stored ones. No snapshots are saved, because they would lack the earlier events. Evolve must
+	// accept each event both in the partial state in memory and in the state of a full recovery.
+	// Default false.
 	SkipRecovery bool
 	// RecoveryTimeout is how long a recovery may go without progress before it fails.
 	// Default 30 s. Raise it for a slow store.
@@ -62,21 +63,24 @@ type Config[S any] struct {
 	// store, but no disk sync. Without it, such commands are answered from memory, and an
 	// actor that was replaced but doesn't know it yet may give outdated answers.
 	VerifyOwner bool
-	// RememberCommands is how many commands the actor recognises when they come again: the last
-	// ones that led to events. Such a command has no second effect; its sender gets the stored
-	// answer. The commands must be [Identified]. What is remembered is stored together with the
-	// events, and in snapshots, so that it survives crashes. Default 0: none; at most 10,000.
-	// Choose more than can come between the first and the last attempt of a command. A higher
-	// value takes more memory, and makes snapshots larger. All nodes that may run the actor must
-	// know this setting before it is used: older releases can't read what it stores.
-	// A durable state stores 20 bytes for each remembered command with every change, and only the last answer.
+	// RememberCommands is the number of recent commands that the actor remembers in order to
+	// recognise duplicates. Only commands that are [Identified] and produced events count. A
+	// duplicate has no second effect, and its sender receives the stored reply. The ids and replies
+	// are stored with the events and in snapshots, so they survive crashes. Default 0: none; at
+	// most 10,000.
+	//
+	// Choose more than the number of commands that can arrive between the first and the last
+	// attempt of one command. A higher value takes more memory, and makes snapshots larger. Enable
+	// the setting only when all nodes that may run the actor support it, because older releases
+	// can't read the stored ids. With every change, a durable state stores 20 bytes for each
+	// remembered command, and only the last reply.
 	RememberCommands int
-	// Reminders lets effects set and cancel reminders; see [Effect.Remind]. Pass the result of the method
-	// Of of the entities' reminder.Service. Default: such effects are refused.
+	// Reminders lets effects set and cancel reminders; see [Effect.Remind]. Pass the result of
+	// reminder.Service.Of. Default: such effects are refused.
 	Reminders Reminders
-	// StoreTraces stores the trace of a command with its events, for [Event.Trace]. So a
-	// projection can continue it. Each such event has one more tag and takes about 80 bytes
-	// more. Default false.
+	// StoreTraces stores the trace of a command with its events, so that a projection can continue
+	// the trace; see [Event.Trace]. This adds one tag and about 80 bytes to each traced event.
+	// Default false.
 	StoreTraces bool
 	// Permits limits how many actors recover at the same time. Default nil: the actors of a system
 	// that use the same journal share [PermitsDefault], which actors without events don't need.
@@ -107,11 +111,13 @@ func orElse(d, standard time.Duration) time.Duration {
 	return standard
 }
 
-// partial reports whether the state in memory lacks stored events. It must never be saved as a
-// snapshot: the next recovery would lack them as well.
+// partial reports whether SkipRecovery or RecoverTo is set, so that the state in memory may not
+// reflect all stored events. Such a state must never be saved as a snapshot, or later recoveries
+// would miss those events too.
 func (c *settings) partial() bool { return c.SkipRecovery || c.RecoverTo > 0 }
 
-// inEntityConfig follows advice on a field of [Config].
+// inEntityConfig is a suffix for error messages that mention a field of [Config]. It tells users of
+// package troupe where to find that field.
 const inEntityConfig = " (in package troupe, that Config is EntityConfig.Persistence)"
 
 //go:noinline
@@ -142,8 +148,8 @@ func (c *settings) validate() error {
 	return nil
 }
 
-// checkWhole returns an error for settings that don't apply to an actor whose state is
-// stored whole.
+// checkWhole returns an error if snapshots or reminders are configured, which a durable state
+// doesn't support.
 func (c *settings) checkWhole() error {
 	if c.Snapshots != nil || c.SnapshotEvery > 0 || c.DeleteEvents {
 		return fmt.Errorf("%w: %q stores its state whole, so it takes no snapshots; leave Snapshots, SnapshotEvery and DeleteEvents out", ErrInvalid, c.ID)

@@ -15,27 +15,38 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// A feed's record that led to no events may lead to events if it is decided again in a later state. So its position is stored
-// before the feed gets the confirmation. The position is kept under a second persistence id, where it neither lengthens the
-// actor's history nor shows as a change of a durable state. Each event of that id has all positions. An incarnation reads the
-// id before it decides its first record, so an entity without a feed pays nothing.
+// This file stores the positions of feed records that produced no events. If such a record were
+// redelivered and decided again in a later state, it might produce events. Its position is
+// therefore stored before the record is confirmed to the feed.
 //
-// The second id has no fence, because earlier releases write it without an epoch. Instead the entity verifies its ownership twice:
+// These positions are kept under a separate persistence id, the entity's "positions id", where they
+// neither lengthen the entity's history nor appear as a change of a durable state. Each event of
+// that id contains all positions. An incarnation reads the id only when it receives a feed record,
+// so an entity without a feed pays nothing.
 //
-//   - before the write, so that no decision from an outdated state is stored;
-//   - after the write, so that every successor reads the position of a confirmed record.
+// The positions id isn't fenced, because earlier releases write it without an epoch. Instead, the
+// entity verifies twice that it still owns its own id:
 //
-// The second id also has the positions of refused records, and of reliable deliveries without events, whose sender counts as a log.
-// Those positions take effect only with a deletion.
+//   - before the write, so that no decision based on an outdated state is stored;
+//   - after the write, so that any later owner is certain to read the position of a confirmed
+//     record.
+//
+// The positions id also holds the positions of refused records, and of reliable deliveries (package
+// delivery) that produced no events; each sender of deliveries counts as one log. These two kinds
+// of position are consulted only after the entity has deleted its data.
 
-// refusedSuffix follows the name of a log in the position of the last refused record. Only a deletion adds such a position to those
-// of the actor, which then refuses the record again. Confirming the record instead could lose its dead letter.
+// refusedSuffix is appended to the name of a feed's log to form the key for the position of the
+// last refused record. That position is consulted only after the entity has deleted its data. The
+// entity then refuses a redelivery again, because confirming it could lose the record's dead
+// letter.
 const refusedSuffix = "!"
 
 const (
-	// deliveryPrefix and the digest of a delivery's key name the log of that delivery.
+	// deliveryPrefix begins the log name under which the position of a reliable delivery (package
+	// delivery) is stored. The hash of the delivery's CommandID.Key follows.
 	deliveryPrefix = "\x00delivery"
-	// maxDeliveries limits the logs of deliveries, which must not evict those of feeds.
+	// maxDeliveries limits how many senders of reliable deliveries have a stored position, so that
+	// they don't evict the positions of feeds.
 	maxDeliveries = maxPositions / 4
 )
 
@@ -45,7 +56,8 @@ func deliveryPosition(id CommandID) logPosition {
 
 func (p logPosition) isDelivery() bool { return strings.HasPrefix(p.log, deliveryPrefix) }
 
-// trimDeliveries removes the oldest positions of deliveries that exceed the limit for remembered commands. It reuses p.
+// trimDeliveries removes the oldest positions of reliable deliveries from p, until their number is
+// within both RememberCommands and maxDeliveries. It modifies p in place.
 func (c *settings) trimDeliveries(p positions) positions {
 	surplus := -min(c.RememberCommands, maxDeliveries)
 	for _, one := range p {
@@ -64,13 +76,16 @@ func (c *settings) trimDeliveries(p positions) positions {
 	return kept
 }
 
-// confirmed is the last event of the second persistence id. Its zero value is an id without events.
+// confirmed is the decoded last event of an entity's positions id, the separate persistence id that
+// tracks feed records that produced no events. The zero value means that nothing is stored there.
 type confirmed struct {
 	seq       uint64
 	positions positions
 }
 
-// loadConfirmed reads the second persistence id. A damaged event has no positions, because it must not prevent a deletion.
+// loadConfirmed reads the stored positions of the feed records that produced no events. It treats a
+// corrupt event as empty, because the corruption must not prevent the entity from deleting its
+// data.
 func (c *settings) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
 	id := systemevent.PositionsID(c.ID)
 	last.seq, err = c.Journal.HighestSeq(l, id)
@@ -91,7 +106,9 @@ func (c *settings) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
 	return last, nil
 }
 
-// saveConfirmed adds positions to the second persistence id, whose last event is known unless it is nil.
+// saveConfirmed adds p to the stored positions of the feed records that produced no events, and
+// returns the new stored value. known is the currently stored value; if it is nil, saveConfirmed
+// reads that value first.
 func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) (last confirmed, err error) {
 	if known != nil {
 		last = *known
@@ -108,12 +125,14 @@ func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 	return next, nil
 }
 
-// needsLoad reports whether only the second persistence id can tell whether a record is a duplicate.
+// needsLoad reports whether [feedPositions.load] must be called first, because the positions in
+// memory aren't enough to decide whether record is a duplicate.
 func (f *feedPositions) needsLoad(record *relay.Step) bool {
 	return f.confirmed == nil && f.store.storesPositions() && !f.store.readOnly() && !f.isDuplicate(record)
 }
 
-// load reads the second persistence id, and then calls then. Messages wait meanwhile.
+// load reads the stored positions of the feed records that produced no events, and calls then with
+// the error, if any. The actor handles no messages meanwhile.
 func (f *feedPositions) load(ctx *actor.Context, then func(error)) {
 	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
 		if err == nil {
@@ -123,7 +142,9 @@ func (f *feedPositions) load(ctx *actor.Context, then func(error)) {
 	})
 }
 
-// settle ends the hold of a record without events, stores the position p as the answer to the record requires, and then calls then.
+// settle completes a feed record that produced no events, after its side effects have run. If the
+// record was confirmed, settle stores its position p before the confirmation is released to the
+// feed. If it was refused, settle stores p as a refused position. Finally it calls then.
 func (f *feedPositions) settle(ctx *actor.Context, record *relay.Step, p positions, then func()) {
 	if record.EndHold() {
 		f.confirm(ctx, record, p, then)
@@ -135,8 +156,9 @@ func (f *feedPositions) settle(ctx *actor.Context, record *relay.Step, p positio
 	f.save(ctx, then)
 }
 
-// confirm stores the position p, releases the withheld confirmation of its record, and then calls then. If the store fails, the
-// feed repeats the record. The write outlives the incarnation, because a side effect may have stopped the actor.
+// confirm stores the position p, releases the withheld confirmation of record to the feed, and
+// calls then. If the store fails, the feed redelivers the record. The write isn't cancelled when
+// the actor stops, because one of the record's side effects may have stopped it.
 func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positions, then func()) {
 	cfg, known, unsaved := &f.store.cfg, f.confirmed, f.unsaved.latest(p)
 	write := timed(f.store, func(l *idleTimeout) (confirmed, error) {
@@ -145,18 +167,21 @@ func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positi
 			return last, err
 		}
 		l.progress()
+		// The empty append checks ownership. If a new owner has claimed the entity, it may have
+		// read the positions before this write, so the record must not be confirmed.
 		return last, cfg.Journal.Append(l, cfg.ID, cfg.Epoch, nil)
 	})
 	var written actor.Latch
 	var failure error // valid once written is open
-	// The next record must not reach an incarnation that is ending, whose failure would be blamed on that record.
+	// If the incarnation stops first, end the feed's batch with this record. Otherwise the next
+	// record would reach the stopping incarnation, and be blamed for its failure.
 	forget := access.Turn(ctx).Incarnation().OnEnd(func(bool, error) {
 		written.Notify(func() { record.ReleaseLast(failure) })
 	})
 	actor.Await(ctx, func(c context.Context) (confirmed, error) {
 		last, err := write(context.WithoutCancel(c))
 		if err != nil {
-			failure = fmt.Errorf("store the position of a record of %q: %w", cfg.ID, inDoubtIfSilent(err))
+			failure = fmt.Errorf("store the position of a record of %q: %w", cfg.ID, inDoubtIfTimedOut(err))
 		}
 		written.Open()
 		return last, failure
@@ -172,21 +197,25 @@ func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positi
 	})
 }
 
-// noteDelivery notes a delivery without events. Until a deletion, Decide gets that delivery whenever it comes again.
+// noteDelivery queues the position of a reliable delivery that produced no events for saving. The
+// position suppresses redeliveries only after the entity has deleted its data; until then they
+// reach Decide.
 func (f *feedPositions) noteDelivery(id CommandID) {
 	f.unsaved = f.store.cfg.trimDeliveries(f.unsaved.latest(positions{deliveryPosition(id)}))
 }
 
-// precedesDeletion reports whether the entity has had a delivery, without events, before it deleted its data.
+// precedesDeletion reports whether the entity handled the reliable delivery id, without producing
+// events, before it deleted its data.
 func (f *feedPositions) precedesDeletion(id CommandID) bool {
-	if !slices.ContainsFunc(f.known, logPosition.isDelivery) { // spares most entities the digest
+	if !slices.ContainsFunc(f.known, logPosition.isDelivery) { // avoids hashing for most entities
 		return false
 	}
 	p := deliveryPosition(id)
 	return f.known.includes(p.log, p.at)
 }
 
-// save stores the positions that were noted, and then calls then, also if the store has failed. Messages wait meanwhile.
+// save stores the positions in f.unsaved and calls then, even if the write fails. The actor handles
+// no messages meanwhile.
 func (f *feedPositions) save(ctx *actor.Context, then func()) {
 	if len(f.unsaved) == 0 {
 		then()
@@ -205,16 +234,21 @@ func (f *feedPositions) save(ctx *actor.Context, then func()) {
 	})
 }
 
-// collect calls then with the positions of the second persistence id, those in memory, and current. Messages wait meanwhile.
+// collect gathers the feed positions that a deletion must preserve, and passes them to then. It
+// merges those in the store, those in memory, and current, the positions of the deleting command.
+// The actor handles no messages meanwhile.
 func (f *feedPositions) collect(ctx *actor.Context, current positions, then func(positions, error)) {
 	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
 		then(f.store.cfg.trimDeliveries(f.surviving(last.positions, current)), err)
 	})
 }
 
-// surviving returns the positions that a deletion keeps. current is newer than all others, and may be the pair of a durable message.
+// surviving returns the feed positions that a deletion preserves: stored, merged with those in
+// memory and with current. current belongs to the deleting command, and overrides the others
+// without a comparison, because it may be the two-part offset of a durable message.
 func (f *feedPositions) surviving(stored, current positions) positions {
-	// The known deliveries precede an earlier deletion, so they come first, where trimming begins.
+	// The deliveries in f.known date from before an earlier deletion. Put them first, so that they
+	// are the first to be trimmed.
 	oldest := slices.DeleteFunc(slices.Clone(f.known), func(p logPosition) bool { return !p.isDelivery() })
 	return oldest.latest(stored).latest(f.unsaved).latest(f.known).merge(current)
 }

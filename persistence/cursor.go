@@ -13,11 +13,19 @@ import (
 	"github.com/troupe-go/troupe/internal/local/states"
 )
 
-// cursor implements [states.Cursor]. It reads as a recovery does, but without a claim, so the owner may append and delete meanwhile.
+// cursor implements [states.Cursor]. It rebuilds an entity's state as a recovery does, but doesn't
+// claim the id, so the owner may append and delete events during a read.
+//
+// A journal can also lose events in a failover. The cursor therefore keeps the fingerprint of one
+// event, the state's "basis", and treats the state as valid only while the journal contains that
+// event.
 type cursor struct {
-	store   *storage
-	current *recovery            // nil before the first read and after some failures. Work that may be abandoned takes the recovery out of this field
-	run     []states.Fingerprint // consecutive events that one replay has returned
+	store *storage
+	// current holds the state read so far. It is nil before the first read and after some failures.
+	// It is also nil during a read, so that a read that times out shares no data with the cursor.
+	current *recovery
+	// run caches the fingerprints of consecutive events that a single replay returned.
+	run []states.Fingerprint
 }
 
 //go:noinline
@@ -27,19 +35,20 @@ func (s *storage) newCursor(sys *actor.System) states.Cursor {
 	return &cursor{store: s}
 }
 
-// upTo returns a copy of the storage that shows the state after an event.
+// upTo returns a read-only copy of s that recovers only up to the event seq.
 func (s *storage) upTo(seq uint64) *storage {
 	past := &storage{durableState: s.durableState, cfg: s.cfg, behaviour: s.behaviour, hooks: s.hooks, sys: s.sys, counts: s.counts}
 	past.cfg.RecoverTo = seq
 	return past
 }
 
-// readAside runs work that reads the store for someone who isn't the owner, and gives its error a class.
-func readAside[R any](ctx context.Context, s *storage, work func(*idleTimeout) (R, error)) (R, error) {
+// runRead runs work, a read by someone other than the entity's owner, under the recovery timeout.
+// It reports a timeout as [ErrUnavailable], and marks errors that a retry can't fix as permanent.
+func runRead[R any](ctx context.Context, s *storage, work func(*idleTimeout) (R, error)) (R, error) {
 	result, err := attempt(ctx, s.sys, s.cfg.recoveryTimeout(), work)
 	_, panicked := errors.AsType[*actor.PanicError](err)
 	switch {
-	case errors.Is(err, errSilent):
+	case errors.Is(err, errStoreTimeout):
 		err = fmt.Errorf("%w: %w", ErrUnavailable, err)
 	case panicked || errors.Is(err, ErrCorrupt) || errors.Is(err, ErrInvalid) || errors.Is(err, states.ErrGone):
 		err = permanent(err)
@@ -77,14 +86,15 @@ func (c *cursor) ReadBefore(ctx context.Context, next states.StoredEvent) (state
 	})
 }
 
-// areOneHistory reports whether the journal has had two consecutive events at the same time. It
-// reads ahead, so a projection that is catching up needs one query for many events of an entity.
+// areOneHistory reports whether the consecutive events first and second were in the journal at the
+// same time, so that no failover has replaced one of them. It reads ahead and caches the result, so
+// a projection that is catching up needs only one query for many events of an entity.
 func (c *cursor) areOneHistory(ctx context.Context, first, second states.Fingerprint) (_ bool, err error) {
 	seenTogether := func() bool { return slices.Contains(c.run, first) && slices.Contains(c.run, second) }
 	if first == second || seenTogether() {
 		return true, nil
 	}
-	c.run, err = readAside(ctx, c.store, func(l *idleTimeout) ([]states.Fingerprint, error) {
+	c.run, err = runRead(ctx, c.store, func(l *idleTimeout) ([]states.Fingerprint, error) {
 		return c.store.fingerprintsFrom(l, second.Seq-1)
 	})
 	return seenTogether(), err
@@ -94,11 +104,12 @@ func eventOf(e states.StoredEvent) Event {
 	return Event{Seq: e.Seq, Epoch: e.Epoch, Time: e.Time, Name: e.Name, Payload: e.Payload}
 }
 
-// move replaces the cursor's recovery with the result of a read.
+// move calls read with the cursor's current recovery, and makes the result the cursor's new state.
+// After a temporary error it keeps any partial result, so that the next read can resume from there.
 func (c *cursor) move(ctx context.Context, read func(l *idleTimeout, earlier *recovery) (*recovery, error)) (states.State, error) {
 	earlier := c.current
 	c.current = nil
-	r, err := readAside(ctx, c.store, func(l *idleTimeout) (*recovery, error) { return read(l, earlier) })
+	r, err := runRead(ctx, c.store, func(l *idleTimeout) (*recovery, error) { return read(l, earlier) })
 	var state states.State
 	if r != nil && (err == nil || r.seq > 0 && !errors.Is(err, errclass.ErrPermanent)) {
 		c.current = r
@@ -115,10 +126,12 @@ func (c *cursor) state() states.State {
 	return states.State{Value: reflect.ValueOf(r.state).Elem().Interface(), Seq: r.seq, Deleted: r.lastChange == DeletedName, Basis: r.basis}
 }
 
-// readTries is how often a read of the latest state begins, because the owner may delete the events that are being read.
+// readTries is the number of attempts to read an entity's latest state. An attempt fails if the
+// owner deletes the events that are being read.
 const readTries = 4
 
-// readLatest reads the state after the last event. It continues an earlier read unless that is nil.
+// readLatest reads the state after the entity's last event. If earlier isn't nil, it tries to
+// resume from that previous result.
 func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, err error) {
 	for range readTries {
 		var highest uint64
@@ -144,8 +157,9 @@ func (s *storage) readLatest(l *idleTimeout, earlier *recovery) (r *recovery, er
 	return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)
 }
 
-// readNewestSnapshot returns the state in the newest snapshot, if the snapshot contains the event seq. Otherwise it returns cause. A reader
-// that is slower than the owner's deletions can't replay, but finds such a snapshot.
+// readNewestSnapshot returns the state in the newest snapshot if that snapshot covers the event
+// seq, and the error cause otherwise. It is the fallback for when the owner deletes events faster
+// than a reader can replay them.
 func (s *storage) readNewestSnapshot(l *idleTimeout, seq uint64, cause error) (*recovery, error) {
 	r := newRecovery(s.upTo(SeqMax), l, SeqMax)
 	if err := r.loadSnapshot(); err != nil {
@@ -157,9 +171,9 @@ func (s *storage) readNewestSnapshot(l *idleTimeout, seq uint64, cause error) (*
 	return r, r.findDeletion()
 }
 
-// readTo reads the state after the event seq. It continues an earlier read if the journal still has
-// that read's basis and the events in between. After an error, the result is the state that the
-// read has reached, or nil.
+// readTo reads the state after the event seq. It resumes from earlier, the result of a previous
+// read, if the journal still contains the event on which that result is based and the events since.
+// With an error, it returns the partial state reached so far, or nil.
 func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recovery, error) {
 	if s.durableState {
 		return s.readWhole(l, seq, seq)
@@ -167,14 +181,14 @@ func (s *storage) readTo(l *idleTimeout, earlier *recovery, seq uint64) (*recove
 	// A replay may take several queries. After a failover between two of them, it would join the lost
 	// history to the new one. So the last event is read first, and the replay must end with it.
 	target, err := s.fingerprintAt(l, seq)
-	if err != nil && !errors.Is(err, ErrCorrupt) { // a snapshot may contain a damaged event
+	if err != nil && !errors.Is(err, ErrCorrupt) { // a snapshot may make the corrupt event unnecessary
 		return earlier, err
 	}
 	return s.readBasedOn(l, earlier, seq, target)
 }
 
-// readBasedOn is readTo for a caller that has already read target, which is the event seq or a later
-// one. That event becomes the basis of the result.
+// readBasedOn is like readTo, for a caller that already has target, the fingerprint of the event
+// seq or of a later event. The result is valid for as long as the journal contains that event.
 func (s *storage) readBasedOn(l *idleTimeout, earlier *recovery, seq uint64, target states.Fingerprint) (*recovery, error) {
 	if earlier != nil && earlier.seq <= seq && earlier.basis.Seq > 0 {
 		if err := s.resume(l, earlier, seq, target); !s.needsRebuild(earlier, err) {
@@ -184,7 +198,8 @@ func (s *storage) readBasedOn(l *idleTimeout, earlier *recovery, seq uint64, tar
 	return s.readAnew(l, seq, target)
 }
 
-// resume continues a read up to the event seq, and makes target its basis.
+// resume advances r, the result of an earlier read, to the event seq, and sets r.basis to target.
+// It returns errReplaced if the journal no longer contains the event on which r was based.
 func (s *storage) resume(l *idleTimeout, r *recovery, seq uint64, target states.Fingerprint) error {
 	r.limit, r.highest = l, seq
 	from, journal := r.seq, s.expecting(target)
@@ -221,7 +236,8 @@ func (s *storage) needsRebuild(r *recovery, failure error) bool {
 	return err != nil || snap.Seq >= r.seq
 }
 
-// readAnew reads the state after the event seq as a recovery does, and makes target its basis.
+// readAnew rebuilds the state after the event seq from a snapshot or from the first event, without
+// using an earlier read. It records target as the event on which the result is based.
 func (s *storage) readAnew(l *idleTimeout, seq uint64, target states.Fingerprint) (*recovery, error) {
 	past := s.upTo(seq)
 	past.cfg.Journal = s.expecting(target)
@@ -239,7 +255,9 @@ func (s *storage) readAnew(l *idleTimeout, seq uint64, target states.Fingerprint
 	return r, err
 }
 
-// classify tells the failures of the program, and events that the journal lacks, from other errors of a replay.
+// classify refines err, the error of a replay. It marks decoding errors and panics in Evolve as
+// permanent, and returns states.ErrGone if the next event was deleted or isn't stored yet. Other
+// errors are returned unchanged.
 func (r *recovery) classify(err error) error {
 	cfg := &r.store.cfg
 	switch {
@@ -266,7 +284,8 @@ func gone(seq uint64) error {
 	return fmt.Errorf("%w: event %d was deleted, or isn't stored yet", states.ErrGone, seq)
 }
 
-// findDeletion notes whether the snapshot of a recovery was saved after a deletion, with no event in between.
+// findDeletion sets r.lastChange from the events just before the recovery's snapshot. This reveals
+// whether the entity's last change was a deletion, which the snapshot itself doesn't record.
 func (r *recovery) findDeletion() error {
 	cfg := &r.store.cfg
 	for e, err := range cfg.Journal.Replay(r.limit, cfg.ID, r.snapshot-min(r.snapshot-1, maxDeletionEvents), r.snapshot) {
@@ -280,7 +299,8 @@ func (r *recovery) findDeletion() error {
 	return nil
 }
 
-// readWhole reads the last durable state of the append that ends with the event seq, or of a later append up to the event to.
+// readWhole reads a durable state as of the event seq, which must be the last event of an append.
+// If there are later events up to the sequence number to, it returns the newest state among them.
 func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	r := newRecovery(s, l, seq)
 	// The last event is usually the state. Earlier events are outdated states, which may be large or
@@ -304,8 +324,9 @@ func (s *storage) readWhole(l *idleTimeout, seq, to uint64) (*recovery, error) {
 	return r, nil
 }
 
-// lastChangeIn returns the last state or deletion in a range, and the range's newest event. There may
-// be no such change: while an entity has no state, its appends contain only records.
+// lastChangeIn reads the events in the range [from, to]. It returns the last one that is a durable
+// state or a deletion as change, and the very last one as newest. change is zero if the range
+// contains only bookkeeping records, as when the entity has no state.
 func (s *storage) lastChangeIn(l *idleTimeout, from, to uint64) (change, newest Event, _ error) {
 	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, from, to) {
 		if err != nil {
@@ -320,7 +341,7 @@ func (s *storage) lastChangeIn(l *idleTimeout, from, to uint64) (change, newest 
 	return change, newest, nil
 }
 
-// applyNext applies an event, whatever numbers lie between the state and the event.
+// applyNext applies e to the state without checking for a gap in the sequence numbers.
 func (r *recovery) applyNext(e Event) error {
 	r.seq, r.highest = e.Seq-1, e.Seq
 	return permanent(r.replay(func(yield func(Event, error) bool) { yield(e, nil) }))
@@ -346,13 +367,13 @@ func (c *cursor) Apply(stored states.StoredEvent) (states.State, error) {
 
 // IsStored implements [states.Cursor].
 func (c *cursor) IsStored(ctx context.Context, event states.Fingerprint) (bool, error) {
-	return readAside(ctx, c.store, func(l *idleTimeout) (bool, error) { return c.store.isStored(l, event) })
+	return runRead(ctx, c.store, func(l *idleTimeout) (bool, error) { return c.store.isStored(l, event) })
 }
 
 // HighestSeq implements [states.Cursor].
 func (c *cursor) HighestSeq(ctx context.Context) (uint64, error) {
 	cfg := &c.store.cfg
-	return readAside(ctx, c.store, func(l *idleTimeout) (uint64, error) { return cfg.Journal.HighestSeq(l, cfg.ID) })
+	return runRead(ctx, c.store, func(l *idleTimeout) (uint64, error) { return cfg.Journal.HighestSeq(l, cfg.ID) })
 }
 
 // Contradicts implements [states.Cursor].
@@ -366,8 +387,9 @@ func (c *cursor) Contradicts(earlier states.State) bool {
 	case reflect.DeepEqual(latest.Value, earlier.Value):
 		return false
 	}
-	// A snapshot has replaced the last event, so only the values can be compared, in the form that a
-	// snapshot gives them. A state that doesn't equal itself, as with a NaN, proves nothing.
+	// The last event was deleted after a snapshot, so there is no fingerprint to compare. Compare
+	// the values instead, each after a round trip through the snapshot encoding. A difference
+	// proves nothing if the state doesn't even equal itself, as with a NaN.
 	before, after := c.throughSnapshot(earlier), c.throughSnapshot(latest)
 	return before != nil && !reflect.DeepEqual(before, after) && reflect.DeepEqual(after, c.throughSnapshot(latest))
 }

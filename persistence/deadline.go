@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// deadlines enforces the time limits of a system's calls to its stores. A timer for each call would be the largest cost of a
-// write. Limits of one length expire in the order in which they began, so they share a queue, and only its first needs a timer.
-// deadlines is safe for concurrent use.
+// deadlines enforces the timeouts of a system's calls to its stores. A timer for each call would be
+// the largest cost of a write. Timeouts of equal duration expire in the order in which they
+// started, so they share a queue with a single timer. deadlines is safe for concurrent use.
 type deadlines struct {
 	sys *actor.System
 
@@ -17,29 +17,31 @@ type deadlines struct {
 	byLength map[time.Duration]*deadlineQueue
 }
 
-// deadlineQueue has the running limits of one length, the oldest first. It is discarded as soon as it is empty, so
-// an idle system has no timer.
+// deadlineQueue is a linked list of the pending deadlines that have the same duration, oldest
+// first. It is discarded when empty, so an idle system has no timer.
 type deadlineQueue struct {
 	length      time.Duration
 	first, last *deadline
-	timer       actor.Timer // fires no later than first expires
+	timer       actor.Timer // fires at or before the expiry of the queue's oldest deadline
 }
 
-// deadline is one limit, and part of the call that it limits. The lock of [deadlines] guards it.
+// deadline is the timeout of one call to a store. It is a field of the call's own struct, and is
+// guarded by deadlines.mu.
 type deadline struct {
 	call       limitedCall
 	began      time.Time
-	queue      *deadlineQueue // nil unless the limit runs
+	queue      *deadlineQueue // queue that contains the deadline; nil if it isn't pending
 	prev, next *deadline
 }
 
 // limitedCall is a call of a store with a [deadline].
 type limitedCall interface {
-	// expire is called when the time is over, perhaps just after the deadline was stopped. It must not block.
+	// expire is called when the deadline passes. It may race with stop, and so run just after the
+	// deadline was stopped. It must not block.
 	expire()
 }
 
-// start begins a limit that doesn't run yet.
+// start schedules call.expire to run at now plus length. d must not be pending already.
 func (all *deadlines) start(d *deadline, call limitedCall, now time.Time, length time.Duration) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -56,7 +58,7 @@ func (all *deadlines) start(d *deadline, call limitedCall, now time.Time, length
 	q.last = d
 }
 
-// stop ends a limit, unless it has ended already.
+// stop cancels d. It does nothing if d has already expired or been stopped.
 func (all *deadlines) stop(d *deadline) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -65,7 +67,8 @@ func (all *deadlines) stop(d *deadline) {
 	}
 }
 
-// newQueue adds a queue for a limit that begins now. The caller holds the lock.
+// newQueue creates the queue for deadlines of the given length, and starts its timer. The caller
+// holds all.mu.
 func (all *deadlines) newQueue(length time.Duration) *deadlineQueue {
 	if all.byLength == nil {
 		all.byLength = map[time.Duration]*deadlineQueue{}
@@ -76,16 +79,18 @@ func (all *deadlines) newQueue(length time.Duration) *deadlineQueue {
 	return q
 }
 
-// setTimer plans the next check of a queue. The caller holds the lock.
+// setTimer schedules the next check of q for expired deadlines. The caller holds all.mu.
 func (all *deadlines) setTimer(q *deadlineQueue, after time.Duration) {
 	q.timer = all.sys.Clock().AfterFunc(after, func() {
+		// expire runs without the lock, because it may start a new deadline.
 		for _, call := range all.takeExpired(q) {
 			call.expire()
 		}
 	})
 }
 
-// takeExpired removes the limits whose time is over, and sets the timer for the others.
+// takeExpired removes the expired deadlines from q and returns their calls. It sets the timer for
+// the next deadline, if there is one.
 func (all *deadlines) takeExpired(q *deadlineQueue) (expired []limitedCall) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -101,7 +106,7 @@ func (all *deadlines) takeExpired(q *deadlineQueue) (expired []limitedCall) {
 	return expired
 }
 
-// remove takes a limit from its queue. The caller holds the lock.
+// remove unlinks d from its queue, and discards the queue if it is empty. The caller holds all.mu.
 func (all *deadlines) remove(d *deadline) {
 	q := d.queue
 	if d.prev == nil {

@@ -15,23 +15,27 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Identified is a command that an actor recognises when it comes again, if
-// [Config].RememberCommands is set. If the command has a method Confirm(), as those of package
-// delivery do, a repetition is confirmed instead of answered. If such a command leads to no events,
-// Decide gets its repetitions, but only until the actor deletes its data.
+// Identified is a command with an id, by which an actor recognises duplicates if
+// [Config].RememberCommands is set.
 //
-// A method CommandID that can have no effect is logged once for each type, as the mistake "command-id".
+// If the command also has a method Confirm(), as those of package delivery do, the actor calls
+// Confirm on a duplicate instead of replying. If such a command produced no events, its duplicates
+// still reach Decide, unless the actor has deleted its data in the meantime.
+//
+// If a CommandID method can have no effect, for example because RememberCommands is 0, the actor
+// logs the mistake "command-id" once for the type.
 type Identified interface {
 	// CommandID returns the same value each time the command is sent, and another one for any
 	// other command.
 	CommandID() CommandID
 }
 
-// CommandID identifies a command, however often it is sent. The zero CommandID means that the
-// command isn't recognised.
+// CommandID identifies a command across retries. A command with the zero CommandID isn't
+// deduplicated.
 type CommandID struct {
-	// Key names the command: a random text, for example, that its sender makes once and uses
-	// for every attempt. With a Number, Key names the sender. It has at most [IDMax] bytes.
+	// Key identifies the command. For example, it can be a random string that the sender generates
+	// once and uses for every attempt. If Number is set, Key identifies the sender instead. It has
+	// at most [IDMax] bytes.
 	Key string
 	// Number is for senders that number their commands from 1, and send the next one when the
 	// last one is done. An actor remembers only the last number of such a sender, so the sender
@@ -39,7 +43,9 @@ type CommandID struct {
 	Number uint64
 }
 
-// check returns an error if the command can't be remembered in an append of this many events, including its own record.
+// check returns an error if the key is too long or reserved, or if storing the id takes the append
+// over [AppendMax]. events is the number of events in the append, including the one that stores the
+// id.
 func (id CommandID) check(events int) error {
 	switch {
 	case len(id.Key) > IDMax:
@@ -54,13 +60,16 @@ func (id CommandID) check(events int) error {
 }
 
 const (
-	// HandledName is the name of the event that remembers a command, its position in a feed, or the reminders that it has
-	// changed. It is stored before the command's own events, in the same append. [Adapters.Decode] leaves it out.
+	// HandledName is the name of Troupe's bookkeeping events. They record a command's id and
+	// replies, its position in a feed, its changes to reminders, or a durable message. They are
+	// stored in the same append as the command's own events, normally before them.
+	// [Adapters.Decode] returns no values for them.
 	HandledName = "troupe.persistence.Handled.v1"
-	// rememberingName is the name of a snapshot that contains the remembered commands.
+	// rememberingName is the stored name of a snapshot that contains bookkeeping records, such as
+	// the remembered commands, in addition to the state.
 	rememberingName = outbox.SnapshotWithRecords
-	// erasedKey is the key of the outcome that lists the commands before a deletion. It is also the prefix of their
-	// keys in a window.
+	// erasedKey is the reserved key of the bookkeeping record that lists the hashed ids of earlier
+	// commands, as stored by a deletion. It is also the prefix of hashed keys in a [dedupWindow].
 	erasedKey = "\x00troupe.erased"
 	// maxRemember limits Config.RememberCommands, so that all of them fit into a snapshot.
 	maxRemember = 10_000
@@ -68,11 +77,12 @@ const (
 	maxAnswers = 4 << 10
 )
 
-// dedupWindow has the last commands that led to events, by key. It depends only on the journal: a
-// repetition doesn't make a command more recent. A nil window remembers nothing.
+// dedupWindow holds the ids and replies of the most recent commands that produced events. Looking
+// up a duplicate doesn't refresh its entry, so the contents depend only on the journal. A nil
+// dedupWindow remembers nothing.
 type dedupWindow struct {
 	commands *simplelru.LRU[string, outcome]
-	erased   bool // some keys may be digests
+	erased   bool // whether some command keys may be hashed, as they are after a deletion
 }
 
 func newDedupWindow(size int) *dedupWindow {
@@ -99,7 +109,8 @@ func (w *dedupWindow) add(o outcome) {
 	w.commands.Add(o.id.Key, o)
 }
 
-// digested returns what stands for a key after a deletion, because the key may contain personal data.
+// digested returns the hash that replaces a command's key after a deletion, because the key may
+// contain personal data. A key that is already hashed is returned unchanged.
 func digested(key string) string {
 	if strings.HasPrefix(key, erasedKey) {
 		return key
@@ -112,8 +123,9 @@ func digest(key string) string {
 	return string(sum[:16])
 }
 
-// erasedRecord returns what stays of the commands after a deletion: the digests of their keys, and their numbers.
-// Without these, a redelivery would bring deleted data back.
+// erasedRecord returns a record with the hashed key and the number of each remembered command,
+// without the replies. A deletion stores it, so that a redelivered command can't bring deleted data
+// back.
 func (w *dedupWindow) erasedRecord() outcome {
 	record := outcome{id: CommandID{Key: erasedKey}}
 	for _, o := range w.all() {
@@ -132,8 +144,8 @@ func (w *dedupWindow) setErased(record outcome) {
 	}
 }
 
-// find returns what is remembered about a command. Without its answers, if only later commands
-// of the same sender are remembered.
+// find reports whether the command id is a duplicate, and returns its stored outcome. The outcome
+// has no replies if a command with a higher number from the same sender has replaced it.
 func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
 	if w == nil || id.Key == "" {
 		return outcome{}, false
@@ -187,7 +199,7 @@ func (o outcome) answerAgain(ctx *actor.Context) {
 		}
 		ctx.Reply(msg)
 	}
-	if len(o.answers) == 0 && asker.Is(asker.Peek(ctx)) { // others may expect no answer
+	if len(o.answers) == 0 && asker.Is(asker.Peek(ctx)) { // only an ask is certain to expect a reply
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// Store has the events and snapshots of a service, and reads events across persistence ids.
+// Store holds the events and snapshots of a service, and can read events across persistence ids.
 type Store interface {
 	Journal
 	ReadJournal
@@ -30,7 +30,8 @@ type DurableStore interface {
 // Diagnoser is an optional interface of a store: it reports dangerous settings of its database. A node calls it after its
 // start and at long intervals, and its doctor shows the results.
 type Diagnoser interface {
-	// Diagnose returns the problems that exist now; none for a sound database. An error means that they are unknown.
+	// Diagnose returns the database's current problems, if any. An error means that the check could
+	// not be made.
 	Diagnose(ctx context.Context) ([]Diagnosis, error)
 }
 
@@ -38,11 +39,11 @@ type Diagnoser interface {
 type Diagnosis struct {
 	// Code is a short name of the problem that stays the same in later releases, such as "replication".
 	Code string
-	// Problem says what is set, and what can happen because of it.
+	// Problem describes the setting and its possible consequences.
 	Problem string
-	// Advice says how to correct the setting.
+	// Advice explains how to correct the setting.
 	Advice string
-	// LosesData says that the setting can lose acknowledged writes.
+	// LosesData reports whether the setting can lose acknowledged writes.
 	LosesData bool
 }
 
@@ -54,14 +55,15 @@ type Driver interface {
 	Accepts(url string) bool
 	// OpenStore opens the journal, and creates it if it is missing.
 	OpenStore(ctx context.Context, at Location) (DurableStore, error)
-	// OpenDB returns a pool of connections for the tables beside the journal: those of
-	// projections, reminders and the application. The pool connects at its first use. If the driver
-	// also has a method OpenRuntimeDB with this signature, a node calls that first, and uses its
-	// pool for reminders and for the progress of projections that have no transaction.
+	// OpenDB returns a connection pool for the tables of projections, reminders and the
+	// application. The pool connects on first use. If the driver also has a method OpenRuntimeDB
+	// with the same signature, a node calls that method first, and uses its pool for reminders and
+	// for the offsets of non-transactional projections.
 	//
-	// A driver without SQL embeds [WithoutSQL], or returns neither a pool nor an error. Its store may then implement
-	// projection.OffsetsProvider and reminder.StoreProvider, and a node's flag -sql may name a SQL database of another
-	// driver. That driver's OpenStore isn't called.
+	// A driver for a database without SQL embeds [WithoutSQL], or returns nil, nil. Its store may
+	// then implement projection.OffsetsProvider and reminder.StoreProvider. A node's -sql flag may
+	// also name a separate SQL database, which another driver opens without a call of its
+	// OpenStore.
 	OpenDB(at Location) (*sql.DB, error)
 }
 
@@ -82,15 +84,17 @@ type Location struct {
 	Schema string
 	// Owner identifies the cluster that the journal belongs to; see [OwnerError]. Default: none.
 	Owner string
-	// TakeOverFrom is the owner from which Owner takes the journal over. Default: none.
+	// TakeOverFrom names the cluster that currently owns the journal, in order to transfer the
+	// journal to Owner. Default: none.
 	TakeOverFrom string
-	// ConnectionsMax is the most connections that the store and the pools of this location open together, in databases
-	// that have a server. Default: the driver's.
+	// ConnectionsMax limits the total number of connections that the store and the SQL pools open
+	// to a database server. Default: the driver's.
 	ConnectionsMax int
 	// OnChange is called with the error when writes begin to fail, and with nil when they work
 	// again. It may be nil, and must not block.
 	OnChange func(err error)
-	// Journal is the store that the driver has opened at this location. A driver whose other pools write to
-	// the journal's file uses it to let them take turns with the journal. Default: none.
+	// Journal is the store that the driver has already opened at this location. A driver whose SQL
+	// pools write to the journal's file uses it to coordinate their writes with the journal's.
+	// Default: none.
 	Journal DurableStore
 }

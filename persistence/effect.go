@@ -22,15 +22,15 @@ type Position struct {
 	Seq uint64
 }
 
-// Effects makes effects. Embed it in a behaviour, so that Decide reads
+// Effects provides the constructors of [Effect]. Embed it in a behaviour, so that Decide can write
 //
 //	return w.Persist(Deposited{10})
 //
-// and add what follows with the methods of [Effect], and with [Reply] and [ReplyWith].
+// Add replies and other side effects with [Reply], [ReplyWith] and the methods of [Effect].
 type Effects[S, E any] struct{}
 
-// Persist stores events, all or none, and applies them to the state. Without events it is
-// None.
+// Persist stores events atomically, and applies them to the state. Without events it is equivalent
+// to None.
 func (Effects[S, E]) Persist(events ...E) Effect[S, E] {
 	boxed := eventSlots(len(events))
 	for i := range events {
@@ -46,13 +46,14 @@ func (Effects[S, E]) None() Effect[S, E] { return Effect[S, E]{} }
 // ask returns err.
 func (Effects[S, E]) Refuse(err error) Effect[S, E] { return Effect[S, E]{plan: refusal(err)} }
 
-// Delete deletes everything that is stored for the actor: its events or states, its snapshots, and
-// the commands that it remembers. The actor goes on with its initial state, and the next event gets
-// the next number. What follows the effect, such as an answer, comes once all is deleted. Readers of
-// the journal get a [Deleted], and may miss events before it.
+// Delete erases the actor's stored data: its events or states, its snapshots, and its remembered
+// commands. Only the hashed command ids and feed positions that identify redeliveries remain. The
+// actor continues with its initial state, and sequence numbers keep counting up. Readers of the
+// journal receive a [Deleted], and may miss the events before it.
 //
-// If the store fails in between, the sender gets an [ErrInDoubt], and the next recovery deletes the
-// rest.
+// Replies and other side effects run once the data is erased, or once the erasure has been
+// postponed for a reader that still needs the events. If the store fails during the erasure, the
+// sender receives [ErrInDoubt], and the next recovery erases the rest.
 func (Effects[S, E]) Delete() Effect[S, E] { return Effect[S, E]{plan: plan{deletes: true}} }
 
 // Stop stores nothing and stops the actor.
@@ -62,12 +63,12 @@ func (Effects[S, E]) Stop() Effect[S, E] { return Effect[S, E]{plan: plan{stop: 
 // is full, the command becomes a dead letter.
 func (Effects[S, E]) Stash() Effect[S, E] { return Effect[S, E]{plan: plan{verdict: stashed}} }
 
-// Unhandled says that the behaviour doesn't handle the command.
+// Unhandled stores nothing, and reports the command as an unhandled message.
 func (Effects[S, E]) Unhandled() Effect[S, E] { return Effect[S, E]{plan: plan{verdict: unhandled}} }
 
-// Tag adds tags to all events of the effect, besides those of a [Tagger]. They may depend on the
-// state and the command. Tags of a [Effects.Delete] tell readers who select events by a tag of
-// the deletion.
+// Tag adds tags to all events of the effect, in addition to those of a [Tagger]. The tags may
+// depend on the state and the command. Tag an [Effects.Delete] too if readers that filter by tag
+// should see the deletion.
 //
 //	return w.Persist(Deposited{10}).Tag(state.Region)
 func (e Effect[S, E]) Tag(tags ...string) Effect[S, E] {
@@ -84,8 +85,9 @@ func (e Effect[S, E]) Then(f func(ctx *actor.Context, state S)) Effect[S, E] {
 	return e
 }
 
-// Reply returns e with an answer to the command, which is sent after the events are stored.
-// The compiler checks the type of the answer. If request isn't the current command, the log gets a warning.
+// Reply returns e with an answer to the command, which is sent after the events are stored. Pass
+// the current command as request, so that the compiler checks the type of the answer. If request
+// isn't the current command, a warning is logged.
 //
 //	return persistence.Reply(w.Persist(Deposited{10}), command, Done{})
 func Reply[S, E, R any](e Effect[S, E], request actor.Request[R], answer R) Effect[S, E] {
@@ -93,14 +95,15 @@ func Reply[S, E, R any](e Effect[S, E], request actor.Request[R], answer R) Effe
 	return e
 }
 
-// ReplyWith is [Reply] with the result of f for the new state. f must be pure.
+// ReplyWith is like [Reply], but computes the answer by calling f with the new state. f must be
+// pure.
 func ReplyWith[S, E, R any](e Effect[S, E], request actor.Request[R], f func(state S) R) Effect[S, E] {
 	e.plan.add(computedReply, func(state S, _ Position) any { return f(state) }, request)
 	return e
 }
 
-// ReplyAt is [ReplyWith] for answers that include the position of the events. With it, the
-// caller can wait until a projection shows them. f must be pure.
+// ReplyAt is like [ReplyWith], but also passes f the position of the command's last event. With
+// that position, the asker can wait until a projection has processed the events. f must be pure.
 func ReplyAt[S, E, R any](e Effect[S, E], request actor.Request[R], f func(state S, at Position) R) Effect[S, E] {
 	e.plan.add(computedReply, func(state S, at Position) any { return f(state, at) }, request)
 	return e
@@ -119,9 +122,9 @@ func (e Effect[S, E]) ThenUnstash() Effect[S, E] {
 	return e
 }
 
-// MapEffect returns e as the effect of a behaviour that wraps another one. state returns the
-// inner state in the outer one, and event the outer event for an inner one. Both must be
-// pure.
+// MapEffect converts e, the effect of an inner behaviour, to an effect of an outer behaviour that
+// wraps it. The function state extracts the inner state from the outer state, and event converts an
+// inner event to an outer event. Both must be pure.
 func MapEffect[S, E, S2, E2 any](e Effect[S, E], state func(S2) S, event func(E) E2) Effect[S2, E2] {
 	out := e.plan
 	out.events, out.then = eventSlots(len(out.events)), slices.Clone(out.then)
@@ -162,13 +165,13 @@ func unboxed[E any](events []any) []E {
 // Tags returns the tags that [Effect.Tag] has added.
 func (e Effect[S, E]) Tags() []string { return e.plan.copyOfTags() }
 
-// Replies returns what the sender of the command is sent if the events lead to state.
-// Replies that need a [Position] get the zero one. Functions given to Then are not run.
+// Replies returns the effect's replies, computed for state as the state after the events. Functions
+// given to [ReplyAt] receive the zero [Position]. Functions given to Then are not run.
 func (e Effect[S, E]) Replies(state S) []any {
 	return e.plan.replies(func(compute any) any { return compute.(func(S, Position) any)(state, Position{}) })
 }
 
-// Deletes reports whether everything is deleted, see [Effects.Delete].
+// Deletes reports whether the effect erases the actor's data; see [Effects.Delete].
 func (e Effect[S, E]) Deletes() bool { return e.plan.deletes }
 
 // Stops reports whether the actor stops.
@@ -177,7 +180,7 @@ func (e Effect[S, E]) Stops() bool { return e.plan.stop }
 // Stashes reports whether the command is stashed.
 func (e Effect[S, E]) Stashes() bool { return e.plan.verdict == stashed }
 
-// Unstashes reports whether the stashed commands return.
+// Unstashes reports whether the effect returns the stashed commands to the mailbox.
 func (e Effect[S, E]) Unstashes() bool { return e.plan.unstash }
 
 // IsUnhandled reports whether the behaviour didn't handle the command.

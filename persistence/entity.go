@@ -13,30 +13,31 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/provisional"
 )
 
-// entity is the actor around a behaviour, event-sourced or with a durable state. Its states:
+// entity is the actor that runs a behaviour, either event-sourced or with a durable state. Its
+// state transitions are:
 //
-//	recovering → ready        state rebuilt; RecoveryCompleted
-//	recovering → failed       a failed start: stopped, or tried again with backoff
-//	ready      → persisting   a command led to events
-//	persisting → ready        stored: the state changes, replies go out
-//	persisting → failed       not stored or in doubt: a restart recovers by reading
-//	ready      → verifying    no events, and Config.VerifyOwner: does it own its id?
-//	verifying  → ready        it does: the effect is carried out
-//	verifying  → failed       the store can't tell
-//	any        → stopped      fenced: another actor owns the id
+//	recovering → ready        the state is rebuilt; RecoveryCompleted is signalled
+//	recovering → failed       the actor stops, or retries if it has a backoff
+//	ready      → persisting   a command produced events
+//	persisting → ready        the events are stored; the state changes and replies are sent
+//	persisting → failed       the write failed or is in doubt; a restart recovers
+//	ready      → verifying    a command without events needs an ownership check
+//	verifying  → ready        the entity still owns its id; the effect is carried out
+//	verifying  → failed       the store failed to answer the check
+//	any        → stopped      the entity is fenced: another actor owns the id
 //
-// While it recovers, persists or verifies, messages wait in the mailbox (actor.Await).
+// While the entity recovers, persists or verifies, messages wait in the mailbox (actor.Await).
 //
-// This file has the entity's start and end; pipeline.go has the path of a command. Each part owns its fields, and
-// the entity changes a part only through that part's methods.
+// This file covers starting and stopping, and pipeline.go the handling of commands. The entity
+// changes its components, such as feeds and reminders, only through their methods.
 type entity struct {
 	store storage
 	claim provisional.Claim
 
-	state  statePointer // nil until the recovery has ended
-	seq    uint64       // the number of the last event in state
-	erased uint64       // everything up to this event was deleted by an Effect
-	room   int          // the size of the last event: the next one is probably as large
+	state    statePointer // behaviour's current state; nil until the recovery has finished
+	seq      uint64       // sequence number of the last event applied to the state
+	erased   uint64       // sequence number up to which Effects.Delete erases the data
+	sizeHint int          // size of the last encoded event, used to size the next buffer
 
 	commands  *dedupWindow
 	feeds     feedPositions
@@ -45,7 +46,8 @@ type entity struct {
 	states    wholeStates
 }
 
-// init prepares an entity that stays at its address. hooks is the user's behaviour.
+// init initialises e in place; e must not be copied afterwards. hooks is the user's behaviour,
+// which may implement optional interfaces such as [Signaler].
 //
 //go:noinline
 func (e *entity) init(cfg *settings, behaviour typedBehaviour, hooks any, durableState bool) {
@@ -53,7 +55,8 @@ func (e *entity) init(cfg *settings, behaviour typedBehaviour, hooks any, durabl
 	e.store.checker, _ = unwrap.Breakers(cfg.Journal).(AppendChecker)
 }
 
-// durability says whether a recovery restores the whole state.
+// durability returns Recoverable if a recovery restores the entity's whole state, and Volatile
+// otherwise.
 //
 //go:noinline
 func (e *entity) durability() lifecycle.Durability {
@@ -78,7 +81,8 @@ func (e *entity) start(ctx *actor.Context) error {
 	return nil
 }
 
-// stop lets the store forget an id that has no events.
+// stop runs when the actor stops. If the entity has no events, stop releases its claim, so that the
+// store can remove the id's head.
 func (e *entity) stop() {
 	e.announceEnd()
 	if e.seq == 0 {
@@ -86,7 +90,8 @@ func (e *entity) stop() {
 	}
 }
 
-// recovered gives each part what the recovery has read for that part.
+// recovered handles the result of the recovery. It initialises the entity from r and signals
+// [RecoveryCompleted], or fails the actor if err isn't nil.
 func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	store, cfg := &e.store, &e.store.cfg
 	if r == nil { // the recovery has failed without a partial result
@@ -119,8 +124,12 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	}
 }
 
-// saveSnapshot saves the state, with what the other parts would lose together with the events before it.
+// saveSnapshot starts saving a snapshot. Besides the state, the snapshot contains the remembered
+// commands, feed positions and reminder tokens, because a recovery won't replay the events that
+// recorded them.
 func (e *entity) saveSnapshot(ctx *actor.Context) {
+	// While an erasure is postponed, a snapshot would hide the deletion event from the next
+	// recovery, which may have to complete the erasure.
 	if e.store.cfg.partial() || e.erasingTo() > 0 {
 		return
 	}
@@ -155,7 +164,7 @@ func (e *entity) fail(ctx *actor.Context, err *Error) {
 	ctx.System().Publish(Failed{ID: err.ID, Ref: ctx.Self(), Err: err})
 	switch {
 	case errors.Is(err, ErrFenced):
-		// Fences never go back: a new start would fail as well.
+		// The stored epoch never decreases, so a restart with this epoch would be fenced too.
 		e.store.counts.fenced.Add(1)
 		ctx.Log().Error().Str("id", err.ID).Stringer("epoch", e.store.cfg.Epoch).Err(err).Msg("replaced as owner, stopping")
 		// The stop is sent before the failure, so the actor stops whatever the supervisor

@@ -6,19 +6,21 @@ import (
 	"github.com/troupe-go/troupe/internal/local/retention"
 )
 
-// A deletion first stores the event [DeletedName]. From then on, recoveries start from there, so what
-// was stored before has no effect any more. Then that is deleted. If something remains, because the
-// store or the process failed in between, the next recovery finds it and deletes it.
+// A deletion has two steps. First it appends the event [DeletedName], at which recoveries reset the
+// state, so the earlier data no longer has any effect. Then it erases the earlier events and
+// snapshots. If the store or the process fails in between, the next recovery completes the erasure.
 
-// erasure returns eraseTo as work for actor.Go or actor.Await.
+// erasure returns a function for actor.Go or actor.Await that calls eraseTo under the write
+// timeout.
 func (s *storage) erasure(to uint64) func(context.Context) (any, error) {
 	return timed(s, func(l *idleTimeout) (any, error) { return nil, s.eraseTo(l, to) })
 }
 
-// eraseTo deletes the events and snapshots up to an event.
+// eraseTo deletes the events and snapshots with sequence numbers up to and including to. The
+// deletion is postponed if a reader still needs the events.
 func (s *storage) eraseTo(l *idleTimeout, to uint64) error {
 	cfg := s.cfg
-	return cfg.whenRead(l, s.deletion(to, true), func(l *idleTimeout) error {
+	return cfg.deleteWhenRead(l, s.deletion(to, true), func(l *idleTimeout) error {
 		if err := cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to); err != nil || cfg.Snapshots == nil {
 			return err
 		}
@@ -27,7 +29,9 @@ func (s *storage) eraseTo(l *idleTimeout, to uint64) error {
 	})
 }
 
-// erasingTo returns the last event of a postponed erasure, or 0. No later write may hide that erasure from a recovery, which must complete it.
+// erasingTo returns the sequence number up to which a postponed erasure will delete events, or 0 if
+// none is pending. Callers use it to ensure that a recovery can still discover the erasure, and
+// complete it.
 func (e *entity) erasingTo() uint64 {
 	gate, err := retention.Of(e.store.sys)
 	if err != nil { // the system has stopped, so it is unknown whether the erasure has ended
@@ -36,10 +40,12 @@ func (e *entity) erasingTo() uint64 {
 	return gate.ErasingTo(e.store.cfg.ID)
 }
 
-// reset returns to the initial state at the deletion with a number. What was read before should have been deleted. If a
-// state is stored whole, only the last one is read, so there may always be something left.
+// reset returns the recovery to the initial state when it replays a [DeletedName] event, whose
+// sequence number is deletion. If the recovery found earlier data, reset notes that the erasure is
+// unfinished. For a durable state it always assumes so, because the recovery doesn't read the
+// earlier events.
 func (r *recovery) reset(deletion uint64) {
-	if r.seq > 0 || r.skipped > 0 { // a snapshot that can't be read is data, too
+	if r.seq > 0 || r.skipped > 0 { // an unreadable snapshot must be erased too
 		r.erase = deletion - 1
 	}
 	r.state, r.window = r.store.behaviour.initialState(), newDedupWindow(r.store.cfg.RememberCommands)
@@ -47,7 +53,9 @@ func (r *recovery) reset(deletion uint64) {
 	r.omissions, r.lost, r.original = omissions{}, nil, nil
 }
 
-// completeErasure deletes what a recovery has found before a deletion. A ledger knows the deletions that release 0.3 has hidden.
+// completeErasure erases the data that an unfinished [Effects.Delete] has left behind. It also
+// consults the [retention.Ledger], which lists unfinished erasures that a recovery can't see
+// because of later writes by Troupe 0.3.
 func (r *recovery) completeErasure() error {
 	if gate, err := retention.Of(r.store.sys); err == nil {
 		r.erase = max(r.erase, gate.Owed(r.store.cfg.ID))

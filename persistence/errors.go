@@ -6,8 +6,9 @@ import "github.com/troupe-go/troupe/codec"
 // nodes too. After a write that failed with ErrInDoubt, its events may or may not be
 // stored; after any other error, none of them are, nor will be.
 var (
-	// ErrConflict: the first event doesn't follow the last stored one. Either another
-	// writer was faster, or the caller has lost count. Recover by reading.
+	// ErrConflict means that the sequence number of an append's first event doesn't follow the last
+	// stored one. Either another writer was faster, or the caller's number is wrong. The caller
+	// must read the journal again.
 	ErrConflict = codec.NewError("troupe.persistence.Conflict", "sequence number conflict")
 	// ErrFenced: a newer epoch has claimed the persistence id. The caller was replaced as its
 	// owner and must stop.
@@ -26,8 +27,9 @@ var (
 	ErrInvalid = codec.NewError("troupe.persistence.Invalid", "invalid argument")
 	// ErrClosed: the store was closed.
 	ErrClosed = codec.NewError("troupe.persistence.Closed", "store is closed")
-	// ErrRepeated: the command had its effect before. Its answer isn't stored. Don't send the command again
-	// under another key; query the entity if you need its state.
+	// ErrRepeated means that the command is a duplicate of one that already took effect, and that
+	// the original reply isn't stored. Don't send the command again under another key; query the
+	// entity if you need its state.
 	ErrRepeated = codec.NewError("troupe.persistence.Repeated", "the command was carried out before, and its answer isn't stored")
 	// ErrRecovery: an event-sourced actor could not rebuild its state.
 	ErrRecovery = codec.NewError("troupe.persistence.Recovery", "recovery failed")

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Limits of what a journal or a snapshot store accepts. They are the same for every
-// plug-in, so a program that works with one works with the others.
+// Size limits of events and snapshots. They apply to every store, so that programs are portable
+// between stores. A journal with tighter limits declares them as an [AppendChecker].
 const (
 	// IDMax is the longest persistence id in bytes.
 	IDMax = 1024
@@ -46,20 +46,22 @@ type Event struct {
 	Epoch actor.Epoch
 	// Name is the stable name under which the payload is decoded.
 	Name string
-	// Payload is the encoded event. In a store, JSON may have additional white space and msgpack wider
-	// lengths, which a copy of the store must keep. Projections and [Follow] deliver the codec's form.
+	// Payload is the encoded event. Troupe marks stored payloads with extra white space (JSON) or
+	// wider length prefixes (msgpack), so a copy of the store must preserve the exact bytes.
+	// Projections and [Follow] deliver the payload without that mark.
 	Payload []byte
 	// Time is when the event happened by the writer's clock, stored to the nanosecond and
 	// returned in UTC. The zero time stays the zero time. Others must lie in the years 1678
 	// to 2261.
 	Time time.Time
-	// Tags group events of many ids for readers. Their order is kept.
+	// Tags are labels by which readers select events across persistence ids. Stores preserve their
+	// order.
 	Tags []string
 }
 
 // Snapshot is the state of one persistence id after the event Seq.
 type Snapshot struct {
-	// PersistenceID is the id whose state it is.
+	// PersistenceID is the id that the snapshot belongs to.
 	PersistenceID string
 	// Seq is the number of the last event that the state contains.
 	Seq uint64
@@ -95,7 +97,7 @@ func (s Snapshot) Checksum() uint32 {
 }
 
 func checksum(id string, seq uint64, epoch actor.Epoch, name string, at time.Time, payload []byte) uint32 {
-	// One buffer for all that comes before the payload: package crc32 makes its argument
+	// Put all fields before the payload into one buffer, because package crc32 makes each argument
 	// escape to the heap.
 	b := make([]byte, 0, 5*8+4+len(id)+4+len(name)+4)
 	for _, v := range [...]uint64{seq, epoch.Cluster, epoch.Node, epoch.Count, uint64(stamp(at))} {
@@ -122,8 +124,8 @@ func stamp(t time.Time) int64 {
 	return t.UnixNano()
 }
 
-// CheckID returns an error if no store may accept id as a persistence id. It wraps
-// [ErrInvalid] and says what is wrong.
+// CheckID returns an error that wraps [ErrInvalid] unless id is a valid persistence id: 1 to
+// [IDMax] bytes of UTF-8 without zero bytes.
 func CheckID(id string) error {
 	switch {
 	case id == "":
@@ -136,8 +138,8 @@ func CheckID(id string) error {
 	return nil
 }
 
-// Check returns an error if no store may accept s. It wraps [ErrInvalid] and says what is
-// wrong.
+// Check returns an error that wraps [ErrInvalid] if the snapshot's id, sequence number, name or
+// size is invalid. Every store must refuse such a snapshot.
 func (s Snapshot) Check() error {
 	if err := CheckID(s.PersistenceID); err != nil {
 		return err
@@ -152,9 +154,9 @@ func (s Snapshot) Check() error {
 	return checkName("snapshot", s.PersistenceID, s.Name)
 }
 
-// storable reports whether every database accepts text: many refuse zero bytes.
+// storable reports whether text is valid UTF-8 without zero bytes, which many databases refuse.
 func storable(text string) bool {
-	for i := range len(text) { // most ids and names are short and ASCII, and one pass decides for them
+	for i := range len(text) { // fast path: most ids and names are short and ASCII
 		if c := text[i]; c == 0 || c >= utf8.RuneSelf {
 			return utf8.ValidString(text) && strings.IndexByte(text, 0) < 0
 		}
@@ -170,9 +172,9 @@ func checkName(kind, id, name string) error {
 	return nil
 }
 
-// CheckAppend returns an error if the arguments alone rule out appending events to id. It
-// wraps [ErrInvalid] and says what is wrong. [Head.Append] checks them against what is
-// stored.
+// CheckAppend validates the arguments of an append: the id, the size limits, the names, and that
+// the events are numbered consecutively. Its errors wrap [ErrInvalid]. [Head.Append] makes the
+// remaining checks, which depend on the stored data.
 func CheckAppend(id string, events []Event) error {
 	if err := CheckID(id); err != nil {
 		return err

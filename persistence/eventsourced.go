@@ -10,27 +10,26 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
-// New returns an event-sourced actor for actor.SpawnTyped, a shard or a singleton. Call it
-// in the factory, once for each start.
+// New returns an event-sourced actor for actor.SpawnTyped, a shard or a singleton. Call it in the
+// factory, once for each start.
 //
-// The actor recovers first. Commands wait meanwhile, and during each write. Failures of the
-// store are of type [*Error] and published as [Failed]:
+// The actor recovers first. Commands wait during the recovery and during each write. Failures of
+// the store are of type [*Error], and are published as [Failed]:
 //
-//   - If a recovery fails, the start has failed: the actor stops, or tries again if it has
-//     a backoff.
-//   - If a write fails or is in doubt, the actor fails, and the sender of the command gets
-//     an actor.Failure. The actor then restarts and recovers, even if its supervisor says
-//     resume.
-//   - If the actor was replaced as the owner of its id, it stops, whatever its supervisor
-//     says.
+//   - If a recovery fails, the start has failed: the actor stops, or tries again if it has a
+//     backoff.
+//   - If a write fails or is in doubt, the actor fails, and the sender of the command receives an
+//     actor.Failure. The actor then restarts and recovers, even if its supervisor decides to resume
+//     it.
+//   - If the actor was replaced as the owner of its id, it stops, whatever its supervisor decides.
 //
-// If the events of a command can't be encoded, can't be read back or are too large, the
-// sender gets an actor.Failure and the actor goes on. Evolve gets each event as decoded
-// from its stored form.
+// If the events of a command can't be encoded, can't be decoded again or are too large, the sender
+// receives an actor.Failure and the actor keeps running. Evolve receives each event as decoded from
+// its stored form.
 //
-// The types of events must be registered in the system's registry, and with snapshots the
-// type of the state too. If a type isn't registered, or cfg is invalid, the actor stops at
-// its start even if it has a backoff, and its callers get the cause.
+// The event types must be registered in the system's registry, and so must the state type if
+// snapshots are used. If a type isn't registered, or cfg is invalid, the actor stops at its start
+// even if it has a backoff, and its callers receive the cause.
 func New[S, C, E any](behaviour Behaviour[S, C, E], cfg Config[S]) actor.Receiver[C] {
 	a := &eventSourced[S, C, E]{behaviour: behaviour}
 	a.entity.init((*settings)(&cfg), a, behaviour, false)
@@ -40,8 +39,9 @@ func New[S, C, E any](behaviour Behaviour[S, C, E], cfg Config[S]) actor.Receive
 // statePointer is a *S, where S is the state of a behaviour. Unlike an S, a pointer fits an interface without an allocation.
 type statePointer any
 
-// typedBehaviour is all that an [entity] can't do without the types of its behaviour. Only the methods that concern
-// the current command need the actor's turn.
+// typedBehaviour gives the non-generic [entity] the operations that depend on a behaviour's state,
+// command and event types. Only the methods that concern the current command have to run on the
+// actor's turn.
 type typedBehaviour interface {
 	// commandVariable returns a pointer to the command that is being received.
 	commandVariable() any
@@ -55,13 +55,15 @@ type typedBehaviour interface {
 	// evolve replaces the state by the state after an event.
 	evolve(state statePointer, event any)
 
-	// compute calls the value of a [computedReply], and run the value of a [typedAction].
+	// compute calls value, the function of a [computedReply], and returns the reply.
 	compute(value any, state statePointer, at Position) any
+	// run calls value, a function that was passed to [Effect.Then].
 	run(ctx *actor.Context, value any, state statePointer)
 	// stored returns the [Stored] for events.
 	stored(id string, seq uint64, events []any) any
 
-	// The next methods call the optional interfaces, if the behaviour implements them.
+	// tags, snapshotAfter and signal call the behaviour's [Tagger], [Snapshotter] and [Signaler]
+	// methods, if it has them.
 	tags(event any) []string
 	snapshotAfter(state statePointer, events []any) bool
 	signal(ctx *actor.Context, state statePointer, sig any) (implemented bool)
@@ -70,7 +72,7 @@ type typedBehaviour interface {
 	optionalMethods() []mistake.Hook
 }
 
-// signature has what the start of an actor checks about the types of its behaviour.
+// signature describes the types of a behaviour, for the checks that run when an actor starts.
 type signature struct {
 	state, event reflect.Type
 	snapshotter  bool // the behaviour is a Snapshotter
@@ -81,13 +83,13 @@ type signature struct {
 type eventSourced[S, C, E any] struct {
 	entity    entity
 	behaviour Behaviour[S, C, E]
-	command   C // set during Receive, so that it needs no interface
+	command   C // command being handled; kept here to avoid boxing it
 }
 
 // PreStart begins the recovery.
 func (a *eventSourced[S, C, E]) PreStart(ctx *actor.Context) error { return a.entity.start(ctx) }
 
-// PostStop releases an unused claim.
+// PostStop releases the claim on the persistence id if the entity has no events.
 func (a *eventSourced[S, C, E]) PostStop(*actor.Context) { a.entity.stop() }
 
 // Receive passes a command through the pipeline.
@@ -101,7 +103,8 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 // Signal passes the signals of the runtime to the behaviour.
 func (a *eventSourced[S, C, E]) Signal(ctx *actor.Context, sig any) { a.entity.runtimeSignal(ctx, sig) }
 
-// Durability tells sharding whether the entity may be passivated for memory.
+// Durability tells sharding whether the entity's state is recoverable, so that the entity may be
+// passivated to free memory.
 func (a *eventSourced[S, C, E]) Durability() lifecycle.Durability { return a.entity.durability() }
 
 // Behaviour returns the user's behaviour, for tools that name the actor after it.
@@ -174,7 +177,7 @@ func (a *eventSourced[S, C, E]) signal(ctx *actor.Context, state statePointer, s
 	if !ok {
 		return false
 	}
-	var s S // the state until the recovery has ended
+	var s S // signals during the recovery see the zero state
 	if state != nil {
 		s = *state.(*S)
 	}

@@ -13,8 +13,9 @@ import (
 // errReplaced reports that the journal no longer has an event that a read relies on.
 var errReplaced = fmt.Errorf("%w: the journal has lost or deleted events during the read; read again", ErrUnavailable)
 
-// fingerprint identifies an event. It uses the payload in the codec's form, so the result is the
-// same for an event from a replay and for that event from a projection.
+// fingerprint returns the sequence number and a checksum of e. It first removes the mark that
+// Troupe adds to stored payloads, because replays deliver that mark and projections don't, and both
+// must give the same result.
 func (s *storage) fingerprint(e Event) states.Fingerprint {
 	payload := fields.Unmark(s.sys.Registry(), e.Name, e.Payload)
 	return states.Fingerprint{Seq: e.Seq, Sum: checksum("", e.Seq, e.Epoch, e.Name, e.Time, payload)}
@@ -94,8 +95,8 @@ func (j checkedJournal) Replay(ctx context.Context, id string, from, to uint64) 
 	}
 }
 
-// after yields the rest of a replay that must begin with the event first. If the replay begins
-// otherwise, the error is errReplaced.
+// after checks that replay begins with the event whose fingerprint is first, and yields the
+// remaining events. If the check fails, it yields errReplaced.
 func (s *storage) after(first states.Fingerprint, replay iter.Seq2[Event, error]) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		found := false

@@ -18,11 +18,12 @@ const (
 	followBytes  = 4 << 20
 )
 
-// Follow yields the events that f selects and that come after an offset, and goes on with new
-// ones as they are committed. It ends when ctx does, with an error of the journal, or with
-// actor.ErrStopped when sys has stopped and no event is left; the error is the last pair. To continue
-// later, start after the offset of the last event. It blocks while there are no events, so an actor
-// should run a projection instead.
+// Follow yields the events that match f and follow the offset after, and then new events as they
+// are committed. It blocks while there are no events, so an actor should run a projection instead.
+//
+// The iteration ends with an error when ctx is done or the journal fails, and with actor.ErrStopped
+// when sys has stopped and no event is left. To resume later, pass the offset of the last event
+// received.
 func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filter, after Offset) iter.Seq2[Envelope, error] {
 	return func(yield func(Envelope, error) bool) {
 		var news atomic.Pointer[actor.Latch]
@@ -32,7 +33,8 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 		}
 		window, idle, plain := 0, false, false
 		for {
-			latch := &actor.Latch{} // before reading, so that no commit goes unnoticed
+			// Install the new latch before reading, so that no commit goes unnoticed.
+			latch := &actor.Latch{}
 			news.Store(latch)
 			s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: followEvents, Bytes: followBytes, Window: window, Idle: idle}}
 			reading, received := ctx, 0
@@ -47,6 +49,8 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 				after, received = e.Offset, received+1
 			}
 			if s.Distorted(received, scan.Offset(after)) {
+				// A wrapper around the journal changes the events, so the scan's result can't be
+				// trusted. Read without a scan from here on.
 				plain = true
 				continue
 			}

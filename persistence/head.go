@@ -6,10 +6,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Head is what a journal knows about one persistence id besides its events. Its methods are
-// the rules of a journal, so that all plug-ins decide alike: read the head, call the
-// method, and store the new head together with the events in one transaction. The zero Head
-// belongs to an id that was never used.
+// Head is a journal's summary of one persistence id. Its methods implement the rules for numbering
+// and fencing, so that all stores behave alike. A store reads the head, calls the method, and
+// writes the new head together with the events in one transaction. An id that was never used has
+// the zero Head.
 type Head struct {
 	// Highest is the sequence number of the last event ever appended. Deleting events
 	// doesn't change it.
@@ -59,9 +59,10 @@ func (h Head) Delete(id string, epoch actor.Epoch, seq uint64) (Head, error) {
 	return next, nil
 }
 
-// CheckStored returns an error, which wraps [ErrInvalid], unless h can be the head of an id of
-// which the store has this number of events after DeletedTo and up to Highest. It is for stores
-// that implement [Repairer].
+// CheckStored checks that h is consistent with the stored events of id, for stores that implement
+// [Repairer]. events is the number of stored events after h.DeletedTo and up to h.Highest.
+// CheckStored returns an error that wraps [ErrInvalid] if that range is invalid or has missing
+// events.
 func (h Head) CheckStored(id string, events uint64) error {
 	if h.DeletedTo > h.Highest || h.Highest > SeqMax {
 		return fmt.Errorf("%q: %w: events up to %d can't be deleted if %d is the last", id, ErrInvalid, h.DeletedTo, h.Highest)

@@ -17,21 +17,23 @@ func (c *cursor) History(ctx context.Context) iter.Seq2[states.Event, error] {
 	}
 }
 
-// span is the events from first to last. It is empty if first exceeds last.
+// span is an inclusive range of sequence numbers. It is empty if first exceeds last.
 type span struct {
 	first, last uint64
-	newest      states.Fingerprint // the newest event that the read has seen; it may be beyond last
+	newest      states.Fingerprint // newest event seen so far, which may lie beyond the range
 }
 
-// history reads page by page, so that no timeout runs while the consumer works.
+// history passes the entity's decoded events since its last deletion to yield. It reads a page at a
+// time, so that the time spent in yield doesn't count towards a timeout.
 func (s *storage) history(ctx context.Context, yield func(states.Event) bool) error {
-	left, err := readAside(ctx, s, s.sinceDeletion)
+	left, err := runRead(ctx, s, s.sinceDeletion)
 	for start := left.first; err == nil && left.first <= left.last; {
 		var page []Event
 		rest := left
-		page, err = readAside(ctx, s, func(l *idleTimeout) ([]Event, error) { return s.pageOf(l, rest) })
-		if err == nil && left.first > start { // the consumer may have taken long with the previous page
-			left.newest, err = readAside(ctx, s, func(l *idleTimeout) (states.Fingerprint, error) { return s.checkSince(l, rest.newest) })
+		page, err = runRead(ctx, s, func(l *idleTimeout) ([]Event, error) { return s.pageOf(l, rest) })
+		// The entity may have deleted its data while the consumer processed the previous page.
+		if err == nil && left.first > start {
+			left.newest, err = runRead(ctx, s, func(l *idleTimeout) (states.Fingerprint, error) { return s.checkSince(l, rest.newest) })
 		}
 		if err != nil {
 			return err
@@ -55,7 +57,8 @@ func (s *storage) history(ctx context.Context, yield func(states.Event) bool) er
 	return err
 }
 
-// sinceDeletion returns the stored events after the last deletion. Earlier events stay in the journal while an erasure is postponed.
+// sinceDeletion returns the range of the stored events that follow the entity's last deletion.
+// Earlier events may still be in the journal if their erasure was postponed.
 func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
 	events := span{first: 1}
 	var newest Event
@@ -75,8 +78,9 @@ func (s *storage) sinceDeletion(l *idleTimeout) (span, error) {
 	return events, nil
 }
 
-// checkSince returns the newest event. It fails if the journal has lost the event seen, or if the
-// entity has deleted its data since, even if the erasure is postponed.
+// checkSince returns the fingerprint of the entity's newest event. It fails with errReplaced if the
+// journal no longer contains the event identified by seen, or if a deletion follows that event,
+// even one whose erasure is postponed.
 func (s *storage) checkSince(l *idleTimeout, seen states.Fingerprint) (newest states.Fingerprint, _ error) {
 	newest = seen
 	for e, err := range s.after(seen, s.cfg.Journal.Replay(l, s.cfg.ID, seen.Seq, SeqMax)) {
@@ -92,7 +96,8 @@ func (s *storage) checkSince(l *idleTimeout, seen states.Fingerprint) (newest st
 	return newest, nil
 }
 
-// pageOf returns the first events of a span, without a gap, and at least one event.
+// pageOf reads one page of consecutive events from the start of the range events. It returns at
+// least one event, or an error.
 func (s *storage) pageOf(l *idleTimeout, events span) (page []Event, err error) {
 	bytes := 0
 	for e, err := range s.cfg.Journal.Replay(l, s.cfg.ID, events.first, min(events.last, events.first+followEvents-1)) {

@@ -23,8 +23,8 @@ type EventReader interface {
 
 // IDReader is an optional interface of a [Journal]: it lists persistence ids, for operators.
 type IDReader interface {
-	// IDs returns the ids that have ever had an event, begin with a prefix and come after
-	// another id, sorted by their bytes: limit at most. It returns the same errors as
+	// IDs returns up to limit persistence ids in byte order. It lists the ids that begin with
+	// prefix, are greater than after, and have ever had an event. It returns the same errors as
 	// HighestSeq.
 	IDs(ctx context.Context, prefix, after string, limit int) ([]string, error)
 }
@@ -36,34 +36,36 @@ type Repairer interface {
 	// ReadHead returns the head of id, or the zero Head for an unknown id. It returns the same
 	// errors as HighestSeq.
 	ReadHead(ctx context.Context, id string) (Head, error)
-	// SetHead makes h the head of id, and deletes the events up to h.DeletedTo, and the events and
-	// snapshots after h.Highest. With the zero Head it deletes all that is stored of id. It returns
-	// the same errors as Append; [ErrInvalid] also if an event between the two numbers isn't there.
+	// SetHead makes h the head of id. It deletes the events up to h.DeletedTo, and the events and
+	// snapshots after h.Highest, so the zero Head deletes all data of id. It returns the same
+	// errors as Append, and also [ErrInvalid] if an event between h.DeletedTo and h.Highest is
+	// missing.
 	SetHead(ctx context.Context, id string, h Head) error
 }
 
 // EventWriter writes events. All of its methods are atomic, even if other processes share
 // the store.
 type EventWriter interface {
-	// Claim makes epoch the fence of id and returns the sequence number of the last event
-	// ever appended (0 for an unknown id). Once it has returned, no writer with an older
-	// epoch can write to id. Every recovery begins with it: what a replay reads afterwards
-	// is final, except for the caller's own writes. If an append of the same process was in
-	// doubt, its outcome is settled when Claim returns.
+	// Claim records epoch as the owner of id (see [Head.Fence]), and returns the sequence number of
+	// the last event ever appended, or 0 for an unknown id. Once Claim has returned, no writer with
+	// an older epoch can write to id. Every recovery begins with a claim, so that only the caller
+	// can add to the events that it then replays. If an append by the same process was in doubt,
+	// its outcome is final when Claim returns.
 	//
-	// Claiming the current fence again is fine; an older epoch is refused with [ErrFenced].
-	// The zero epoch means that the caller isn't fenced; it is refused as soon as any other
-	// epoch has claimed the id.
+	// Claiming again with the same epoch succeeds; an older epoch is refused with [ErrFenced]. A
+	// caller that doesn't use fencing passes the zero epoch, which is refused once any other epoch
+	// has claimed the id.
 	//
-	// Troupe's stores undo the claim of an actor that stops without having stored anything, if no other
-	// owner has claimed the id. The id is then unknown again.
+	// Troupe's stores undo the claim of an actor that stops without having stored anything, if no
+	// other owner has claimed the id. The id is then unknown again.
 	Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error)
-	// Append stores events after the last one of id: all of them, durably, before it
-	// returns nil; or none. Errors wrap [ErrInvalid], [ErrFenced] (the epoch is older than
-	// the fence; a newer one becomes the fence), [ErrConflict] (the first event doesn't
-	// follow the last stored one), [ErrUnavailable], [ErrClosed], the context's error if it
-	// ended before the write began, or [ErrInDoubt]. Without events it stores nothing and
-	// checks whether epoch still owns the id. The journal keeps none of the slices.
+	// Append atomically adds events after the last event of id. If it returns nil, they are
+	// durable. Without events, it only checks that epoch still owns the id. An epoch that is newer
+	// than the owner's claims the id. The journal doesn't retain the slices.
+	//
+	// Errors wrap [ErrInvalid], [ErrFenced] (a newer epoch owns the id), [ErrConflict] (the first
+	// event doesn't follow the last stored one), [ErrUnavailable], [ErrClosed], the context's error
+	// if it was done before the write began, or [ErrInDoubt].
 	Append(ctx context.Context, id string, epoch actor.Epoch, events []Event) error
 	// DeleteTo deletes the events of id up to and including seq, or all of them if seq is
 	// beyond the last. The highest sequence number doesn't change. The caller must have
@@ -73,26 +75,32 @@ type EventWriter interface {
 	DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error
 }
 
-// Submitter is an optional interface of a [Journal] that can append without a goroutine that
-// waits. If there is one, event-sourced actors use it: thousands of them that write at the
-// same time cost less.
+// Submitter is an optional interface of a [Journal] that can append asynchronously. Event-sourced
+// actors use it if available, so that thousands of concurrent writes don't each need a waiting
+// goroutine.
 type Submitter interface {
-	// Submit begins what [EventWriter.Append] does and returns at once. The journal calls
-	// done once with the result, on any goroutine; done must not block. If ctx ends before
-	// the write has begun, nothing is stored. If the journal can't take the write now,
-	// Submit returns false and does nothing; call Append then. The events must not change
-	// until done is called.
+	// Submit starts the equivalent of [EventWriter.Append], and returns true without waiting. The
+	// journal calls done once with the result, on any goroutine; done must not block. If ctx is
+	// done before the write has begun, nothing is stored. The events must not change until done is
+	// called.
 	//
-	// A type that embeds a journal and replaces its Append must replace Submit too.
+	// If the journal can't accept the write at the moment, Submit does nothing and returns false.
+	// The caller should then use Append.
+	//
+	// A type that embeds a journal and overrides Append must override Submit too.
 	Submit(ctx context.Context, id string, epoch actor.Epoch, events []Event, done func(error)) bool
 }
 
-// AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of [CheckAppend]. An actor
-// refuses a command whose events fail the check, and goes on without a recovery. The replies of a remembered command
-// (see [Config].RememberCommands) count as about 13 KiB. A type that wraps such a journal must have the method too; [WithBreaker] needn't.
+// AppendChecker is an optional interface of a [Journal] whose limits are tighter than those of
+// [CheckAppend]. An actor refuses a command whose events fail the check, and keeps running without
+// a recovery. The check assumes about 13 KiB for the stored replies of a deduplicated command (see
+// [Config].RememberCommands).
+//
+// A type that wraps such a journal must forward the method. Journals wrapped by [WithBreaker] are
+// checked automatically.
 type AppendChecker interface {
-	// CheckAppendLimits returns an error that wraps [ErrInvalid] if Append would refuse these events whatever is stored.
-	// It does no I/O, and neither keeps nor changes the events.
+	// CheckAppendLimits returns an error that wraps [ErrInvalid] if Append would refuse events
+	// regardless of the stored data. It does no I/O, and neither retains nor modifies the events.
 	CheckAppendLimits(id string, events []Event) error
 }
 

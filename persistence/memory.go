@@ -21,21 +21,22 @@ import (
 // only errors are refusals that the interfaces prescribe.
 type Memory struct {
 	mu           sync.Mutex
-	id           string // see identity
+	id           string // random id of the journal, generated on first use
 	ids          map[string]*memoryID
-	log          []place    // in the order of the appends
-	listeners    []listener // by ascending number
+	log          []place    // references to the events of all ids, in append order
+	listeners    []listener // callbacks registered with Notify, oldest first
 	nextListener uint64
 }
 
+// memoryID holds the data of one persistence id in a [Memory].
 type memoryID struct {
 	head      Head
-	events    []Event    // from DeletedTo+1 to Highest
-	places    []uint64   // of events in the log, counted from 1
-	snapshots []Snapshot // by ascending Seq
+	events    []Event    // events that aren't deleted, in sequence order
+	places    []uint64   // 1-based position of each stored event in Memory.log
+	snapshots []Snapshot // stored snapshots, oldest first
 	deleted   deletion
 	claims    uint64 // how often the id was claimed
-	logged    bool   // the log refers to the id
+	logged    bool   // whether Memory.log refers to this entry, which must then be kept
 }
 
 // NewMemory returns an empty store.
@@ -73,7 +74,8 @@ func (m *Memory) release(id string, entry *memoryID, claims uint64, epoch actor.
 	}
 }
 
-// removeIfEmpty removes an entry that has no information.
+// removeIfEmpty deletes entry from m.ids if it has no head and no snapshots, and never had an
+// event. The caller holds m.mu.
 func (m *Memory) removeIfEmpty(id string, entry *memoryID) {
 	if entry.head == (Head{}) && len(entry.snapshots) == 0 && !entry.logged {
 		delete(m.ids, id)
@@ -159,7 +161,8 @@ func (m *Memory) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) i
 	}
 }
 
-// between returns the stored events without copying them; they are never changed.
+// between returns the stored events of id from fromSeq to toSeq inclusive. Their payloads and tags
+// aren't copied, and must not be modified.
 func (m *Memory) between(id string, fromSeq, toSeq uint64) []Event {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// place identifies an event. The log of a Memory has one for each.
+// place is an entry of a Memory's log. It refers to an event by persistence id and sequence number.
 type place struct {
 	id  string
 	seq uint64
@@ -75,7 +75,7 @@ func (m *Memory) events(ctx context.Context, f Filter, after Offset, yield func(
 	return nil
 }
 
-// identity returns what tells m from all other journals, and its last position.
+// identity returns the journal's unique random id, and the Offset.Commit of its last event.
 func (m *Memory) identity() (id string, last uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -85,14 +85,15 @@ func (m *Memory) identity() (id string, last uint64) {
 	return m.id, uint64(len(m.log))
 }
 
-// deletion is the newest deleted event of an id.
+// deletion describes the newest deleted event of an id, so that readers can be told that they
+// missed events.
 type deletion struct {
 	place      uint64
-	tagged     bool // any deleted event had tags
-	superseded bool // see scan.Superseded
+	tagged     bool // whether any deleted event of the id had tags
+	superseded bool // whether the deleted events were only outdated versions of a state
 }
 
-// recordDeletion is called before the first n events are deleted.
+// recordDeletion updates e.deleted. It must be called before the first n events are removed.
 func (e *memoryID) recordDeletion(n uint64, superseded bool) {
 	if n > 0 {
 		tagged := e.deleted.tagged || slices.ContainsFunc(e.events[:n], func(e Event) bool { return len(e.Tags) > 0 })
@@ -100,7 +101,9 @@ func (e *memoryID) recordDeletion(n uint64, superseded bool) {
 	}
 }
 
-// deletionAt returns the n-th event that was ever appended, if it belongs in scan.Result.Deleted.
+// deletionAt identifies the deleted event at position n of the log, and reports whether a reader
+// with filter f should be told that it missed the event. Only the newest deleted event of each id
+// is reported.
 func (m *Memory) deletionAt(n uint64, f Filter) (scan.Event, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +125,7 @@ func (m *Memory) at(n uint64) (Event, bool) {
 		return Event{}, false
 	}
 	i := at.seq - entry.head.DeletedTo - 1
-	return entry.events[i], entry.places[i] == n // another event may have got its number after a repair
+	return entry.events[i], entry.places[i] == n // a repair may have let another event reuse the number
 }
 
 // OffsetOf implements [ReadJournal].

@@ -23,10 +23,11 @@ func findSignal(t reflect.Type) (reflect.Method, bool)        { return t.MethodB
 func findTags(t reflect.Type) (reflect.Method, bool)          { return t.MethodByName("Tags") }
 func findSnapshotAfter(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("SnapshotAfter") }
 
-// checkHooks warns of the optional methods of a behaviour, and of a concrete type of commands, that are never called.
+// checkHooks warns about methods that look like optional methods of the behaviour but will never be
+// called. If the command type isn't an interface, it checks that type's CommandID method too.
 func (s *storage) checkHooks() {
 	s.counts.mistakes.CheckHooks(reflect.TypeOf(s.hooks), s.behaviour.optionalMethods)
-	if s.readOnly() { // a duplicate has no effect either
+	if s.readOnly() { // a read-only actor needs no deduplication
 		return
 	}
 	commands := reflect.TypeOf(s.behaviour.commandVariable()).Elem()
@@ -36,7 +37,8 @@ func (s *storage) checkHooks() {
 	}
 }
 
-// checkIdentified warns if the CommandID of a type of commands can have no effect. It never calls the method, and examines a type only once.
+// checkIdentified warns if the type command has a CommandID method that can have no effect. It
+// never calls the method, and examines each type only once.
 func (s *storage) checkIdentified(command reflect.Type) {
 	examined := &s.counts.commandTypes[min(s.cfg.RememberCommands, 1)]
 	if _, known := examined.Load(command); known || command == nil {
@@ -48,7 +50,8 @@ func (s *storage) checkIdentified(command reflect.Type) {
 	}
 }
 
-// identifiedFix describes what is wrong with the CommandID of a type of commands; "" if nothing is.
+// identifiedFix returns advice on why the CommandID method of the type command has no effect, or ""
+// if there is no problem.
 func (s *storage) identifiedFix(command reflect.Type) string {
 	identified, pointer := reflect.TypeFor[Identified](), reflect.PointerTo(command)
 	remembers := s.cfg.RememberCommands > 0
@@ -77,7 +80,8 @@ func hasIDMethod(t reflect.Type) bool {
 	return found || misspelt
 }
 
-// hasIDField reports whether a command has a CommandID in a field with the name of the method, as when the CommandID is embedded.
+// hasIDField reports whether the command type t has a field, instead of a method, named CommandID.
+// This happens when the type embeds a [CommandID].
 func hasIDField(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -96,8 +100,9 @@ func (s *storage) reportKeyless(command any) {
 		"the id has a Number but no Key; put the name of the sender into Key", typ)
 }
 
-// logFault logs the refusal of a command whose sender gets the error, if the program is at fault. The sender may be a
-// step of a saga or another actor, which can take the error for an ordinary refusal.
+// logFault logs, with rate limiting, that a command was refused because of a bug in the program.
+// Replying with the error isn't enough, because a saga or another actor may mistake it for an
+// ordinary refusal. Temporary errors and overlong command keys aren't logged.
 func (s *storage) logFault(ctx *actor.Context, err *Error) {
 	if errclass.Of(err).Temporary() || errors.Is(err, ErrUnavailable) || errors.Is(err, errclass.ErrCommandKey) {
 		return

@@ -6,12 +6,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// outcome is the record in an event [HandledName] or in a snapshot: a command that led to events, with its replies. Other
-// records have the same form, so that every release can skip them: see [positions.record], [tokens.record],
-// [ignoredFields.record] and [dedupWindow.erasedRecord].
+// outcome is a bookkeeping record, stored in a [HandledName] event or in a snapshot. It normally
+// holds the id and replies of a command that produced events. Other kinds of record reuse this
+// encoding, so that older releases can parse and skip them: see [positions.record],
+// [tokens.record], [ignoredFields.record] and [dedupWindow.erasedRecord].
 type outcome struct {
 	id      CommandID
-	answers []answer // none if there were none, or they can't be stored
+	answers []answer // encoded replies; empty if there were none or they can't be stored
 }
 
 // answer is a reply in its stored form.
@@ -45,7 +46,8 @@ func decodeOutcome(payload []byte) (outcome, error) {
 	return o, r.Err() // a newer version may add fields
 }
 
-// wrap returns a snapshot that contains outcomes, too.
+// wrap returns s with the bookkeeping records outcomes prepended to its payload. unwrapSnapshot
+// reverses it.
 func wrap(s Snapshot, outcomes []outcome) Snapshot {
 	b := wire.AppendUvarint(nil, uint64(len(outcomes)))
 	for _, o := range outcomes {
@@ -56,8 +58,9 @@ func wrap(s Snapshot, outcomes []outcome) Snapshot {
 	return s
 }
 
-// unwrapMessage returns the snapshot that was given to wrap, and the commands in it, oldest first.
-func unwrapMessage(s Snapshot) (Snapshot, []outcome, error) {
+// unwrapSnapshot splits a stored snapshot into the snapshot of the state and the bookkeeping
+// records that wrap added, in their original order.
+func unwrapSnapshot(s Snapshot) (Snapshot, []outcome, error) {
 	if s.Name != rememberingName {
 		return s, nil, nil
 	}

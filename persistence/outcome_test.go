@@ -20,7 +20,7 @@ func TestRememberedCommandsAsBytes(t *testing.T) {
 	s := wrap(Snapshot{Seq: 3, Name: "purse", Payload: []byte{9, 9}}, w.all())
 	require.Equal(t, "troupe.persistence.Remembering.v1", s.Name)
 	require.Equal(t, "0201610000"+"0474696c6c0701026f6b020102"+"057075727365"+"0909", hex.EncodeToString(s.Payload))
-	back, commands, err := unwrapMessage(s)
+	back, commands, err := unwrapSnapshot(s)
 	require.NoError(t, err)
 	require.Equal(t, Snapshot{Seq: 3, Name: "purse", Payload: []byte{9, 9}}, back)
 	require.Equal(t, []outcome{{id: CommandID{Key: "a"}}, o}, commands)
@@ -33,7 +33,7 @@ func FuzzRememberedCommands(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bound.Allocation(t, len(b), func() {
 			_, _ = decodeOutcome(b)
-			_, _, _ = unwrapMessage(Snapshot{Name: rememberingName, Payload: b})
+			_, _, _ = unwrapSnapshot(Snapshot{Name: rememberingName, Payload: b})
 		})
 	})
 }

@@ -5,17 +5,17 @@ import (
 	"fmt"
 )
 
-// OwnerError says that a journal belongs to a different cluster than the caller's. It wraps
+// OwnerError reports that a journal belongs to a different cluster than the caller's. It wraps
 // [ErrFenced].
 type OwnerError struct {
-	// Owner is the owner of the journal.
+	// Owner identifies the cluster that owns the journal.
 	Owner string
 	// Caller is the owner named by the process that tried to open the journal or to write
 	// to it; empty if it named none.
 	Caller string
 }
 
-// Error also says what to do.
+// Error names the journal's owner, and explains how to resolve the conflict.
 func (e *OwnerError) Error() string {
 	if e.Caller == "" {
 		return fmt.Sprintf("the journal belongs to %q, and nobody else may write to it; set Config.Owner, or in package troupe Settings.Store.Owner", e.Owner)

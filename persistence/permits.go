@@ -18,7 +18,7 @@ type Permits struct {
 	waiting []func()
 }
 
-// NewPermits returns permits for most concurrent recoveries. A number below 1 means
+// NewPermits returns a Permits whose limit on concurrent recoveries is most. A number below 1 means
 // [PermitsDefault].
 func NewPermits(most int) *Permits {
 	if most < 1 {
@@ -38,8 +38,8 @@ func (p *Permits) tryAcquire() bool {
 	return true
 }
 
-// acquire calls granted as soon as there is a permit: at once, or when another recovery ends.
-// So a waiting actor needs no goroutine.
+// acquire takes a permit and calls granted, either at once or when another recovery releases its
+// permit. The callback saves each waiting actor a goroutine.
 func (p *Permits) acquire(granted func()) {
 	p.mu.Lock()
 	if p.free == 0 {
@@ -67,27 +67,30 @@ func (p *Permits) release() {
 	granted()
 }
 
-// claimsDefault is how many recoveries with the default permits may have begun. Only [PermitsDefault] of them read at a time. The
-// others claim their ids, which a journal commits together, and which is all that a new actor needs.
+// claimsDefault limits the recoveries in progress for one journal when Config.Permits is nil. Only
+// [PermitsDefault] of them may read events at a time. This limit is higher because a journal
+// commits concurrent claims together, and a new actor needs only its claim.
 const claimsDefault = 256
 
-// defaultPermits has the permits of actors whose Config has none. Each journal has its own, so one
-// that hangs holds up only the actors that need it.
+// defaultPermits holds the recovery permits for actors whose Config.Permits is nil. Each journal
+// has separate permits, so an unresponsive journal delays only its own actors.
 type defaultPermits struct {
 	mu        sync.Mutex
 	byJournal map[Journal]*sharedPermits
 }
 
+// sharedPermits holds the default permits of one journal. A recovery needs a begin permit to claim
+// its id, and also a read permit if the id has events.
 type sharedPermits struct {
-	journal     Journal // the key in defaultPermits
+	journal     Journal // key of this entry in defaultPermits.byJournal
 	begin, read *Permits
-	users       int // recoveries that run or wait; without any, the permits are forgotten
+	users       int // number of running or waiting recoveries; at 0 the entry is removed
 }
 
 // take returns the permits for one recovery from a journal. Pass them to giveBack after the recovery.
 func (d *defaultPermits) take(j Journal) *sharedPermits {
 	if !reflect.ValueOf(j).Comparable() {
-		j = nil // all journals that can't be compared share
+		j = nil // journals that can't be map keys share one entry
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

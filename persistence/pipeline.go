@@ -16,53 +16,63 @@ import (
 
 // A command passes through six stages, all on the actor's turns:
 //
-//	admit    Duplicates and outdated reminders end here, so that Decide never sees them.
+//	admit    Duplicates and outdated reminders are filtered out, so Decide never sees them.
 //	decide   The behaviour returns its effect. New reminders are added to their store.
-//	build    The events and durable messages are encoded, read back and numbered, and Evolve computes the next state.
+//	build    Events and durable messages are encoded, decoded again and numbered.
+//	         Evolve computes the next state.
 //	append   The journal stores the batch. Messages wait in the mailbox meanwhile.
-//	apply    The entity and its parts take on what the batch has changed.
-//	reply    The side effects run in their order, and a feed's record is confirmed.
+//	apply    The entity adopts the next state, and updates its bookkeeping.
+//	reply    The side effects run in order, and a feed record is confirmed.
 //
-// A command that stores nothing skips build and apply. It appends an empty batch if its answer needs proof that the
-// entity still owns its id. A durable message always stores its position. A deletion erases the earlier data between apply and reply.
+// A command that stores nothing skips build and apply. It appends an empty batch if the entity has
+// to check that it still owns its id. Handling a durable message always stores the message's
+// position. A deletion erases the earlier data between apply and reply.
 //
 // Invariants:
 //
 //  1. One command is in the pipeline at a time, so Decide sees the stored state.
-//  2. Evolve has succeeded on the events, as a recovery will read them, before they are appended.
-//  3. All that a command changes is in one append: its events, its messages, its id and replies, its position in a feed, and
-//     the tokens of its reminders. So a command has either taken effect and is recognised when it comes again, or neither.
-//  4. What a recovery would rebuild changes only in apply, after the journal has confirmed the append.
-//  5. Success is reported only after apply, and a feed's record is confirmed only after its position is stored.
-//  6. An error before Evolve refuses the command, and the entity goes on. Any later error ends the incarnation: Evolve may
-//     have changed the state in place, and only a recovery can resolve a write in doubt.
+//  2. Before events are appended, Evolve has succeeded on them, in the form in which a recovery
+//     will read them.
+//  3. Everything that a command changes is in one append: its events, its durable messages, its id
+//     and replies, its position in a feed, and the tokens of its reminders. A command that has
+//     taken effect is therefore recognised when it is redelivered, and no other command is.
+//  4. The data that a recovery would rebuild changes only in apply, after the journal has confirmed
+//     the append.
+//  5. Success is reported only after apply, and a feed record is confirmed only after its position
+//     is stored.
+//  6. An error before Evolve refuses the command, and the entity keeps running. Any later error
+//     ends the incarnation: Evolve may have changed the state in place, and only a recovery can
+//     resolve a write in doubt.
 
-// command is what the stages know about the message in the pipeline.
+// command holds the data that the pipeline's stages collect about the message being handled.
 type command struct {
-	// Set by receive and admit.
-	id       CommandID   // zero unless the entity remembers the command
-	record   *relay.Step // nil unless a feed or a courier has sent the command to this entity
-	position positions   // of record; nil if the entity stores no positions
-	delivery bool        // the command has an id, and its sender repeats it until it is confirmed
-	reminder string      // the name of the reminder that the command delivers, if once is set
-	once     bool        // the command delivers a reminder that doesn't repeat
-	durable  bool        // record is a durable message
+	// The following fields are set before the behaviour's Decide is called.
+	id       CommandID   // id for deduplication; zero if the command isn't deduplicated
+	record   *relay.Step // feed record or durable message that carried the command, or nil
+	position positions   // position of the command in its feed; nil if none is stored
+	delivery bool        // whether the command has an id and is resent until confirmed
+	reminder string      // name of the reminder that the command delivers, if any
+	once     bool        // whether the command delivers a non-repeating reminder
+	durable  bool        // whether the command arrived as a durable message
 
-	// Set by decide.
-	refuses     bool        // the plan refuses a durable message
-	postable    bool        // the journal is prepared for messages
-	marksSender bool        // the command stores the entity's first message
-	refusalKey  *outbox.Key // encrypts the returned message; nil if there is none, or if it stays readable
-	plan        plan
-	tokens      tokens // the change of the reminders
+	// The following fields are set after the behaviour's Decide has returned.
+	refuses     bool // whether the effect refuses the incoming durable message
+	outboxReady bool // whether the journal is ready for the command's durable messages
+	marksSender bool // whether this is the entity's first command to send durable messages
+	// refusalKey encrypts the IfRefused command that is sent back to the sender of a refused
+	// durable message. It is nil if there is no such command, or if it is stored unencrypted.
+	refusalKey *outbox.Key
+	plan       plan
+	tokens     tokens // new token of each reminder that is set; empty if cancelled
 }
 
-// stores reports whether the command changes anything.
+// stores reports whether the command's effect has to be written to the journal.
 func (c *command) stores() bool {
 	return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes || c.plan.sends
 }
 
-// positions returns the positions that the command's append stores.
+// positions returns the feed positions to store with the command. For an entity's first durable
+// message, they include the senderLog marker.
 func (c *command) positions() positions {
 	if c.marksSender {
 		return append(positions{{log: senderLog}}, c.position...)
@@ -70,7 +80,8 @@ func (c *command) positions() positions {
 	return c.position
 }
 
-// currentCommand returns the variable with the command that is being received. Reflection spares each behaviour generic code.
+// currentCommand returns the settable variable that holds the command being handled. Using
+// reflection avoids compiling generic code for each behaviour.
 func (e *entity) currentCommand() reflect.Value {
 	return reflect.ValueOf(e.store.behaviour.commandVariable()).Elem()
 }
@@ -93,9 +104,11 @@ func (e *entity) receive(ctx *actor.Context) {
 	}
 }
 
-// receiveAfterLoad reads the positions of records without events, and then runs the pipeline for the current record.
+// receiveAfterLoad loads the stored feed positions that are needed to check record for being a
+// duplicate, and then runs the pipeline for it.
 func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
 	variable := e.currentCommand()
+	// Receive clears the command variable when it returns, which is before the load completes.
 	saved := reflect.New(variable.Type()).Elem()
 	saved.Set(variable)
 	e.feeds.load(ctx, func(err error) {
@@ -109,7 +122,8 @@ func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
 	})
 }
 
-// admit identifies the command, and reports whether it goes on to Decide. If it doesn't, admit has dealt with it.
+// admit filters out duplicates and outdated reminders. It reports whether the command should be
+// passed to Decide; if not, admit takes care of the reply or confirmation.
 func (e *entity) admit(ctx *actor.Context, c *command) bool {
 	var message any
 	if e.commands != nil || e.store.reminderStore() != nil {
@@ -134,7 +148,8 @@ func (e *entity) admit(ctx *actor.Context, c *command) bool {
 	return e.admitReminder(ctx, c, message)
 }
 
-// admitRecord is admit for the record of a feed. repeated says that the command in the record took effect before.
+// admitRecord reports whether a command from a feed should be passed to Decide, and otherwise
+// answers the feed. repeated is true if the command's id is already remembered.
 func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool {
 	if e.feeds.isDuplicate(c.record) {
 		c.record.Confirm(true)
@@ -142,7 +157,9 @@ func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool
 	}
 	c.position = e.feeds.positionOf(c.record)
 	switch {
-	case repeated: // the record is confirmed as new; from a duplicate, a feed may infer that its topic is new
+	// Only the command is a duplicate, so confirm the record as new. A feed may infer from a
+	// duplicate record that its topic was recreated.
+	case repeated:
 		e.replyWithoutEvents(ctx, c)
 		return false
 	case e.feeds.wasRefused(c.record):
@@ -152,11 +169,13 @@ func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool
 	return true
 }
 
-// admitReminder is admit for a message that may be the delivery of a reminder.
+// admitReminder reports whether message should be passed to Decide. It returns false, and drops the
+// delivery, if message delivers a reminder that was cancelled or replaced.
 func (e *entity) admitReminder(ctx *actor.Context, c *command, message any) bool {
 	row, delivered := e.reminders.delivered(message)
 	if delivered && !e.reminders.isCurrent(row) {
-		// A former owner doesn't know the reminders of its successor, so it must not drop them.
+		// Verify ownership first. A replaced owner doesn't know the reminders that its successor
+		// has set, and would drop them as outdated.
 		c.plan.add(ownAction, func(ctx *actor.Context) { e.reminders.drop(ctx, row) }, nil)
 		e.verify(ctx, c)
 		return false
@@ -165,7 +184,7 @@ func (e *entity) admitReminder(ctx *actor.Context, c *command, message any) bool
 	return true
 }
 
-// decide gets the effect of the command, and passes it on.
+// decide calls the behaviour's Decide, and starts the next stage that the effect requires.
 func (e *entity) decide(ctx *actor.Context, c *command) {
 	e.stampCommand(ctx)
 	c.plan = e.store.behaviour.decide(e.state)
@@ -199,7 +218,8 @@ func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	}
 }
 
-// prepareReminders adds the command's reminders to their store before their tokens are appended.
+// prepareReminders writes the effect's new reminders to the reminder store, and then continues with
+// carryOut. The reminders become valid only when their tokens are appended to the journal.
 func (e *entity) prepareReminders(ctx *actor.Context, c command) {
 	e.reminders.prepare(ctx, &c.plan, e.seq+1, func(changes tokens, err error) {
 		if err != nil {
@@ -211,13 +231,14 @@ func (e *entity) prepareReminders(ctx *actor.Context, c command) {
 	})
 }
 
-// carryOut chooses the remaining stages of a command that was decided.
+// carryOut executes the effect in c.plan. Depending on the effect, it writes to the journal,
+// verifies ownership, or replies at once.
 func (e *entity) carryOut(ctx *actor.Context, c *command) {
 	switch {
 	case c.stores() && e.store.readOnly():
 		e.refuse(ctx, c, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; "+
 			"send the command to one without Config.RecoverTo%s", ErrInvalid, e.seq, inEntityConfig))
-	case (c.plan.sends || c.refuses) && !c.postable:
+	case (c.plan.sends || c.refuses) && !c.outboxReady:
 		e.prepareMessages(ctx, *c)
 	case c.plan.deletes:
 		e.prepareDeletion(ctx, &write{command: *c})
@@ -230,7 +251,8 @@ func (e *entity) carryOut(ctx *actor.Context, c *command) {
 	}
 }
 
-// prepareDeletion gathers the positions that a deletion must keep.
+// prepareDeletion gathers the feed positions that must survive a deletion, and then commits the
+// deletion.
 func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
 	e.feeds.collect(ctx, w.positions(), func(all positions, err error) {
 		if err != nil {
@@ -242,7 +264,7 @@ func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
 	})
 }
 
-// commit runs the stages build and append.
+// commit encodes the command's events, computes the next state, and starts the append.
 func (e *entity) commit(ctx *actor.Context, w *write) {
 	if err := e.build(ctx, w); err != nil {
 		e.refuse(ctx, &w.command, err)
@@ -252,14 +274,17 @@ func (e *entity) commit(ctx *actor.Context, w *write) {
 		e.abort(ctx, &w.command, "persist", err)
 		return
 	}
+	// The first append may reach the store after the actor has stopped. The head must then still
+	// exist, so that the next owner's claim fences the append.
 	if e.seq == 0 {
 		e.claim.Keep()
 	}
 	e.announceThen(&w.plan)
-	e.store.append(ctx, &w.call, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfSilent(err)) })
+	e.store.append(ctx, &w.call, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfTimedOut(err)) })
 }
 
-// committed runs the stages apply and reply, once the journal has answered.
+// committed handles err, the result of an append. On success it updates the entity and replies; on
+// failure it fails the actor.
 func (e *entity) committed(ctx *actor.Context, w *write, err error) {
 	if err != nil {
 		e.abort(ctx, &w.command, "persist", err)
@@ -275,7 +300,8 @@ func (e *entity) committed(ctx *actor.Context, w *write, err error) {
 	e.reply(ctx, &w.command)
 }
 
-// apply lets stored events take effect, and starts the housekeeping that they make due.
+// apply updates the entity's state and bookkeeping after the events of w are stored. It also saves
+// a snapshot if one is due, and publishes the events.
 func (e *entity) apply(ctx *actor.Context, w *write) {
 	before := e.seq
 	e.state, e.seq = w.next, w.batch.last()
@@ -292,7 +318,8 @@ func (e *entity) apply(ctx *actor.Context, w *write) {
 	}
 }
 
-// applyDeletion lets a stored deletion take effect. Only what recognises redeliveries stays.
+// applyDeletion resets the entity after its deletion event is stored. It keeps only the command ids
+// and feed positions that are needed to recognise redeliveries.
 func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	e.state, e.erased, e.seq = w.next, w.deletion-1, w.batch.last()
 	e.commands.setErased(e.commands.erasedRecord())
@@ -310,7 +337,8 @@ func (e *entity) publish(ctx *actor.Context, events []any) {
 	}
 }
 
-// erase deletes what precedes a deletion, and then replies.
+// erase removes the events, snapshots and reminders from before the deletion event, and then
+// replies.
 func (e *entity) erase(ctx *actor.Context, w *write) {
 	to := e.erased
 	if to == 0 {
@@ -326,11 +354,12 @@ func (e *entity) erase(ctx *actor.Context, w *write) {
 	})
 }
 
-// verify replies to a command without events, if the entity still owns its id.
+// verify checks with an empty append that the entity still owns its id, and then replies to a
+// command that stores nothing. If the check fails, so does the actor.
 func (e *entity) verify(ctx *actor.Context, current *command) {
 	c := *current
 	e.store.append(ctx, &submission{}, nil, func(_ any, err error) {
-		err = inDoubtIfSilent(err)
+		err = inDoubtIfTimedOut(err)
 		switch {
 		case err == nil:
 			e.replyWithoutEvents(ctx, &c)
@@ -342,11 +371,12 @@ func (e *entity) verify(ctx *actor.Context, current *command) {
 	})
 }
 
-// reply carries out the rest of the effect.
+// reply runs the effect's replies and other side effects in order, confirms a feed record, and then
+// unstashes or stops if the effect requests it.
 func (e *entity) reply(ctx *actor.Context, c *command) {
 	if c.durable {
 		c.record.Confirm(false) // the decision is stored, so no reply can change it
-		c.record.Blame(true)    // in case a side effect panics
+		c.record.Blame(true)    // attribute a panic in a side effect to this message
 	}
 	for _, s := range c.plan.then {
 		switch {
@@ -363,7 +393,7 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 		}
 	}
 	if c.record != nil {
-		c.record.Confirm(false) // a record needs no reply
+		c.record.Confirm(false) // confirm a feed record even if the effect has no reply
 		c.record.Blame(false)
 	}
 	if c.plan.unstash {
@@ -374,8 +404,9 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyWithoutEvents is reply for a command that has stored nothing. If the command may be redelivered, its position
-// is stored; see confirmed.go.
+// replyWithoutEvents runs the side effects of a command that has stored nothing. For a feed record
+// or a reliable delivery, which may be redelivered, it also stores the command's position; see
+// confirmed.go.
 func (e *entity) replyWithoutEvents(ctx *actor.Context, c *command) {
 	switch {
 	case e.store.readOnly():
@@ -389,13 +420,15 @@ func (e *entity) replyWithoutEvents(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyToRecord runs the side effects, which may still refuse the record. A confirmation reaches the feed once the position of
-// the record is stored.
+// replyToRecord runs the side effects of a feed record that produced no events; they may still
+// refuse the record. Any confirmation is withheld from the feed until the record's position is
+// stored.
 func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
 	stop, then := c.plan.stop, func() {}
-	c.plan.stop = false // the next incarnation must not start before the write
+	c.plan.stop = false // delay the stop, so that the next incarnation finds the position
 	c.record.Hold()
-	defer func() { e.feeds.settle(ctx, c.record, c.position, then) }() // also if a side effect panics after a reply
+	// Deferred, so that the record is settled even if a side effect panics after a reply.
+	defer func() { e.feeds.settle(ctx, c.record, c.position, then) }()
 	e.reply(ctx, c)
 	if stop {
 		then = func() { ctx.Stop(ctx.Self()) }
@@ -409,8 +442,8 @@ func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 	e.feeds.save(ctx, func() { e.reply(ctx, &c) })
 }
 
-// refuse answers a command whose events can't be stored. The journal was given nothing and
-// the state hasn't changed, so the entity goes on.
+// refuse replies with an error to a command whose effect can't be stored. Nothing was written and
+// the state hasn't changed, so the entity keeps running.
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	err := e.errorAt("persist", cause)
 	switch {
@@ -428,7 +461,8 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	}
 }
 
-// abort tells the sender that a step has failed, and ends this incarnation.
+// abort reports cause to the command's sender, and fails the actor. step names the operation that
+// failed, as in [Error.Step].
 func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error) {
 	err := e.errorAt(step, cause)
 	switch {
@@ -437,13 +471,13 @@ func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error)
 		c.record.Blame(panicked || errors.Is(cause, ErrInvalid))
 		c.record.Fail(err)
 	case !asker.Peek(ctx).IsZero():
-		access.Turn(ctx).Release() // the store's error says whether the command had an effect
+		access.Turn(ctx).Release() // the store's error determines whether the ask is in doubt
 		ctx.Reply(actor.Failure{Err: err})
 	}
 	e.fail(ctx, err)
 }
 
-// guard returns a panic of f as an error.
+// guard calls f. If f panics, guard returns the panic as an error with the prefix what.
 func guard(what string, f func()) (err error) {
 	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("%s: %w", what, p) })
 	f()

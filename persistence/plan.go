@@ -8,24 +8,27 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// plan is the content of an [Effect], without its type parameters. A program compiles every method of Effect for each
-// of its behaviours, so those methods only call the methods of plan. The directives go:noinline keep the bodies here.
+// plan is the content of an [Effect], without its type parameters. A program compiles every method
+// of Effect for each of its behaviours, so those methods only delegate to plan. The go:noinline
+// directives prevent the compiler from copying the code back into them.
 //
-// Effects are values that may share slices, so no method changes an element.
+// Effects are values that may share slices, so no method modifies a slice element in place.
 type plan struct {
-	events    []any
-	tags      []string
-	then      []sideEffect
-	thenUsed  *atomic.Int64    // see reserve; nil while then is short
-	reminders []reminderChange // at most one for each name
+	events []any
+	tags   []string
+	then   []sideEffect
+	// thenUsed counts the used elements of the side effects' backing array, which several effects
+	// may share; see reserve. It is nil while there are few side effects.
+	thenUsed  *atomic.Int64
+	reminders []reminderChange // reminders to set or cancel; at most one entry per name
 	verdict   verdict
-	deletes   bool // delete everything; there are no events in this case
+	deletes   bool // whether the effect erases the entity's data; excludes events
 	stop      bool
 	unstash   bool
-	sends     bool // then has a durableMessage
+	sends     bool // whether the effect sends a durable message
 }
 
-// verdict says what happens to the command itself.
+// verdict specifies whether a command is handled, stashed, or reported as unhandled.
 type verdict uint8
 
 const (
@@ -34,26 +37,29 @@ const (
 	unhandled
 )
 
-// sideEffect is a reply or a function that follows the storing of the events, or a durable message. Messages have no slice of
-// their own, which every command would have to copy.
+// sideEffect is a reply to send or a function to run after the events are stored, or a durable
+// message. Durable messages share this type because a separate slice would enlarge the plan that
+// every command copies.
 type sideEffect struct {
 	kind    sideEffectKind
 	value   any
-	request any // that a reply is meant for; nil if the program hasn't named it
+	request any // request that a reply answers; nil if the program didn't specify it
 }
 
-// sideEffectKind says what the value of a [sideEffect] is. Only generic code can call a function of the state S.
+// sideEffectKind identifies the type of a [sideEffect]'s value. A type switch can't do so, because
+// non-generic code can't name a function type that involves the state type S.
 type sideEffectKind uint8
 
 const (
-	fixedReply     sideEffectKind = iota // the message
-	computedReply                        // a func(S, Position) any
-	typedAction                          // a func(*actor.Context, S)
-	ownAction                            // a func(*actor.Context) of this package
-	durableMessage                       // a Message
+	fixedReply     sideEffectKind = iota // the value is the reply to send
+	computedReply                        // the value is a func(S, Position) any that returns the reply
+	typedAction                          // the value is a func(*actor.Context, S) from Effect.Then
+	ownAction                            // the value is an internal func(*actor.Context)
+	durableMessage                       // the value is a Message from Effect.Send
 )
 
-// eventSlots returns room for the events of a plan; nil for none, so that all effects without events are equal.
+// eventSlots allocates a slice for count events. It returns nil for 0, so that all effects without
+// events compare as equal.
 //
 //go:noinline
 func eventSlots(count int) []any {
@@ -138,7 +144,8 @@ func (p *plan) tag(tags []string) { p.tags = union(p.tags, tags) }
 //go:noinline
 func (p *plan) copyOfTags() []string { return slices.Clone(p.tags) }
 
-// union returns tags with those of more that it lacks. It changes neither.
+// union returns tags followed by the elements of more that aren't in tags. It modifies neither
+// slice.
 func union(tags, more []string) []string {
 	if len(tags) == 0 {
 		return more
@@ -151,7 +158,8 @@ func union(tags, more []string) []string {
 	return tags
 }
 
-// replies returns the replies in their order. compute calls the value of a [computedReply].
+// replies returns the plan's replies in order. It uses compute to evaluate those that are functions
+// of the state.
 //
 //go:noinline
 func (p *plan) replies(compute func(value any) any) (replies []any) {
@@ -166,7 +174,9 @@ func (p *plan) replies(compute func(value any) any) (replies []any) {
 	return replies
 }
 
-// fixReplies computes the replies now, so that the sender gets the same messages that are stored.
+// fixReplies replaces each reply function in the plan by its result, and returns all replies.
+// Evaluating them only once ensures that the sender receives the same replies that are stored for
+// duplicates.
 func (p *plan) fixReplies(compute func(value any) any) []any {
 	p.then = slices.Clone(p.then)
 	for i, s := range p.then {
@@ -190,7 +200,9 @@ func (p *plan) cancelReminder(name string) {
 	p.changeReminder(reminderChange{Reminder: Reminder{Name: name}, cancels: true})
 }
 
-// endReminder cancels a reminder that doesn't repeat, if its delivery leads to events or messages, and the plan doesn't change it.
+// endReminder adds the cancellation of name, the non-repeating reminder that is being delivered, to
+// the plan. It does nothing if the plan stores no events or durable messages, or already changes
+// that reminder.
 func (p *plan) endReminder(name string) {
 	changed := slices.ContainsFunc(p.reminders, func(c reminderChange) bool { return c.Name == name })
 	if (len(p.events) > 0 || p.sends) && !changed {

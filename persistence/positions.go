@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	// positionsKey is the key of an outcome that has positions in place of answers. In a checkpoint, the outcome's number
-	// is the last event of a postponed erasure.
+	// positionsKey is the reserved key of the bookkeeping record that stores feed positions. If the
+	// record's CommandID.Number isn't 0, it is the sequence number up to which an erasure is
+	// pending; see [checkpoint].
 	positionsKey = outbox.PositionsKey
-	// maxPositions is how many logs an actor has positions for. It forgets the log that has been silent the
-	// longest.
+	// maxPositions limits the number of feed logs, such as topic partitions, whose positions an
+	// entity tracks. Beyond it, the least recently updated log is forgotten.
 	maxPositions = 4096
 )
 
-// positions has, for each log of a feed, the last record that was dealt with; the most recent comes last.
-// Package relay passes on a record only after the earlier ones, so a record up to that position is a
-// duplicate. Positions don't share the window of remembered commands, from which other commands would
-// evict them.
+// positions holds the position of the last handled record of each feed log, such as a topic
+// partition. The most recently updated log comes last. Package relay delivers a log's records in
+// order, so any record at or before that position is a duplicate. Positions are kept outside the
+// [dedupWindow], where other commands would evict them.
 type positions []logPosition
 
 type logPosition struct {
@@ -30,12 +31,13 @@ type logPosition struct {
 	at  relay.Position
 }
 
-// includes reports whether p has a position in log that isn't before at.
+// includes reports whether p's position for log is equal to or later than at.
 func (p positions) includes(log string, at relay.Position) bool {
 	return slices.ContainsFunc(p, func(one logPosition) bool { return one.log == log && !at.After(one.at) })
 }
 
-// merge returns p with newer positions. It reuses p.
+// merge overwrites the positions in p with those in newer, and evicts the oldest feed logs beyond
+// maxPositions. It modifies p in place, and returns the result.
 func (p positions) merge(newer positions) positions {
 	if len(p) == 0 {
 		return slices.Clone(newer)
@@ -56,13 +58,16 @@ func (p positions) merge(newer positions) positions {
 	})
 }
 
-// The logs of durable messages are never evicted. An entity has two for each type that sends to it, because an offset is too large
-// for one position, and release 0.5 keeps only ordinary positions in its snapshots.
+// Log names under which an entity stores the positions of the durable messages that it has
+// received. These positions are never evicted. Each sending entity type takes two, because a
+// journal offset doesn't fit into one position, and Troupe 0.5 would drop any other format from its
+// snapshots.
 const (
 	outboxPrefix = outbox.LogPrefix
 	commitPrefix = outbox.CommitPrefix
 	indexPrefix  = outbox.IndexPrefix
-	// senderLog has no position. It says that the entity has stored a durable message, so that its deletions have to wait.
+	// senderLog is a marker that is stored like a feed position. It records that the entity has
+	// sent a durable message, so that deleting its events has to wait for the delivery.
 	senderLog = outboxPrefix + "s"
 )
 
@@ -71,12 +76,15 @@ func (p logPosition) isOfOutbox() bool { return strings.HasPrefix(p.log, outboxP
 // hasSent reports whether the entity has ever stored a durable message.
 func (p positions) hasSent() bool { return p.includes(senderLog, relay.Position{}) }
 
-// offsetPositions returns the two positions of a durable message. Only the pair grows, so they must not be passed to latest.
+// offsetPositions encodes at, the journal offset of a durable message, as two positions: one for
+// Commit and one for Index. Index alone may decrease, so the result must not be passed to
+// [positions.latest], which compares each position separately.
 func offsetPositions(log string, at outbox.Offset) positions {
 	return positions{{commitPrefix + log, relay.Position{Offset: int64(at.Commit)}}, {indexPrefix + log, relay.Position{Offset: int64(at.Index)}}}
 }
 
-// includesOffset reports whether the entity has decided the durable message at an offset.
+// includesOffset reports whether the entity has already handled the durable message with the
+// journal offset at. log identifies the message's source.
 func (p positions) includesOffset(log string, at outbox.Offset) bool {
 	var last outbox.Offset
 	for _, one := range p {
@@ -90,7 +98,7 @@ func (p positions) includesOffset(log string, at outbox.Offset) bool {
 	return !at.After(last)
 }
 
-// latest returns the later position of p and q for each log. It changes neither.
+// latest merges p and q into a new list, keeping the later position for each log.
 func (p positions) latest(q positions) positions {
 	later := slices.DeleteFunc(slices.Clone(q), func(one logPosition) bool { return p.includes(one.log, one.at) })
 	return slices.Clone(p).merge(later)
@@ -105,7 +113,7 @@ func (p positions) record() outcome {
 	return o
 }
 
-// readPositions reverses record.
+// readPositions decodes the feed positions in o, a result of [positions.record].
 func readPositions(o outcome) (p positions) {
 	for _, a := range o.answers {
 		p = append(p, logPosition{a.name, relay.ReadPosition(wire.NewReader(a.payload))})
@@ -115,10 +123,14 @@ func readPositions(o outcome) (p positions) {
 
 // feedPositions is the part of an [entity] that recognises redelivered records by their positions.
 type feedPositions struct {
-	store     *storage
-	known     positions  // of the records that are dealt with
-	unsaved   positions  // of refused records and of deliveries without events; not yet stored
-	confirmed *confirmed // nil until the second persistence id is read, and after a failed write
+	store *storage
+	known positions // position of the last handled record of each feed log
+	// unsaved holds the positions, still to be stored, of refused feed records and of reliable
+	// deliveries that produced no events.
+	unsaved positions
+	// confirmed caches the stored positions of feed records that produced no events. It is nil
+	// until they are read, and after a failed write.
+	confirmed *confirmed
 }
 
 var errRefusedBefore = errors.New("the entity has refused the record before deleting its data; skip the record, or publish it again")
@@ -131,7 +143,8 @@ func (f *feedPositions) isDuplicate(record *relay.Step) bool {
 	return f.known.includes(record.Origin()) || record.IsConfirmed()
 }
 
-// wasRefused reports whether the entity has refused a record before a deletion.
+// wasRefused reports whether the entity refused record, or a later record of the same log, before
+// it deleted its data.
 func (f *feedPositions) wasRefused(record *relay.Step) bool {
 	log, at := record.Origin()
 	return f.known.includes(log+refusedSuffix, at)
@@ -149,14 +162,14 @@ func (f *feedPositions) positionOf(record *relay.Step) positions {
 // with returns the positions as they will be once p is stored.
 func (f *feedPositions) with(p positions) positions { return slices.Clone(f.known).merge(p) }
 
-// apply lets a stored position take effect.
+// apply merges p into the positions in memory, after an append has stored p.
 func (f *feedPositions) apply(p positions) {
 	if p != nil {
 		f.known = f.known.merge(p)
 	}
 }
 
-// applyDeletion lets the result of collect take effect, which a deletion has stored.
+// applyDeletion replaces the positions in memory by all, the positions that a deletion has stored.
 func (f *feedPositions) applyDeletion(all positions) { f.known = all }
 
 // appendRecord adds the positions to the records of a snapshot.

@@ -14,11 +14,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Offset is a position in the order in which a journal committed its events. The zero
-// Offset comes before all events. Offsets of one journal mean nothing to another.
+// Offset is a position in the order in which a journal committed its events. The zero Offset
+// precedes all events. Offsets of different journals can't be compared.
 //
-// PostgreSQL and SQLite never issue an offset twice, not even after a restore. Commit leaps ahead when a
-// new era of their history begins, so an offset identifies its era, and needs 64 bits wherever it is stored.
+// The PostgreSQL and SQLite stores never issue an offset twice, not even after a restore from a
+// backup. To ensure this, Commit jumps far ahead whenever such a new history begins, so always
+// store it with 64 bits.
 type Offset struct {
 	// Commit increases with each transaction of the journal, not always by one.
 	Commit uint64
@@ -90,8 +91,8 @@ type Filter struct {
 	Kind string
 	// Tag selects events that have this tag; empty for all.
 	Tag string
-	// FromSlice is the first slice, see [SliceOf], and EndSlice the one after the last; 0 for
-	// no end.
+	// FromSlice and EndSlice select the persistence ids whose slice (see [SliceOf]) is in the range
+	// [FromSlice, EndSlice). An EndSlice of 0 means no upper bound.
 	FromSlice, EndSlice int
 }
 
@@ -128,8 +129,8 @@ func (f Filter) Matches(e Event) bool {
 	return f.Tag == "" || slices.Contains(e.Tags, f.Tag)
 }
 
-// Part returns the filter of the i-th of n readers that share the events of f, counted from
-// 0. Every slice of f belongs to exactly one of them. n is 1 to the number of slices.
+// Part divides the slices of f among n readers, and returns the filter for reader i, counted from
+// 0. Each slice belongs to exactly one reader. n must be between 1 and the number of slices in f.
 func (f Filter) Part(i, n int) Filter {
 	from, to := f.Slices()
 	count := to - from + 1
@@ -137,36 +138,38 @@ func (f Filter) Part(i, n int) Filter {
 	return f
 }
 
-// ErrOffsetAhead says that a reader has seen events that the journal no longer has: the
-// journal was restored from a backup, lost them in a failover, or is another journal. PostgreSQL and
-// SQLite refuse such an offset permanently, however many events follow. The reader must continue from an
-// offset that the journal has issued, or from the zero one.
+// ErrOffsetAhead means that a reader has seen events that the journal doesn't contain: the journal
+// was restored from a backup, lost the events in a failover, or is a different journal. PostgreSQL
+// and SQLite refuse such an offset permanently, however many events follow. The reader must
+// continue from an offset that the journal has issued, or from the zero Offset.
 var ErrOffsetAhead = errors.New("offset is ahead of the journal")
 
-// ReadJournal reads the events of many persistence ids in the order of their commits. Its
-// methods block until they are done or ctx ends, and are safe for concurrent use.
+// ReadJournal reads the events of many persistence ids in commit order. Its methods block until
+// they finish or ctx is done, and are safe for concurrent use.
 //
-// An append gets a higher offset than every event whose existence the same store value has reported before: by an append,
-// a conflict, HighestSeq, Claim, Replay or Events. Durable messages rely on this order.
+// Once a store instance has revealed that an event exists, every later append through that instance
+// must receive a higher offset than that event. A successful append, a conflict, HighestSeq, Claim,
+// Replay and Events all count as revealing it. Durable messages rely on this order.
 type ReadJournal interface {
-	// Events yields the events that f selects and that come after an offset. It stops
-	// before any event that a transaction still under way could precede, so a reader that
-	// continues from the offset of its last event misses nothing, no matter how long a
-	// transaction takes to commit. Events of one persistence id come in the order of their
-	// numbers; deleted ones are left out. The first error is the last pair; it may be
-	// [ErrOffsetAhead]. No lock or connection is held while the consumer works.
+	// Events yields the events that match f and follow the offset after. It stops before any event
+	// that a transaction still in progress could precede, so a reader that continues from the
+	// offset of its last event misses nothing, however long a transaction takes to commit.
+	//
+	// The events of one persistence id are yielded in sequence order, without the deleted ones. An
+	// error, such as [ErrOffsetAhead], ends the iteration. No lock or connection is held while the
+	// consumer runs.
 	Events(ctx context.Context, f Filter, after Offset) iter.Seq2[Envelope, error]
 	// OffsetOf returns the offset of an event, or the zero Offset if there is no such
 	// event.
 	OffsetOf(ctx context.Context, id string, seq uint64) (Offset, error)
 }
 
-// Notifier is an optional interface of a [ReadJournal]: it tells when there may be new
+// Notifier is an optional interface of a [ReadJournal] that notifies readers when there may be new
 // events.
 type Notifier interface {
-	// Notify calls f after events were committed, until stop is called. One call may stand
-	// for several commits, and some calls for none. f must not block. Commits of other
-	// processes may go unnoticed, so readers must poll as well.
+	// Notify calls f after events are committed, until stop is called. Several commits may cause
+	// only one call, and spurious calls are possible. f must not block. Commits by other processes
+	// may go unnoticed, so readers must poll as well.
 	Notify(f func()) (stop func())
 }
 

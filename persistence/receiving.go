@@ -16,11 +16,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// A durable message arrives like the record of a feed, but every decision about it is appended to the entity's own history, with the
-// message's position. A refusal shares that append with the message that reports it. Whatever isn't a decision fails the attempt,
-// and the courier repeats the message.
+// A durable message is delivered like a feed record. Whether the entity accepts or refuses it, that
+// decision is appended to the entity's own history together with the message's position. For a
+// refusal, the same append contains the durable message that reports the refusal. Any other result,
+// such as a stash or a temporary error, fails the attempt, and the courier redelivers the message.
 
-// admitMessage is admit for a durable message.
+// admitMessage reports whether the durable message m should be passed to Decide. It returns false
+// after it has dealt with a duplicate, or with a message that is rejected or can't be decoded.
 func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) bool {
 	log, _ := c.record.Origin()
 	if e.feeds.known.includesOffset(log, m.Offset) {
@@ -37,6 +39,7 @@ func (e *entity) admitMessage(ctx *actor.Context, c *command, m *outbox.Posted) 
 		setRefusal(variable, m.Reason)
 	}
 	id := e.identify(variable.Interface())
+	// The message is new, but its command already took effect. Store only the message's position.
 	if _, repeated := e.commands.find(id); repeated {
 		e.carryOut(ctx, c)
 		return false
@@ -55,8 +58,8 @@ func (e *entity) admitWithoutCommand(ctx *actor.Context, c *command, absent rela
 	e.carryOut(ctx, c)
 }
 
-// receiveOtherType deals with a durable message whose command doesn't have the entity's type of commands. It reports false if the
-// current message isn't a durable message.
+// receiveOtherType handles a durable message whose value isn't of the entity's command type. It
+// returns false, and does nothing, if the current message isn't a durable message.
 func (e *entity) receiveOtherType(ctx *actor.Context) bool {
 	step := relay.OwnStep(ctx)
 	if step == nil || step.Durable() == nil {
@@ -72,7 +75,9 @@ func (e *entity) receiveOtherType(ctx *actor.Context) bool {
 
 var errStashed = errors.New("the entity has stashed the message")
 
-// classifyDecision completes the plan for a durable message, and reports whether the plan is a decision.
+// classifyDecision examines the effect that Decide returned for a durable message. It returns true
+// if the effect accepts or permanently refuses the message, and so must be stored. For a stash or a
+// temporary error, it fails the delivery attempt and returns false.
 func (e *entity) classifyDecision(ctx *actor.Context, c *command) bool {
 	switch c.plan.verdict {
 	case stashed: // a stash would keep a copy from each attempt
@@ -97,10 +102,12 @@ func (e *entity) classifyDecision(ctx *actor.Context, c *command) bool {
 // badData marks an error as caused by the values in an effect. badData(nil) is nil.
 func badData(err error) error { return errclass.Mark(err, errclass.ErrBadData) }
 
-// isBadData reports whether the values in an effect have caused an error. It lists the known causes,
-// because a refusal is final: any other error may be cured by a new release or a recovered store.
+// isBadData reports whether err was caused by the values in an effect, so that no retry can
+// succeed. It accepts only known causes, because it can lead to the permanent refusal of a durable
+// message. A new release or a recovered store may fix any other error.
 func isBadData(err error) bool {
-	_, unencodable := errors.AsType[*json.UnsupportedValueError](err) // such as NaN
+	// A value that JSON lacks, such as NaN.
+	_, unencodable := errors.AsType[*json.UnsupportedValueError](err)
 	if marshaler, ok := errors.AsType[*json.MarshalerError](err); ok {
 		// These methods depend only on their value. A program's own method may fail for other reasons.
 		for _, t := range []reflect.Type{reflect.TypeFor[time.Time](), reflect.TypeFor[json.RawMessage]()} {
@@ -110,8 +117,9 @@ func isBadData(err error) bool {
 	return unencodable || errors.Is(err, errclass.ErrBadData) || errors.Is(err, codec.ErrTooLarge) || errors.Is(err, codec.ErrTooDeep)
 }
 
-// failMessage handles a durable message whose effect can't be stored. If no retry can succeed, the
-// message is refused, but only if it has IfRefused: a dead letter would lose its content.
+// failMessage handles a durable message whose effect can't be stored. If no retry can succeed and
+// the sender used [Message.IfRefused], the message is refused. Otherwise it is left for redelivery,
+// because refusing it would produce a dead letter without the message's content.
 func (e *entity) failMessage(ctx *actor.Context, c *command, err *Error) {
 	// A refusal can be too large as well, because a durable state is stored again with it.
 	isOnlyRefusal := c.refuses && !c.stores() && len(c.plan.reminders) == 0
@@ -124,7 +132,8 @@ func (e *entity) failMessage(ctx *actor.Context, c *command, err *Error) {
 	e.carryOut(ctx, &command{record: c.record, position: c.position, durable: true, refuses: true, plan: refusal(err.Err)})
 }
 
-// returnsMessage reports whether the command sends the IfRefused of a durable message back.
+// returnsMessage reports whether c refuses a durable message that has an IfRefused command to send
+// back to its sender.
 func (c *command) returnsMessage() bool { return c.refuses && c.record.Durable().IfRefused.Name != "" }
 
 // maxReason limits the text of a refusal, in bytes.

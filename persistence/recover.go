@@ -9,26 +9,29 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
 )
 
-// recoveryTask takes a recovery from the wait for its permit to its result, on one goroutine.
+// recoveryTask manages one recovery: it waits for a permit, reads the store on one goroutine, and
+// reports the result.
 //
-// Either that goroutine or an expired limit calls finish, never both. Once the limit has expired, the goroutine
-// is abandoned: it may still be in a call of the store, but changes no field of the task.
+// Either that goroutine or the timeout calls finish, never both. After a timeout the goroutine is
+// abandoned: it may still be blocked in the store, but changes no field of the task.
 type recoveryTask struct {
 	store *storage
 	ctx   context.Context
 	done  func(*recovered, error)
 	began time.Time
 
-	permits      *Permits
-	shared       *sharedPermits // nil with Config.Permits; an actor with events takes a second permit before it reads
+	permits *Permits
+	shared  *sharedPermits // journal's default permits; nil if Config.Permits is set
+	// holdsReading is set once the task has acquired the default permit for reading events.
 	holdsReading bool
 
-	limit    *idleTimeout // of the latest step
+	limit    *idleTimeout // timeout of the recovery's current step (claim or read)
 	prefetch prefetch.Request
 }
 
-// beginRecovery waits for a permit and then recovers on a goroutine of the executor. It is work
-// for actor.AwaitCall. With an error, the result may be nil.
+// beginRecovery starts a recovery without blocking, as actor.AwaitCall requires. Once a permit is
+// free, the recovery runs on another goroutine and passes its result to done. If there is an error,
+// the result may be nil.
 func (s *storage) beginRecovery(ctx context.Context, done func(*recovered, error)) {
 	t := &recoveryTask{store: s, ctx: ctx, done: done, began: s.sys.Clock().Now(), permits: s.cfg.Permits}
 	if t.permits == nil {
@@ -71,9 +74,11 @@ func (t *recoveryTask) run() {
 	result, err = t.recover()
 }
 
-// growStack makes a new goroutine outgrow the smallest stack while it has few frames. Every call of a store needs a larger
-// stack, and the cost of growing rises with each frame. The parameter and the result keep the compiler from removing the array.
-// The call alone grows the stack, so the index 0 spares the time to clear the array.
+// growStack forces a new goroutine's stack to grow while it has few frames. Any call to a store
+// would grow it anyway, at a cost that rises with the number of frames.
+//
+// Pass 0: entering the function is enough, and the early return avoids clearing the array. The
+// parameter and the result only keep the compiler from removing the array.
 //
 //go:noinline
 func growStack(index uint8) byte {
@@ -94,8 +99,10 @@ func (t *recoveryTask) recover() (*recovered, error) {
 		return nil, err
 	}
 	if t.shared != nil && highest > 0 {
+		// Stop the timeout while waiting for the permit. A long queue is not a failure of the
+		// store.
 		if abandoned := t.limit.end(); abandoned {
-			return nil, errSilent
+			return nil, errStoreTimeout
 		}
 		t.awaitReadingPermit()
 		if err := t.beginStep(); err != nil {
@@ -105,8 +112,8 @@ func (t *recoveryTask) recover() (*recovered, error) {
 	return t.store.rebuild(t.limit, highest)
 }
 
-// beginStep starts the recovery's timeout, towards which the wait for a permit doesn't count. It returns an error
-// if the actor has stopped during that wait.
+// beginStep starts a new recovery timeout. It is called after each wait for a permit, so that the
+// wait doesn't count. It returns an error if the actor has stopped during the wait.
 func (t *recoveryTask) beginStep() error {
 	if err := t.ctx.Err(); err != nil {
 		return err
@@ -129,7 +136,7 @@ func (t *recoveryTask) awaitReadingPermit() {
 	t.holdsReading = true
 }
 
-// finish returns the permits, and passes the result on. It doesn't block.
+// finish releases the permits, updates the statistics and calls t.done. It doesn't block.
 func (t *recoveryTask) finish(result *recovered, err error) {
 	counts := t.store.counts
 	if t.holdsReading {
@@ -148,7 +155,8 @@ func (t *recoveryTask) finish(result *recovered, err error) {
 	t.done(result, err)
 }
 
-// claim shuts out older owners if the actor will write, and returns the last event to recover.
+// claim fences the id's earlier owners, and returns the sequence number of the last event. A
+// read-only actor makes no claim, and the result is its Config.RecoverTo.
 func (s *storage) claim(l *idleTimeout) (highest uint64, err error) {
 	if s.readOnly() {
 		return s.cfg.RecoverTo, nil
@@ -157,7 +165,8 @@ func (s *storage) claim(l *idleTimeout) (highest uint64, err error) {
 	return s.cfg.Journal.Claim(l, s.cfg.ID, s.cfg.Epoch)
 }
 
-// rebuild reads the state after the event highest, and completes an erasure.
+// rebuild recovers the state up to the sequence number highest, and completes any unfinished
+// erasure.
 func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
 	r := newRecovery(s, l, highest)
 	err := r.restore()
@@ -165,7 +174,7 @@ func (s *storage) rebuild(l *idleTimeout, highest uint64) (*recovered, error) {
 		return &r.recovered, err
 	}
 	if r.positions.hasSent() {
-		s.becomeSender() // before the first deletion
+		s.becomeSender() // must precede the erasure, which could delete undelivered messages
 	}
 	return &r.recovered, r.completeErasure()
 }

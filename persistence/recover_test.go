@@ -38,8 +38,8 @@ func TestAFailedRecoveryEndsOnceAndReturnsItsPermits(t *testing.T) {
 		}{
 			{"panics", "broken", func() { panic("broken") }},
 			{"exits", errGoexit.Error(), runtime.Goexit},
-			{"answers late", errSilent.Error(), func() { time.Sleep(time.Minute) }},
-			{"panics late", errSilent.Error(), func() { time.Sleep(time.Minute); panic("broken") }},
+			{"answers late", errStoreTimeout.Error(), func() { time.Sleep(time.Minute) }},
+			{"panics late", errStoreTimeout.Error(), func() { time.Sleep(time.Minute); panic("broken") }},
 		} {
 			t.Run(step+" "+c.title, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

@@ -12,16 +12,18 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
-// The journal and the store of reminders share no transaction, so the journal decides which reminders exist.
-// An effect first adds its reminders to the store, each under a new token and beside the one that it replaces.
-// Then it appends the tokens together with its events. A delivery whose token isn't current never reaches Decide.
-// So a crash, a write in doubt or a fenced writer leaves at worst a row that is dropped when it is due.
+// The journal and the reminder store share no transaction, so the journal is the authority on which
+// reminders exist. An effect first adds each reminder to the reminder store under a new unique
+// token, without removing the reminder that it replaces. Then it appends the tokens together with
+// its events. A delivery whose token isn't the current one never reaches Decide. At worst, a crash,
+// a write in doubt or a fenced writer therefore leaves a row that is dropped when it is due.
 
-// tokens has the tokens of reminders by their names. In a change, the empty token cancels a reminder.
+// tokens maps reminder names to tokens, the unique ids of rows in the reminder store. When the map
+// describes a change, an empty token cancels the reminder.
 type tokens map[string]string
 
-// record returns the stored form of t: an outcome without a key, in an event or a snapshot. Releases that don't
-// know such outcomes read them and ignore them.
+// record encodes t as a bookkeeping record with an empty key, for an event or a snapshot. Older
+// releases can parse such a record, and ignore it.
 func (t tokens) record() (o outcome) {
 	for _, name := range slices.Sorted(maps.Keys(t)) {
 		o.answers = append(o.answers, answer{name, []byte(t[name])})
@@ -29,7 +31,8 @@ func (t tokens) record() (o outcome) {
 	return o
 }
 
-// apply changes t by the result of record, and returns t.
+// apply sets and cancels the tokens listed in record, a result of [tokens.record]. It returns t, or
+// a new map if t was nil.
 func (t tokens) apply(record outcome) tokens {
 	for _, a := range record.answers {
 		if t == nil {
@@ -44,8 +47,9 @@ func (t tokens) apply(record outcome) tokens {
 	return t
 }
 
-// tokensUpTo takes the reminders up to a snapshot from their store, because the snapshot lacks them: a
-// program without Config.Reminders has saved it. A reminder too many is better than one too few.
+// tokensUpTo reconstructs the reminder tokens as of the sequence number snapshot from the rows in
+// store. This is needed when the snapshot was saved without Config.Reminders, and so has no tokens.
+// The result may include a cancelled reminder, which is better than losing one.
 func tokensUpTo(ctx context.Context, store remind.Store, snapshot uint64) (tokens, error) {
 	rows, err := store.Rows(ctx)
 	slices.SortStableFunc(rows, func(x, y remind.Row) int { return cmp.Compare(x.Seq, y.Seq) })
@@ -58,13 +62,14 @@ func tokensUpTo(ctx context.Context, store remind.Store, snapshot uint64) (token
 	return found, err
 }
 
-// reminderSet is the part of an [entity] that knows its current reminders, and keeps their store in step.
+// reminderSet tracks the current reminders of an [entity], and keeps the reminder store consistent
+// with them.
 type reminderSet struct {
 	store    *storage
 	current  tokens
 	outdated []string // tokens of reminders whose rows are yet to be removed
-	removing bool     // rows are being removed
-	pruned   int      // how many reminders there were when they were last compared with their store
+	removing bool     // whether a background removal of outdated reminders is running
+	pruned   int      // number of reminders left after the last check against the reminder store
 }
 
 // delivered reports whether a command is the delivery of a reminder that an effect has set.
@@ -77,7 +82,8 @@ func (r *reminderSet) delivered(command any) (remind.Row, bool) {
 
 func (r *reminderSet) isCurrent(row remind.Row) bool { return r.current[row.Name] == row.Token }
 
-// drop confirms the delivery of a reminder that isn't current, and ends its repetitions.
+// drop confirms the delivery of a cancelled or replaced reminder. If the reminder repeats, drop
+// also removes it from the store.
 func (r *reminderSet) drop(ctx *actor.Context, row remind.Row) {
 	ctx.Reply(r.store.reminderStore().Confirmation())
 	if !row.Once {
@@ -85,8 +91,9 @@ func (r *reminderSet) drop(ctx *actor.Context, row remind.Row) {
 	}
 }
 
-// prepare adds the reminders that p sets to their store, and calls then with the change of tokens for the append that
-// begins at seq. Messages wait meanwhile.
+// prepare writes the reminders that p sets to the reminder store, and calls then with the token
+// changes to append to the journal. seq is the first sequence number of that append. The actor
+// handles no messages meanwhile.
 func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func(tokens, error)) {
 	set, cancelled := p.reminderChanges()
 	if err := r.check(p, len(set)); err != nil {
@@ -103,7 +110,9 @@ func (r *reminderSet) prepare(ctx *actor.Context, p *plan, seq uint64, then func
 		then(changes, nil)
 		return
 	}
-	var known tokens // those to look for in the store; a reminder that was confirmed without events leaves its token
+	// A reminder that is confirmed without events leaves its token behind. To prune such tokens,
+	// compare them with the store whenever their number has doubled.
+	var known tokens
 	if len(r.current) >= min(max(64, 2*r.pruned), maxReminders) {
 		known = maps.Clone(r.current)
 	}
@@ -136,7 +145,8 @@ func (r *reminderSet) check(p *plan, sets int) error {
 	return nil
 }
 
-// adviceWithoutStore says how an entity without a store of reminders can get reminders.
+// adviceWithoutStore returns the advice for the error message when an effect changes a reminder but
+// the entity has no reminder store.
 func (r *reminderSet) adviceWithoutStore() string {
 	switch {
 	case r.store.durableState:
@@ -149,8 +159,8 @@ func (r *reminderSet) adviceWithoutStore() string {
 		"if the program calls persistence.New itself, pass the result of reminder.Service.Of as Reminders"
 }
 
-// addRows stores reminders, and returns the change of tokens. The change also cancels those of known that have
-// no row any more.
+// addRows writes the reminders in set to store, and returns their new tokens. If known isn't nil,
+// the result also cancels each reminder in known whose row no longer exists.
 func addRows(l *idleTimeout, store remind.Store, seq uint64, set []Reminder, known tokens) (changes tokens, err error) {
 	changes = tokens{}
 	if known != nil {
@@ -177,7 +187,8 @@ func addRows(l *idleTimeout, store remind.Store, seq uint64, set []Reminder, kno
 	return changes, nil
 }
 
-// apply lets a stored change of tokens take effect.
+// apply updates the current tokens after the journal has stored changes, and starts removing the
+// replaced and cancelled reminders from the reminder store.
 func (r *reminderSet) apply(ctx *actor.Context, changes tokens) {
 	if len(changes) == 0 {
 		return
@@ -193,10 +204,12 @@ func (r *reminderSet) apply(ctx *actor.Context, changes tokens) {
 	r.removeRows(ctx, outdated)
 }
 
-// applyDeletion cancels all reminders; erase removes their rows.
+// applyDeletion forgets all reminder tokens. Their rows stay in the store until [reminderSet.erase]
+// removes them.
 func (r *reminderSet) applyDeletion() { r.current = nil }
 
-// appendRecord adds the tokens to the records of a snapshot. An empty record says that there are no reminders.
+// appendRecord adds the current tokens to the bookkeeping records of a snapshot. If reminders are
+// configured, it adds even an empty record, so that a recovery knows that there are none.
 func (r *reminderSet) appendRecord(records []outcome) []outcome {
 	if len(r.current) == 0 && r.store.reminderStore() == nil {
 		return records
@@ -204,8 +217,9 @@ func (r *reminderSet) appendRecord(records []outcome) []outcome {
 	return append(records, r.current.record())
 }
 
-// erase removes the reminders that effects before a deletion have set, because their values are data of the
-// actor. Messages wait until then is called.
+// erase removes the reminders that were set up to the sequence number deletion, because their
+// values are part of the entity's data. It calls then afterwards, even after a failure. The actor
+// handles no messages meanwhile.
 func (r *reminderSet) erase(ctx *actor.Context, deletion uint64, then func()) {
 	if r.store.reminderStore() == nil {
 		then()
@@ -217,7 +231,8 @@ func (r *reminderSet) erase(ctx *actor.Context, deletion uint64, then func()) {
 	})
 }
 
-// eraseInBackground repeats erase after a recovery.
+// eraseInBackground is like erase, but doesn't hold up messages. It runs after a recovery, in case
+// the original erasure was interrupted.
 func (r *reminderSet) eraseInBackground(ctx *actor.Context, deletion uint64) {
 	if r.store.reminderStore() != nil {
 		actor.Go(ctx, r.erasure(deletion), func(_ any, err error) { r.erasureEnded(ctx, err) })

@@ -6,13 +6,14 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
-// Reminders is the value of [Config].Reminders. The method Of of a reminder.Service returns it.
+// Reminders connects an entity to its reminder store. Obtain it from reminder.Service.Of, and
+// assign it to [Config].Reminders.
 type Reminders = remind.Handle
 
 // Reminder is a message from an entity to itself in the future; see [Effect.Remind]. Its fields have the
 // limits of those of reminder.Reminder.
 type Reminder struct {
-	// Name tells the reminders of an entity apart.
+	// Name identifies the reminder among those of its entity.
 	Name string
 	// At is when the reminder is due. Default: the time of the command, plus After.
 	At time.Time
@@ -20,9 +21,9 @@ type Reminder struct {
 	After time.Duration
 	// Every is the time between two repetitions. Default 0: none.
 	Every time.Duration
-	// Cron repeats the reminder by the calendar, in the time zone Zone.
+	// Cron is a cron expression by which the reminder repeats, and Zone is its time zone.
 	Cron, Zone string
-	// Value comes with each delivery. Its type must be registered. Default nil.
+	// Value is included in each delivery of the reminder. Its type must be registered. Default nil.
 	Value any
 }
 
@@ -37,12 +38,14 @@ const (
 	maxReminders       = 10_000
 )
 
-// Remind sets a reminder together with the events of the effect: it is delivered if and only if they are
-// stored. It replaces the reminder that an earlier effect has set under the same name. The actor needs
-// [Config].Reminders. An effect may set and cancel up to 100 reminders, and an actor may have 10,000.
+// Remind sets a reminder together with the events of the effect: it is delivered if and only if
+// they are stored. It replaces any reminder that an earlier effect has set under the same name. The
+// actor needs [Config].Reminders. An effect may set and cancel up to 100 reminders, and an actor
+// may have 10,000.
 //
-// Decide gets a message that embeds a reminder.Delivery, and answers with reminder.Done. A reminder that doesn't
-// repeat ends with the events that its delivery leads to, so Decide never gets it again after those.
+// When the reminder is due, Decide receives a command that embeds a reminder.Delivery, and replies
+// with reminder.Done. If that command produces events, a non-repeating reminder is cancelled in the
+// same write, so Decide never receives it again.
 //
 //	return w.Persist(Sent{}).Remind(persistence.Reminder{Name: "overdue", After: 14 * 24 * time.Hour})
 func (e Effect[S, E]) Remind(r Reminder) Effect[S, E] {
@@ -50,8 +53,9 @@ func (e Effect[S, E]) Remind(r Reminder) Effect[S, E] {
 	return e
 }
 
-// CancelReminder cancels a reminder of [Effect.Remind] together with the events of the effect. Once they are
-// stored, Decide doesn't get the reminder, even if its delivery has begun. [Effects.Delete] cancels all.
+// CancelReminder cancels a reminder that [Effect.Remind] has set, atomically with the events of the
+// effect. Once they are stored, Decide doesn't receive the reminder, even if its delivery has
+// begun. [Effects.Delete] cancels all reminders.
 func (e Effect[S, E]) CancelReminder(name string) Effect[S, E] {
 	e.plan.cancelReminder(name)
 	return e

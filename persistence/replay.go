@@ -16,12 +16,12 @@ import (
 type recovered struct {
 	state    statePointer
 	seq      uint64
-	snapshot uint64 // the snapshot's event number; 0 without one
-	skipped  int    // damaged snapshots that were passed over
+	snapshot uint64 // sequence number of the snapshot used; 0 if none
+	skipped  int    // number of corrupt or unreadable snapshots that were skipped
 	unread   error  // why the newest intact snapshot can't be read
-	replayed uint64 // events read after the snapshot
-	erase    uint64 // what is stored up to this event should have been deleted
-	deletion uint64 // the number of the last deletion that was replayed
+	replayed uint64 // number of events replayed after the snapshot
+	erase    uint64 // sequence number up to which an unfinished erasure must delete, or 0
+	deletion uint64 // sequence number of the last replayed deletion event, or 0
 	whole    storedState
 
 	window    *dedupWindow
@@ -29,27 +29,33 @@ type recovered struct {
 	positions positions
 
 	omissions
-	lost     ignoredFields // known fields whose effect the state lacks, because their events are deleted or can't be replayed
-	lostBy   error         // why an event can't be replayed
-	original *Event        // see wholeStates
+	// lost lists the fields that the running release knows but whose effect is missing from the
+	// state: the snapshot's writer ignored them, and their events are deleted or can't be replayed.
+	lost     ignoredFields
+	lostBy   error  // replay error that forced the use of an incomplete snapshot, or nil
+	original *Event // stored durable state, kept only if it has unknown fields
 }
 
-// recovery reads an entity from its store. It builds its own state, so it can be abandoned at any time.
+// recovery rebuilds an entity's state from its store. It shares no mutable state with the actor, so
+// it can be abandoned after a timeout.
 type recovery struct {
 	recovered
 	store    *storage
 	limit    *idleTimeout
-	highest  uint64 // the last event to read
-	evolving string // the name of the stored event that Evolve is applied to
+	highest  uint64 // sequence number of the last event to read
+	evolving string // name of the event that Evolve is applying; stays set if Evolve panics
 
-	lastChange string // the name of the last replayed event that isn't a record
+	lastChange string // name of the last replayed event other than HandledName
 
-	basis states.Fingerprint // see states.State.Basis; only cursors set it
+	// basis identifies an event that the journal must still contain for the state to be valid. Only
+	// cursors set it.
+	basis states.Fingerprint
 
-	// These serve beginBefore.
-	passed      uint64 // the newest snapshot that is usable, but lacks the effect of known fields
-	minStart    uint64 // the last event that an earlier pass couldn't replay
-	undecodable bool   // the event after seq can't be decoded
+	// The following fields let a recovery fall back to a snapshot that beginBefore skipped, if the
+	// events before that snapshot can't be replayed.
+	passed      uint64 // sequence number of the newest snapshot skipped only for ignored fields
+	minStart    uint64 // sequence number of the event at which the previous replay attempt failed
+	undecodable bool   // whether the replay stopped at an event that can't be decoded
 }
 
 func newRecovery(store *storage, limit *idleTimeout, highest uint64) *recovery {
@@ -58,8 +64,9 @@ func newRecovery(store *storage, limit *idleTimeout, highest uint64) *recovery {
 	return r
 }
 
-// restore reads the state after the last event. If an event before a usable snapshot can't be replayed, restore begins again
-// at a snapshot that contains the event. An outage of the store is no reason to do so.
+// restore rebuilds the state up to r.highest. If it skipped a usable snapshot (see beginBefore) and
+// then finds an event that can't be replayed, it starts again from a snapshot that covers that
+// event. It doesn't fall back for a temporary failure of the store.
 func (r *recovery) restore() error {
 	for {
 		err := r.restoreOnce()
@@ -131,8 +138,10 @@ func (r *recovery) loadSnapshot() error {
 	return nil
 }
 
-// beginBefore passes over a snapshot that lacks the effect of obsolete fields that this release knows. Such fields don't stop the
-// deletion of events, so the recovery goes back only as far as the journal allows.
+// beginBefore looks for an earlier starting point than the snapshot at seq. That snapshot's writer
+// ignored fields, in data from before Troupe 0.5, that the running release knows, and replaying
+// their events restores their effect. The events may have been deleted, so beginBefore goes back
+// only as far as the journal allows.
 func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	cfg := &r.store.cfg
 	earliest, err := r.earliestStart(seq)
@@ -156,12 +165,13 @@ func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 		to = older.Seq - 1
 	}
 	if earliest == 0 && len(content.regained) > 0 {
-		return nil // all events are replayed
+		return nil // use no snapshot, and replay all events
 	}
 	return r.beginAt(seq, content)
 }
 
-// earliestStart returns the lowest number, up to seq, after which the journal has every event that the state needs.
+// earliestStart returns the lowest sequence number, at most seq, after which a replay can start
+// without missing deleted events. 0 means that no snapshot is needed.
 func (r *recovery) earliestStart(seq uint64) (uint64, error) {
 	cfg := &r.store.cfg
 	for first, err := range cfg.Journal.Replay(r.limit, cfg.ID, 1, seq) {
@@ -173,7 +183,7 @@ func (r *recovery) earliestStart(seq uint64) (uint64, error) {
 	return seq, nil
 }
 
-// beginAt takes on the content of the snapshot with a number.
+// beginAt initialises the recovery from content, the decoded snapshot with the sequence number seq.
 func (r *recovery) beginAt(seq uint64, content snapshotContent) (err error) {
 	for _, o := range content.outcomes {
 		r.note(o)
@@ -188,8 +198,8 @@ func (r *recovery) beginAt(seq uint64, content snapshotContent) (err error) {
 	return err
 }
 
-// tellEvery is how often a long recovery logs how far it has got.
-const tellEvery = 10 * time.Second
+// progressLogEvery is how often a long recovery logs its progress.
+const progressLogEvery = 10 * time.Second
 
 // replay applies history, which has the events after r.seq and up to r.highest.
 func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
@@ -199,7 +209,7 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 			err = fmt.Errorf("event %d (%s): evolve: %w", r.seq+1, r.evolving, &actor.PanicError{Value: v, Stack: debug.Stack()})
 		}
 	}()
-	var events []any // what a stored event means; reused for the next one
+	var events []any // decoded values of one stored event; reused for the next
 	told := r.limit.progress()
 	for stored, err := range history {
 		if err != nil {
@@ -213,7 +223,7 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 			r.undecodable = true
 			return err
 		}
-		if err := r.limit.Err(); err != nil { // abandoned by attempt
+		if err := r.limit.Err(); err != nil { // the recovery has timed out or was cancelled
 			return err
 		}
 		r.evolving = stored.Name
@@ -223,7 +233,7 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 		r.evolving, r.seq = "", stored.Seq
 		r.replayed++
 		now := r.limit.progress()
-		if now.Sub(told) >= tellEvery {
+		if now.Sub(told) >= progressLogEvery {
 			told = now
 			r.store.sys.Log().Info().Str("id", r.store.cfg.ID).Uint64("event", r.seq).Uint64("last", r.highest).Msg("still recovering")
 		}
@@ -237,7 +247,8 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 	return nil
 }
 
-// read takes on a deletion or a record. For any other stored event, it appends what Evolve gets to events.
+// read decodes stored, and appends the values for Evolve to events. If stored is a deletion or a
+// bookkeeping record, read applies it to the recovery instead.
 func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 	switch stored.Name {
 	case DeletedName:
@@ -258,7 +269,8 @@ func (r *recovery) read(events []any, stored *Event) ([]any, error) {
 	return events, err
 }
 
-// readRecord takes on the record in an event [HandledName].
+// readRecord decodes the bookkeeping record in a [HandledName] event, and applies it to the
+// recovery.
 func (r *recovery) readRecord(stored *Event) error {
 	o, err := decodeOutcome(stored.Payload)
 	if err != nil {
@@ -268,7 +280,8 @@ func (r *recovery) readRecord(stored *Event) error {
 	return nil
 }
 
-// note adds a remembered command, positions of feeds, or a change of the reminders.
+// note applies the bookkeeping record o to the recovery. Depending on its key, o holds remembered
+// commands, feed positions or changes to reminders.
 func (r *recovery) note(o outcome) {
 	switch o.id.Key {
 	case positionsKey:

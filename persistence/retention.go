@@ -9,15 +9,20 @@ import (
 	"github.com/troupe-go/troupe/internal/local/retention"
 )
 
-// deletion describes the removal of the entity's events up to a number. An entity that skips its recovery can't know what it has sent.
+// deletion returns a request to delete the entity's events up to the sequence number to. erases is
+// true for [Effects.Delete], and false for routine clean-up. An entity with SkipRecovery can't know
+// whether it has sent durable messages, so it assumes that it has.
 func (s *storage) deletion(to uint64, erases bool) retention.Deletion {
 	return retention.Deletion{ID: s.cfg.ID, To: to, Erases: erases, HasSent: s.hasSent.Load() || s.cfg.SkipRecovery}
 }
 
-// whenRead calls remove, which carries out a deletion, once the readers that must see them have done so; see
-// projection.HoldDeletions. If the readers are behind, whenRead returns nil, and remove runs later in the background.
-// So c must be a copy, and remove must not refer to the actor, whose state would stay in memory.
-func (c *settings) whenRead(l *idleTimeout, d retention.Deletion, remove func(*idleTimeout) error) error {
+// deleteWhenRead calls remove, which carries out the deletion d, once all readers that hold back
+// deletions have read the events; see projection.HoldDeletions. If a reader is behind,
+// deleteWhenRead returns nil, and remove runs later in the background.
+//
+// c must be a copy of the settings, and remove must not refer to the actor. Otherwise a postponed
+// deletion would keep the actor's state in memory.
+func (c *settings) deleteWhenRead(l *idleTimeout, d retention.Deletion, remove func(*idleTimeout) error) error {
 	sys := l.deadlines.sys
 	gate, err := retention.Of(sys)
 	if err != nil {
@@ -26,8 +31,11 @@ func (c *settings) whenRead(l *idleTimeout, d retention.Deletion, remove func(*i
 	d.Run = func() error {
 		_, err := attempt(context.Background(), sys, c.writeTimeout(), func(l *idleTimeout) (any, error) { return nil, remove(l) })
 		switch {
-		case err == nil || errors.Is(err, ErrFenced) || errors.Is(err, ErrClosed): // the next owner takes over
-		case d.Erases || errors.Is(err, errSilent) || errclass.Of(err).Temporary(): // a snapshot would hide an abandoned erasure
+		// If the entity is fenced or the store is closed, leave the deletion to the next owner.
+		case err == nil || errors.Is(err, ErrFenced) || errors.Is(err, ErrClosed):
+		// Keep the deletion pending. If an erasure were given up, a later snapshot would hide it
+		// from recoveries.
+		case d.Erases || errors.Is(err, errStoreTimeout) || errclass.Of(err).Temporary():
 			return fmt.Errorf("the events of %q can't be deleted: %w", c.ID, err)
 		default:
 			sys.Log().Error().Str("id", c.ID).Err(err).Msg("a postponed deletion has failed; the next deletion of old events repeats it")

@@ -11,14 +11,17 @@ import (
 	"github.com/troupe-go/troupe/internal/local/retention"
 )
 
-// senders is what a system knows about one type of entities that have stored durable messages.
+// senders tracks the one-time preparations that a system makes for an entity type that sends
+// durable messages.
 type senders struct {
-	started atomic.Bool // the journal has the event of outbox.StartID
-	held    sync.Once   // deletions wait for the type's messages
+	started atomic.Bool // whether the type's start marker (outbox.StartID) is known to be stored
+	held    sync.Once   // registers the check that delays deletions until messages are delivered
 }
 
-// becomeSender returns the record of the entity's type. From then on, the entity's deletions wait for its messages, also on a node that
-// hasn't declared the outbox, as during a rolling update or after a rollback.
+// becomeSender marks the entity as a sender of durable messages, and returns the shared entry of
+// its entity type. From then on, the entity's events are deleted only after the messages in them
+// are delivered. This holds even on a node that hasn't declared the outbox, as during a rolling
+// update or after a rollback.
 func (s *storage) becomeSender() *senders {
 	s.hasSent.Store(true)
 	kind := KindOf(s.cfg.ID)
@@ -30,13 +33,15 @@ func (s *storage) becomeSender() *senders {
 	if outbox.Of(s.sys, kind) != nil {
 		return record
 	}
-	if gate, err := retention.Of(s.sys); err == nil { // else no deletion is admitted
+	if gate, err := retention.Of(s.sys); err == nil { // without a gate, every deletion fails anyway
 		record.held.Do(func() { gate.Add(undeclaredOutbox{kind, s.cfg.Journal}.reader()) })
 	}
 	return record
 }
 
-// undeclaredOutbox holds the deletions of a type whose courier this node can't ask. It compares with the stored progress instead.
+// undeclaredOutbox delays the deletion of undelivered durable messages on a node that hasn't
+// declared the entity type's outbox. Such a node can't ask the courier, so it reads the courier's
+// progress from the journal.
 type undeclaredOutbox struct {
 	kind    string
 	journal Journal
@@ -50,7 +55,8 @@ func (u undeclaredOutbox) reader() retention.Reader {
 
 var errUndelivered = errors.New("a durable message isn't known to be delivered, and this node has no outbox for it: call troupe.Outbox in setup")
 
-// check returns nil if the courier has dealt with all messages of an entity up to an event.
+// check returns nil if the courier has processed all durable messages that the entity id stored up
+// to the sequence number seq.
 func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) error {
 	var last uint64
 	for e, err := range u.journal.Replay(ctx, id, 1, seq) {
@@ -79,7 +85,8 @@ func (u undeclaredOutbox) check(ctx context.Context, id string, seq uint64) erro
 	return err
 }
 
-// done returns the offset up to which the courier needs no message; zero if the journal is a copy in which nothing was sent.
+// done returns the journal offset up to which the courier has finished with all messages. It
+// returns zero if the journal is a copy (see repair.Copy) in which no message has been sent yet.
 func (u undeclaredOutbox) done(ctx context.Context, reader ReadJournal) (Offset, error) {
 	id := outbox.ProgressID(u.kind)
 	highest, err := u.journal.HighestSeq(ctx, id)

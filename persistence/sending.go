@@ -14,7 +14,9 @@ import (
 // An entity sends a durable message by adding a record to its append. The courier of its type reads the record from the journal, so the
 // entity neither tracks nor confirms the message.
 
-// prepareMessages makes sure that the courier will find the command's messages, and then passes the command on.
+// prepareMessages runs before a command stores durable messages, and then continues with carryOut.
+// If necessary, it stores the marker from which the courier starts reading, and a key to encrypt an
+// IfRefused command.
 func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	kind := KindOf(e.store.cfg.ID)
 	declared := outbox.Of(e.store.sys, kind)
@@ -26,7 +28,7 @@ func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 		ctx.Log().Warn().Str("id", e.store.cfg.ID).Msg("a durable message is refused on a node that has no outbox for this type; " +
 			"the refusal waits for a release that calls troupe.Outbox with the type")
 	}
-	c.postable, c.marksSender = true, !e.feeds.known.hasSent()
+	c.outboxReady, c.marksSender = true, !e.feeds.known.hasSent()
 	senders := e.store.becomeSender()
 	if senders.started.Load() && !c.returnsMessage() {
 		e.carryOut(ctx, &c)
@@ -55,8 +57,9 @@ func (e *entity) prepareMessages(ctx *actor.Context, c command) {
 	})
 }
 
-// admitSending refuses a command that would add to the lag of the courier. Durable messages always pass, because a cycle of
-// entities could never catch up otherwise.
+// admitSending returns an error if c may not send durable messages because the courier is too far
+// behind. A command that is itself a durable message is always allowed; otherwise entities that
+// send to each other in a cycle could never catch up.
 func admitSending(declared *outbox.Declaration, c *command) error {
 	if declared == nil || c.durable {
 		return nil
@@ -64,7 +67,9 @@ func admitSending(declared *outbox.Declaration, c *command) error {
 	return declared.Admit()
 }
 
-// storeStart stores the event that precedes all messages of the entity's type, unless it exists.
+// storeStart stores the start marker of the entity type's outbox, unless it exists. The courier
+// begins reading at the marker's offset, so the marker must precede the type's first durable
+// message.
 func (c *settings) storeStart(l *idleTimeout) error {
 	id := outbox.StartID(KindOf(c.ID))
 	if highest, err := c.Journal.HighestSeq(l, id); err != nil || highest > 0 {
@@ -77,8 +82,9 @@ func (c *settings) storeStart(l *idleTimeout) error {
 	return err
 }
 
-// storeKey stores a new key for the refusal of a message from sender. The key needs no fence: if
-// the refusal is never stored, the key protects nothing, and is deleted with the next one.
+// storeKey creates and stores a key to encrypt the IfRefused command that is returned to sender.
+// The write needs no fencing: if the refusal is never stored, the key is unused, and is deleted
+// together with the next key.
 func (c *settings) storeKey(l *idleTimeout, sender outbox.Address) (*outbox.Key, error) {
 	id := outbox.KeysID(outbox.AddressOf(c.ID))
 	highest, err := c.Journal.HighestSeq(l, id)
@@ -89,7 +95,8 @@ func (c *settings) storeKey(l *idleTimeout, sender outbox.Address) (*outbox.Key,
 	return key, c.Journal.Append(l, id, actor.Epoch{}, []Event{{Seq: key.Seq, Name: HandledName, Time: l.progress(), Payload: key.Append(nil)}})
 }
 
-// addMessages adds the records of the command's messages, and of the refusal of a durable message.
+// addMessages adds the effect's durable messages to the batch. If the command refuses an incoming
+// durable message, it also adds the message that reports the refusal.
 func (e *entity) addMessages(ctx *actor.Context, w *write) error {
 	carried := access.Turn(ctx).Carried()
 	add := func(m outbox.Message) {
@@ -117,7 +124,8 @@ func (e *entity) addMessages(ctx *actor.Context, w *write) error {
 	return nil
 }
 
-// encodeMessage returns the record of a message that its receiver can get.
+// encodeMessage returns the stored form of m. It fails if no outbox is declared for the receiver's
+// type, if the receiver couldn't accept the command, or if the message is too large.
 func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
 	kind, id, _ := strings.Cut(s.cfg.ID, "/")
 	var receiver outbox.Receiver
@@ -145,7 +153,8 @@ func (s *storage) encodeMessage(m Message) (record outbox.Message, err error) {
 	return record, nil
 }
 
-// encodeCommand returns the stored form of a command, if an entity can get the command as it is read back.
+// encodeCommand encodes command for the entity id of the type described by to. It fails if id is
+// invalid, or if the payload doesn't decode to the receiver's command type.
 func (s *storage) encodeCommand(to outbox.Receiver, id string, command any) (outbox.Encoded, error) {
 	if err := to.CheckID(id); err != nil {
 		return outbox.Encoded{}, badData(err)

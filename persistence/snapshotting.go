@@ -14,13 +14,15 @@ import (
 // due in between is skipped.
 type snapshotter struct {
 	store  *storage
-	kept   []uint64 // snapshots that are known to be stored, oldest first
-	erased uint64   // a snapshot up to this event has data that was deleted meanwhile
+	kept   []uint64 // sequence numbers of the snapshots known to be stored, oldest first
+	erased uint64   // sequence number up to which the data is erased; no snapshot of it may remain
 	saving bool
 	omissions
 }
 
-// newSnapshotter returns the snapshotter after a recovery from the snapshot with a number; 0 for none.
+// newSnapshotter returns the snapshotter for an entity that has just recovered. snapshot is the
+// sequence number of the snapshot used, or 0, and omitted lists the unknown fields that the
+// recovery ignored.
 func newSnapshotter(store *storage, snapshot uint64, omitted omissions) snapshotter {
 	s := snapshotter{store: store, omissions: omitted}
 	if snapshot > 0 {
@@ -29,7 +31,8 @@ func newSnapshotter(store *storage, snapshot uint64, omitted omissions) snapshot
 	return s
 }
 
-// apply notes the unknown fields in stored events that a replica has got from a newer release.
+// apply records the unknown fields of newly stored events, so that snapshots can list them. Only a
+// replica (package replicated) can store such events, when it receives them from a newer release.
 func (s *snapshotter) apply(stored []Event) {
 	if s.store.cfg.Snapshots == nil || !s.store.isReplica() {
 		return
@@ -39,12 +42,14 @@ func (s *snapshotter) apply(stored []Event) {
 	}
 }
 
-// applyDeletion forgets the snapshots up to an event.
+// applyDeletion records that the entity has erased its data up to the sequence number to, and
+// forgets its snapshots.
 func (s *snapshotter) applyDeletion(to uint64) {
 	s.erased, s.kept, s.omissions = to, nil, omissions{}
 }
 
-// due reports whether to save a snapshot after a command whose events have moved the last number from before to after.
+// due reports whether to save a snapshot after a command. before and after are the entity's
+// sequence numbers before and after the command's append.
 func (s *snapshotter) due(before, after uint64, state statePointer, events []any) bool {
 	if s.saving {
 		return false
@@ -55,7 +60,8 @@ func (s *snapshotter) due(before, after uint64, state statePointer, events []any
 	return s.store.behaviour.snapshotAfter(state, events)
 }
 
-// warnOfIgnored logs that events are no longer deleted.
+// warnOfIgnored logs a warning if Config.DeleteEvents is suspended because stored data has fields
+// that the running release lacks.
 func (s *snapshotter) warnOfIgnored(ctx *actor.Context) {
 	if s.store.cfg.DeleteEvents && !s.unchecked {
 		s.store.logFields(ctx, zerolog.WarnLevel, s.ignored,
@@ -63,13 +69,15 @@ func (s *snapshotter) warnOfIgnored(ctx *actor.Context) {
 	}
 }
 
-// snapshotParts is what the other parts of an entity store in a snapshot.
+// snapshotParts holds the bookkeeping records that a snapshot stores besides the state: remembered
+// commands, feed positions and reminder tokens.
 type snapshotParts struct {
 	outcomes  []outcome
-	remembers bool // the actor remembers commands
+	remembers bool // whether Config.RememberCommands is set
 }
 
-// around returns the stored form of a snapshot whose state lacks the effect of the omitted fields.
+// around returns snap with the bookkeeping records of p added, and with omitted, the unknown fields
+// that were ignored when the state was built.
 func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 	outcomes := p.outcomes
 	if records := omitted.records(); len(records) > 0 {
@@ -81,11 +89,13 @@ func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 	return wrap(snap, outcomes)
 }
 
-// errErased is why a snapshot isn't kept.
+// errErased reports that a snapshot was discarded, because the entity deleted its data while the
+// snapshot was being saved.
 var errErased = errors.New("the actor has deleted its data meanwhile")
 
-// save encodes the state after the event seq at once, so that commands can change the state while the snapshot is
-// stored. It calls ended on a turn of the actor.
+// save stores a snapshot of state at the sequence number seq in the background, and calls ended
+// with the result on a turn of the actor. It encodes the state before it returns, so later commands
+// may change the state.
 func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, parts snapshotParts, ended func(error)) {
 	store := s.store
 	snap, err := store.encodeSnapshot(state, seq)
@@ -126,7 +136,8 @@ func (s *storage) encodeSnapshot(state statePointer, seq uint64) (Snapshot, erro
 	return Snapshot{PersistenceID: s.cfg.ID, Seq: seq, Epoch: s.cfg.Epoch, Name: name, Payload: payload}, nil
 }
 
-// storeInBackground completes save. If the data was deleted meanwhile, it deletes the snapshot too.
+// storeInBackground writes snap on another goroutine, and calls ended with the result. If the
+// entity deleted its data during the write, storeInBackground erases the snapshot again.
 func (s *snapshotter) storeInBackground(ctx *actor.Context, snap Snapshot, ended func(error)) {
 	store, kept := s.store, s.kept
 	work := timed(store, func(l *idleTimeout) ([]uint64, error) { return archive{store}.save(l, snap, kept) })

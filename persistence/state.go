@@ -13,17 +13,17 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// StateBehaviour is an actor whose state is stored whole, without its history, as a pure
-// function over states S and commands C. It may also implement [Initializer], [Signaler]
-// and [Tagger].
+// StateBehaviour defines a durable state: an actor that stores its whole state at each change,
+// instead of events. It is a pure function over states S and commands C. It may also implement
+// [Initializer], [Signaler] and [Tagger].
 type StateBehaviour[S, C any] interface {
 	// Decide returns the effect of a command in a state. It must not change the state, not
 	// even through a pointer or a slice in it.
 	Decide(state S, command C) Effect[S, S]
 }
 
-// StateEffects makes the effects of a [StateBehaviour]. Embed it in the behaviour, so that
-// Decide reads
+// StateEffects provides the effect constructors for a [StateBehaviour]. Embed it in the behaviour,
+// so that Decide can write
 //
 //	return persistence.Reply(b.Persist(next), command, Done{})
 type StateEffects[S any] struct{ Effects[S, S] }
@@ -33,65 +33,73 @@ func (StateEffects[S]) Persist(next S) Effect[S, S] {
 	return Effect[S, S]{plan: plan{events: []any{next}}}
 }
 
-// Deleted is the event that readers of a journal get when an actor has deleted its data, see
-// [Effects.Delete]. Those who select events by a tag get it only if the effect has that tag, see
-// [Effect.Tag].
+// Deleted is the event that readers of a journal receive when an actor has deleted its data; see
+// [Effects.Delete]. Readers that filter by tag receive it only if the deleting effect has that tag;
+// see [Effect.Tag].
 type Deleted struct{}
 
-// DeletedName is the name of the event that stands for a [Deleted].
+// DeletedName is the name under which a [Deleted] event is stored.
 const DeletedName = "troupe.persistence.Deleted.v1"
 
-// NewState returns an actor whose state is stored whole whenever it changes: a receiver of
-// commands C for actor.SpawnTyped, a shard or a singleton. Everything that [New] says
-// applies, with states in place of events. The store is a [Journal], which keeps the last
-// few states; readers of a [ReadJournal] see the changes, but may miss some in between. The
-// actor takes no snapshots.
+// NewState returns a durable-state actor, which stores its whole state at each change, for
+// actor.SpawnTyped, a shard or a singleton. The documentation of [New] applies, with states in
+// place of events. The [Journal] keeps only the last few states, so readers of a [ReadJournal] may
+// miss intermediate ones. The actor saves no snapshots.
 //
 // # Keys
 //
-// A stored field that this release lacks stays with the struct that has the same key: the values of its fields with the tag
-// `troupe:"key"`, its place if the tag is on a field named _, or else its key in a map.
+// A state that a newer release has stored may contain unknown fields, which this release's types
+// lack. When the state is stored again, each unknown field is copied to the struct that has the
+// same key as before. A struct's key is the values of its fields with the tag `troupe:"key"`. If
+// that tag is on a field named _, the key is the struct's location in the state. Otherwise it is
+// the struct's key in a map.
 //
-//   - Key fields that are unique in the state identify a struct wherever it moves. Otherwise they identify the struct within its
-//     list or map. A command that changes several structs with one key may fail with [ErrUnavailable].
-//   - An empty key counts as no key. The number 0 is a key, unless several structs of one list or map have it.
+//   - Key fields that are unique in the state identify a struct wherever it moves. Otherwise they
+//     identify the struct within its list or map. A command that changes several structs with the
+//     same key may fail with [ErrUnavailable].
+//   - An empty key counts as no key. The number 0 is a key, unless several structs of one list or
+//     map have it.
 //   - If key fields change, the struct and all structs in it lose their unknown fields.
-//   - Places and map keys are relative to the enclosing struct, which needs its own key. A position in a list is no place.
-//   - A state of another registered type starts without unknown fields. They aren't kept inside types that encode
-//     themselves, inside structs with as_array, or in map keys.
+//   - Locations and map keys are relative to the enclosing struct, which needs its own key. An
+//     index in a list doesn't count as a location.
+//   - A state of another registered type starts without unknown fields. Unknown fields aren't kept
+//     inside types that encode themselves, inside structs with as_array, or in map keys.
 func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Receiver[C] {
 	a := &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}}
 	a.entity.init((*settings)(&cfg), a, behaviour, true)
 	return a
 }
 
-// stateful is a behaviour whose events are whole states.
+// stateful adapts a [StateBehaviour] to a [Behaviour] in which each event is the whole next state.
 type stateful[S, C any] struct{ StateBehaviour[S, C] }
 
 func (stateful[S, C]) Evolve(_, next S) S { return next }
 
-// staleMax is how many earlier states stay in the journal, so that not every write needs a
-// deletion.
+// staleMax is the number of outdated states that may accumulate in the journal before they are
+// deleted, so that not every write needs a deletion.
 const staleMax = 16
 
-// storedState is what it takes to store a durable state again. The zero value says that there is no state, or that it is deleted.
+// storedState describes the last stored durable state, so that it can be stored again with the same
+// tags. The zero value means that there is no state, or that it was deleted.
 type storedState struct {
 	exists bool
 	tags   []string
 }
 
-// repeatedTags returns the tags without the trace, which belongs to the command.
+// repeatedTags returns the tags for storing the state again. It omits the trace tag, which belongs
+// to the earlier command.
 func (s storedState) repeatedTags() []string {
 	return slices.DeleteFunc(slices.Clone(s.tags), func(tag string) bool { return strings.HasPrefix(tag, traceTag) })
 }
 
-// wholeStates is the part of an [entity] that looks after a durable state. It does nothing for other entities.
+// wholeStates is the component of an [entity] that preserves the unknown fields of a durable state,
+// and deletes the state's outdated versions. It does nothing for event-sourced entities.
 type wholeStates struct {
 	store    *storage
 	original *Event // the stored state, if it has fields that this release lacks
-	dropped  uint64 // the states up to this event are deleted
+	dropped  uint64 // sequence number up to which outdated states are deleted
 	last     storedState
-	dropping bool // earlier states are being deleted
+	dropping bool // whether a background deletion of outdated states is running
 }
 
 // keepUnknown returns the payload of the next durable state, with the unknown fields of the stored state. A state
@@ -108,7 +116,9 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	if errors.Is(err, fields.ErrAmbiguous) {
 		err = fmt.Errorf("%w; %s", err, keyHelp)
 	}
-	if err != nil { // a release with the fields accepts the command, so a feed must repeat the record instead of rejecting it
+	// Report a temporary error: a release that knows the fields can handle the command, so a feed
+	// must redeliver the record instead of rejecting it.
+	if err != nil {
 		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
 	}
 	w.store.logFields(ctx, zerolog.WarnLevel, report.Dropped, droppedMessage)
@@ -116,7 +126,8 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	return payload, nil
 }
 
-// apply notes the unknown fields that a stored append has kept, and deletes earlier states when there are enough of them.
+// apply is called with the events of a successful append. It remembers the new state's tags and
+// unknown fields, and deletes outdated states once staleMax events have accumulated.
 func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 	if !w.store.durableState {
 		return
@@ -131,17 +142,18 @@ func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
 	}
 }
 
-// applyDeletion forgets the states up to an event.
+// applyDeletion forgets the stored state after the entity has erased its data up to the sequence
+// number to.
 func (w *wholeStates) applyDeletion(to uint64) {
 	w.original, w.last, w.dropped = nil, storedState{}, to
 }
 
-// drop deletes the events up to a number in the background.
+// drop deletes the outdated states up to the sequence number to, in the background.
 func (w *wholeStates) drop(ctx *actor.Context, to uint64) {
 	w.dropping = true
 	cfg, deletion := w.store.cfg, w.store.deletion(to, false)
 	work := timed(w.store, func(l *idleTimeout) (any, error) {
-		return nil, cfg.whenRead(l, deletion, func(l *idleTimeout) error {
+		return nil, cfg.deleteWhenRead(l, deletion, func(l *idleTimeout) error {
 			return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
 		})
 	})

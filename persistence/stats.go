@@ -11,27 +11,28 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
-// Stats says what the event-sourced actors of a system have done since it started.
+// Stats holds statistics about the event-sourced actors of a system, since the system started.
 type Stats struct {
-	// Writes and Events count what the journal has stored. A write has the events of one command.
+	// Writes counts the successful appends, one for each command that stored something. Events
+	// counts the events in them.
 	Writes, Events uint64
-	// Recoveries counts the actors that have read their state.
+	// Recoveries counts the successful recoveries.
 	Recoveries uint64
-	// Replayed counts the events that these recoveries have read.
+	// Replayed counts the events that successful recoveries have replayed.
 	Replayed uint64
 	// Waiting counts the actors that wait for a permit to recover, and Reading those that
 	// recover now.
 	Waiting, Reading int
-	// Failures counts what was published as [Failed].
+	// Failures counts the actor failures that were published as [Failed].
 	Failures uint64
 	// Snapshots counts snapshots that were saved, FailedSnapshots those that were not.
 	Snapshots, FailedSnapshots uint64
-	// Writing and Recovering are the times that all writes and all recoveries took together,
-	// those that failed not included. Divided by their numbers they are the mean times.
+	// Writing and Recovering are the total durations of all successful writes and recoveries.
+	// Divide them by Writes and Recoveries to obtain the means.
 	Writing, Recovering time.Duration
 }
 
-// StatsOf returns the figures of a system. It doesn't block.
+// StatsOf returns the persistence statistics of sys. It doesn't block.
 func StatsOf(sys *actor.System) Stats {
 	c := countsOf(sys)
 	return Stats{
@@ -42,21 +43,25 @@ func StatsOf(sys *actor.System) Stats {
 	}
 }
 
-// counts are the counters of a system, with times in nanoseconds, and the permits and deadlines that its
-// actors share.
+// counts holds the data that all persistent actors of a system share: statistics, caches, recovery
+// permits and deadlines. Durations are in nanoseconds.
 type counts struct {
-	mistakes *mistake.Reporter // the system's, which saves each start a look-up
+	mistakes *mistake.Reporter // reports programming mistakes; cached to save a look-up per start
 	layouts  fields.Index
-	logged   sync.Map // of loggedField, and of the reflect.Type of a struct without a key
-	senders  sync.Map // of *senders, by the type of the entities
+	// logged is the set of messages about unknown fields that were already logged. Its keys are
+	// loggedField values, and the reflect.Types of structs that lack a key.
+	logged  sync.Map
+	senders sync.Map // maps each entity type that sends durable messages to its *senders
 
-	commandTypes [2]sync.Map    // the reflect.Types whose CommandID was examined, without and with RememberCommands
-	faults       logging.Causes // of refused commands, by the type of the behaviour
+	// commandTypes holds the sets of command types whose CommandID method was already checked:
+	// index 0 for actors without RememberCommands, and 1 for those with it.
+	commandTypes [2]sync.Map
+	faults       logging.Causes // rate-limits the logging of refused commands, per behaviour type
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64
 	writing, recovering                          atomic.Int64
-	waiting, running                             atomic.Int64 // recoveries
+	waiting, running                             atomic.Int64 // numbers of queued and running recoveries
 
 	permits   defaultPermits
 	deadlines deadlines
@@ -82,13 +87,13 @@ func (c *counts) snapshotEnded(err error) {
 
 func countsOf(sys *actor.System) *counts {
 	c, err := actor.Extension(sys, func(sys *actor.System) (*counts, error) { return newCounts(sys), nil })
-	if err != nil { // the system didn't answer in time: nothing is lost but a figure
+	if err != nil { // the look-up timed out; unshared counts only lose some statistics
 		return newCounts(sys)
 	}
 	return c
 }
 
-// Fenced returns the counter of what was refused on a system with [ErrFenced]: by journals,
-// and by the guards of package fencing that know the system. A guard of your own can add to
-// it.
+// Fenced returns the counter of the operations in sys that were refused with [ErrFenced], either by
+// a journal or by a guard from package fencing that was given the system. Your own fencing checks
+// can add to it.
 func Fenced(sys *actor.System) *atomic.Uint64 { return &countsOf(sys).fenced }

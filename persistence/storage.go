@@ -12,18 +12,22 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
-// storage is the part of an [entity] that never changes after its start: where and how the entity is stored. Work
-// outside the actor's turns may be abandoned and outlive the actor, so it gets only the storage and its own copies.
+// storage holds the configuration and dependencies of an [entity]. Apart from hasSent, it doesn't
+// change after the start. Background work may time out and outlive the actor, so it may use only
+// the storage and its own copies of other data.
 type storage struct {
-	durableState  bool        // each event is a whole state, see [NewState]
-	mixedCommands bool        // the type of the commands is an interface, so each command may be of a new type
-	hasSent       atomic.Bool // the one exception: set before the first durable message is stored, and before a recovery deletes
-	cfg           settings
-	checker       AppendChecker // the journal, also behind breakers; nil if it has no limits of its own
-	behaviour     typedBehaviour
-	hooks         any // the user's behaviour, for the optional interfaces that it may implement
-	sys           *actor.System
-	counts        *counts
+	durableState  bool // each event is a whole state, see [NewState]
+	mixedCommands bool // the type of the commands is an interface, so each command may be of a new type
+	// hasSent is set if the entity may have sent durable messages, so that deleting its events must
+	// wait for their delivery. It is set before the first message is stored, and before a recovery
+	// deletes anything.
+	hasSent   atomic.Bool
+	cfg       settings
+	checker   AppendChecker // checks the journal's own append limits; nil if it has none
+	behaviour typedBehaviour
+	hooks     any // the user's behaviour, for the optional interfaces that it may implement
+	sys       *actor.System
+	counts    *counts
 }
 
 // check returns an error for a mistake that would make every start fail.
@@ -64,7 +68,7 @@ func (s *storage) checkRegistered(t reflect.Type) error {
 	return nil
 }
 
-// readOnly reports whether the actor shows the past.
+// readOnly reports whether the actor is a read-only view of a past state; see Config.RecoverTo.
 func (s *storage) readOnly() bool { return s.cfg.RecoverTo > 0 }
 
 // readsTail reports whether a recovery reads only the last events.
@@ -76,7 +80,8 @@ func (s *storage) isReplica() bool {
 	return ok
 }
 
-// storesPositions reports whether the behaviour allows other events than its own in its journal.
+// storesPositions reports whether the entity may store feed positions in its journal. Replicas opt
+// out by implementing relay.Positionless.
 func (s *storage) storesPositions() bool {
 	_, none := s.hooks.(relay.Positionless)
 	return !none
@@ -85,12 +90,13 @@ func (s *storage) storesPositions() bool {
 // reminderStore returns the store of the actor's reminders, or nil.
 func (s *storage) reminderStore() remind.Store { return remind.Unwrap(s.cfg.Reminders) }
 
-// timed returns work for actor.Go or actor.Await that is limited by the timeout for writes.
+// timed wraps work in a function for actor.Go or actor.Await. That function fails if work makes no
+// progress for Config.WriteTimeout.
 func timed[R any](s *storage, work func(*idleTimeout) (R, error)) func(context.Context) (R, error) {
 	return func(ctx context.Context) (R, error) { return attempt(ctx, s.sys, s.cfg.writeTimeout(), work) }
 }
 
-// readEvents appends what a stored event means today to events.
+// readEvents decodes stored, applies the adapters, and appends the resulting values to events.
 func (s *storage) readEvents(events []any, stored *Event) ([]any, error) {
 	adapters, scope := s.cfg.Adapters, s.sys.Scope()
 	if s.durableState || !adapters.reads(stored.Name) {
@@ -112,7 +118,8 @@ func (s *storage) readEvents(events []any, stored *Event) ([]any, error) {
 	return append(events, values...), nil
 }
 
-// checkEvent returns an error unless Evolve takes a value that was decoded from a stored event.
+// checkEvent returns an error unless value, which was decoded from stored, has the behaviour's
+// event type.
 func (s *storage) checkEvent(stored *Event, value any) error {
 	if !s.behaviour.isEvent(value) {
 		return fmt.Errorf("event %d (%s) is a %T, which is no event of %T", stored.Seq, stored.Name, value, s.hooks)

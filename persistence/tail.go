@@ -5,21 +5,26 @@ import (
 	"iter"
 )
 
-// Durable states and actors with SkipRecovery read only the tail of their events. So each of their appends repeats what a
-// recovery must know in a checkpoint: the positions of all feeds, and the end of a postponed erasure. The checkpoint is the
-// second last event, because release 0.3 takes the last event for the durable state. An actor with neither has no checkpoints.
+// Durable states and actors with SkipRecovery read only their last few events when they start. Each
+// of their appends therefore repeats the data that a recovery needs in a checkpoint record: all
+// feed positions, and the extent of a postponed erasure. The checkpoint is omitted if there is
+// neither. It is the second last event, because Troupe 0.3 expects the last event to be the durable
+// state.
 //
-// A durable state that remembers commands repeats them too, as a deletion stores them: the digests of the earlier commands, and
-// then the current command with its reply. Both precede the checkpoint.
+// A durable state with RememberCommands also repeats its remembered commands before the checkpoint,
+// in the same form as a deletion: the hashed ids of the earlier commands, and then the current
+// command with its reply.
 
-// checkpoint returns the record with all positions, and the last event of a postponed erasure.
+// checkpoint returns a bookkeeping record with the feed positions all. erasing is the sequence
+// number up to which an erasure is pending, or 0.
 func checkpoint(all positions, erasing uint64) outcome {
 	o := all.record()
 	o.id.Number = erasing
 	return o
 }
 
-// skip reads only the checkpoint or the deletion at the end of the journal.
+// skip is the recovery for Config.SkipRecovery. It replays nothing, and searches only the last few
+// events for feed positions and an unfinished erasure.
 func (r *recovery) skip() error {
 	r.seq = r.highest
 	if r.highest == 0 {
@@ -49,20 +54,23 @@ func (r *recovery) tail(count uint64) iter.Seq2[Event, error] {
 	return r.store.cfg.Journal.Replay(r.limit, r.store.cfg.ID, r.highest-min(r.highest, count)+1, r.highest)
 }
 
-// lastState reads what precedes a durable state or its deletion, and returns the events to replay.
+// lastState reads the last few events of a durable state. It applies the bookkeeping records that
+// precede the newest state or deletion, and returns the events from that one onwards for the caller
+// to replay.
 func (r *recovery) lastState() (iter.Seq2[Event, error], error) {
 	count := uint64(2)
 	if r.window != nil {
-		count = maxDeletionEvents // as many as a state with its commands and its checkpoint
+		count = maxDeletionEvents // enough for a state, two command records and a checkpoint
 	}
 	tail, err := r.lastEvents(count)
 	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName && tail[1].Name == HandledName {
-		tail, err = r.lastEvents(maxDeletionEvents) // commands were remembered until now
+		tail, err = r.lastEvents(maxDeletionEvents) // the writer may have had RememberCommands set
 	}
 	r.seq = r.highest - 1
 	if len(tail) > 0 {
 		first := len(tail) - 1
-		for first > 0 && tail[first].Name == HandledName { // they follow a deletion, or Config.RecoverTo is one of them
+		// Records can come last if they follow a deletion, or if Config.RecoverTo points at one.
+		for first > 0 && tail[first].Name == HandledName {
 			first--
 		}
 		for _, e := range tail[:first] {
@@ -87,8 +95,8 @@ func (r *recovery) lastEvents(count uint64) (tail []Event, err error) {
 		}
 		tail = append(tail, e)
 	}
-	if errors.Is(err, ErrCorrupt) && count > 1 { // after the loop, which may hold a connection
-		r.store.hasSent.Store(true) // the damaged event may be the checkpoint that says so
+	if errors.Is(err, ErrCorrupt) && count > 1 { // retry outside the loop, which may hold a connection
+		r.store.hasSent.Store(true) // the corrupt event may have contained the senderLog marker
 		return r.lastEvents(count - 1)
 	}
 	return tail, err

@@ -2,18 +2,20 @@ package persistence
 
 import "github.com/troupe-go/troupe/actor"
 
-// thenWitness is an executor that follows the functions of [Effect.Then], as that of the simulator does. The journal can't
-// show that such a function was skipped.
+// thenWitness is an optional interface of an executor that tracks whether the functions passed to
+// [Effect.Then] run. The simulator implements it to detect skipped functions, which leave no trace
+// in the journal.
 type thenWitness interface {
-	// ThenWaits says that f is to run after the next append of the entity.
+	// ThenWaits reports that f is due to run after the next append of the entity id.
 	ThenWaits(id string, f any)
-	// ThenRuns says that the functions of the entity's last append begin.
+	// ThenRuns reports that the entity id is about to run a function passed to [Effect.Then].
 	ThenRuns(id string)
-	// EntityEnds says that this incarnation of the entity runs no further function.
+	// EntityEnds reports that the current incarnation of the entity id is stopping, and will run no
+	// further [Effect.Then] function.
 	EntityEnds(id string)
 }
 
-// witness returns the system's witness, or nil.
+// witness returns the executor of sys if it implements [thenWitness], and nil otherwise.
 func witness(sys *actor.System) thenWitness {
 	if sys == nil { // the entity has never started
 		return nil
@@ -22,7 +24,8 @@ func witness(sys *actor.System) thenWitness {
 	return w
 }
 
-// announceThen tells the witness of the first function that waits for the append of p.
+// announceThen reports the first [Effect.Then] function in p to the simulator, if there is one,
+// before the events of p are appended.
 func (e *entity) announceThen(p *plan) {
 	for i := range p.then {
 		if p.then[i].kind != typedAction {
@@ -43,7 +46,7 @@ func (e *entity) runThen(ctx *actor.Context, f any) {
 	e.store.behaviour.run(ctx, f, e.state)
 }
 
-// announceEnd tells the witness that this incarnation ends.
+// announceEnd reports to the simulator, if there is one, that this incarnation is stopping.
 func (e *entity) announceEnd() {
 	if w := witness(e.store.sys); w != nil {
 		w.EntityEnds(e.store.cfg.ID)

@@ -40,7 +40,8 @@ func setTime(variable reflect.Value, now time.Time) {
 	})
 }
 
-// editCommand replaces the command in a variable by a shallow copy, after it has passed a pointer to the copy to edit.
+// editCommand makes a shallow copy of the command in variable, calls edit with a pointer to the
+// copy, and stores the copy in variable. This leaves the sender's value unchanged.
 func editCommand(variable reflect.Value, edit func(pointer any)) {
 	command := variable
 	if command.Kind() == reflect.Interface {

@@ -11,23 +11,24 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// idleTimeout is a context that ends with its parent, or after too long without progress by the
-// system's clock.
+// idleTimeout is a context that is cancelled with its parent, or when no progress has been reported
+// for too long. It measures time by the actor system's clock.
 type idleTimeout struct {
 	context.Context
 	cancel    context.CancelCauseFunc
 	deadlines *deadlines
-	next      deadline // at which the progress is checked
+	next      deadline // deadline of the next check for progress
 	idle      time.Duration
-	onExpiry  func(error) // must not block
+	onExpiry  func(error) // called when the timeout expires; must not block
 
 	mu           sync.Mutex
 	lastProgress time.Time
 	ended        bool
-	expired      bool // ended for lack of progress
+	expired      bool // whether the context was cancelled for lack of progress
 }
 
-// newIdleTimeout returns a limit that calls onExpiry if, and only if, [idleTimeout.end] reports an expiry.
+// newIdleTimeout returns a context that expires after the duration idle without progress. It calls
+// onExpiry if and only if [idleTimeout.end] reports an expiry.
 func newIdleTimeout(parent context.Context, all *deadlines, idle time.Duration, onExpiry func(error)) *idleTimeout {
 	l := &idleTimeout{deadlines: all, idle: idle, onExpiry: onExpiry, lastProgress: all.sys.Clock().Now()}
 	l.Context, l.cancel = context.WithCancelCause(parent)
@@ -44,7 +45,8 @@ func (l *idleTimeout) progress() time.Time {
 	return now
 }
 
-// Progress is how a store reports that a long call, such as a large deletion, is advancing.
+// Progress restarts the timeout. A store calls it to report that a long call, such as a large
+// deletion, is advancing.
 func (l *idleTimeout) Progress() { l.progress() }
 
 func (l *idleTimeout) expire() {
@@ -53,7 +55,8 @@ func (l *idleTimeout) expire() {
 	}
 }
 
-// expireIfIdle ends the context, or sets the deadline again if there was progress.
+// expireIfIdle cancels the context and returns true if there was no progress for l.idle. Otherwise
+// it schedules the next check, unless the timeout was stopped.
 func (l *idleTimeout) expireIfIdle() (expired bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,11 +73,12 @@ func (l *idleTimeout) expireIfIdle() (expired bool) {
 	return false
 }
 
-func (l *idleTimeout) silence() error { return silentFor(l.idle) }
+func (l *idleTimeout) silence() error { return storeTimeoutAfter(l.idle) }
 
-func silentFor(d time.Duration) error { return fmt.Errorf("%w for %v", errSilent, d) }
+func storeTimeoutAfter(d time.Duration) error { return fmt.Errorf("%w for %v", errStoreTimeout, d) }
 
-// end ends the limit and reports whether it had already expired.
+// end stops the timeout and cancels the context. It reports whether the timeout had already
+// expired.
 func (l *idleTimeout) end() (silent bool) {
 	l.mu.Lock()
 	silent = l.expired
@@ -85,23 +89,23 @@ func (l *idleTimeout) end() (silent bool) {
 	return silent
 }
 
-// errSilent is wrapped when the caller has stopped waiting for the store's answer.
-var errSilent = errors.New("no answer from the store")
+// errStoreTimeout indicates that a call to the store has timed out.
+var errStoreTimeout = errors.New("no answer from the store")
 
 // errGoexit is the result of work in which the store has called runtime.Goexit.
 var errGoexit = errors.New("the store has ended the goroutine that called it")
 
 // attempt runs work, which calls the store, and returns its result. If work makes no
-// progress for the duration idle, the error wraps errSilent. This holds even if the store
+// progress for the duration idle, the error wraps errStoreTimeout. This holds even if the store
 // ignores its context: work is then abandoned, and its result is dropped.
 func attempt[R any](parent context.Context, sys *actor.System, idle time.Duration, work func(l *idleTimeout) (R, error)) (R, error) {
 	var call struct {
-		over  actor.Latch // opens when the limit has expired, or the work is done
+		over  actor.Latch // opens when the work finishes or times out
 		value R
 		err   error
 	}
 	l := newIdleTimeout(parent, &countsOf(sys).deadlines, idle, func(error) { call.over.Open() })
-	defer l.end() // also if a simulated process dies during the wait
+	defer l.end() // stops the timeout even if the simulator kills the process during the wait
 	sys.Executor().Go(func() {
 		call.err = errGoexit
 		defer call.over.Open()
@@ -109,6 +113,7 @@ func attempt[R any](parent context.Context, sys *actor.System, idle time.Duratio
 		call.value, call.err = work(l)
 	})
 	sys.Executor().Wait(&call.over)
+	// After a timeout the goroutine may still write to call, so its fields must not be read.
 	if l.end() {
 		var none R
 		return none, l.silence()

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// traceTag is how the tag begins that has the trace of an event.
+// traceTag is the prefix of the tag that stores an event's trace.
 const traceTag = "troupe.trace "
 
 // Trace returns the trace of the command that led to the event, if Config.StoreTraces was set.
@@ -20,7 +20,8 @@ func (e Event) Trace() actor.Trace {
 	return ""
 }
 
-// addTrace adds the trace of the command to its events, wherever there is room for it.
+// addTrace adds t as a tag to each event that has fewer than [TagsMax] tags. It does nothing if t
+// is empty or wouldn't be a valid tag.
 func addTrace(events []Event, t actor.Trace) {
 	if t == "" || len(traceTag)+len(t) > NameMax || !storable(string(t)) {
 		return

@@ -11,32 +11,39 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
-// An older release of an application reads payloads with fields that its types lack. A durable state keeps
-// those fields when it is stored again. The state of an event-sourced actor lacks their effect, so its snapshots
-// list the ignored fields: a release that knows one of the fields skips such a snapshot, and replays the events.
+// During a rolling update or after a rollback, an application may read payloads with unknown
+// fields, which its types lack. A durable state preserves those fields when it is stored again. An
+// event-sourced actor ignores them, so its snapshots list the ignored fields. A release that knows
+// one of the fields skips such a snapshot, and replays the events.
 //
-// Only payloads with the mark of [fields.Index.Mark] can refuse a command or stop the deletion of events. In other
-// payloads, an unknown field is most likely one that the application has removed: an obsolete field. Snapshots list
-// obsolete fields separately, and are skipped for them only as far as the events can still be replayed.
+// Since 0.5, Troupe marks the payloads that it stores; see [fields.Index.Mark]. Only unknown fields
+// in marked payloads can cause a command to be refused, or suspend the deletion of events. An
+// unknown field in an unmarked payload is called obsolete, because the application has most likely
+// removed it. Snapshots list obsolete fields separately. A release that knows an obsolete field
+// skips snapshots only as far back as the events can still be replayed.
 
 // ignoredFields lists the stored fields that had no effect on a state, because this release or an earlier one lacks them.
 type ignoredFields []fields.Path
 
-// omissions has the stored fields whose effect a state lacks.
+// omissions lists the stored fields that were ignored when a state was built, because the program's
+// types lacked them.
 type omissions struct {
-	ignored   ignoredFields // of marked payloads
-	obsolete  ignoredFields // of other payloads
-	unchecked bool          // ignored comes from a snapshot that release 0.4 may have saved, so it may include obsolete fields
+	ignored  ignoredFields // unknown fields in data written by Troupe 0.5 or later
+	obsolete ignoredFields // unknown fields in data written before Troupe 0.5
+	// unchecked is set if the list of ignored fields comes from a snapshot that Troupe 0.4 may have
+	// saved. The list may then include fields of old data, which [archive.checkIgnored] has yet to
+	// filter out.
+	unchecked bool
 }
 
-// These numbers mark the outcomes that have [ignoredFields]. Releases that don't know such an outcome take it for a
-// cancellation of reminders that don't exist.
+// Values of CommandID.Number that identify the two [ignoredFields] records of a snapshot. Older
+// releases read such a record as a cancellation of reminders that don't exist, which is harmless.
 const (
 	ignoredNumber  = 1
 	obsoleteNumber = 2
 )
 
-// records returns the first outcomes of a snapshot.
+// records encodes the lists of fields as bookkeeping records, which must come first in a snapshot.
 func (o omissions) records() (records []outcome) {
 	if len(o.ignored) > 0 {
 		records = append(records, o.ignored.record(ignoredNumber))
@@ -47,7 +54,8 @@ func (o omissions) records() (records []outcome) {
 	return records
 }
 
-// checked returns o with the result of [archive.checkIgnored]. The other ignored fields are obsolete.
+// checked returns a copy of o in which only the fields in ignored, the result of
+// [archive.checkIgnored], remain in o.ignored. The other fields move to o.obsolete.
 func (o omissions) checked(ignored ignoredFields) omissions {
 	obsolete := slices.Clone(o.obsolete)
 	for _, path := range o.ignored {
@@ -66,7 +74,8 @@ func (f ignoredFields) record(number uint64) outcome {
 	return o
 }
 
-// cutIgnored separates the list with a number from the other outcomes of a snapshot.
+// cutIgnored returns the list of fields in the first of a snapshot's records, and the remaining
+// records. If the first record isn't of the kind given by number, it returns nil and all records.
 func cutIgnored(outcomes []outcome, number uint64) (f ignoredFields, others []outcome) {
 	if len(outcomes) == 0 || outcomes[0].id != (CommandID{Number: number}) {
 		return nil, outcomes
@@ -92,8 +101,10 @@ func (a archive) stillIgnored(listed ignoredFields) (still, known ignoredFields)
 	return still, known
 }
 
-// preserves reports whether the unknown fields of an event or a snapshot may belong to a newer release. A replica deletes
-// no events, and must agree with the other replicas, so it preserves the fields of every payload.
+// preserves reports whether the unknown fields of a payload must be preserved, because they may
+// belong to a newer release. This is true of payloads that Troupe 0.5 or later has marked. It is
+// true of every payload for a replica, which deletes no events and must agree with the other
+// replicas.
 func (s *storage) preserves(name string, payload []byte) bool {
 	return s.counts.layouts.IsMarked(s.sys.Registry(), name, payload) || s.isReplica()
 }
@@ -134,19 +145,21 @@ const (
 		keyHelp
 )
 
-// loggedField is a message about a field.
+// loggedField is the key that ensures that a message about a field is logged only once.
 type loggedField struct {
 	path    fields.Path
 	message string
 }
 
-// isFirstLog records that a subject is logged, and reports whether the subject is new in the system.
+// isFirstLog reports whether this is the system's first call with subject, so that each subject is
+// logged only once.
 func (s *storage) isFirstLog(subject any) bool {
 	_, logged := s.counts.logged.LoadOrStore(subject, true)
 	return !logged
 }
 
-// logFields logs a message once for each field in a system.
+// logFields logs message for each field in paths, unless the system has already logged it for that
+// field.
 func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fields.Path, message string) {
 	for _, path := range paths {
 		if s.isFirstLog(loggedField{path, message}) {
@@ -155,7 +168,8 @@ func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fie
 	}
 }
 
-// logGuesses warns of structs that need a key, once for each type in a system.
+// logGuesses warns about struct types whose unknown fields were preserved by a heuristic, because
+// they declare no key. It warns once for each type in a system.
 func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
 	for _, t := range structs {
 		if s.isFirstLog(t) {
@@ -171,8 +185,9 @@ const (
 		"to regain the effect, make the event readable and delete the snapshots while the journal has all events"
 )
 
-// logLost warns of known fields whose effect a recovered state lacks, once for each field in a system. cause is nil if the
-// events are deleted.
+// logLost warns that a recovered state doesn't reflect the fields in lost, although the running
+// release knows them. cause is the error that prevented the replay of their events, or nil if the
+// events were deleted. It warns once for each field in a system.
 func (s *storage) logLost(ctx *actor.Context, lost ignoredFields, cause error) {
 	message := lostMessage
 	if cause != nil {
@@ -185,8 +200,10 @@ func (s *storage) logLost(ctx *actor.Context, lost ignoredFields, cause error) {
 	}
 }
 
-// checkIgnored returns those of the listed fields that occur in a marked snapshot or event up to seq. Release 0.4 also
-// listed the fields of other payloads, and then deleted neither the events nor the complete snapshots.
+// checkIgnored returns the fields in listed that occur in an event or snapshot, up to the sequence
+// number seq, that Troupe 0.5 or later has marked. Only those fields should suspend the deletion of
+// events. Troupe 0.4 also listed the fields of older data, but then kept the events and the
+// complete snapshots, so they are available for this check.
 func (a archive) checkIgnored(l *idleTimeout, listed ignoredFields, seq uint64) (ignoredFields, error) {
 	absent := slices.Clone(listed)
 	found := func(paths []fields.Path) {
@@ -224,8 +241,9 @@ func (a archive) checkIgnored(l *idleTimeout, listed ignoredFields, seq uint64) 
 	return slices.DeleteFunc(slices.Clone(listed), func(p fields.Path) bool { return slices.Contains(absent, p) }), nil
 }
 
-// dropIncomplete deletes the surplus of the snapshots with ignored fields, of which newest is the last. Earlier
-// snapshots and all events stay, for a release that knows the fields.
+// dropIncomplete prunes the latest run of snapshots that were saved with ignored fields, down to
+// Config.SnapshotsKept. newest is the sequence number of the last one. Earlier complete snapshots
+// and all events are kept, for a release that knows the fields.
 func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 	var seqs []uint64
 	for to := newest - 1; to > 0; {
@@ -234,7 +252,7 @@ func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 			return err
 		}
 		l.progress()
-		_, outcomes, _ := unwrapMessage(older) // a snapshot that can't be read stays
+		_, outcomes, _ := unwrapSnapshot(older) // a snapshot that can't be read stays
 		if listed, _ := cutIgnored(outcomes, ignoredNumber); len(listed) == 0 {
 			break
 		}
