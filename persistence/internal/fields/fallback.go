@@ -8,27 +8,30 @@ import (
 	"unicode"
 )
 
-// This file has every rule that reads meaning into the name of a field. The rules apply to structs that no key identifies.
-// They are frozen, because any change alters which stored fields survive in existing programs: declare a key instead.
+// This file contains all heuristics that infer a field's meaning from its name. They apply to
+// structs without a key. Don't change them: any change alters which stored fields survive in
+// existing programs. A program that needs other results should declare a key.
 
-// role says what a change of a known field shows about its struct.
+// role classifies a struct field by how likely it is to identify its struct. A change of an
+// identifying field suggests that the struct was replaced rather than edited. The order of the
+// constants matters: higher values are stronger evidence.
 type role uint8
 
 const (
-	attribute   role = iota // a quantity, a flag, a status or a collection: it changes in an edit
-	timestamp               // an attribute that also tells the entries of a log apart
-	remark                  // a text that is an attribute, unless nothing else describes its struct
-	number                  // an integer that isn't named like a quantity
-	serial                  // an integer that may identify its struct
-	nested                  // a struct or a field of type any
-	text                    // it may identify its struct
-	label                   // a text that names its struct
-	reference               // the id of something else
-	ownID                   // the id of its struct
-	declaredKey             // it has the tag
+	attribute   role = iota // quantity, flag, status or collection; changes in ordinary edits
+	timestamp               // time.Time field; may be edited, but also distinguishes log entries
+	remark                  // note or description; identifies its struct only if nothing else does
+	number                  // integer field that isn't named like a quantity
+	serial                  // integer field that may identify its struct
+	nested                  // field of struct or interface type
+	text                    // string or bytes field that may identify its struct
+	label                   // text field called Name or Title
+	reference               // field that holds the id of something other than its struct
+	ownID                   // field that holds its own struct's id
+	declaredKey             // field with the tag `troupe:"key"`
 )
 
-// These words end the names of fields.
+// Words that determine a field's [role] when they are the last word of its name.
 var (
 	statusWords   = strings.Fields("status state")
 	remarkWords   = strings.Fields("note comment description")
@@ -37,7 +40,7 @@ var (
 		"score level priority rank limit max min value version age rate percent volume available pending remaining left")
 )
 
-// roleOf returns the role of a field of the struct owner.
+// roleOf classifies the field sf of the struct type owner by its tag, name and type.
 func roleOf(owner reflect.Type, sf reflect.StructField) role {
 	name, word, t := strings.ToLower(sf.Name), lastWord(sf.Name), dereferenced(sf.Type)
 	subject, isID := strings.CutSuffix(strings.Replace(sf.Name, "Id", "ID", 1), "ID")
@@ -82,15 +85,17 @@ func lastWord(name string) string {
 	return strings.ToLower(name[start:])
 }
 
-// isQuantity also accepts plurals, such as Cents, and participles, such as Reserved.
+// isQuantity reports whether word, the last word of a field's name, suggests a quantity. Besides
+// the listed words it accepts plurals, such as cents, and participles, such as reserved.
 func isQuantity(word string) bool {
 	isPlural := strings.HasSuffix(word, "s") && !strings.HasSuffix(word, "ss")
 	isParticiple := strings.HasSuffix(word, "ed") && len(word) > len("bed")
 	return isPlural || isParticiple || slices.Contains(quantityWords, word)
 }
 
-// settleRoles decides the roles that depend on the other members of a struct. A number may identify the struct if it is
-// the first member, or if the struct has no better candidate. Without such a number, remarks are the last candidates.
+// settleRoles adjusts the roles that depend on a struct's other fields. An integer with the role
+// number is treated as identifying if it is the first field, or if the struct has no better
+// candidate. If there is still no candidate, notes and descriptions are treated as identifying.
 func settleRoles(members []*field) {
 	members = slices.DeleteFunc(slices.Clone(members), func(f *field) bool { return f.embedded && f.kind == structure })
 	identified := slices.ContainsFunc(members, (*field).mayIdentify)
@@ -106,7 +111,8 @@ func settleRoles(members []*field) {
 	}
 }
 
-// mayIdentify reports whether a field may identify its struct, as a line's article or product does.
+// mayIdentify reports whether f may identify its struct, as an article number or a nested product
+// identifies an order line.
 func (f *field) mayIdentify() bool {
 	hasName := slices.ContainsFunc(f.members, func(inner *field) bool { return inner.role >= label })
 	return f.role == serial || f.role >= text || hasName
@@ -118,7 +124,8 @@ func isText(t reflect.Type) bool {
 
 func isInteger(t reflect.Type) bool { return t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64 }
 
-// isNumberOrFlag reports whether ordinary edits take a value of the type back to zero.
+// isNumberOrFlag reports whether t is a boolean, integer or floating-point type. Ordinary edits can
+// reset such values to zero.
 func isNumberOrFlag(t reflect.Type) bool { return t.Kind() <= reflect.Float64 }
 
 // isCollection reports whether a type is that of a list or a map.

@@ -65,7 +65,7 @@ func (jsonText) join(k kind, items [][]byte) []byte {
 	return slices.Concat([]byte("{"), bytes.Join(members, []byte(",")), []byte("}"))
 }
 
-// field ignores case, as encoding/json does.
+// field implements [syntax]. It matches field names case-insensitively, as encoding/json does.
 func (jsonText) field(l *layout, key []byte) ([]byte, *field) {
 	if len(key) > 2 {
 		if f := l.fields[string(key[1:len(key)-1])]; f != nil {
@@ -77,7 +77,7 @@ func (jsonText) field(l *layout, key []byte) ([]byte, *field) {
 	return []byte(name), l.folded(name)
 }
 
-// folded returns the field whose name differs at most in case, or nil.
+// folded returns the field whose name equals name case-insensitively, or nil.
 func (l *layout) folded(name string) *field {
 	for _, other := range slices.Sorted(maps.Keys(l.fields)) {
 		if strings.EqualFold(name, other) {
@@ -105,7 +105,8 @@ func (jsonText) equalsCount(value []byte, n int) bool { return string(value) == 
 
 func (jsonText) typed([]byte) (string, []byte, bool) { return "", nil, false }
 
-// mark appends a line break, with which no encoded payload ends.
+// mark marks a JSON object or array by appending a newline, which the codec never writes at the end
+// of a payload; see [Index.Mark].
 func (j jsonText) mark(value []byte) []byte {
 	if k, _ := j.open(value); k == opaque || j.isMarked(value) {
 		return value
@@ -115,7 +116,7 @@ func (j jsonText) mark(value []byte) []byte {
 
 func (jsonText) isMarked(value []byte) bool { return bytes.HasSuffix(value, []byte("\n")) }
 
-// unmark reverses mark and markOld.
+// unmark removes the white space that mark and markOld have added to a JSON payload.
 func (j jsonText) unmark(value []byte) []byte {
 	if k, _ := j.open(value); k == opaque || !j.isMarked(value) {
 		return value
@@ -129,8 +130,9 @@ func (j jsonText) unmark(value []byte) []byte {
 	return slices.Clip(value[:len(value)-1])
 }
 
-// oldKeyEnd ends the key of an old field: a space precedes the colon. Release 0.5 escaped the key's first character instead, but
-// json_extract of SQLite 3.40 doesn't match such a key.
+// oldKeyEnd is the closing quote of a JSON key plus a space. The space flags an unknown field that
+// was first stored before Troupe 0.5. Troupe 0.5 escaped the key's first character instead, but
+// json_extract in SQLite 3.40 doesn't match such a key.
 const oldKeyEnd = `" `
 
 func (j jsonText) markOld(key []byte) []byte { return slices.Concat(j.plainKey(key), []byte(" ")) }

@@ -10,28 +10,35 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// ErrAmbiguous says that a struct with unknown fields may have been edited, moved or replaced.
+// ErrAmbiguous means that [Index.Keep] can't tell whether a struct with unknown fields was edited,
+// moved or replaced.
 var ErrAmbiguous = errors.New("it is unclear whether the command edits, moves or replaces the struct")
 
-// Report has what the log should say about a call of [Index.Keep].
+// Report lists the results of [Index.Keep] that the caller should log as warnings.
 type Report struct {
-	// Dropped lists the fields that are lost although their owner wasn't plainly removed.
+	// Dropped lists the unknown fields that were discarded, except those whose struct was clearly
+	// just removed.
 	Dropped []Path
-	// Guessed lists the types of the changed structs that no key identifies, and whose unknown fields the fallback has kept.
+	// Guessed lists the types of changed structs that have no key, so that heuristics decided to
+	// keep their unknown fields.
 	Guessed []reflect.Type
 }
 
-// Keep returns next with the unknown fields of stored. Both are payloads of the type with this name.
+// Keep returns the payload next with the unknown fields of the payload stored added. name is the
+// wire name of both payloads.
 //
-// An unknown field stays with its owner, and goes when the owner is removed or replaced. If the owner's fate is
-// unclear, Keep fails with [ErrAmbiguous]. Old fields, which come from a payload without the mark of [Index.Mark], never
-// cause a failure: they are dropped instead, also if the result would exceed sizeMax.
+// An unknown field stays with the struct that contained it, and is dropped if that struct is
+// removed or replaced. If Keep can't tell what happened to the struct, it fails with
+// [ErrAmbiguous]. Fields that originate in a payload without the mark of [Index.Mark] never cause a
+// failure. They are dropped instead, as they are if the result would exceed sizeMax bytes.
 func (x *Index) Keep(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
 	r := x.root(s.Registry, name)
 	if r == nil || r.kind == opaque {
 		return next, Report{}, nil
 	}
 	k := keeper{allOld: !r.syntax.isMarked(stored)}
+	// Re-encode the stored state without its unknown fields, so that its values can be compared
+	// with those of next byte by byte.
 	_, known, err := recoded(s, name, stored)
 	if err != nil && k.allOld {
 		return next, Report{Dropped: x.Unknown(s.Registry, nil, name, stored)}, nil
@@ -80,7 +87,9 @@ func verified(s codec.Scope, name string, merged, next []byte) ([]byte, error) {
 		return nil, fmt.Errorf("with its unknown fields: %w", err)
 	}
 	if !bytes.Equal(gotBytes, wantBytes) && !reflect.DeepEqual(got, want) {
-		return next, nil // the decoder does read those fields, as with names of the legacy dialect
+		// The decoder does read the supposedly unknown fields, as it does with names of the legacy
+		// dialect.
+		return next, nil
 	}
 	return merged, nil
 }
@@ -88,17 +97,23 @@ func verified(s codec.Scope, name string, merged, next []byte) ([]byte, error) {
 // keeper decides which unknown fields are written back.
 type keeper struct {
 	Report
+	// allOld is set if the stored payload lacks the mark of [Index.Mark], so that its unknown
+	// fields may be dropped instead of causing an error.
 	allOld bool
 }
 
-// ruling is the fate of a stored node, given the nodes around it.
+// ruling is the effective [verdict] of a stored node, after the verdicts of its ancestors are taken
+// into account.
 type ruling struct {
-	fate    verdict
-	cause   *node // the node that has this fate of its own
-	guessed *node // the changed struct without a key on whose partner the fate depends, or nil
+	fate  verdict
+	cause *node // node that the verdict originates from: this one or an ancestor
+	// guessed is the changed struct without a key whose heuristic match the verdict depends on, or
+	// nil.
+	guessed *node
 }
 
-// within returns the ruling for a child of the node that has the ruling r.
+// within returns the ruling for n, given the ruling r for n's parent. A node normally inherits a
+// worse verdict from its parent, unless the node has moved or its own key settles the matter.
 func (r ruling) within(n *node) ruling {
 	inherits := n.parent != nil && !n.moved && (n.partner == nil) == (n.parent.partner == nil) && !n.isSettled()
 	if !inherits || n.fate > r.fate {
@@ -113,7 +128,7 @@ func (r ruling) within(n *node) ruling {
 	return r
 }
 
-// ambiguity returns the error for a field whose fate is unclear.
+// ambiguity returns the [ErrAmbiguous] error for the unknown field at path.
 func (r ruling) ambiguity(path Path) error {
 	if r.cause.hasKey() {
 		return fmt.Errorf("%w %v, whose key isn't unique, and which has the field %v", ErrAmbiguous, r.cause.goType, path)
@@ -121,7 +136,9 @@ func (r ruling) ambiguity(path Path) error {
 	return fmt.Errorf("%w %v, which has the field %v", ErrAmbiguous, r.cause.layout.goType, path)
 }
 
-// sift leaves in a stored tree only the unknown fields to write back. around is the ruling for the node's parent.
+// sift removes the unknown fields that must not be written back from n, a node of the stored state,
+// and from its descendants. around is the ruling for n's parent. sift fails if it can't tell
+// whether to keep a field.
 func (k *keeper) sift(n *node, around ruling) error {
 	r := around.within(n)
 	var kept []unknownField
@@ -136,7 +153,7 @@ func (k *keeper) sift(n *node, around ruling) error {
 			if r.guessed != nil && !blank(n.syntax, f.value) && !slices.Contains(k.Guessed, r.guessed.goType) {
 				k.Guessed = append(k.Guessed, r.guessed.goType)
 			}
-		case blank(n.syntax, f.value): // a newer release reads the same without the field
+		case blank(n.syntax, f.value): // a missing field decodes to zero, so nothing is lost
 		case r.fate == unclear && !isOld:
 			return r.ambiguity(f.path)
 		default:
@@ -152,7 +169,8 @@ func (k *keeper) sift(n *node, around ruling) error {
 	return nil
 }
 
-// dropOld removes the old fields from a sifted tree.
+// dropOld removes the unknown fields that were first stored before Troupe 0.5 from tree, and adds
+// them to the report. It must run after sift.
 func (k *keeper) dropOld(tree *node) {
 	for _, n := range appendStructs(nil, tree) {
 		var kept []unknownField
@@ -167,7 +185,8 @@ func (k *keeper) dropOld(tree *node) {
 	}
 }
 
-// write returns the value of a node of the next state with the unknown fields of all partners, and whether there are any.
+// write encodes n, a node of the next state, adding to n and its descendants the unknown fields of
+// their counterparts in the stored state. changed reports whether it added any.
 func write(n *node) (value []byte, changed bool) {
 	form := n.kind
 	if form == structure {
@@ -180,7 +199,9 @@ func write(n *node) (value []byte, changed bool) {
 			continue
 		case child.at >= 0:
 			items[child.at] = value
-		default: // an omitted struct is zero, so its partner has the same slot
+		// The encoder omitted this struct because it is zero. Its stored partner is in the same
+		// field, so reuse that key.
+		default:
 			items = append(items, child.partner.key, value)
 		}
 		changed = true

@@ -7,7 +7,9 @@ import (
 	"strings"
 )
 
-// A struct is identified by the first of these that it has: key fields, a declaration that its place is its key, and a map's key.
+// This file matches structs by key. In order of precedence, a struct is identified by its fields
+// with the tag `troupe:"key"`, by its location if that tag is on a field named _, or by its key in
+// a map.
 
 func declaresKey(sf reflect.StructField) bool {
 	return slices.Contains(strings.Split(sf.Tag.Get("troupe"), ","), "key")
@@ -16,18 +18,21 @@ func declaresKey(sf reflect.StructField) bool {
 // hasKey reports whether a struct has key fields that are set.
 func (n *node) hasKey() bool { return n.identity.role == declaredKey }
 
-// isPinned reports whether the declared key of a struct is its place.
+// isPinned reports whether the struct n is identified by its location: it has the tag
+// `troupe:"key"` on a field named _, has no key fields set, and isn't a list element.
 func (n *node) isPinned() bool { return n.layout.pinned && !n.hasKey() && !n.isInList() }
 
 func (n *node) isIdentified() bool { return n.hasKey() || n.isPinned() || n.isInMap() }
 
-// mayMove reports whether a struct can have a partner in another place. A zeroed field equals every other zeroed field, so
-// the key 0 counts only where the struct could be absent.
+// mayMove reports whether the struct n may be matched with a struct at a different location in the
+// other state. All zeroed structs look alike, so a zero struct qualifies only where its presence is
+// significant: in a list or, with the key 0, in a map or a nilable field.
 func (n *node) mayMove() bool {
 	return !n.isPinned() && (!n.isZero() || n.isInList() || n.hasKey() && (n.isInMap() || n.nilable))
 }
 
-// judge compares a stored node with the node that has its place in the next state.
+// judge decides whether next, the node at old's location in the next state, is the same object as
+// the stored node old, or replaces it.
 func judge(old, next *node) verdict {
 	switch {
 	case old.kind != structure: // a list or a map owns no fields
@@ -42,7 +47,8 @@ func judge(old, next *node) verdict {
 	return judgeByRoles(old, next)
 }
 
-// onlyPinnedPartsDiffer reports whether two structs of one type are equal apart from the pinned structs in their fields.
+// onlyPinnedPartsDiffer reports whether the structs old and next are equal, ignoring nested structs
+// that are identified by their location; see [node.isPinned].
 func onlyPinnedPartsDiffer(old, next *node) bool {
 	for i, f := range old.layout.members {
 		if bytes.Equal(old.values[i], next.values[i]) {
@@ -56,7 +62,8 @@ func onlyPinnedPartsDiffer(old, next *node) bool {
 	return true
 }
 
-// surveyKeys notes what the keys of both states say about each struct.
+// surveyKeys counts the declared keys in both states, and sets mapKeys, keyStored and keyDecides in
+// each struct's node.
 func (m *matcher) surveyKeys() {
 	all := slices.Concat(m.olds, m.nexts)
 	acceptZeroKeys(all)
@@ -70,7 +77,8 @@ func (m *matcher) surveyKeys() {
 	}
 }
 
-// acceptZeroKeys makes the number 0 a key. If several structs of one list or map have 0, it means "not set" for their type.
+// acceptZeroKeys treats a numeric key field with the value 0 as a valid key. If several structs of
+// one list or map have the key 0, however, it means "not set" for all structs of their type.
 func acceptZeroKeys(structs []*node) {
 	isNumericKey := func(f *field) bool { return f.role == declaredKey && isNumberOrFlag(f.goType) }
 	zeros := filter(structs, func(n *node) bool {
@@ -89,12 +97,15 @@ func acceptZeroKeys(structs []*node) {
 	}
 }
 
-// hasNestedEmbedding reports whether a struct stores an embedded struct under a name, so that the promoted fields only seem zero.
+// hasNestedEmbedding reports whether n has an embedded struct that is encoded as a nested value
+// instead of being inlined. The promoted fields then appear to be zero in n, although they may be
+// set.
 func (n *node) hasNestedEmbedding() bool {
 	return slices.ContainsFunc(n.layout.members, func(f *field) bool { return f.embedded && f.kind == structure && n.child(f.name) != nil })
 }
 
-// pairSiblings pairs the children of two partners whose keys are unique among those children.
+// pairSiblings pairs the nodes in olds and nexts whose declared key occurs exactly once on each
+// side. The lists are the children of a stored node and of its counterpart in the next state.
 func (m *matcher) pairSiblings(olds, nexts []*node) {
 	isCandidate := func(n *node) bool { return n.partner == nil && n.hasKey() && n.mayMove() }
 	olds = filter(olds, isCandidate)
@@ -106,8 +117,9 @@ func (m *matcher) pairSiblings(olds, nexts []*node) {
 	}
 }
 
-// followKeys pairs the structs whose keys are unique in the state, wherever the structs are. Only the key of an enclosing struct
-// overrules such a key: the parts of a struct with a new declared key or map key inherit nothing from the parts of a removed struct.
+// followKeys pairs the stored and next structs whose declared keys are unique in the whole state,
+// wherever they have moved. The exception is when an enclosing struct was replaced by one with a
+// different declared key or map key: the structs inside the replacement inherit nothing.
 func (m *matcher) followKeys() {
 	isCandidate := func(n *node) bool { return n.partner == nil && n.keyDecides && n.mayMove() }
 	replacesByKey := func(gone, added *node) bool {
@@ -123,20 +135,22 @@ func (m *matcher) followKeys() {
 	}
 }
 
-// isSettled reports whether the declared key of a stored struct decides its fate, even if the struct around it is unclear.
+// isSettled reports whether the declared key of the stored struct n determines its verdict, even if
+// the verdict of an enclosing struct is unclear.
 func (n *node) isSettled() bool {
 	if !n.isPinned() || n.partner == nil {
 		return n.keyDecides
 	}
 	for around := n.parent; around != nil && !around.keyDecides; around = around.parent {
-		if around.fate == unclear && (around.isInList() || around.moved) { // the place itself is unclear
+		if around.fate == unclear && (around.isInList() || around.moved) { // n's location is uncertain too
 			return false
 		}
 	}
 	return true
 }
 
-// findMapKeys returns the keys of the maps that lead to a struct, from the nearest list element or struct with key fields.
+// findMapKeys returns the concatenated map keys on the path to n. The path starts at the nearest
+// enclosing list element or struct with key fields, or else at the root.
 func (n *node) findMapKeys() (keys string) {
 	for ; n != nil && !n.hasKey() && !n.isInList(); n = n.parent {
 		if n.isInMap() {
@@ -148,12 +162,13 @@ func (n *node) findMapKeys() (keys string) {
 
 func (n *node) hasMapKeys() bool { return n.mapKeys != "" }
 
-// underOtherKeys reports whether map keys tell two structs apart.
+// underOtherKeys reports whether old and next are both inside maps, but under different keys.
 func underOtherKeys(old, next *node) bool {
 	return old.hasMapKeys() && next.hasMapKeys() && old.mapKeys != next.mapKeys
 }
 
-// scopedTrait selects the structs with a trait: all of them, or those with certain map keys.
+// scopedTrait is a key for grouping structs. It selects those that share a [trait], either in the
+// whole state or only under certain map keys.
 type scopedTrait struct {
 	trait
 	all     bool
@@ -171,7 +186,8 @@ func groupInScopes(nodes []*node, by func(*node) trait) map[scopedTrait][]*node 
 	return groups
 }
 
-// scopes selects the structs with a trait that map keys don't tell apart from n.
+// scopes returns the keys of the groups in which to look for structs with the trait t that could
+// match n. It excludes structs that are under different map keys than n.
 func (n *node) scopes(t trait) []scopedTrait {
 	if n.hasMapKeys() {
 		return []scopedTrait{{trait: t}, {trait: t, mapKeys: n.mapKeys}}

@@ -10,36 +10,38 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// kind says how the parts of a value are found.
+// kind classifies a type or an encoded value by how it is traversed.
 type kind uint8
 
 const (
-	opaque    kind = iota // it contains no struct that is encoded field by field
-	structure             // its keys name fields
+	opaque    kind = iota // value that contains no struct encoded field by field
+	structure             // struct, encoded as a map from field names to values
 	mapping
 	list
 	dynamic // a field of type any
 	removed // a field that was removed on purpose
 )
 
-// layout is what a Go type expects in its encoded values.
+// layout describes the fields or elements that a Go type expects in its encoded values.
 type layout struct {
 	kind    kind
 	goType  reflect.Type
-	fields  map[string]*field // under all their names
+	fields  map[string]*field // struct's fields by stored name, including aliases
 	members []*field          // the stored fields of a struct, each once
 	elem    *layout
-	plain   []string // the names of the opaque fields of a struct, in the order of their declaration
-	pinned  bool     // the struct declares that its place is its key
+	// plain lists the names of the struct's fields that can't contain unknown fields, in
+	// declaration order.
+	plain  []string
+	pinned bool // whether the struct is identified by its location (key tag on _)
 }
 
 type field struct {
 	*layout
 	name     string
 	role     role
-	index    int  // in members
-	embedded bool // encoded under its own name only if its fields can't be inlined
-	nilable  bool // its absence means that the program has cleared it
+	index    int  // index of the field in its struct's layout.members
+	embedded bool // whether the field is embedded; its fields are inlined if possible
+	nilable  bool // whether the field's absence in a payload means nil, not a zero struct
 }
 
 // root is the layout of a registered type.
@@ -50,7 +52,8 @@ type root struct {
 	syntax  syntax
 }
 
-// Index has the layouts of registered types. The zero Index is ready for use, and safe for concurrent use.
+// Index caches the field layouts of registered types. The zero Index is ready for use, and safe for
+// concurrent use.
 type Index struct{ roots sync.Map }
 
 // root returns the layout of the type with a name or an alias, or nil if there is no such type.
@@ -76,7 +79,7 @@ func (x *Index) root(reg *codec.Registry, name string) *root {
 	return r
 }
 
-// builder makes the layouts within one registered type.
+// builder creates the layouts of a registered type and of the types that it contains.
 type builder struct {
 	syntax syntax
 	made   map[reflect.Type]*layout
@@ -95,7 +98,7 @@ func (b builder) layout(t reflect.Type) *layout {
 		return l
 	}
 	l := &layout{goType: t}
-	b.made[t] = l // before its parts: the type may contain itself
+	b.made[t] = l // cache before recursing, because the type may contain itself
 	if b.syntax.decodesItself(reflect.PointerTo(t)) {
 		return l
 	}
@@ -119,8 +122,9 @@ func (b builder) layout(t reflect.Type) *layout {
 	return l
 }
 
-// addFields adds every name under which a field of t may be stored. Outer fields hide embedded ones. isKey says that
-// t is embedded as a key.
+// addFields adds the fields of the struct type t to l, under every name with which they may be
+// stored. Outer fields hide embedded ones. around lists the types that embed t, to prevent endless
+// recursion. isKey is true if t is embedded with the key tag, which makes all its fields keys.
 func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type, isKey bool) {
 	add := func(name string, f *field) {
 		if old := l.fields[name]; old == nil || old.kind == removed && f.kind != removed {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// matchList pairs the elements of a stored list with those of its successor.
+// matchList pairs olds, the elements of a stored list, with nexts, the elements of that list in the
+// next state.
 func (m *matcher) matchList(olds, nexts []*node) {
 	m.matchRemaining(olds, nexts)
 	m.matchExtended(olds, nexts)
@@ -15,7 +16,7 @@ func (m *matcher) matchList(olds, nexts []*node) {
 	m.matchEdited(olds, nexts, byIdentityAndFirst)
 	m.matchByPosition(olds, nexts)
 	for _, equal := range twins {
-		if len(unpaired(equal)) > 0 { // one of them is gone, and nothing shows which one
+		if len(unpaired(equal)) > 0 { // one of the equal elements was removed, but which is unknown
 			for _, old := range equal {
 				old.fate = unclear
 			}
@@ -26,7 +27,8 @@ func (m *matcher) matchList(olds, nexts []*node) {
 	}
 }
 
-// matchExtended handles a list to which elements were only added. Of equal neighbours, the last one counts as the new one.
+// matchExtended pairs the elements of olds and nexts if the only change to the list is added
+// elements. Among equal neighbours, the last one counts as the added one.
 func (m *matcher) matchExtended(olds, nexts []*node) {
 	if len(nexts) < len(olds) {
 		return
@@ -36,8 +38,9 @@ func (m *matcher) matchExtended(olds, nexts []*node) {
 	}
 }
 
-// doubtDuplicates doubts the partners of equal elements of the next list if one of the elements is new. It is evident which one
-// only if the others have kept their positions, before the new one.
+// doubtDuplicates handles a group of equal elements in the next list, of which some are new. It
+// marks the stored counterparts of the others as unclear, unless they have kept their indexes and
+// precede the new elements.
 func doubtDuplicates(equal []*node) {
 	added := unpaired(equal)
 	if len(added) == 0 {
@@ -65,7 +68,8 @@ func (m *matcher) matchRemaining(olds, nexts []*node) {
 	}
 }
 
-// embed returns the first elements of long that equal those of short, in their order; nil if there are none.
+// embed finds short as a subsequence of long, and returns the earliest matching elements of long.
+// It returns nil if short isn't a subsequence.
 func embed(long, short []*node) (found []*node) {
 	for _, n := range long {
 		if i := len(found); i < len(short) && n.shape == short[i].shape && bytes.Equal(n.value, short[i].value) {
@@ -86,8 +90,10 @@ func reversed(nodes []*node) []*node {
 
 func byPosition(n *node) int { return n.at }
 
-// matchUnchanged pairs equal elements. It returns the groups of stored elements that differ only in unknown fields, and of
-// which only some are left; and the groups of equal elements of the next list that have grown.
+// matchUnchanged pairs the elements of olds and nexts whose known fields are equal. It returns two
+// kinds of ambiguous group. twins are groups of stored elements that differ only in unknown fields,
+// and of which only some remain. grown are groups of equal next elements that outnumber their
+// stored equivalents.
 func (m *matcher) matchUnchanged(olds, nexts []*node) (twins, grown [][]*node) {
 	oldValues, nextValues := group(olds, byValue), group(nexts, byValue)
 	for _, old := range olds {
@@ -103,7 +109,7 @@ func (m *matcher) matchUnchanged(olds, nexts []*node) (twins, grown [][]*node) {
 		if len(before) < len(after) {
 			grown = append(grown, after)
 		}
-		if len(before) != len(after) { // an element that became or ceased to be one of these has kept its position
+		if len(before) != len(after) { // pair by index first, because an edit doesn't move elements
 			positions := group(after, byPosition)
 			for _, one := range before {
 				for _, next := range positions[one.at] {
@@ -119,7 +125,8 @@ func (m *matcher) matchUnchanged(olds, nexts []*node) (twins, grown [][]*node) {
 	return twins, grown
 }
 
-// matchEdited pairs changed structs that are the only changed ones with their trait.
+// matchEdited pairs list elements that were edited. It groups the unpaired structs with the
+// function by, and considers only groups with exactly one stored and one next struct.
 func (m *matcher) matchEdited(olds, nexts []*node, by func(*node) trait) {
 	left := unpaired(olds)
 	if len(left) == 0 {
@@ -140,8 +147,11 @@ func (m *matcher) matchEdited(olds, nexts []*node, by func(*node) trait) {
 		case old.identity.role >= ownID && unique:
 			evident = true
 		case old.at == next.at:
-			evident = unique || old.firstValue() == next.firstValue() || len(firsts[old.firstValue()]) > 1 // a shared value is no id
-		default: // with another time, it may be a new entry of a log that has dropped an old entry
+			// A first field whose value several elements share can't be an id, so it may change.
+			evident = unique || old.firstValue() == next.firstValue() || len(firsts[old.firstValue()]) > 1
+		// The index has changed. If a timestamp has too, the list may be a log that has dropped an
+		// old entry and gained a new one.
+		default:
 			evident = unique && !compare(old, next).timeChanged
 		}
 		if evident {
@@ -150,7 +160,8 @@ func (m *matcher) matchEdited(olds, nexts []*node, by func(*node) trait) {
 	}
 }
 
-// matchByPosition compares the elements that are left with those at their positions.
+// matchByPosition compares each unpaired stored element with the unpaired next element at the same
+// index. It pairs the clear matches, and adds the others to m.undecided.
 func (m *matcher) matchByPosition(olds, nexts []*node) {
 	left := unpaired(nexts)
 	positions, identities := group(left, byPosition), group(left, byIdentity)
@@ -160,7 +171,8 @@ func (m *matcher) matchByPosition(olds, nexts []*node) {
 				continue
 			}
 			v := judge(old, next)
-			hasNamesake := old.kind == structure && len(identities[byIdentity(old)]) > 0 // which matchEdited has rejected
+			// matchEdited has already rejected any next element with the same identity.
+			hasNamesake := old.kind == structure && len(identities[byIdentity(old)]) > 0
 			switch {
 			case v == same && len(nexts) >= len(olds) && !hasNamesake:
 				m.pair(old, next)

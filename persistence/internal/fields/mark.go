@@ -6,15 +6,19 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Release 0.3 let applications remove a field without a tag, so an unknown field in its payloads is probably obsolete.
-// Release 0.4 wrote the same bytes. Later releases mark their payloads, in a way that changes no value for any decoder.
-// A mark beside the payload would show in the tags or the numbers of events, on which programs depend.
+// Troupe 0.3 let applications remove a field without declaring the removal, so an unknown field in
+// a payload of that time is probably obsolete. Payloads of Troupe 0.4 look the same. Later releases
+// mark their payloads, using an equivalent encoding that every decoder reads as the same value. The
+// mark is inside the payload because anything else would change the tags or sequence numbers of
+// events, on which programs depend.
 
-// MarkSize is the most bytes that the mark adds to a payload.
+// MarkSize is the maximum number of bytes that [Index.Mark] adds to a payload.
 const MarkSize = 4
 
-// Mark returns the payload with the mark, which says that its fields must be preserved. It may reuse payload. A payload
-// stays without the mark if it can't have unknown fields, or if the mark might take it beyond sizeMax or its type's limit.
+// Mark flags payload as written by Troupe 0.5 or later, so that releases that lack some of its
+// fields preserve them. The mark doesn't change the decoded value. Mark may modify payload in
+// place. It returns payload unmarked if the type can't have unknown fields, or if the result might
+// exceed sizeMax or the type's size limit.
 func (x *Index) Mark(reg *codec.Registry, name string, payload []byte, sizeMax int) []byte {
 	r := x.root(reg, name)
 	if r == nil || r.kind == opaque || len(payload)+MarkSize > min(sizeMax, r.sizeMax) {
@@ -23,8 +27,9 @@ func (x *Index) Mark(reg *codec.Registry, name string, payload []byte, sizeMax i
 	return r.syntax.mark(payload)
 }
 
-// Unmark returns a stored payload as the application's readers get it: without the mark of [Index.Mark]. It doesn't change
-// the bytes of payload. If the type isn't registered, Unmark recognizes only JSON.
+// Unmark returns payload without the mark of [Index.Mark], for delivery to the application's
+// readers. It doesn't modify payload. If the type isn't registered, Unmark can remove the mark only
+// from JSON.
 func Unmark(reg *codec.Registry, name string, payload []byte) []byte {
 	if !(jsonText{}).isMarked(payload) && !(msgpack{}).isMarked(payload) {
 		return payload

@@ -5,20 +5,24 @@ import (
 	"slices"
 )
 
-// matcher finds the partner and the fate of each struct of the stored state.
+// matcher finds, for each struct of the stored state, its counterpart in the next state and its
+// [verdict].
 type matcher struct {
-	olds, nexts []*node // all structs
-	edited      []*node // stored structs without a key that differ from their partners
+	olds, nexts []*node // all structs of the stored state, and of the next state
+	edited      []*node // stored structs without a key that were matched despite changes
 	undecided   []place
 }
 
-// place has a stored struct and its successor, which is not evidently the same owner.
+// place is a stored struct and the struct at the same location in the next state, when they aren't
+// clearly the same object. Its verdict applies unless either is matched elsewhere.
 type place struct {
 	old, next *node
 	verdict   verdict
 }
 
-// match begins with the strongest evidence.
+// match pairs the nodes of the stored tree old with those of the tree next, and sets their
+// verdicts. The steps run from the strongest evidence to the weakest, because a node is paired only
+// once.
 func match(old, next *node) {
 	m := &matcher{olds: appendStructs(nil, old), nexts: appendStructs(nil, next)}
 	m.surveyKeys()
@@ -31,7 +35,8 @@ func match(old, next *node) {
 	m.noteReplacements()
 }
 
-// inPlace pairs two nodes with the same place if they are the same owner.
+// inPlace pairs old and next, which have the same location in their states, if they are clearly the
+// same object. Otherwise it defers the decision, because old may have moved.
 func (m *matcher) inPlace(old, next *node) {
 	if old.shape != next.shape {
 		return
@@ -43,7 +48,7 @@ func (m *matcher) inPlace(old, next *node) {
 	}
 }
 
-// pair makes two nodes partners, and matches their children.
+// pair records that the stored node old corresponds to next, and then matches their children.
 func (m *matcher) pair(old, next *node) {
 	old.partner, next.partner = next, old
 	if old.kind == structure && old.parent != nil && !old.isIdentified() && !bytes.Equal(old.value, next.value) {
@@ -88,7 +93,7 @@ func group[K comparable](nodes []*node, key func(*node) K) map[K][]*node {
 	return groups
 }
 
-// trait is a property by which nodes of one shape are grouped.
+// trait is a map key that groups nodes of the same type by their identity, their value, or both.
 type trait struct {
 	shape
 	identity identity
@@ -103,7 +108,8 @@ func byIdentityAndFirst(n *node) trait { return trait{n.shape, n.identity, n.fir
 
 func byParent(n *node) *node { return n.parent }
 
-// followMoves pairs structs that have left their place: those that are unchanged, and those with the same key or id.
+// followMoves pairs structs that have moved to another location, if they are unchanged or have the
+// same key or id.
 func (m *matcher) followMoves() {
 	olds, nexts := filter(unpaired(m.olds), func(n *node) bool { return !n.isPinned() }), unpaired(m.nexts)
 	oldValues, nextValues := groupInScopes(olds, byValue), groupInScopes(filter(nexts, (*node).mayMove), byValue)
@@ -114,7 +120,8 @@ func (m *matcher) followMoves() {
 	}
 	for _, next := range filter(nexts, (*node).mayMove) {
 		if all := (scopedTrait{trait: byValue(next), all: true}); next.partner == nil && len(oldValues[all]) > 0 {
-			for _, equal := range filter(nextValues[all], (*node).hasMapKeys) { // the same key in another map comes first
+			// Prefer a struct under the same key in another map.
+			for _, equal := range filter(nextValues[all], (*node).hasMapKeys) {
 				moveEqual(scopedTrait{trait: all.trait, mapKeys: equal.mapKeys})
 			}
 			moveEqual(all)
@@ -127,13 +134,15 @@ func (m *matcher) followMoves() {
 	}
 }
 
-// reachable returns the structs that map keys don't tell apart from all the others.
+// reachable returns the elements of structs that could match one of others as far as map keys are
+// concerned: the two have the same map keys, or one has none.
 func reachable(structs, others []*node) []*node {
 	keys := group(others, func(n *node) string { return n.mapKeys })
 	return filter(structs, func(n *node) bool { return !n.hasMapKeys() || len(keys[""])+len(keys[n.mapKeys]) > 0 })
 }
 
-// move pairs stored structs with the structs that look like them in other places.
+// move pairs the stored structs olds with nexts, similar structs at other locations in the next
+// state. It marks the stored structs as unclear if the assignment is ambiguous.
 func (m *matcher) move(olds, nexts []*node) {
 	if len(olds) == 0 {
 		return
@@ -163,13 +172,16 @@ func inOneList(nodes []*node) bool {
 	return !slices.ContainsFunc(nodes, func(n *node) bool { return !n.isInList() || n.parent != nodes[0].parent })
 }
 
-// interchangeable reports whether stored nodes have the same unknown fields too.
+// interchangeable reports whether all nodes in olds have identical stored bytes, including their
+// unknown fields.
 func interchangeable(olds []*node) bool {
 	return !slices.ContainsFunc(olds, func(n *node) bool { return !bytes.Equal(n.stored, olds[0].stored) })
 }
 
-// inReplacement reports whether old is a part of a removed struct and next a part of a new struct of that type, or whether old has
-// no id and goes with its map entry. The parts of a replacement inherit nothing, even if they equal the parts that it replaces.
+// inReplacement reports whether next must not inherit old's unknown fields, even if the two are
+// equal, because their container was replaced. That is so if old is inside a removed struct and
+// next inside a new struct of the same type. It is also so if old has no id, its map entry was
+// removed, and next is in a different entry.
 func inReplacement(old, next *node) bool {
 	replaces := func(gone, added *node) bool { return gone.kind == structure && gone.shape == added.shape }
 	return hasUnpairedAncestors(old, next, replaces) || old.identity.role < ownID && inRemovedEntry(old, next)
@@ -185,7 +197,8 @@ func inRemovedEntry(old, next *node) bool {
 	return false
 }
 
-// isInOtherEntry reports whether n is in a map entry with the shape of entry, and in none with the key of entry.
+// isInOtherEntry reports whether n is nested in a map value of the same kind as entry, but not
+// under entry's map key.
 func (n *node) isInOtherEntry(entry *node) (found bool) {
 	for around := n.parent; around != nil; around = around.parent {
 		if !around.isInMap() {
@@ -199,7 +212,8 @@ func (n *node) isInOtherEntry(entry *node) (found bool) {
 	return found
 }
 
-// hasUnpairedAncestors reports whether a removed node around old and a new node around next are related.
+// hasUnpairedAncestors reports whether related returns true for some removed ancestor of old and
+// some new ancestor of next. On each side, it searches up to the first paired ancestor.
 func hasUnpairedAncestors(old, next *node, related func(gone, added *node) bool) bool {
 	for gone := old.parent; gone != nil && gone.partner == nil; gone = gone.parent {
 		for added := next.parent; added != nil && added.partner == nil; added = added.parent {
@@ -211,21 +225,24 @@ func hasUnpairedAncestors(old, next *node, related func(gone, added *node) bool)
 	return false
 }
 
-// settleUndecided gives the structs that haven't moved the verdict about their place.
+// settleUndecided applies the deferred verdicts in m.undecided to the structs that haven't been
+// matched at another location.
 func (m *matcher) settleUndecided() {
-	for i := 0; i < len(m.undecided); i++ { // pair adds places
+	for i := 0; i < len(m.undecided); i++ { // pair may append to m.undecided
 		p := m.undecided[i]
 		if p.old.partner != nil || p.next.partner != nil {
 			continue
 		}
 		p.old.fate = max(p.old.fate, p.verdict)
 		if p.verdict == unclear {
-			m.pair(p.old, p.next) // to learn which of its parts are still there
+			m.pair(p.old, p.next) // to find out which of its nested structs still exist
 		}
 	}
 }
 
-// doubtEdits doubts an edit that a move would explain as well: a changed struct elsewhere had the new content, or has the old content.
+// doubtEdits marks an apparently edited struct as unclear if a move could explain the change
+// equally well: another changed struct had its new content before, or has its old content
+// afterwards.
 func (m *matcher) doubtEdits() {
 	olds, nexts := groupInScopes(changedStructs(m.olds), byContent), groupInScopes(changedStructs(m.nexts), byContent)
 	for _, old := range m.edited {
@@ -254,8 +271,9 @@ func changedStructs(structs []*node) []*node {
 	return filter(structs, func(n *node) bool { return !n.isUnchanged() && !n.isZero() })
 }
 
-// doubtRemovals doubts the removal of a struct if a new struct resembles it, because the struct may have been edited and moved.
-// Two structs resemble each other if they have the same identity, or share a value that no other struct of their type has, in the
+// doubtRemovals marks an apparently removed struct as unclear if a new struct resembles it, because
+// it may have been both edited and moved. Two structs resemble each other if they have the same
+// identity, or share a field value that no other struct of their type has, either in the whole
 // state or in their list or map.
 func (m *matcher) doubtRemovals() {
 	gone, added := unpaired(m.olds), unpaired(m.nexts)
@@ -294,8 +312,9 @@ func byName(n *node) trait {
 	return byIdentityAndFirst(n)
 }
 
-// noteReplacements finds the removals that deserve a warning: the next state has a new struct of the same type or in the same
-// parent, or another struct has taken the removed struct's value.
+// noteReplacements marks a removed struct as replaced, so that the loss of its unknown fields is
+// logged. It does so if the next state has a new struct of the same type or under the same parent,
+// or if another struct has changed to the removed struct's value.
 func (m *matcher) noteReplacements() {
 	added := unpaired(m.nexts)
 	shapes, parents := group(added, func(n *node) shape { return n.shape }), group(added, byParent)
@@ -308,12 +327,13 @@ func (m *matcher) noteReplacements() {
 	}
 }
 
-// distinct returns one of all new structs that have the same name and map keys, and are parts of new structs of the same types.
+// distinct deduplicates the new structs in added. It keeps one of each group that has the same
+// identity, field path, map keys and number of new ancestors.
 func distinct(added []*node) (some []*node) {
 	type likeness struct {
 		trait
 		path, mapKeys string
-		depth         int // within new nodes
+		depth         int // number of enclosing nodes that are new too
 	}
 	seen := map[likeness]bool{}
 	for _, n := range added {
@@ -328,15 +348,17 @@ func distinct(added []*node) (some []*node) {
 	return some
 }
 
-// fieldValue is the value of one field in structs of one shape.
+// fieldValue is a map key that groups the structs of one type that have the same value in one
+// field.
 type fieldValue struct {
 	shape
-	within *node // the parent in the next state; nil for the whole state
+	within *node // next-state parent to which the group is limited; nil for the whole state
 	index  int
 	value  string
 }
 
-// fieldValues returns the values of a struct that aren't zero: within the whole state, and within a parent unless that is nil.
+// fieldValues returns grouping keys for the non-zero fields of the struct n. Each field has one key
+// for the whole state and, if parent isn't nil, one for the children of parent.
 func (n *node) fieldValues(parent *node) (all []fieldValue) {
 	for i, value := range n.values {
 		if value == nil {

@@ -15,10 +15,11 @@ import (
 // msgpack is the syntax of the codec's default encoding.
 type msgpack struct{}
 
-// typedExtension is the codec's extension for a registered value in a field of type any.
+// typedExtension is the msgpack extension type with which the codec stores a registered value, and
+// its wire name, in a field of type any.
 const typedExtension = 84
 
-// The codes of the widest heads, whose length has four bytes.
+// The msgpack format codes for strings, arrays and maps with a 32-bit length.
 const (
 	string32 = 0xdb
 	list32   = 0xdd
@@ -32,7 +33,9 @@ func (msgpack) decodesItself(pointer reflect.Type) bool {
 		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
-// head reads the start of a value: its own size, the size of the content that follows, and the number of its items.
+// head parses the header of the msgpack value at the start of b. It returns the header's size, the
+// number of data bytes that follow, and the number of nested items. A map has two items for each
+// entry.
 func head(b []byte) (size, content, items int) {
 	length := func(width int) (n int) {
 		for _, c := range b[1:min(1+width, len(b))] {
@@ -68,14 +71,15 @@ func head(b []byte) (size, content, items int) {
 	}
 }
 
-// content returns what follows the head of a value.
+// content returns a msgpack value without its header.
 func content(value []byte) []byte {
 	size, _, _ := head(value)
 	return value[min(size, len(value)):]
 }
 
-// onlyPlainFields reports whether a value is a map of a struct's plain fields, in their order. That is the
-// common case in a recovery, and needs no look-up. In doubt it returns false.
+// onlyPlainFields is a fast check that a msgpack value has no unknown fields. It returns true if
+// value is a map that contains only fields listed in l.plain, in that order, which is the common
+// case in a recovery. A result of false is inconclusive.
 func onlyPlainFields(l *layout, value []byte) bool {
 	if len(value) == 0 || value[0]&0xf0 != 0x80 && value[0] != map32 {
 		return false
@@ -119,7 +123,8 @@ func (msgpack) join(k kind, items [][]byte) []byte {
 	return append(shortestHead(k, len(items)), slices.Concat(items...)...)
 }
 
-// shortestHead returns the head that encoders give a mapping or a list with a number of items.
+// shortestHead returns the shortest msgpack header for a map or list with the given number of
+// items. For a map, items counts both keys and values.
 func shortestHead(k kind, items int) []byte {
 	n, fixed, code := items, byte(0x90), byte(0xdc)
 	if k == mapping {
@@ -171,7 +176,8 @@ func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
 	return name, payload, r.Done() == nil
 }
 
-// mark widens the head. Encoders choose the widest head only for 65,536 items or more.
+// mark marks a msgpack map or array by rewriting its header with a 32-bit length; see [Index.Mark].
+// Encoders use that form only for 65,536 items or more.
 func (m msgpack) mark(value []byte) []byte {
 	k, _ := m.open(value)
 	if k == opaque || m.isMarked(value) {
@@ -190,7 +196,7 @@ func (msgpack) isMarked(value []byte) bool {
 	return len(value) > 0 && (value[0] == map32 || value[0] == list32)
 }
 
-// unmark reverses mark.
+// unmark restores the shortest header of a msgpack value whose header mark has widened.
 func (m msgpack) unmark(value []byte) []byte {
 	if !m.isMarked(value) {
 		return value
@@ -212,14 +218,16 @@ func (msgpack) isOld(key []byte) bool { return key[0] == string32 }
 
 func (msgpack) plainKey(key []byte) []byte { return key }
 
-// appendTyped reverses [msgpack.typed].
+// appendTyped encodes a wire name and a payload as the msgpack extension value that [msgpack.typed]
+// parses.
 func appendTyped(name string, payload []byte) []byte {
 	body := wire.AppendBytes(wire.AppendString(nil, name), payload)
 	return append(append(binary.BigEndian.AppendUint32([]byte{0xc9}, uint32(len(body))), typedExtension), body...)
 }
 
-// Typed returns the encoded value of a field in the msgpack payload of a struct, if the value carries the name
-// of its type. Otherwise it returns nil. The result is a part of the payload.
+// Typed returns the encoded value of the named field in payload, a msgpack struct. It returns nil
+// unless the value is tagged with its wire name, as registered values in fields of type any are.
+// The result is a subslice of payload.
 func Typed(payload []byte, field string) []byte {
 	items, _ := split(msgpack{}, mapping, payload)
 	for i := 0; i+1 < len(items); i += 2 {
@@ -230,8 +238,9 @@ func Typed(payload []byte, field string) []byte {
 	return nil
 }
 
-// Unwrapped returns the msgpack payload of a struct without the field from, whose bytes become the encoded
-// value of the field to. A payload without from stays as it is.
+// Unwrapped rewrites payload, a msgpack struct whose field named by from holds an already encoded
+// value as a byte string. It removes that field, and inserts the bytes as the value of the field
+// named by to. If either field is missing, it returns payload unchanged.
 func Unwrapped(payload []byte, from, to string) []byte {
 	items, _ := split(msgpack{}, mapping, payload)
 	source, target := -1, -1
@@ -250,7 +259,8 @@ func Unwrapped(payload []byte, from, to string) []byte {
 	return msgpack{}.join(mapping, slices.Delete(items, source, source+2))
 }
 
-// Rewriter is a behaviour that changes the payloads of its events between their encoding and the journal.
+// Rewriter is implemented by a behaviour that modifies the payloads of its events after they are
+// encoded and before they are stored.
 type Rewriter interface {
 	RewritePayload(payload []byte) []byte
 }

@@ -5,20 +5,22 @@ import (
 	"slices"
 )
 
-// owners has the types of the structs that have unknown fields in one payload.
+// owners is the set of struct types that have unknown fields in one payload. The parser uses it to
+// skip lists and maps that can't contain such structs.
 type owners struct {
 	types    map[reflect.Type]bool
-	contains map[*layout]bool // the results of mayBeIn
+	contains map[*layout]bool // caches whether a layout can contain a struct with unknown fields
 }
 
-// findOwners searches a payload of the type r.
+// findOwners returns the types of the structs that have unknown fields in payload.
 func (s search) findOwners(payload []byte) owners {
 	s.owners = map[reflect.Type]bool{}
 	s.finds(s.root.layout, payload, "", nil)
 	return owners{s.owners, map[*layout]bool{}}
 }
 
-// mayBeIn reports whether a value with a layout can contain a struct of one of the types.
+// mayBeIn reports whether a value with the layout l can contain a struct of a type that has unknown
+// fields.
 func (o owners) mayBeIn(l *layout) bool {
 	found, known := o.contains[l]
 	if !known {

@@ -2,34 +2,39 @@ package fields
 
 import "reflect"
 
-// syntax takes encoded values apart and puts them together. A value is a slice with exactly its bytes.
-// Callers pass payloads that the codec has decoded; other bytes give empty results, but no panic.
+// syntax splits and joins the encoded values of one format, msgpack or JSON. Each value is passed
+// as a slice that holds exactly its bytes. Callers pass payloads that the codec has already decoded
+// successfully; malformed input gives empty results, but never a panic.
 type syntax interface {
 	// tag is the key of the struct tags that name fields.
 	tag() string
 	decodesItself(pointer reflect.Type) bool
-	// open returns the items of a value. Its kind is mapping, with keys and values in turn; list; or opaque.
+	// open returns the kind of value, and the bytes of its items. The kind is list, mapping (the
+	// items alternate between keys and values), or opaque (there are no items).
 	open(value []byte) (k kind, items []byte)
 	// next splits the first item off. The item is empty if there is none.
 	next(items []byte) (item, rest []byte)
-	// join reverses open and next.
+	// join encodes items as a list or a map, depending on k.
 	join(k kind, items [][]byte) []byte
-	// field returns the name in a key, and the field of a struct that it refers to, or nil.
+	// field decodes key, and returns the name and the field of l with that name. f is nil if the
+	// field is unknown.
 	field(l *layout, key []byte) (name []byte, f *field)
 	isNil(value []byte) bool
-	// isZero reports whether a value without items is that of a Go zero value.
+	// isZero reports whether a scalar value encodes a Go zero value.
 	isZero(value []byte) bool
-	// isZeroArray is isZero for an array of bytes, such as a UUID.
+	// isZeroArray reports whether value encodes an all-zero byte array, such as a nil UUID.
 	isZeroArray(value []byte) bool
 	// equalsCount reports whether a value is the integer n, which isn't negative.
 	equalsCount(value []byte, n int) bool
-	// typed returns the parts of a value that carries the name of its registered type.
+	// typed splits a value that is tagged with its wire name into that name and its payload. ok is
+	// false for any other value.
 	typed(value []byte) (name string, payload []byte, ok bool)
 
 	// mark gives a mapping or a list the mark of [Index.Mark], and returns other values unchanged. It may reuse value.
 	mark(value []byte) []byte
 	isMarked(value []byte) bool
-	// markOld returns an equivalent key, which says that its field comes from a payload without the mark.
+	// markOld re-encodes key in an equivalent form that flags its field as old, meaning that it was
+	// first stored in a payload without the mark of [Index.Mark].
 	markOld(key []byte) []byte
 	isOld(key []byte) bool
 	// plainKey returns a key without the white space and the escapes that the codec wouldn't write.

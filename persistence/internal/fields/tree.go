@@ -12,43 +12,47 @@ import (
 type node struct {
 	shape
 	layout   *layout
-	value    []byte // as this release encodes it; empty for a struct that is omitted
-	typeName string // of a registered value in a field of type any
+	value    []byte // node's encoding without unknown fields; empty for an omitted struct
+	typeName string // wire name, if the node is a registered value in a field of type any
 	path     string
 
 	parent   *node
 	children []*node
-	slot     string // the field or the key by which a struct or a map has the node
-	key      []byte // the encoded slot
-	at       int    // the position among the items of the parent's value; -1 if the node is omitted
+	slot     string // field name or map key under which the parent holds the node
+	key      []byte // encoded name of the struct field that holds the node, as stored
+	at       int    // index among the parent's encoded items; -1 if the encoder omitted it
 	nilable  bool   // the node is in a field that can be nil
 
-	// These describe a struct.
-	values   [][]byte // of its members; nil for a zero value
-	names    []string // what each member contributes to identity
-	first    *field   // the first field in value
+	// The following fields are set only if the node is a struct.
+	values   [][]byte // encoded value of each known field; nil if zero
+	names    []string // for each field, its value if it may identify the struct; else empty
+	first    *field   // field that comes first in the struct's encoding
 	identity identity
 
-	// These are the results of surveyKeys.
-	mapKeys    string // see findMapKeys
-	keyStored  bool   // a struct of the stored state has the same declared key
-	keyDecides bool   // the declared key occurs once in each state, or not at all in the next state
+	// The following fields describe the node's keys, and are set by [matcher.surveyKeys].
+	mapKeys   string // concatenated keys of the enclosing maps; see findMapKeys
+	keyStored bool   // a struct of the stored state has the same declared key
+	// keyDecides is set if the declared key alone shows what happened to the struct: the key occurs
+	// exactly once in each state, or not at all in the next state.
+	keyDecides bool
 
-	// These describe a node of the stored state.
+	// stored holds the node's original bytes, including unknown fields, and unknown lists those
+	// fields. Both are set only in the tree of the stored state.
 	stored  []byte
 	unknown []unknownField
 
-	// These are the results of the matching.
-	partner *node // the same owner in the other state
-	moved   bool  // the partner has another parent or slot
+	// The following fields are set when the stored and the next state are matched.
+	partner *node // corresponding node in the other state (stored or next), or nil
+	moved   bool  // whether the node's location differs between the two states
 	fate    verdict
 }
 
-// shape is equal for nodes that may be the same owner.
+// shape is the kind, encoding and struct type of a node. Only nodes with equal shapes can be
+// paired.
 type shape struct {
 	kind   kind
 	syntax syntax
-	goType reflect.Type // only of a struct
+	goType reflect.Type // Go type of a struct; nil for a list or a map
 }
 
 type unknownField struct {
@@ -56,15 +60,15 @@ type unknownField struct {
 	path       Path
 }
 
-// parser takes payloads apart.
+// parser builds a tree of nodes from a payload.
 type parser struct {
 	index  *Index
 	reg    *codec.Registry
 	owners owners
 }
 
-// parse completes n, which has its syntax, layout, value and path, and in the stored state its stored bytes. It returns nil
-// if the value contains no struct.
+// parse builds the subtree for n. The caller sets n's syntax, layout, value and path, and for the
+// stored state also its stored bytes. parse returns nil if the value can't contain a struct.
 func (p parser) parse(n node) *node {
 	if name, payload, ok := n.syntax.typed(n.value); ok && n.layout.kind == dynamic {
 		r := p.index.root(p.reg, name)
@@ -90,7 +94,8 @@ func (p parser) parse(n node) *node {
 	return &n
 }
 
-// addChild parses a part of n. It skips a list or a map that can contain no owner of unknown fields.
+// addChild parses child, adds it to n and returns it. It returns nil for a value that it skips,
+// such as a list or map that can't contain a struct with unknown fields.
 func (p parser) addChild(n *node, child node) *node {
 	if k := child.layout.kind; k == opaque || k != structure && !p.owners.mayBeIn(child.layout) {
 		return nil
@@ -170,7 +175,8 @@ func (p parser) parseStruct(n *node) {
 	n.identify(children)
 }
 
-// isZero reports whether a value is the zero value of its Go type. An empty list that isn't nil is not.
+// isZero reports whether value encodes the zero value of the type with the layout l. An empty,
+// non-nil list doesn't count as zero.
 func isZero(syn syntax, l *layout, value []byte) bool {
 	if len(value) == 0 || syn.isZero(value) {
 		return true
@@ -203,7 +209,7 @@ func (n *node) isInList() bool { return n.parent != nil && n.parent.kind == list
 
 func (n *node) isInMap() bool { return n.parent != nil && n.parent.kind == mapping }
 
-// child returns the node in a field of a struct, or nil.
+// child returns the node in the field of n whose name is slot, or nil.
 func (n *node) child(slot string) *node {
 	for _, child := range n.children {
 		if child.slot == slot {
@@ -213,12 +219,13 @@ func (n *node) child(slot string) *node {
 	return nil
 }
 
-// isUnchanged reports whether n has an equal partner, which hasn't moved out of its list or slot.
+// isUnchanged reports whether n has an equal counterpart in the other state, in the same list,
+// field or map entry.
 func (n *node) isUnchanged() bool {
 	return n.partner != nil && !n.moved && bytes.Equal(n.value, n.partner.value)
 }
 
-// appendStructs appends the structs in the tree of n, each before the structs in it.
+// appendStructs appends the struct nodes of the tree n to all, parents before their children.
 func appendStructs(all []*node, n *node) []*node {
 	if n.kind == structure {
 		all = append(all, n)

@@ -26,10 +26,11 @@ func (p Path) Type() string {
 	return typ
 }
 
-// maxPaths limits a list of paths. A recursive type has any number of them.
+// maxPaths limits the length of a list of unknown fields, which a recursive type could otherwise
+// make unbounded.
 const maxPaths = 256
 
-// Add returns paths with p, unless paths has p or is full.
+// Add appends p to paths, unless paths already contains p or has maxPaths entries.
 func Add(paths []Path, p Path) []Path {
 	if len(paths) < maxPaths && !slices.Contains(paths, p) {
 		return append(paths, p)
@@ -37,7 +38,8 @@ func Add(paths []Path, p Path) []Path {
 	return paths
 }
 
-// Unknown adds the fields of a payload that its type lacks to paths. A field that is nil doesn't count.
+// Unknown appends to paths the fields of payload that the type registered under name lacks. It
+// ignores fields whose value is nil.
 func (x *Index) Unknown(reg *codec.Registry, paths []Path, name string, payload []byte) []Path {
 	if r := x.root(reg, name); r != nil && r.kind != opaque && !onlyPlainFields(r.layout, payload) {
 		s := search{index: x, reg: reg, root: r}
@@ -54,10 +56,11 @@ type search struct {
 	reg   *codec.Registry
 	root  *root
 
-	owners map[reflect.Type]bool // gets the types of the structs with unknown fields, unless it is nil
+	owners map[reflect.Type]bool // if not nil, collects the struct types with unknown fields
 }
 
-// finds reports whether a value, which is at the path at, has unknown fields. It adds them to paths, unless that is nil.
+// finds reports whether value contains fields that the layout l lacks. If paths isn't nil, it adds
+// their paths, using at as the path of value.
 func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found bool) {
 	syn := s.root.syntax
 	if l.kind == opaque || l.kind == removed {
@@ -113,17 +116,18 @@ func (l *layout) element() *layout {
 	return l.elem
 }
 
-// Status says what a release knows about a field.
+// Status specifies whether the running release knows a stored field, lacks it, or has removed it on
+// purpose.
 type Status uint8
 
-// The statuses.
+// The possible results of [Index.Status].
 const (
 	Missing Status = iota // the type lacks the field, or isn't registered
 	Known
-	Removed // on purpose
+	Removed // a struct tag declares that the field was removed on purpose
 )
 
-// Status returns what the registered types say about a field.
+// Status looks up the field p in the types registered in reg.
 func (x *Index) Status(reg *codec.Registry, p Path) Status {
 	names := strings.Split(string(p), separator)
 	r := x.root(reg, names[0])

@@ -6,22 +6,28 @@ import (
 	"strings"
 )
 
-// verdict says how a stored struct relates to a struct of the next state.
+// verdict specifies what a command did to a stored struct, and so whether its unknown fields are
+// kept.
 type verdict uint8
 
 const (
-	same     verdict = iota // unchanged or edited
-	replaced                // another owner has its place, or it was zeroed
+	same     verdict = iota // the struct is unchanged, or was only edited
+	replaced                // the struct was replaced by a different one, or zeroed
 	unclear
 )
 
-// identity is what a struct is looked up by: the values of its fields with the strongest role.
+// identity is the key by which a struct is looked up in the other state. It consists of the values
+// of the fields that are most likely to identify the struct.
 type identity struct {
-	role   role // declaredKey, ownID, text, or attribute for the serial number or the first field of a struct without the others
+	// role is the kind of field that the identity is built from: declaredKey, ownID or text. It is
+	// attribute if the struct has none of those, and its serial number or first field is used
+	// instead.
+	role   role
 	values string
 }
 
-// identify sets the names and the identity of a struct. children has the nodes of its members.
+// identify computes n.names and n.identity for a struct. children holds the node of each field, or
+// nil for a field that has none.
 func (n *node) identify(children []*node) {
 	n.names = make([]string, len(children))
 	named := false
@@ -29,7 +35,9 @@ func (n *node) identify(children []*node) {
 		switch child := children[i]; {
 		case f.role >= text, f.role == nested && f.kind == dynamic && child == nil:
 			n.names[i] = string(n.values[i])
-		case f.role == nested && child != nil && !named && child.identity.role >= text: // as a line's product; later structs are mere parts
+		// A nested struct may identify n, as a product identifies an order line, but only if no
+		// earlier field does.
+		case f.role == nested && child != nil && !named && child.identity.role >= text:
 			n.names[i] = child.identity.values
 		}
 		named = named || n.names[i] != ""
@@ -63,18 +71,21 @@ func (n *node) firstValue() string {
 	return n.first.name + separator + string(n.values[n.first.index])
 }
 
-// difference compares the known fields of two structs of one type.
+// difference summarises how the known fields of two structs of one type differ.
 type difference struct {
 	changed []*field
-	kept    int // fields that aren't zero
+	kept    int // number of non-zero fields that are unchanged
 
-	// These are about the fields that may identify the stored struct.
+	// renamed lists the potentially identifying fields whose value has changed. cleared and
+	// namesKept count those that were emptied and left unchanged. labelKept is set if a Name or
+	// Title is unchanged.
 	renamed            []*field
 	cleared, namesKept int
 	labelKept          bool
 
 	timeChanged, serialChanged, collectionChanged bool
-	overwritten                                   int // fields that had a value, and have another value that isn't zero
+	// Number of fields changed from one non-zero value to another.
+	overwritten int
 }
 
 func compare(old, next *node) (d difference) {
@@ -105,13 +116,16 @@ func compare(old, next *node) (d difference) {
 	return d
 }
 
-// isNumberedBy reports whether a field of a struct has the struct's position in a list, counted from 0 or from 1.
+// isNumberedBy reports whether the value of n's field f equals n's index in its list, counted from
+// 0 or from 1.
 func (n *node) isNumberedBy(f *field) bool {
 	value := n.values[f.index]
 	return n.isInList() && (n.syntax.equalsCount(value, n.at) || n.syntax.equalsCount(value, n.at+1))
 }
 
-// judgeByRoles is [judge] for a struct that no key identifies.
+// judgeByRoles decides heuristically whether next is an edit or a replacement of old, a struct
+// without a key. It considers which fields have changed, and how likely they are to identify the
+// struct.
 func judgeByRoles(old, next *node) verdict {
 	d := compare(old, next)
 	switch {
@@ -127,7 +141,8 @@ func judgeByRoles(old, next *node) verdict {
 		return replaced
 	case d.serialChanged:
 		return unclear
-	case d.kept == 0 && d.namesKept == 0 && d.overwritten > 1 && !d.collectionChanged: // nothing is left that shows an edit
+	// No field is unchanged, so nothing indicates an edit rather than a replacement.
+	case d.kept == 0 && d.namesKept == 0 && d.overwritten > 1 && !d.collectionChanged:
 		return unclear
 	case len(d.renamed) == 0 && (d.namesKept > 0 || d.cleared == 0 && (!old.isInList() || old.isZero() || old.identity == next.identity)):
 		return same
@@ -137,8 +152,9 @@ func judgeByRoles(old, next *node) verdict {
 	return unclear
 }
 
-// judgeZeroed is judgeByRoles for a struct whose known fields are all zero now. An edit of the only field that wasn't zero has
-// the same result.
+// judgeZeroed returns the verdict for a struct without a key whose known fields have all become
+// zero. That normally means a replacement. The verdict is unclear if only one field changed, and it
+// is a number, a flag or a field of the top-level state, because an ordinary edit looks the same.
 func judgeZeroed(old *node, d difference) verdict {
 	switch {
 	case len(d.changed) > 1:
@@ -149,7 +165,8 @@ func judgeZeroed(old *node, d difference) verdict {
 	return replaced
 }
 
-// content returns what stays equal when a struct moves: its value, but without a first field that may be its number in a list.
+// content returns the encoded value by which a moved struct is recognised. For a list element, it
+// omits a leading integer field, which may be a line number that changes when the element moves.
 func (n *node) content() string {
 	f := n.first
 	switch {

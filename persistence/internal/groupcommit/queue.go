@@ -10,9 +10,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// A request belongs to its caller until the writer takes it. The first to change the state
-// wins: a caller that gives up before the writer takes the request knows that nothing was
-// written; one that gives up later doesn't.
+// The states of a [Request]. The caller and the writer race to change the state from waiting. If
+// the caller gives up first, nothing is written. If the writer takes the request first, a caller
+// that gives up can't know the outcome.
 const (
 	waiting int32 = iota
 	taken
@@ -21,22 +21,24 @@ const (
 
 // Request is a write that waits for its commit.
 type Request[W any] struct {
-	// Write is what the caller handed to [Queue.Do].
+	// Write is the value that the caller passed to [Queue.Do] or [Queue.Submit].
 	Write W
-	// Size is roughly how many bytes it writes.
+	// Size is the approximate number of bytes that the request writes.
 	Size int
 
 	state atomic.Int32
-	done  chan struct{} // has room for the one signal of Answer
-	err   error         // valid after that signal
+	done  chan struct{} // signalled by Answer; buffered, so that Answer never blocks
+	err   error         // result of the write; valid once done is signalled
 
-	// Of requests without a waiting caller:
+	// ctx and call are the context and the result callback of a request from [Queue.Submit]. They
+	// are nil for a request from [Queue.Do].
 	ctx  context.Context
 	call func(error)
 }
 
-// Take reports whether the writer may write the request. It returns false if the caller has
-// given up, and answers it if it is to be called back.
+// Take reserves the request for the writer, and reports whether the writer may write it. It returns
+// false if the caller has given up. For a request from [Queue.Submit] whose context is done, it
+// also passes an error to the callback.
 func (r *Request[W]) Take() bool {
 	if r.call != nil && r.ctx.Err() != nil {
 		r.abandon(fmt.Errorf("%w: the write was still waiting: %w", persistence.ErrUnavailable, r.ctx.Err()))
@@ -54,8 +56,8 @@ func (r *Request[W]) Wanted() bool {
 	return r.state.Load() == waiting && (r.call == nil || r.ctx.Err() == nil)
 }
 
-// giveUp reports whether no writer has taken the request. In any case none can take it from
-// now on.
+// giveUp abandons the request, so that the writer can no longer take it. It returns true if the
+// request was still waiting, which means that nothing is written.
 func (r *Request[W]) giveUp() bool { return r.state.Swap(abandoned) == waiting }
 
 // Answer returns err to the caller. It never blocks. Call it only once.
@@ -68,7 +70,8 @@ func (r *Request[W]) Answer(err error) {
 	r.done <- struct{}{}
 }
 
-// abandon answers a request that no writer has taken, if its caller is to be called back.
+// abandon passes err to the callback of a request from [Queue.Submit], unless the writer has taken
+// the request. It does nothing for other requests.
 func (r *Request[W]) abandon(err error) {
 	if r.call != nil && r.state.CompareAndSwap(waiting, abandoned) {
 		r.call(err)
@@ -81,28 +84,28 @@ type Queue[W any] struct {
 
 	mu      sync.Mutex
 	waiting []*Request[W]
-	room    chan struct{} // closed when the writer takes requests; nil: nobody waits for that
+	notFull chan struct{} // closed to wake callers blocked on a full queue; nil if none are
 
-	ready chan struct{} // has a value if requests may be waiting
-	quit  chan struct{} // closed: no new requests
-	gone  chan struct{} // closed: the writer has ended
+	ready chan struct{} // signals the writer that requests may be waiting
+	quit  chan struct{} // closed when the queue stops accepting requests
+	gone  chan struct{} // closed when the writer has exited
 }
 
-// New returns a queue with room for most waiting writes; further callers block.
+// New returns a queue whose capacity is most. When it is full, [Queue.Do] blocks.
 func New[W any](most int) *Queue[W] {
 	return &Queue[W]{most: most, ready: make(chan struct{}, 1), quit: make(chan struct{}), gone: make(chan struct{})}
 }
 
-// put adds a request. If the queue is full, it returns a channel that is closed when it is worth
-// another attempt.
+// put adds r to the queue and returns nil. If the queue is full, put instead returns a channel that
+// is closed when the caller should try again.
 func (q *Queue[W]) put(r *Request[W]) (full <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) >= q.most {
-		if q.room == nil {
-			q.room = make(chan struct{})
+		if q.notFull == nil {
+			q.notFull = make(chan struct{})
 		}
-		return q.room
+		return q.notFull
 	}
 	q.waiting = append(q.waiting, r)
 	if len(q.waiting) == 1 {
@@ -118,7 +121,7 @@ func (q *Queue[W]) signal() {
 	}
 }
 
-// isClosed reports whether the queue takes no more requests.
+// isClosed reports whether the queue has stopped accepting requests.
 func (q *Queue[W]) isClosed() bool {
 	select {
 	case <-q.quit:
@@ -163,16 +166,16 @@ func (q *Queue[W]) Do(ctx context.Context, size int, w W) error {
 	}
 }
 
-// Submit hands w to the writer and returns at once; done gets the answer, on any goroutine.
-// If ctx ends before a writer has taken the write, nothing is written. If there is no room,
-// or the queue is closed, Submit returns false and never calls done.
+// Submit queues w for the writer, and returns true without waiting. done receives the result, on
+// any goroutine. If ctx is done before the writer has taken the write, nothing is written. If the
+// queue is full or closed, Submit returns false and never calls done.
 func (q *Queue[W]) Submit(ctx context.Context, size int, w W, done func(error)) bool {
 	r := &Request[W]{Write: w, Size: size, ctx: ctx, call: done}
 	if q.isClosed() || q.put(r) != nil {
 		return false
 	}
 	select {
-	case <-q.gone: // perhaps after Ended has looked for requests like this one
+	case <-q.gone: // Ended may have drained the queue before r was added
 		r.abandon(persistence.ErrClosed)
 	default:
 	}
@@ -189,8 +192,9 @@ func (q *Queue[W]) Len() int {
 // Ready returns a channel that has a value when requests may be waiting.
 func (q *Queue[W]) Ready() <-chan struct{} { return q.ready }
 
-// Collect returns the waiting requests, up to the given number of requests and bytes, or a single
-// one that is larger. It reuses batch.
+// Collect removes the next batch of requests from the queue, and returns it. most and bytesMax
+// limit the batch as in [Fit]. The queue takes over the memory of batch, which the caller must not
+// use again.
 func (q *Queue[W]) Collect(batch []*Request[W], most, bytesMax int) []*Request[W] {
 	// The callers of the last commit have their answers and are about to write again. Let
 	// them run, or every other commit has only one write.
@@ -204,15 +208,16 @@ func (q *Queue[W]) Collect(batch []*Request[W], most, bytesMax int) []*Request[W
 	if len(q.waiting) > 0 {
 		q.signal()
 	}
-	if q.room != nil {
-		close(q.room)
-		q.room = nil
+	if q.notFull != nil {
+		close(q.notFull)
+		q.notFull = nil
 	}
 	return all[:n]
 }
 
-// Fit returns how many of the first requests make one batch: up to the given number of requests and
-// bytes, or a single one that is larger.
+// Fit returns how many requests from the start of the list fit into one batch. most limits their
+// number, and bytesMax their total size. A first request that exceeds bytesMax forms a batch by
+// itself.
 func Fit[W any](requests []*Request[W], most, bytesMax int) (n int) {
 	for size := 0; n < min(len(requests), most); n++ {
 		size += requests[n].Size
@@ -223,12 +228,12 @@ func Fit[W any](requests []*Request[W], most, bytesMax int) (n int) {
 	return n
 }
 
-// Quit returns a channel that is closed when the queue takes no more requests. The writer
-// then empties the queue and ends.
+// Quit returns a channel that is closed when the queue stops accepting requests. The writer should
+// then drain the queue and exit.
 func (q *Queue[W]) Quit() <-chan struct{} { return q.quit }
 
-// Ended tells callers whose requests came too late that nothing is written. The writer calls
-// it as it returns.
+// Ended fails the requests that are still queued with persistence.ErrClosed. The writer calls it
+// when it exits.
 func (q *Queue[W]) Ended() {
 	close(q.gone)
 	q.mu.Lock()

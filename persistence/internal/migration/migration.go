@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Kind says when a script is applied, and what it means for earlier releases.
+// Kind specifies when a script is applied, and whether earlier releases can still use the database
+// afterwards.
 type Kind uint8
 
 const (
@@ -28,7 +29,7 @@ type Script struct {
 	// Version is the number of the script, from 1.
 	Version int
 	Name    string
-	// Kind follows from the name.
+	// Kind is derived from the suffix of the script's file name.
 	Kind Kind
 	// SQL is the text of the file, with Unix line endings.
 	SQL string
@@ -38,7 +39,7 @@ type Script struct {
 
 // Load returns the scripts in the folder "migrations" of fsys, in order.
 func Load(fsys fs.FS) ([]Script, error) {
-	names, err := fs.Glob(fsys, "migrations/*.sql") // sorted
+	names, err := fs.Glob(fsys, "migrations/*.sql") // Glob returns the names in sorted order
 	if err != nil {
 		return nil, err
 	}
@@ -65,15 +66,16 @@ func Load(fsys fs.FS) ([]Script, error) {
 	return all, nil
 }
 
-// State is what a database has recorded about its migrations. The zero State is an empty database.
+// State holds a database's record of its applied migrations. The zero State is an empty database.
 type State struct {
-	// Version is the highest number in the version table. A release must know that many scripts.
+	// Version is the highest script number in the version table. A release that doesn't know that
+	// script refuses the database.
 	Version int
-	// Checksums is the checksum table, by the number of the script.
+	// Checksums holds the recorded checksum of each applied script, by script number.
 	Checksums map[int]string
 }
 
-// Applied reports whether the database has had the script.
+// Applied reports whether s has been applied to the database.
 func (st State) Applied(s Script) bool {
 	if s.Kind == Expand {
 		return st.Checksums[s.Version] != ""
@@ -81,7 +83,7 @@ func (st State) Applied(s Script) bool {
 	return s.Version <= st.Version
 }
 
-// Pending returns the scripts of a kind that the database hasn't had.
+// Pending returns the scripts in all that have the given kind and haven't been applied.
 func (st State) Pending(all []Script, kind Kind) []Script {
 	var pending []Script
 	for _, s := range all {
@@ -103,8 +105,8 @@ func (st State) Unrecorded(all []Script) []Script {
 	return unrecorded
 }
 
-// Verify returns an error if the database has had another text under the number of a script. table is
-// the name of the checksum table, for the message.
+// Verify returns an error if a script's checksum differs from the one recorded when it was applied.
+// table is the name of the checksum table, for the error message.
 func (st State) Verify(all []Script, table string) error {
 	for _, s := range all {
 		if sum := st.Checksums[s.Version]; sum != "" && sum != s.Checksum {

@@ -5,12 +5,12 @@ import (
 	"sync"
 )
 
-// List has the functions to call after commits. The zero List is empty and ready for use;
-// it must not be copied.
+// List holds the functions to call after a commit. The zero List is empty and ready for use; it
+// must not be copied.
 type List struct {
 	mu   sync.Mutex
 	all  []*func()
-	busy sync.RWMutex // held for reading while functions are called
+	busy sync.RWMutex // read-locked while listeners run, so that a removal can wait for them
 }
 
 // Add adds f and returns a function that removes it and waits until running calls of f are
@@ -22,6 +22,7 @@ func (l *List) Add(f func()) (stop func()) {
 	l.all = append(l.all, entry)
 	return func() {
 		l.mu.Lock()
+		// Copy the slice, because Tell may be iterating over it without the lock.
 		l.all = slices.DeleteFunc(slices.Clone(l.all), func(e *func()) bool { return e == entry })
 		l.mu.Unlock()
 		l.busy.Lock()
@@ -29,7 +30,7 @@ func (l *List) Add(f func()) (stop func()) {
 	}
 }
 
-// Tell calls all functions.
+// Tell calls all registered functions.
 func (l *List) Tell() {
 	l.busy.RLock()
 	defer l.busy.RUnlock()

@@ -15,36 +15,43 @@ import (
 // windowMax is the most events that a store inspects for one page.
 const windowMax = 16_384
 
-// fewEvents is the size from which a page is likely to fill up, so that its memory is allocated at once.
+// fewEvents is the number of events at which a page is assumed to fill up, and so grows to its full
+// capacity in one allocation.
 const fewEvents = 32
 
 // Source is a store whose events can be read in the order of their offsets.
 type Source struct {
 	// Journal and Schema identify the store, see scan.Result.
 	Journal, Schema string
-	// Notifies is that of scan.Result.
+	// Notifies is true if the store currently notifies its listeners of commits by all processes,
+	// not only its own.
 	Notifies bool
-	// ShrinksWindow is for a store whose Survey costs as much as the window is large, also if the page fills up early.
+	// ShrinksWindow halves the window, the number of events to survey, after each full page. Set it
+	// if the cost of Survey grows with the window, even when only a part of the range is fetched.
 	ShrinksWindow bool
-	// Survey returns the range that starts after an offset and has at most window events, selected or not.
-	// With a window of 0 the range ends with the journal. Survey refuses an offset that was never issued.
+	// Survey returns the next readable range following the offset after. The range spans at most
+	// window events, whether or not they match f. If window is 0, it extends to the end of the
+	// journal. Survey fails for an offset that the journal never issued.
 	Survey func(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (Range, error)
-	// AtEnd, which may be nil, is a cheap test whether an issued offset is the end of the journal. It may
-	// return false in doubt.
+	// AtEnd, which may be nil, cheaply checks whether after is a valid offset that no event
+	// follows. It may return false if it is unsure.
 	AtEnd func(ctx context.Context, after persistence.Offset) (bool, error)
-	// Lost returns the Commit of the first witness that is neither stored nor deleted, or 0. It is nil if offsets
-	// follow the order of commits.
+	// Lost checks whether the journal has lost any of witnesses, events that the reader has already
+	// handled. It returns the Commit of the first one that is neither stored nor deliberately
+	// deleted, or 0. Lost is nil for a store whose offsets follow commit order.
 	Lost func(ctx context.Context, witnesses []scan.Witness) (uint64, error)
-	// Fetch adds the selected events of a range to page, in order, until the page is full. Then it lists
-	// the deletions in the range.
+	// Fetch adds the events that match f and have offsets in (after, end] to page, in order, until
+	// the page is full. Then it lists the range's deleted events in page.Deleted.
 	Fetch func(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *EventPage) error
 }
 
 // Range is a stretch of a journal to which no transaction can add events any more.
 type Range struct {
-	// End is its last offset, which the journal has issued. An empty range ends where it starts.
+	// End is the range's last offset, which the journal must have issued. For an empty range, it is
+	// the starting offset.
 	End persistence.Offset
-	// More, Held and Newest are those of scan.Result.
+	// More reports whether readable events follow the range. Held and Newest describe committed
+	// events that an earlier open transaction still hides; see [scan.Result].
 	More   bool
 	Held   time.Time
 	Newest persistence.Offset
@@ -52,20 +59,22 @@ type Range struct {
 
 // EventPage collects the events of many ids.
 type EventPage struct {
-	// Most, Bytes and Since are the limits of scan.Request.
+	// Most and Bytes are the number of events and the total payload size at which the page is full.
+	// The store must omit events from before Since.
 	Most, Bytes int
 	Since       time.Time
-	// Deleted is scan.Result.Deleted, but may reach to the end of the range.
+	// Deleted lists deleted events that the reader has missed; see [scan.Result]. The store may
+	// list them for the whole range, even beyond the page's last event.
 	Deleted []scan.Event
 
 	events     []persistence.Envelope
 	size       int
 	unreadable scan.Event
-	err        error // why unreadable is
+	err        error // error from decoding the event that ended the page, or nil
 }
 
-// Add adds an event, or ends the page with the error that its decoding has returned. It reports whether
-// the page has room for another event.
+// Add adds e, which at identifies, and reports whether the page can hold another event. If err, the
+// error from decoding e, isn't nil, Add ends the page with that error instead.
 func (p *EventPage) Add(at scan.Event, e persistence.Event, err error) bool {
 	if err != nil {
 		p.unreadable, p.err = at, err
@@ -86,8 +95,8 @@ func (p *EventPage) full() bool {
 	return len(p.events) > 0 && (len(p.events) >= p.Most || p.size >= p.Bytes)
 }
 
-// NeverIssued returns the error for an offset that a journal hasn't issued. common is the last offset
-// before it that the journal's history has.
+// NeverIssued returns the error for a read from after, an offset that the journal never issued.
+// common is the last earlier offset in the journal's history.
 func NeverIssued(after, common persistence.Offset) error {
 	return fmt.Errorf("after %v: %w, whose history has nothing between %v and that offset: the journal was restored, has lost events in a failover, or is another journal",
 		after, persistence.ErrOffsetAhead, common)
@@ -112,7 +121,7 @@ func (src Source) Events(ctx context.Context, f persistence.Filter, after persis
 	}
 }
 
-// errBreak says that the consumer has left its loop.
+// errBreak indicates that the consumer has stopped iterating.
 var errBreak = errors.New("no more events wanted")
 
 // all yields the events up to where the journal ends now, so that the read ends however fast others append.
@@ -141,7 +150,8 @@ func (src Source) checkWitnesses(ctx context.Context, s *scan.Scan) error {
 		"to keep the target, rewind to %[1]v", persistence.Offset(s.After), persistence.ErrOffsetAhead, persistence.Offset{Commit: lost})
 }
 
-// page yields one page, which ends at limit or earlier unless limit is zero.
+// page reads the page that s requests, yields its events, and fills in s.Result. If limit isn't
+// zero, the page doesn't extend beyond that offset.
 func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, limit persistence.Offset, yield func(persistence.Envelope) bool) error {
 	after, window := persistence.Offset(s.After), max(s.Window, s.Events)
 	if s.Idle && src.AtEnd != nil && len(s.Witnesses) == 0 {
@@ -194,7 +204,9 @@ func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, 
 	s.Complete, s.Reached, s.More, s.Held, s.NextWindow = true, scan.Offset(r.End), r.More, r.Held, window
 	s.Newest = scan.Offset(r.Newest)
 	s.Deleted = slices.DeleteFunc(p.Deleted, func(d scan.Event) bool {
-		at := persistence.Offset(d.Offset) // an event of the page was deleted only after it had been read
+		// Don't report deletions beyond the page, or those of events that were yielded before they
+		// were deleted.
+		at := persistence.Offset(d.Offset)
 		return r.End.Before(at) || slices.ContainsFunc(p.events, func(e persistence.Envelope) bool { return e.Offset == at })
 	})
 	return nil

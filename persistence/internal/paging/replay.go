@@ -7,27 +7,28 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Limits of a page. The pages of one persistence id grow, so that a long history takes few
-// round trips and a short one little memory.
+// Size limits of a page. Successive pages of one replay grow, so that a long history needs few
+// round trips and a short history little memory.
 const (
-	EventsMax  = 512  // events of many ids, and those of the first page of one
-	HistoryMax = 8192 // events of one id
+	EventsMax  = 512  // events per page across ids, and in the first page of a replay
+	HistoryMax = 8192 // events per page in the replay of one id
 	BytesMax   = 4 << 20
 )
 
 // Page is a run of events in the order of their numbers, with the state of the persistence
 // id's head at the same instant.
 type Page struct {
-	// Known tells whether the id has a head. If not, it never had an event.
+	// Known reports whether the id has a head. If not, it never had an event.
 	Known bool
-	// Highest and DeletedTo are the fields of persistence.Head.
+	// Highest is the id's last sequence number, and DeletedTo the number up to which its events are
+	// deleted.
 	Highest, DeletedTo uint64
 	// Events begin at the requested number, unless that event was deleted.
 	Events []persistence.Event
 }
 
-// Read returns a page of the events of id from one number to another, both included, and at
-// most so many.
+// Read returns a page of the events of id with sequence numbers in [from, to]. most limits the
+// number of events.
 type Read func(ctx context.Context, id string, from, to uint64, most int) (Page, error)
 
 // Replay yields the events of id from fromSeq to toSeq, as persistence.EventReader
@@ -58,7 +59,9 @@ func Replay(ctx context.Context, id string, fromSeq, toSeq uint64, read Read, yi
 		if n := len(p.Events); n > 0 && p.Events[n-1].Seq < last {
 			if n == most {
 				most = min(4*most, HistoryMax)
-			} else { // the events are large: a server might send many more than fit into a page
+			} else {
+				// The events are large. Request fewer, or the server may send far more than fit
+				// into a page.
 				most = 2 * n
 			}
 			ahead = begin(ctx, func(ctx context.Context) (Page, error) { return read(ctx, id, p.Events[n-1].Seq+1, last, most) })
@@ -87,7 +90,8 @@ func Replay(ctx context.Context, id string, fromSeq, toSeq uint64, read Read, yi
 	return nil
 }
 
-// reading is a page that is being read on a goroutine. A nil reading is none.
+// reading is a page that is being read ahead on a goroutine. A nil *reading means that no read is
+// in progress.
 type reading struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -114,7 +118,7 @@ func (r *reading) page() (Page, error) {
 	return r.result, r.err
 }
 
-// stop ends the reading and waits until it is over.
+// stop cancels the read, and waits for its goroutine to exit.
 func (r *reading) stop() {
 	if r != nil {
 		r.cancel()

@@ -7,13 +7,16 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// Request says what a recovery reads after its claim, and holds what a store has read for it.
+// Request describes the data that a recovery will read after its claim, and holds that data once
+// the store has prefetched it.
 type Request struct {
-	// Snapshot says that the recovery loads the newest snapshot, and replays only the later events.
+	// Snapshot is true if the recovery loads the newest snapshot, and replays only the later
+	// events.
 	Snapshot bool
-	// LastOnly says that the recovery replays only the last event.
+	// LastOnly is true if the recovery replays only the last event.
 	LastOnly bool
-	// WithPrevious extends LastOnly to the last two events.
+	// WithPrevious, together with LastOnly, means that the recovery reads the last two events
+	// instead of one.
 	WithPrevious bool
 
 	mu     sync.Mutex
@@ -31,7 +34,8 @@ func From(ctx context.Context) *Request {
 	return r
 }
 
-// Put replaces the result. Each store has its own type of result.
+// Put stores the prefetched data, replacing any earlier result. Each store uses its own type for
+// it.
 func (r *Request) Put(result any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,14 +48,14 @@ func (r *Request) get() any {
 	return r.result
 }
 
-// Discard drops the result in ctx, if there is one.
+// Discard drops the prefetched data in ctx, if there is any.
 func Discard(ctx context.Context) {
 	if r := From(ctx); r != nil {
 		r.Put(nil)
 	}
 }
 
-// Result returns the result in ctx, if there is one of type T.
+// Result returns the prefetched data in ctx, and reports whether it exists and has type T.
 func Result[T any](ctx context.Context) (result T, ok bool) {
 	if r := From(ctx); r != nil {
 		result, ok = r.get().(T)

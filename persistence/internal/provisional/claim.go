@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// Claim is an actor's claim of its id. The zero value is ready for use. It is safe for concurrent use.
+// Claim lets an actor undo the claim of its persistence id if it stops without having stored
+// anything. The zero value is ready for use. It is safe for concurrent use.
 type Claim struct{ remove atomic.Pointer[func()] }
 
 type key struct{}
@@ -25,7 +26,8 @@ func OnRelease(ctx context.Context, remove func()) {
 // Keep makes the claim permanent. Call it before the first append, which may reach the store after the actor has stopped.
 func (c *Claim) Keep() { c.remove.Store(nil) }
 
-// Release calls the registered function, at most once. The caller must not write afterwards.
+// Release calls the function that was registered with [OnRelease], at most once. The actor must not
+// write to the journal afterwards.
 func (c *Claim) Release() {
 	if remove := c.remove.Swap(nil); remove != nil {
 		(*remove)()

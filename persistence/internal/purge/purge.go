@@ -12,12 +12,14 @@ import (
 )
 
 const (
-	// StepBytes limits the payloads that one step removes. The step's last event may exceed it.
+	// StepBytes limits the total payload size that one step of a deletion removes. The step's last
+	// event may take the total over the limit.
 	StepBytes = 32 << 20
 	// StepSnapshots is how many snapshots one transaction deletes.
 	StepSnapshots = 32
 
-	// A step takes about stepTime, so that other writes wait no longer: its size adapts to the disk.
+	// stepTime is the target duration of one step of a deletion, which may block other writes. To
+	// meet it, the number of events per step adapts, starting at firstStep and up to maxStepEvents.
 	stepTime      = 100 * time.Millisecond
 	firstStep     = 256
 	maxStepEvents = 8192
@@ -26,15 +28,17 @@ const (
 	sweepHeads = 1000
 	sweepPause = 100 * time.Millisecond
 
-	// maxResumed limits the ids that wait. If there are more, a search finds them.
+	// maxResumed limits the queue of ids with unfinished deletions. If it overflows, the Purger
+	// finds the others by searching the store.
 	maxResumed = 1024
 )
 
-// Budget limits the rows that one transaction, which other writes share, removes itself. The zero
-// Budget is unused.
+// Budget limits how many event rows a transaction removes directly, so that deletions don't delay
+// the other writes in that transaction. The zero value is a full budget.
 type Budget struct{ used uint64 }
 
-// Take reports whether the transaction may remove the rows of so many events.
+// Take reports whether the transaction may remove the given number of event rows. If so, it deducts
+// them from the budget.
 func (b *Budget) Take(events uint64) bool {
 	const ofOneID, ofAll = 256, 8192
 	if events > ofOneID || b.used+events > ofAll {
@@ -44,23 +48,24 @@ func (b *Budget) Take(events uint64) bool {
 	return true
 }
 
-// Store is what a Purger needs of a store.
+// Store holds the store operations that a [Purger] calls.
 type Store struct {
-	// Step removes the rows of the first deleted events of id after a number: most at most, and about
-	// [StepBytes]. It returns the last number that it has removed, and whether rows are left.
+	// Step removes the rows of the oldest deleted events of id whose sequence numbers exceed after.
+	// most limits their number, and [StepBytes] roughly their size. Step returns the last sequence
+	// number removed, and whether rows remain.
 	Step func(ctx context.Context, id string, after uint64, most int) (last uint64, more bool, err error)
-	// Unfinished is a [Finder] that inspects the markers; a step that leaves no rows removes the marker of its id.
-	// The stores of earlier releases inspect all heads instead.
+	// Unfinished is a [Finder] that lists unfinished deletions by their markers; the final Step of
+	// a deletion removes its marker. Store modules of earlier releases inspect all heads instead.
 	Unfinished func(ctx context.Context, after string, most int) (ids []string, next string, err error)
 }
 
 // Purger finishes the deletions of one store. It is safe for concurrent use.
 type Purger struct {
 	store    Store
-	turn     chan struct{} // has a value while a step runs
-	size     atomic.Int64  // of the next step, in events
+	turn     chan struct{} // semaphore that lets one deletion step run at a time
+	size     atomic.Int64  // number of events to remove in the next step
 	resumed  chan string
-	overflow chan struct{} // has a value if a search is due
+	overflow chan struct{} // requests a search of the store for unfinished deletions
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -94,8 +99,9 @@ func (p *Purger) Close() {
 	p.running.Wait()
 }
 
-// Finish removes the rows of the deleted events of id. If ctx has a method Progress, Finish calls it after
-// each step. An error wraps persistence.ErrInDoubt; the work then goes on in the background.
+// Finish removes the rows of the deleted events of id. If ctx has a method Progress, Finish calls
+// it after each step. If Finish fails, its error wraps persistence.ErrInDoubt, and the removal
+// continues in the background.
 func (p *Purger) Finish(ctx context.Context, id string) error {
 	if err := p.finish(ctx, id); err != nil {
 		p.Resume(id)
@@ -104,7 +110,7 @@ func (p *Purger) Finish(ctx context.Context, id string) error {
 	return nil
 }
 
-// Resume has the deletion of id finished in the background. It never blocks.
+// Resume schedules the unfinished deletion of id for completion in the background. It never blocks.
 func (p *Purger) Resume(id string) {
 	select {
 	case p.resumed <- id:
@@ -130,7 +136,8 @@ func (p *Purger) finish(ctx context.Context, id string) (err error) {
 	return nil
 }
 
-// step runs one step when it is its turn, and adapts the size of the next one.
+// step waits until no other step is running, and calls Store.Step once. It adjusts the size of the
+// next step to the time taken.
 func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64, more bool, err error) {
 	select {
 	case p.turn <- struct{}{}:
@@ -143,7 +150,7 @@ func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64
 	switch took := time.Since(began); {
 	case err != nil: // perhaps the step was too large for the store's timeout
 		p.size.Store(max(size/4, 1))
-	case took > 2*stepTime: // which may be the time of a commit, whatever its size
+	case took > 2*stepTime: // don't shrink below firstStep: commits may be slow at any size
 		p.size.Store(max(size/2, min(size, firstStep)))
 	case more && (took < stepTime/2 || size < firstStep):
 		p.size.Store(min(2*size, maxStepEvents))
@@ -151,7 +158,8 @@ func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64
 	return last, more, err
 }
 
-// sweep searches the markers whenever that is due, until ctx ends.
+// sweep finds and completes unfinished deletions each time that p.overflow is signalled, until ctx
+// is done.
 func (p *Purger) sweep(ctx context.Context) {
 	for {
 		select {
@@ -170,7 +178,7 @@ func retry(ctx context.Context, f func() error) {
 	}
 }
 
-// pause reports whether d has passed before ctx ended.
+// pause sleeps for d. It returns false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

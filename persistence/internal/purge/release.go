@@ -15,25 +15,27 @@ import (
 )
 
 const (
-	// stampID keeps the largest Epoch.Cluster of the removed heads, so that the journal's stamp never decreases.
+	// stampID is the id of a special head that records the largest Epoch.Cluster of all removed
+	// heads, so that the journal's stamp never decreases.
 	stampID = "troupe.stamp"
 
-	maxReleases     = 1 << 18 // that wait; further heads stay
+	maxReleases     = 1 << 18 // limit on queued head removals; further heads are kept
 	maxReleaseBatch = 512
 	// drainLimit is how long Close keeps removing heads.
 	drainLimit = 5 * time.Second
 )
 
-// RemoveFunc removes the head of id if unused returns true, which the store calls while it has locked the head.
-// An id with snapshots keeps its head.
+// RemoveFunc removes the head of id if unused returns true. The store must call unused while it
+// holds the head's lock, and must keep the head of an id that has snapshots.
 type RemoveFunc func(ctx context.Context, id string, unused func(persistence.Head) bool) error
 
-// Releaser removes the heads of released claims in the background. If a removal fails, the head stays, which costs
-// only its space. A Releaser is safe for concurrent use.
+// Releaser removes, in the background, the heads of actors that claimed their id but stopped
+// without storing anything. If a removal fails, the head remains, which only costs space. A
+// Releaser is safe for concurrent use.
 type Releaser struct {
 	heads  Heads
 	remove RemoveFunc
-	stamp  uint64 // that stampID is known to have; used only by drain
+	stamp  uint64 // largest Epoch.Cluster known to be saved under stampID; used only by drain
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -41,18 +43,21 @@ type Releaser struct {
 
 	mu       sync.Mutex
 	queue    []*release
-	pending  map[string]*release // queued or under way, and not cancelled by a later claim
+	pending  map[string]*release // queued or running head removals by id; a new claim cancels one
 	draining bool
 	closed   bool
-	// overlaps counts the claims that have found an unused head of their own epoch. They leave no trace in the head, but rely on
-	// its fence. Such claims are rare, so ids share counters, which bounds the map; a collision only keeps a head.
+	// overlaps counts, by hash of the id, the claims that found an empty head already claimed with
+	// the same epoch. Such a claim doesn't change the head but relies on it for fencing, so the
+	// first claimant must not remove it. Hashing bounds the map's size, and a collision only leaves
+	// an unused head in place.
 	overlaps map[uint16]uint64
 }
 
+// release is a request to remove the head that one claim has created.
 type release struct {
 	id       string
 	epoch    actor.Epoch
-	overlaps uint64 // of id, when the claim began
+	overlaps uint64 // value of the id's counter in Releaser.overlaps when the claim began
 }
 
 // counterOf returns the key of id in Releaser.overlaps.
@@ -65,7 +70,8 @@ func NewReleaser(heads Heads, remove RemoveFunc) *Releaser {
 	return r
 }
 
-// Close removes the heads that wait, for at most drainLimit. It may be called more than once.
+// Close stops accepting removals, and waits up to drainLimit for the queued ones. It may be called
+// more than once.
 func (r *Releaser) Close() {
 	r.mu.Lock()
 	r.closed = true
@@ -76,18 +82,22 @@ func (r *Releaser) Close() {
 	r.stop()
 }
 
-// Claim is one call of a store's Claim.
+// Claim tracks one call of a store's Claim method, to determine whether the call created the head
+// and so may remove it later.
 type Claim struct {
 	// Highest is the last sequence number of the id. It is valid once the write has succeeded.
 	Highest uint64
 
 	release
 	releaser *Releaser
-	vacant   persistence.Head // besides the zero Head, a head under which no other owner runs
-	created  bool
+	// vacant is the head whose pending removal this claim has cancelled, if any. Its owner has
+	// stopped, so finding it is equivalent to finding no head.
+	vacant  persistence.Head
+	created bool
 }
 
-// Begin begins a claim. It cancels the removal of the id's head, which would otherwise end the new claim's fence.
+// Begin starts tracking a claim of id under epoch. It cancels any pending removal of the id's head,
+// which the new owner needs for fencing.
 func (r *Releaser) Begin(id string, epoch actor.Epoch) *Claim {
 	counter := counterOf(id)
 	r.mu.Lock()
@@ -100,10 +110,11 @@ func (r *Releaser) Begin(id string, epoch actor.Epoch) *Claim {
 	return c
 }
 
-// Decide returns the head after the claim. It may be called more than once; only its last call counts.
+// Decide returns the head that results from applying the claim to the stored head h. The store may
+// call it again when it retries; only the last call counts.
 func (c *Claim) Decide(h persistence.Head) (persistence.Head, error) {
 	next, err := h.Claim(c.id, c.epoch)
-	repeated := c.created && h == next // the answer to a commit was lost
+	repeated := c.created && h == next // a retry after a commit whose acknowledgement was lost
 	c.Highest, c.created = next.Highest, h == persistence.Head{} || h == c.vacant || repeated
 	if !c.created && h == (persistence.Head{Fence: c.epoch}) {
 		c.releaser.noteOverlap(c.id)
@@ -118,7 +129,8 @@ func (r *Releaser) noteOverlap(id string) {
 	r.overlaps[counterOf(id)]++
 }
 
-// Succeeded lets the caller of a committed claim release it, if the claim has created the head.
+// Succeeded is called after the claim is committed. If the claim created the head, Succeeded
+// arranges through ctx for the head to be removed if the actor stops without writing.
 func (c *Claim) Succeeded(ctx context.Context) {
 	if c.created && !c.epoch.IsZero() { // a claim without an epoch writes no head
 		provisional.OnRelease(ctx, func() { c.releaser.enqueue(&c.release) })
@@ -138,15 +150,17 @@ func (r *Releaser) enqueue(released *release) {
 	}
 }
 
-// drain removes heads until none waits.
+// drain removes heads until the queue is empty.
 func (r *Releaser) drain() {
 	for batch := r.take(); len(batch) > 0; batch = r.take() {
+		// Save the stamp first, because these heads may be its only record.
 		removed := r.keepStamp(batch) == nil && r.removeAll(batch)
 		r.finish(batch, removed)
 	}
 }
 
-// take returns the next batch. With an empty batch, drain must end.
+// take dequeues the next batch of removals. If the batch is empty, the calling goroutine must exit,
+// because the next enqueue starts a new one.
 func (r *Releaser) take() []*release {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -154,12 +168,14 @@ func (r *Releaser) take() []*release {
 	batch := r.queue[:n]
 	r.queue = r.queue[n:]
 	if n == 0 {
-		r.queue, r.pending, r.draining = nil, map[string]*release{}, false // a map doesn't shrink
+		// Replace the map to free its memory.
+		r.queue, r.pending, r.draining = nil, map[string]*release{}, false
 	}
 	return batch
 }
 
-// finish forgets a batch. A store that is closing gives up at the first failure.
+// finish deletes a processed batch from r.pending. If the batch failed (removed is false) and the
+// Releaser is closing, finish also discards the rest of the queue.
 func (r *Releaser) finish(batch []*release, removed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -173,7 +189,8 @@ func (r *Releaser) finish(batch []*release, removed bool) {
 	}
 }
 
-// keepStamp records the largest stamp of a batch.
+// keepStamp saves the largest Epoch.Cluster of batch under stampID, so that removing the heads
+// doesn't lower the journal's stamp.
 func (r *Releaser) keepStamp(batch []*release) error {
 	var newest actor.Epoch
 	for _, released := range batch {
@@ -186,7 +203,8 @@ func (r *Releaser) keepStamp(batch []*release) error {
 	if err == nil && h.Fence.Older(newest) {
 		_, err = r.heads.Claim(r.ctx, stampID, newest)
 	}
-	if err != nil && !errors.Is(err, persistence.ErrFenced) || persistence.IsOwned(err) { // ErrFenced: the record is newer
+	// A plain ErrFenced means that a newer stamp is already saved.
+	if err != nil && !errors.Is(err, persistence.ErrFenced) || persistence.IsOwned(err) {
 		return err
 	}
 	r.stamp = newest.Cluster

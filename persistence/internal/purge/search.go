@@ -10,42 +10,51 @@ import (
 )
 
 const (
-	// MarkerPrefix and an id are the id of the head that marks an unfinished deletion.
+	// MarkerPrefix, followed by a persistence id, is the id of the special head that marks an
+	// unfinished deletion of that id's events.
 	MarkerPrefix = "troupe.deletion/"
-	// MarkersEnd sorts just after all markers.
+	// MarkersEnd is the exclusive upper bound of the ids that begin with [MarkerPrefix].
 	MarkersEnd = "troupe.deletion0"
 
-	// searchedID has the Unix time of the last search of all heads as the count of its fence.
+	// searchedID is the id of a special head whose Fence.Count holds the Unix time at which all
+	// heads were last searched for unfinished deletions.
 	searchedID = "troupe.searched"
-	// A journal that was never searched is searched after one to two times firstSearchAfter, because its processes may all
-	// be short-lived. That search is recorded as long ago, because a rolling update may still be under way.
+	// firstSearchAfter, randomised up to double, is the delay before a journal's first full search
+	// for unfinished deletions. It is short because the journal's processes may all be short-lived.
+	// That search is recorded with the time longAgo so that it is repeated, because older releases
+	// may still be running.
 	firstSearchAfter = 2 * time.Minute
 	longAgo          = 1
-	// A store considers a search after one to two times searchAfter. By then a rolling update has ended, and the
-	// stores of a cluster rarely search together.
+	// searchAfter, randomised up to double, is the delay before a store searches all heads for
+	// unfinished deletions, unless that was done within searchEvery. By then a rolling update has
+	// finished, and the randomisation keeps nodes from searching at the same time.
 	searchAfter = time.Hour
 	searchEvery = 30 * 24 * time.Hour
 )
 
-// Finder inspects the rows after an id, most at most, and returns the ids with an unfinished deletion.
-// next is the last id that it has inspected, or empty if no rows follow.
+// Finder inspects one page of rows whose ids are greater than after, and returns the ids that have
+// an unfinished deletion. most is the page size. next is the last id inspected, or empty if no rows
+// follow.
 type Finder func(ctx context.Context, after string, most int) (ids []string, next string, err error)
 
-// Heads is the part of a store with which this package keeps its records.
+// Heads holds the store methods with which this package reads and writes its own records, which are
+// stored as heads.
 type Heads interface {
 	ReadHead(ctx context.Context, id string) (persistence.Head, error)
 	Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error)
 }
 
-// SearchUnmarked finishes the deletions that releases up to 0.4 have left unfinished, in the background. find inspects
-// heads. The first page is searched at once. The others are searched later, unless any store has done that recently.
+// SearchUnmarked completes, in the background, the deletions that Troupe 0.4 and earlier left
+// unfinished. Those have no markers, so find has to inspect every head. The first page of heads is
+// searched at once. The rest is searched later, unless some process has done so recently.
 func (p *Purger) SearchUnmarked(find Finder, heads Heads) {
 	p.running.Go(func() {
 		next := p.finishPage(p.ctx, find, "")
 		if next == "" {
 			return
 		}
-		// search inspects the other pages after a delay, if the Unix time of the last search is before due. It reports whether it has.
+		// search waits, and then inspects the remaining pages if the last search was before the
+		// Unix time due. It reports whether it completed a search.
 		search := func(delay time.Duration, due int64) bool {
 			if !pause(p.ctx, delay+rand.N(delay)) {
 				return false
@@ -65,7 +74,8 @@ func (p *Purger) SearchUnmarked(find Finder, heads Heads) {
 	})
 }
 
-// finishPages finishes the deletions that find reports after an id. It reports whether it was done before ctx ended.
+// finishPages completes all deletions that find reports for ids greater than after. It returns
+// false if ctx is done.
 func (p *Purger) finishPages(ctx context.Context, find Finder, after string) bool {
 	for {
 		after = p.finishPage(ctx, find, after)

@@ -1,3 +1,3 @@
-// Package recordtest has a projection.RecordStore in memory, which the tests of packages projection
-// and persistencetest share.
+// Package recordtest provides an in-memory projection.RecordStore for the tests of packages
+// projection and persistencetest.
 package recordtest

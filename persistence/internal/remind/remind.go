@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Reminder has the fields of persistence.Reminder.
+// Reminder mirrors persistence.Reminder, which this package can't import.
 type Reminder struct {
 	Name       string
 	At         time.Time
@@ -18,22 +18,23 @@ type Reminder struct {
 // Row identifies a stored reminder that an effect has set.
 type Row struct {
 	Name  string
-	Token string // never used twice
-	Seq   uint64 // the first number that the effect's append was to use
+	Token string // unique id of the stored reminder; never reused
+	Seq   uint64 // first sequence number of the append that was to set the reminder
 	Once  bool   // the reminder doesn't repeat
 }
 
-// Store has the reminders of one entity. Methods with a context block.
+// Store holds the reminders of one entity. The methods that take a context may block.
 type Store interface {
-	// Add stores a reminder beside all others, and returns its token.
+	// Add stores r under a new token, which it returns. It doesn't replace a reminder of the same
+	// name. seq becomes the reminder's [Row.Seq].
 	Add(ctx context.Context, seq uint64, r Reminder) (token string, err error)
 	// Remove removes a reminder, if it exists.
 	Remove(ctx context.Context, token string) error
-	// Rows returns what Add has stored and is still to be delivered.
+	// Rows returns the reminders that Add has stored and that are still to be delivered.
 	Rows(ctx context.Context) ([]Row, error)
 	// Delivered reports whether a command is the delivery of a reminder that Add has stored.
 	Delivered(command any) (Row, bool)
-	// Confirmation returns the answer to a delivery.
+	// Confirmation returns the reply with which an entity confirms the delivery of a reminder.
 	Confirmation() any
 }
 

@@ -20,71 +20,82 @@ type Event struct {
 type Request struct {
 	// After is the offset that the reader passes to Events.
 	After Offset
-	// Events is the most events to yield. With 0 the journal only fills in Journal and Schema, without I/O.
+	// Events is the maximum number of events to yield. If it is 0, the journal only sets
+	// Result.Journal and Result.Schema, without I/O.
 	Events int
-	// Bytes ends the page after the event with which the payloads reach this size.
+	// Bytes limits the page's total payload size. The event that reaches the limit is still
+	// included.
 	Bytes int
-	// Window is Result.NextWindow of the previous read, or 0.
+	// Window is the number of events to inspect, whether or not they match the filter. Pass
+	// Result.NextWindow of the previous read, or 0.
 	Window int
 	// Since leaves out the events with an earlier time. Zero leaves out none.
 	Since time.Time
 	// Skip leaves out all events, so that Result.Reached is the end of the journal.
 	Skip bool
-	// Idle says that the previous read has found nothing, so that a cheap test for news pays.
+	// Idle is true if the previous read found nothing, so the journal should first check cheaply
+	// whether there are any new events.
 	Idle bool
 }
 
-// Witness is an event that a reader has handled. Readers store it as JSON.
+// Witness identifies an event that a reader has handled, so that a later read can detect if the
+// journal has lost it. Readers store it as JSON.
 type Witness struct {
 	Commit uint64 `json:"c"`
 	Slice  int    `json:"s"`
-	// Lane groups the events that were committed in the order of their offsets.
+	// Lane identifies a group of events within which commit order equals offset order.
 	Lane uint16 `json:"l"`
 }
 
-// SameCommit reports whether two events are of one transaction.
+// SameCommit reports whether w and other were committed in the same transaction.
 func (w Witness) SameCommit(other Witness) bool { return w.Commit == other.Commit }
 
-// Result is what a read has covered.
+// Result describes the part of the journal that a read has covered. The journal fills it in.
 type Result struct {
 	// Journal is the id of the journal, and Schema its schema in PostgreSQL.
 	Journal, Schema string
-	// Notifies says that the journal currently tells its listeners of the commits of all processes.
+	// Notifies is true if the journal currently notifies its listeners of commits by all processes,
+	// not only its own.
 	Notifies bool
 	// Yielded is the number of events that the journal has yielded.
 	Yielded int
-	// Complete says that the page has ended without an error. The fields below Unreadable are valid only then.
+	// Complete is true if the page was read to its end without an error. Reached, More, NextWindow,
+	// Held, Newest and Deleted are valid only then.
 	Complete bool
 	// Unreadable is the event that has ended the read because it is corrupt.
 	Unreadable Event
 
 	// Reached is the offset up to which all selected events were yielded.
 	Reached Offset
-	// More says that events can be read after Reached.
+	// More is true if further events can be read after the offset Reached.
 	More bool
 	// NextWindow is how many events the next read should inspect.
 	NextWindow int
-	// Held is the time of the first selected event that is committed, but waits for an earlier transaction.
-	// Zero means none.
+	// Held is the time of the first matching event that is committed, but can't be yielded until an
+	// earlier transaction finishes. It is zero if there is none.
 	Held time.Time
-	// Newest is the offset of the last committed event, if that event waits for an earlier transaction. It is
-	// valid only with Request.Skip.
+	// Newest is the offset of the last committed event, if that event can't be yielded until an
+	// earlier transaction finishes. It is valid only with Request.Skip.
 	Newest Offset
-	// Deleted has the newest deleted event of up to [DeletedMax] selected ids, if that event lies between
-	// Request.After and Reached.
+	// Deleted reports events that were deleted before the reader saw them. For up to [DeletedMax]
+	// matching ids, it holds the newest deleted event, if its offset is between Request.After and
+	// Reached.
 	Deleted []Event
 }
 
-// DeletedMax limits Result.Deleted.
+// DeletedMax is the maximum number of deleted events that one read reports.
 const DeletedMax = 16
 
-// Scan is one read. It isn't safe for concurrent use: only the goroutine that iterates may touch it.
+// Scan holds the request and the result of one call of ReadJournal.Events. Only the goroutine that
+// iterates may use it.
 type Scan struct {
 	Request
 	Result
-	// Witnesses makes the read fail if the journal has lost one of them. The field is not in Request, which must stay comparable.
+	// Witnesses are events that the reader has already handled. The read fails if the journal has
+	// lost any of them. The field isn't in Request, which must stay comparable.
 	Witnesses []Witness
-	// Diverted says that a journal in between has changed the offset, or has read more than once.
+	// Diverted is set if a wrapper between the reader and the store has changed the offset, or has
+	// called Events more than once.
 	Diverted bool
 	// Filter is the persistence.Filter that the journal has received.
 	Filter any
@@ -93,24 +104,27 @@ type Scan struct {
 	lastTags []string
 }
 
-// Yield counts an event that the journal is about to yield, and notes what filters select it by.
+// Yield counts an event that the journal is about to yield, and records its id and tags for
+// [Scan.IsLast].
 func (s *Scan) Yield(id string, tags []string) {
 	s.Yielded++
 	s.lastID, s.lastTags = id, tags
 }
 
-// IsLast reports whether the last event that the journal has yielded has this id and these tags. If not,
-// a journal in between has changed the event.
+// IsLast reports whether id and tags match the last event that the store yielded. If not, a wrapper
+// between the store and the reader has changed the event.
 func (s *Scan) IsLast(id string, tags []string) bool {
 	return id == s.lastID && slices.Equal(tags, s.lastTags)
 }
 
 type key struct{}
 
-// With returns the context for a call of Events.
+// With returns a context that carries s to a call of ReadJournal.Events.
 func With(ctx context.Context, s *Scan) context.Context { return context.WithValue(ctx, key{}, s) }
 
-// Take returns the Scan that a journal must obey in a read after an offset, or nil.
+// Take returns the Scan in ctx, whose limits the store must obey, and records journal and schema in
+// it. It returns nil if there is no Scan, if the Scan was already taken, or if it requests an
+// offset other than after.
 func Take(ctx context.Context, after Offset, journal, schema string) *Scan {
 	s, _ := ctx.Value(key{}).(*Scan)
 	switch {
@@ -124,9 +138,10 @@ func Take(ctx context.Context, after Offset, journal, schema string) *Scan {
 	return s
 }
 
-// Distorted reports whether a journal in between has dropped, added or renumbered events, given how many
-// events the reader received, and the offset of the last one. The Result then doesn't describe the
-// reader's events, and the reader must go on without a Scan.
+// Distorted reports whether a wrapper between the store and the reader has dropped, added or
+// renumbered events. received is the number of events that reached the reader, and last the offset
+// of the last one. If Distorted returns true, the Result is unreliable, and the reader must
+// continue without a Scan.
 func (s *Scan) Distorted(received int, last Offset) bool {
 	if s.Diverted {
 		return true

@@ -21,7 +21,8 @@ type Store interface {
 
 var older, owner, newer = actor.Epoch{Cluster: 7, Count: 1}, actor.Epoch{Cluster: 7, Count: 2}, actor.Epoch{Cluster: 7, Count: 3}
 
-// Releases checks an empty store. reopen closes the store, which completes the removals, and opens its data again.
+// Releases checks that s, which must be empty, removes the heads of released claims and no others.
+// reopen must close the store, which completes the removals, and open the same data again.
 func Releases(t *testing.T, s Store, reopen func() Store) {
 	ctx := t.Context()
 	claim := func(id string, epoch actor.Epoch) *provisional.Claim {
@@ -78,7 +79,8 @@ func Releases(t *testing.T, s Store, reopen func() Store) {
 	require.ErrorIs(t, appendFirst(ctx, s, "contested", older), persistence.ErrFenced)
 }
 
-// Stamp checks that the removal of all heads doesn't lower the stamp of an empty store. reopen is that of [Releases].
+// Stamp checks that removing all heads doesn't lower the stamp of s, which must be empty. reopen
+// must close the store, and open the same data again.
 func Stamp(t *testing.T, s persistence.DurableStore, reopen func() persistence.DurableStore) {
 	var c provisional.Claim
 	_, err := s.Claim(provisional.With(t.Context(), &c), "unused", owner)
