@@ -8,8 +8,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// boundary returns the last event that a truncation after an event keeps. An append that sends or decides a durable message goes as a
-// whole. Otherwise a message would outlive its events, or the remaining records would hide a durable state from its recovery.
+// boundary returns the last sequence number to keep when id is truncated. That is normally after,
+// but an append that sends or handles a durable message is never split, and is deleted entirely.
+// Otherwise a message would outlive its events, or the leftover bookkeeping events would hide a
+// durable state from its recovery.
 func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, error) {
 	last, ok, err := readable(ctx, s, id, after)
 	if !ok {
@@ -21,7 +23,7 @@ func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, er
 		if err != nil {
 			return 0, err
 		}
-		if !ok || !e.Time.Equal(last.Time) { // the events of an append have one time
+		if !ok || !e.Time.Equal(last.Time) { // all events of an append have the same time
 			break
 		}
 		splits = splits || e.Name == persistence.HandledName && e.Seq+outbox.Following(e.Tags, e.Payload) > after
@@ -32,7 +34,8 @@ func boundary(ctx context.Context, s Store, id string, after uint64) (uint64, er
 	return start, nil
 }
 
-// readable returns an event, unless it is damaged or deleted.
+// readable returns the event seq of id. The boolean is false if the event is corrupt or isn't
+// stored.
 func readable(ctx context.Context, s Store, id string, seq uint64) (persistence.Event, bool, error) {
 	for e, err := range s.Replay(ctx, id, seq, seq) {
 		if errors.Is(err, persistence.ErrCorrupt) {

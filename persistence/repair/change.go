@@ -8,13 +8,14 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Rebuild brings the head and the snapshots of an id into line with its events:
+// Rebuild makes the head and the snapshots of id consistent with its events:
 //
-//   - Events after the one that the journal believes to be the last are part of it again.
-//   - Snapshots that are damaged, or that contain events which the journal doesn't have, are
-//     deleted.
+//   - If events are stored beyond the head's last sequence number, the head is advanced to include
+//     them.
+//   - Snapshots that are damaged, or that cover events missing from the journal, are deleted.
 //
-// It returns what it does, or would do if apply is false, and nothing if all is well.
+// It returns a description of each change, or none if nothing is wrong. If apply is false, it
+// changes nothing.
 func Rebuild(ctx context.Context, s Store, id string, apply bool) (steps []string, err error) {
 	head, err := s.ReadHead(ctx, id)
 	if err != nil {
@@ -54,13 +55,15 @@ func Rebuild(ctx context.Context, s Store, id string, apply bool) (steps []strin
 	return steps, err
 }
 
-// Truncate deletes the events and snapshots of an id after an event, or everything if after is 0.
-// It returns the number of events that it deletes, or would delete if apply is false. It fails if
-// the rest can't be recovered, because earlier events were deleted and no snapshot contains them.
-// The entity no longer skips the records of a feed that came after the remaining events.
+// Truncate deletes the events and snapshots of id whose sequence numbers exceed after. If after is
+// 0, it deletes all data of id. It returns the number of events that it deletes, or would delete if
+// apply is false. It fails if the remaining state couldn't be recovered, because earlier events
+// were deleted and no snapshot covers them. Feed records that arrived after the remaining events no
+// longer count as duplicates.
 //
-// An append that sends or decides a durable message is deleted as a whole, so fewer events may remain. Pending messages among the deleted
-// events are lost, and decided messages don't come again.
+// An append that sends or handles a durable message is deleted entirely, so fewer events may remain
+// than requested. Undelivered messages among the deleted events are lost, and messages that the
+// entity had handled aren't delivered again.
 func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool) (events uint64, err error) {
 	head, err := s.ReadHead(ctx, id)
 	if err != nil {
@@ -92,8 +95,9 @@ func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool)
 	return events, s.SetHead(ctx, id, short)
 }
 
-// deletePositions deletes the positions of records that led to no events of id. Those positions would make the entity skip the
-// records from which a rewound feed can restore the deleted events.
+// deletePositions deletes the stored positions of the feed records that produced no events for id.
+// Otherwise the entity would skip records as duplicates when a feed is rewound to restore the
+// deleted events.
 func deletePositions(ctx context.Context, s Store, id string) error {
 	positionsID := systemevent.PositionsID(id)
 	head, err := s.ReadHead(ctx, positionsID)
@@ -103,7 +107,8 @@ func deletePositions(ctx context.Context, s Store, id string) error {
 	return s.SetHead(ctx, positionsID, persistence.Head{})
 }
 
-// recoverable returns an error if id can't be recovered as it was after an event.
+// recoverable returns an error if the state of id at the sequence number after can't be rebuilt
+// from the remaining events and snapshots.
 func recoverable(ctx context.Context, s Store, id string, head persistence.Head, after uint64) error {
 	if head.DeletedTo == 0 {
 		return nil

@@ -13,19 +13,19 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Tool is what the command line needs of your program.
+// Tool holds the program-specific settings of the command-line tool; see [Run].
 type Tool struct {
-	// Open opens a store by the name that was typed, such as a path or a URL, and returns a
-	// function that closes it. change says that the command may change it: then set Repair in the
-	// store's Config.
+	// Open opens the store that is named on the command line, for example by a path or a URL, and
+	// returns it with a function that closes it. If change is true, the command may modify the
+	// store, so Open must set Repair in the store's Config.
 	Open func(ctx context.Context, name string, change bool) (s Store, closing func() error, err error)
 	// Types are the types of your events and snapshots.
 	Types Types
-	// Out gets the output.
+	// Out receives the tool's output.
 	Out io.Writer
 }
 
-// ErrProblems says that verify has found problems.
+// ErrProblems is the error that [Run] wraps when the verify command finds problems.
 var ErrProblems = errors.New("there are problems")
 
 // Usage lists the commands.
@@ -40,7 +40,8 @@ copy STORE OTHER [PREFIX]  copy persistence ids into another store
 The last four only say what they would do, unless you add -apply. Stop all nodes first.
 `
 
-// command is a command with the numbers of its arguments.
+// command describes a subcommand: its minimum and maximum number of arguments after the store,
+// whether it modifies that store, and its implementation.
 type command struct {
 	least, most int
 	changes     bool
@@ -59,13 +60,13 @@ func commands() map[string]command {
 	}
 }
 
-// Run runs a command line, without the name of the program. See [Usage].
+// Run executes the command line args, which must not include the program's name. See [Usage].
 func Run(ctx context.Context, t Tool, args []string) (err error) {
 	flags := flag.NewFlagSet("", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	apply := flags.Bool("apply", false, "")
 	var words []string
-	for len(args) > 0 { // flags may stand anywhere
+	for len(args) > 0 { // flags may appear between the other arguments
 		if err := flags.Parse(args); err != nil {
 			return fmt.Errorf("%w\n%s", err, Usage)
 		}
@@ -91,7 +92,7 @@ func Run(ctx context.Context, t Tool, args []string) (err error) {
 
 func (t *Tool) printf(format string, args ...any) { fmt.Fprintf(t.Out, format, args...) }
 
-// advise says how to make the changes that were listed.
+// advise prints a hint about the -apply flag after a dry run.
 func (t *Tool) advise(apply bool) {
 	if !apply {
 		t.printf("add -apply to do it\n")

@@ -12,27 +12,31 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Copied is what was copied.
+// Copied counts the data that [Copy] has copied, or would copy in a dry run.
 type Copied struct {
-	// IDs, Events and Snapshots count what wasn't in the other store before.
+	// IDs counts the persistence ids that had data to copy. Events and Snapshots count the items
+	// that the destination lacked.
 	IDs, Events, Snapshots int
 }
 
-// Copy copies the ids that begin with a prefix from one store into another, with their events in the
-// order in which from has committed them. It returns what it has copied, or would copy if apply is
-// false. If it was interrupted, call it again: it continues. It fails if an id has other events in
-// the other store, or is damaged in this one. If from is in use meanwhile, a second call copies what
-// is new. The feed positions of each copied id are copied too.
+// Copy copies the persistence ids that begin with prefix, and their feed positions, from the source
+// store to the destination. It preserves the commit order of their events. It returns what it has
+// copied, or would copy if apply is false. It fails if an id has different events in the
+// destination, or is damaged in the source. Calling Copy again resumes an interrupted copy, and
+// copies anything that was added to the source meanwhile.
 //
-// The ids of the couriers of durable messages aren't copied, so the copy has no dead letters. Copy fails with
-// persistence.ErrConflict, also in a dry run, while a copied type has undelivered messages, or if the type's courier
-// has already started on the other store and would deliver copied messages again.
+// The internal ids of the couriers of durable messages aren't copied, so the copy has no dead
+// letters. Copy fails with persistence.ErrConflict, even in a dry run, while a copied entity type
+// has undelivered messages, or if the type's courier has already started on the destination and
+// would deliver copied messages again.
 //
-// A damaged event of an id without the prefix ends the order: the remaining events are copied id by id.
+// If Copy encounters a damaged event of an id outside prefix, it can't continue in commit order,
+// and copies the remaining events id by id.
 //
-// Copy works on many ids concurrently if the destination has the method Import, as Troupe's stores in
-// databases do. Cassandra has no transaction across ids: if a copy to it fails or is killed, up to 1,000
-// events at that point can end up in another order across ids. Ending ctx keeps the order.
+// Copy works on many ids concurrently if the destination has the method Import, as Troupe's
+// database stores do. Cassandra has no transaction across ids: if a copy to it fails or is killed,
+// up to 1,000 events at that point can end up in a different order across ids. Cancelling ctx
+// preserves the order.
 func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copied, error) {
 	c := &copier{from: from, to: to, prefix: prefix, apply: apply, ranges: map[string]*copyRange{}}
 	c.snapshotSlots = make(chan struct{}, snapshotSlots)
@@ -51,19 +55,20 @@ func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copie
 	return c.all, err
 }
 
-// copier is one call of Copy.
+// copier holds the state of one call of [Copy].
 type copier struct {
 	from, to Store
 	prefix   string
 	apply    bool
 
-	counting      sync.Mutex // guards all while forEach runs
+	counting      sync.Mutex // guards the totals in copier.all while workers run concurrently
 	all           Copied
-	snapshotSlots chan struct{} // a semaphore; see withMissingSnapshot
+	snapshotSlots chan struct{} // semaphore that limits the large snapshots held in memory
 
-	// See copyInOrder.
-	after     persistence.Offset // the last event that was read
-	ranges    map[string]*copyRange
+	// The following fields hold the progress of copying in commit order; see copyInOrder.
+	after  persistence.Offset // offset of the last event read from the source
+	ranges map[string]*copyRange
+	// unordered is set once a corrupt event has prevented further reading in commit order.
 	unordered bool
 }
 
@@ -95,7 +100,8 @@ func (c *copier) eachGroup(ctx context.Context, f func(ctx context.Context, grou
 	return f(ctx, group)
 }
 
-// withPositions adds the id that has feed positions of id, if that id exists and the prefix doesn't select it.
+// withPositions appends to group the separate persistence id that stores the feed positions of id,
+// if it exists and c.prefix doesn't already select it.
 func (c *copier) withPositions(ctx context.Context, group []string, id string) ([]string, error) {
 	positionsID := systemevent.PositionsID(id)
 	if strings.HasPrefix(positionsID, c.prefix) {
@@ -108,8 +114,9 @@ func (c *copier) withPositions(ctx context.Context, group []string, id string) (
 	return append(group, positionsID), nil
 }
 
-// heads returns the heads of id in both stores, after it has checked that the copy can continue, and has
-// moved it past the events that were deleted.
+// heads returns the heads of id in the source and in the destination, and fails if the two
+// histories conflict. If the source has deleted events that the destination lacks, heads advances
+// the destination's head past them.
 func (c *copier) heads(ctx context.Context, id string) (source, there persistence.Head, err error) {
 	if source, err = c.from.ReadHead(ctx, id); err != nil {
 		return source, there, err
@@ -157,8 +164,8 @@ type headPair struct{ source, there persistence.Head }
 
 func (h headPair) lacksEvents() bool { return h.there.Highest < h.source.Highest }
 
-// complete copies what the ids still lack: events that are new or that copyInOrder has passed over, the
-// latest snapshot, and then the fence.
+// complete copies the data that the ids in group still lack in the destination: events that are new
+// or that copyInOrder skipped, then the latest snapshot, and finally the owner's epoch.
 func (c *copier) complete(ctx context.Context, group []string) error {
 	heads := make([]headPair, len(group))
 	err := c.forEach(group, func(i int, id string) (err error) {
@@ -209,9 +216,10 @@ const (
 	maxSmallSnapshot = 256 << 10
 )
 
-// withMissingSnapshot calls f with the latest snapshot of id, unless the copy needs none.
+// withMissingSnapshot calls f with the source's latest snapshot of id, unless there is none or the
+// destination has one at least as recent.
 func (c *copier) withMissingSnapshot(ctx context.Context, id string, source persistence.Head, f func(persistence.Snapshot) error) error {
-	c.snapshotSlots <- struct{}{} // the holders return when ctx ends
+	c.snapshotSlots <- struct{}{} // no select needed: the other workers free their slots when ctx is done
 	release := sync.OnceFunc(func() { <-c.snapshotSlots })
 	defer release()
 	snap, err := c.from.LoadSnapshot(ctx, id, source.Highest)
@@ -228,7 +236,9 @@ func (c *copier) withMissingSnapshot(ctx context.Context, id string, source pers
 	return f(snap)
 }
 
-// sameLast returns an error if the last event that both stores could have is another one.
+// sameLast returns persistence.ErrConflict if the destination is ahead of the source for id, or if
+// its last event differs from the source's event with that number. source and there are the heads
+// in the source and the destination.
 func sameLast(ctx context.Context, from, to Store, id string, source, there persistence.Head) error {
 	if there.Highest > source.Highest {
 		return fmt.Errorf("%w: there it has %d events, here only %d", persistence.ErrConflict, there.Highest, source.Highest)

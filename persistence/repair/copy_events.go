@@ -15,10 +15,11 @@ const (
 	maxBatchBytes = 4 << 20
 )
 
-// maxRanges limits how many ids the copier remembers. One that it has forgotten costs two reads.
+// maxRanges limits the number of ids whose copy progress is cached. After an eviction, an id's
+// heads have to be read from both stores again.
 const maxRanges = 1 << 16
 
-// copyRange says which events of an id are still to be copied.
+// copyRange is the inclusive range of an id's sequence numbers that are still to be copied.
 type copyRange struct{ next, last uint64 }
 
 // importer is a store that appends the events of many ids in one call and keeps their order, as
@@ -27,8 +28,8 @@ type importer interface {
 	Import(ctx context.Context, events []persistence.Event) error
 }
 
-// copyInOrder copies the events that have been committed since its last call, in the order of their commits.
-// It passes over those that follow a gap in their id; complete reports the gap.
+// copyInOrder copies the events that were committed since its last call, in commit order. It skips
+// events that follow a gap in their id's sequence numbers; [copier.complete] reports the gap later.
 func (c *copier) copyInOrder(ctx context.Context) error {
 	if c.unordered {
 		return nil
@@ -71,7 +72,8 @@ func (c *copier) copyMissing(ctx context.Context, events []persistence.Event) er
 	return c.copyEvents(ctx, missing)
 }
 
-// loadRanges makes sure that c.ranges has the ids of the events.
+// loadRanges ensures that c.ranges holds the range still to be copied for each id that occurs in
+// events.
 func (c *copier) loadRanges(ctx context.Context, events []persistence.Event) error {
 	if len(c.ranges) >= maxRanges {
 		clear(c.ranges)
@@ -89,10 +91,11 @@ func (c *copier) loadRanges(ctx context.Context, events []persistence.Event) err
 	})
 }
 
-// take reports whether e is the next event that its id lacks, and notes it as copied.
+// take reports whether e is the next event of its id that the destination lacks. If so, it records
+// e as copied.
 func (c *copier) take(ctx context.Context, e persistence.Event) (bool, error) {
 	r := c.ranges[e.PersistenceID]
-	if e.Seq > r.last { // a new event, or a damaged journal's event beyond its head
+	if e.Seq > r.last { // e is new, or the source is damaged and has events beyond its head
 		source, err := c.from.ReadHead(ctx, e.PersistenceID)
 		if err != nil {
 			return false, err

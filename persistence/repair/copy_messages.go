@@ -9,8 +9,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// The progress of a courier is an offset, which means nothing in a copy. So a copy has no ids of couriers, and its courier begins
-// after all copied messages. That is correct only if those messages are delivered, and if the courier hasn't begun yet.
+// A courier stores its progress as a journal offset, and offsets differ in a copy. The couriers'
+// internal ids are therefore not copied, and the destination's courier starts after all copied
+// messages. That is correct only if those messages were already delivered, and if that courier
+// hasn't started yet.
 
 // checkMessages returns an error if the copy would lose a durable message, or deliver one again.
 func (c *copier) checkMessages(ctx context.Context) error {
@@ -20,7 +22,8 @@ func (c *copier) checkMessages(ctx context.Context) error {
 	return c.eachTypeOfSenders(ctx, c.to, c.checkNoNewMessage)
 }
 
-// eachTypeOfSenders calls check for the types that have an outbox in a store, and of which the prefix can select an id.
+// eachTypeOfSenders calls check for each entity type that has an outbox in s, and whose ids can
+// match c.prefix.
 func (c *copier) eachTypeOfSenders(ctx context.Context, s Store, check func(ctx context.Context, senders string) error) error {
 	for id, err := range ids(ctx, s, outbox.OwnIDs) {
 		if err != nil {
@@ -40,7 +43,8 @@ func (c *copier) eachTypeOfSenders(ctx context.Context, s Store, check func(ctx 
 var errUndelivered = fmt.Errorf("%w: a copy would lose durable messages. Run the nodes without new commands "+
 	"until troupe outbox list shows no backlog and no lag, stop the nodes in order, and copy again", persistence.ErrConflict)
 
-// checkDelivered returns an error if the source has a message of a type that is unread or parked.
+// checkDelivered returns an error if the source contains a durable message from the entity type
+// senders that is parked, or that the courier hasn't processed yet.
 func (c *copier) checkDelivered(ctx context.Context, senders string) error {
 	progress, err := progressOf(ctx, c.from, senders)
 	if err != nil {
@@ -75,12 +79,14 @@ func (c *copier) checkDelivered(ctx context.Context, senders string) error {
 	return nil
 }
 
-// messagesOf selects the messages of a type, and the application's events that have the same tag.
+// messagesOf returns a filter for the durable messages of the entity type senders. It also matches
+// any application events that use the same tag.
 func messagesOf(senders string) persistence.Filter {
 	return persistence.Filter{Kind: senders, Tag: outbox.Tag}
 }
 
-// progressOf returns the last progress that the courier of a type has saved in this journal, or else the courier's start.
+// progressOf returns the last progress that the courier of the entity type senders saved in s, or
+// its starting offset if it saved none.
 func progressOf(ctx context.Context, s Store, senders string) (outbox.Progress, error) {
 	at, err := s.OffsetOf(ctx, outbox.StartID(senders), 1)
 	if err != nil {
@@ -106,7 +112,9 @@ func progressOf(ctx context.Context, s Store, senders string) (outbox.Progress, 
 	return last, nil
 }
 
-// checkNoNewMessage returns an error if the copy would add a message of a type whose courier has begun in the destination.
+// checkNoNewMessage returns an error if the copy would add a durable message from the entity type
+// senders. It is called when that type's courier has already started in the destination, and would
+// deliver the message again.
 func (c *copier) checkNoNewMessage(ctx context.Context, senders string) error {
 	for e, err := range c.from.Events(ctx, messagesOf(senders), persistence.Offset{}) {
 		if err != nil {

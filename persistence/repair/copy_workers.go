@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// maxWorkers is how many ids a copy to a database works on at a time. Each id needs several round
-// trips, which would otherwise decide how long the copy takes.
+// maxWorkers is the number of ids that a copy to a database processes concurrently. Each id needs
+// several round trips, whose latency would otherwise dominate the copy.
 const maxWorkers = 64
 
 // forEach calls f for each id and its index, concurrently if the destination is an importer. After a

@@ -27,4 +27,11 @@
 // without them whether events can be decoded.
 package repair
 
-// Read verify.go, change.go, boundary.go, copy.go, copy_events.go, copy_workers.go, copy_messages.go, command.go.
+// The package uses only the public store interfaces, so it works with any store that implements
+// [Store]. It saves no progress of its own: each function derives the remaining work from the
+// stored data, which makes it safe to repeat. Copy has three phases. It checks all ids for
+// conflicts, copies the events in commit order, and then completes each id with any remaining
+// events, its snapshot and its epoch. The epoch comes last, because the destination would then
+// refuse the events of earlier owners.
+//
+// Start reading with verify.go, then change.go and copy.go.

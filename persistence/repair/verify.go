@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Store is a journal that stores snapshots too. Those in memory, in SQLite and in PostgreSQL are.
+// Store is the set of interfaces that this package requires of a store. persistence.Memory and the
+// SQLite and PostgreSQL stores implement it.
 type Store interface {
 	persistence.Journal
 	persistence.SnapshotStore
@@ -19,7 +20,7 @@ type Store interface {
 	persistence.Repairer
 }
 
-// Kind is what is wrong.
+// Kind classifies a [Problem].
 type Kind string
 
 // The kinds of problems.
@@ -30,7 +31,7 @@ const (
 	Unregistered Kind = "unregistered"
 	// Undecodable: an event or a snapshot has a known name, but can't be decoded.
 	Undecodable Kind = "undecodable"
-	// BeyondHead: there are events after the last one that the journal knows of.
+	// BeyondHead: events are stored beyond the last sequence number in the id's head.
 	BeyondHead Kind = "beyond head"
 	// SnapshotAhead: a snapshot contains events that the journal doesn't have. The id can't
 	// recover.
@@ -43,19 +44,20 @@ const (
 type Problem struct {
 	// ID is the persistence id.
 	ID string
-	// Kind is what is wrong.
+	// Kind is the category of the problem.
 	Kind Kind
 	// Seq is the number of the event or snapshot.
 	Seq uint64
-	// Err says more.
+	// Err describes the problem in detail.
 	Err error
-	// Cure says what to do.
+	// Cure is advice on how to fix the problem.
 	Cure string
 }
 
-// Types are the types of your program. The zero Types know none, so events aren't decoded.
+// Types provides the registered types and adapters for decoding your events and snapshots. With the
+// zero Types, nothing is decoded.
 type Types struct {
-	// Scope is that of the system, or has at least its registry.
+	// Scope is the actor system's codec scope, or a scope with at least the system's registry.
 	Scope codec.Scope
 	// Adapters are those in the persistence.Config of the entities; nil for none.
 	Adapters *persistence.Adapters
@@ -64,7 +66,7 @@ type Types struct {
 // pageSize is how many ids are read at a time.
 const pageSize = 1000
 
-// ids yields the persistence ids that begin with a prefix. An error is the last pair.
+// ids yields the persistence ids that begin with prefix. An error ends the iteration.
 func ids(ctx context.Context, s persistence.IDReader, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for after := ""; ; {
@@ -86,10 +88,10 @@ func ids(ctx context.Context, s persistence.IDReader, prefix string) iter.Seq2[s
 	}
 }
 
-// Verify reads everything that is stored of the ids that begin with a prefix, and yields what is
-// wrong. Names that aren't registered are reported once, with the first event that has them. If an
-// event is damaged, those after it aren't read. An error of the store is the last pair. Verify may
-// run while nodes use the journal.
+// Verify reads the stored data of the ids that begin with prefix, and yields each problem that it
+// finds. An unregistered wire name is reported only once, at its first event. After a damaged
+// event, the later events of that id aren't read. An error from the store ends the iteration.
+// Verify may run while nodes use the journal.
 func Verify(ctx context.Context, s Store, types Types, prefix string) iter.Seq2[Problem, error] {
 	return func(yield func(Problem, error) bool) {
 		v := verification{Store: s, types: types, unknown: map[string]bool{}}
@@ -114,7 +116,7 @@ func Verify(ctx context.Context, s Store, types Types, prefix string) iter.Seq2[
 type verification struct {
 	Store
 	types   Types
-	unknown map[string]bool // names that were reported
+	unknown map[string]bool // unregistered wire names that were already reported
 	found   []Problem
 }
 
@@ -153,7 +155,7 @@ func (v *verification) verify(ctx context.Context, id string) error {
 	return nil
 }
 
-// events reads the events up to the last one, or to the first that is damaged.
+// events checks the events of id, and stops at the first damaged one.
 func (v *verification) events(ctx context.Context, id string, head persistence.Head) error {
 	last := head.DeletedTo
 	for e, err := range v.Replay(ctx, id, 1, head.Highest) {
@@ -181,8 +183,9 @@ func (v *verification) events(ctx context.Context, id string, head persistence.H
 	return nil
 }
 
-// soundUpTo returns the number before the first damaged event, and its damage. Events up to sound
-// are known to be sound; between it and last there is the damage.
+// soundUpTo finds the first corrupt event in the range (sound, last] by binary search. damage is
+// the error from reading that range. It returns the sequence number before the corrupt event, and
+// that event's error.
 func (v *verification) soundUpTo(ctx context.Context, id string, sound, last uint64, damage error) (uint64, error) {
 	for sound+1 < last {
 		middle := sound + (last-sound)/2
@@ -202,7 +205,7 @@ func (v *verification) soundUpTo(ctx context.Context, id string, sound, last uin
 	return sound, damage
 }
 
-// decoded reports that an event or a snapshot can't be decoded.
+// decoded records a problem if err, the result of decoding an event or a snapshot, isn't nil.
 func (v *verification) decoded(id string, seq uint64, name string, err error) {
 	switch {
 	case err == nil:

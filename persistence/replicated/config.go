@@ -17,8 +17,8 @@ import (
 type Config[S, C any] struct {
 	// Replica is the name of this replica, such as that of its data centre.
 	Replica string
-	// Others are the names of the other replicas. To add a replica, start it with the names
-	// of the others, and then start those with its name.
+	// Others are the names of the other replicas. To add a replica, start it with the names of the
+	// existing replicas, and then restart each of them with the new name added.
 	Others []string
 	// Ref returns a ref to another replica of the same entity. It is called on the turns of
 	// the actor for each message, and must not block. If it returns the zero Ref, because
@@ -27,17 +27,18 @@ type Config[S, C any] struct {
 	// Message turns a [Message] into a command, usually by embedding it in a type of the
 	// entity's protocol. Default: the Message itself, if C allows that.
 	Message func(m Message) C
-	// Store says where the replica is stored. DeleteEvents, Adapters, RememberCommands, RecoverTo
-	// and SkipRecovery aren't allowed.
+	// Store specifies where the replica's events are stored. DeleteEvents, Adapters,
+	// RememberCommands, RecoverTo and SkipRecovery aren't allowed.
 	Store persistence.Config[State[S]]
-	// PullEvery is how often the replica asks another one for events, until both have the same.
-	// Default 5 s. A higher value costs fewer messages; with a lower one, lost messages are
-	// replaced sooner. Keep it far below the time after which an idle entity is passivated.
+	// PullEvery is how often the replica asks another replica for missing events, until both have
+	// the same events. Default 5 s. A higher value costs fewer messages; a lower one recovers from
+	// lost messages sooner. Keep it far below the time after which an idle entity is passivated.
 	PullEvery time.Duration
-	// CatchUpFirst makes a replica stash commands that store events, after each start, until it has
-	// the events of all others. Set it after the journal was lost or restored: the replica then
-	// gets its own events back before it makes new ones. Default false: a replica takes commands
-	// at once, also while it can't reach the others.
+	// CatchUpFirst makes a replica fetch the events of all other replicas after each start, before
+	// it stores events of its own. Commands that would store events are stashed meanwhile. Set it
+	// after the journal was lost or restored, so that the replica retrieves its lost events before
+	// it creates new ones. Default false: a replica accepts commands at once, even while it can't
+	// reach the others.
 	CatchUpFirst bool
 }
 
@@ -80,8 +81,9 @@ func (c Config[S, C]) command(m Message) C {
 	return c.Message(m)
 }
 
-// ErrDiverged answers the commands of a replica that has stored events after it had lost others:
-// two events have the same number, so the replicas can't agree. The text of the error says what to do.
+// ErrDiverged is the error with which a diverged replica refuses commands that would store events.
+// A replica diverges if it loses part of its journal and then stores new events: two events have
+// the same number, so the replicas can't agree. The error's text explains the repair.
 var ErrDiverged = codec.NewError("troupe.replicated.Diverged", "the replica has diverged")
 
 // Register registers the types that replicas store and send. Register the events, and the

@@ -43,4 +43,21 @@
 // and a replica that has missed events requests them.
 package replicated
 
-// Read replica.go, config.go, exchange.go, page.go; log.go has the protocol as pure functions.
+// # Design
+//
+// A replica is an ordinary event-sourced actor, whose behaviour (the type replica) wraps the
+// user's. It stores local and remote events alike as Entry values with a version vector. The Log is
+// the replica's persistent replication state, and its methods implement the protocol without I/O.
+// An entry is stored only after all events that its version counts, which gives causal delivery and
+// filters out duplicates.
+//
+// New events are pushed once, on a best-effort basis. Pulls repair any loss: a replica sends its
+// version vector, and the other replica answers with a page of its journal. Knowledge about peers
+// is kept only in memory. There are no locks, because all state changes happen on the actor's
+// turns.
+//
+// Each start of a replica has a unique writer id, which its entries record. If two events have the
+// same origin and number but different writer ids, their origin has lost part of its journal and
+// has diverged.
+//
+// Start reading with replica.go, then log.go and exchange.go.

@@ -11,45 +11,54 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
-// Message is what replicas send each other. Its fields are for this package.
+// Message is a protocol message between replicas. Its fields are exported only for encoding.
 type Message struct {
-	// From is the sender; empty for the timer of a replica.
+	// From is the name of the sending replica. It is empty in the message of a replica's own timer.
 	From string
-	// Pull asks for the entries after Position in the receiver's journal that Seen doesn't
-	// count. Otherwise the message has such entries of the sender's journal, up to Position.
+	// Pull marks the message as a request for the entries after Position in the receiver's journal,
+	// except those that the version vector Seen covers. If Pull is false, Entries holds entries
+	// from the sender's journal, up to Position.
 	Pull     bool
 	Position uint64
 	Seen     Version
 	Entries  []Entry
-	// Answer says that this is the answer to a pull, and More that there are further entries.
+	// Answer marks the message as the reply to a pull. More means that the sender has further
+	// entries, which didn't fit into the message.
 	Answer, More bool
-	// Writers belongs to Seen, as in a [Log]. Pulls and answers have both.
+	// Writers holds, for each replica, the [Entry.Writer] of its last event that the sender has
+	// seen. Pulls and their answers include it, so that divergence can be detected.
 	Writers map[string]uint64 `msgpack:",omitempty"`
-	// Notifies promises that the sender keeps pulling until the receiver has its events, so the
-	// receiver needn't poll.
+	// Notifies promises that the sender keeps contacting the receiver until the receiver has all
+	// the sender's events, so the receiver needn't poll.
 	Notifies bool `msgpack:",omitempty"`
-	// Diverged tells the receiver that it has given one number to two events. Writers may then have the
-	// receiver's last writer in the history that is meant.
+	// Diverged informs the receiver that it has used the same number for two different events.
+	// Writers may then hold the receiver's last [Entry.Writer] in the diverged history, so that a
+	// receiver that was repaired since can ignore the report.
 	Diverged bool `msgpack:",omitempty"`
-	// Verbatim says that the sender of a pull reads [Entry.Encoded], so the answer needs no Entry.Event.
+	// Verbatim means that the sender of a pull understands [Entry.Encoded], so the answer can omit
+	// Entry.Event.
 	Verbatim bool `msgpack:",omitempty"`
 }
 
-// replication marks commands that contain a Message.
+// replication returns m. The method is promoted to commands that embed a Message, which lets a
+// replica recognise them.
 func (m Message) replication() Message { return m }
 
-// peer is what a replica has learned about another one since its start.
+// peer holds the information about another replica that this replica has gathered since it started.
 type peer struct {
-	read     uint64  // like Log.Read, but also counts entries that were known already
-	seen     Version // in its last pull or answer
+	// read is the position up to which the peer's journal has been received. Unlike Log.Read, it
+	// also advances past entries that were already known.
+	read     uint64
+	seen     Version // version vector in the peer's last pull or answer
 	notifies bool
-	asked    bool // it hasn't answered a pull yet
-	caughtUp bool // all its events have arrived once
-	reported bool // the log says that it has diverged
-	position bool // read is set
+	asked    bool // whether a pull sent to the peer is still unanswered
+	caughtUp bool // whether this replica has caught up with the peer at least once
+	reported bool // whether the peer's divergence has been logged
+	hasRead  bool // whether the field read is valid; if not, Log.Read is used
 }
 
-// settled reports whether there is no reason to pull from the peer.
+// settled reports whether pulling from the peer is unnecessary, because it has the same events as l
+// and has promised to announce new ones.
 func (p *peer) settled(l Log) bool { return p.notifies && maps.Equal(p.seen, l.Seen) }
 
 func (r *replica[S, C, E]) peer(name string) *peer {
@@ -63,13 +72,17 @@ func (r *replica[S, C, E]) peer(name string) *peer {
 func (r *replica[S, C, E]) replicate(s State[S], m Message) persistence.Effect[State[S], Entry] {
 	self, forked := r.cfg.Replica, s.Log.forked(m)
 	if meant := m.Writers[self]; m.Diverged && meant != 0 && meant != s.Log.Writers[self] {
-		return r.None() // the report is older than a repair; otherwise the next pull causes another report
+		// The report probably predates a repair of this replica. If it is still valid, the next
+		// pull triggers another one.
+		return r.None()
 	}
+	// If the sender has more of this replica's events than the local journal, the journal has lost
+	// some, and any event stored since the start has reused a number.
 	if m.Diverged || r.wrote && m.counts(self) > s.Log.Seen[self] {
 		forked = self
 	}
 	switch {
-	case r.diverged != nil: // its events must not spread
+	case r.diverged != nil: // a diverged replica must not spread its events
 		return r.None()
 	case m.From == "":
 		return r.None().Then(func(ctx *actor.Context, s State[S]) { r.pullAll(ctx, s.Log) })
@@ -96,7 +109,8 @@ func (r *replica[S, C, E]) replicate(s State[S], m Message) persistence.Effect[S
 	})
 }
 
-// received notes what a message says about its sender, and pulls if the sender has more.
+// received updates the peer state for the sender of m, and pulls if the sender has further events.
+// complete is false if some entries in m couldn't be stored because earlier events are missing.
 func (r *replica[S, C, E]) received(l Log, m Message, complete bool) {
 	p := r.peer(m.From)
 	if m.Pull || m.Answer {
@@ -108,9 +122,9 @@ func (r *replica[S, C, E]) received(l Log, m Message, complete bool) {
 	switch {
 	case m.Pull:
 	case complete:
-		p.read, p.position = m.Position, true
-	case m.Answer: // the position was one in a journal that was restored since
-		p.read, p.position = 0, true
+		p.read, p.hasRead = m.Position, true
+	case m.Answer: // the peer's journal was restored, so read it again from the start
+		p.read, p.hasRead = 0, true
 	}
 	more := m.More || !complete || m.Pull && !l.Seen.includes(m.Seen)
 	p.caughtUp = p.caughtUp || (m.Pull || m.Answer) && !more
@@ -122,7 +136,9 @@ func (r *replica[S, C, E]) received(l Log, m Message, complete bool) {
 const divergedHelp = "it has stored events after its journal was lost or restored, and they have the numbers of events that other replicas have; " +
 	"stop it, delete its persistence id, start it with CatchUpFirst, and repeat its latest commands"
 
-// diverge handles the discovery, in a message from a replica, that origin has given one number to two events.
+// diverge handles the discovery, through m, that the replica origin has used one number for two
+// events. It logs an error. If origin is this replica, it stops storing events; otherwise it
+// notifies origin.
 func (r *replica[S, C, E]) diverge(ctx *actor.Context, origin string, m Message) {
 	err := fmt.Errorf("%w: replica %q of %q: %s", ErrDiverged, origin, r.cfg.Store.ID, divergedHelp)
 	if p := r.peer(origin); !p.reported {
@@ -150,21 +166,22 @@ func (r *replica[S, C, E]) send(to string, m Message) {
 	}
 }
 
-// summary returns a message that tells another replica what the log has.
+// summary returns a message for the replica named to, with the version vector and writer ids of l.
 func (r *replica[S, C, E]) summary(l Log, to string) Message {
 	return Message{Seen: maps.Clone(l.Seen), Writers: maps.Clone(l.Writers), Notifies: slices.Contains(r.cfg.Others, to)}
 }
 
 type pullTimer struct{}
 
-// schedule starts the timer, unless all replicas are known to have the same events.
+// schedule starts the pull timer, unless all replicas are known to have the same events.
 func (r *replica[S, C, E]) schedule(ctx *actor.Context, l Log) {
 	if !ctx.HasTimer(pullTimer{}) && slices.ContainsFunc(r.cfg.Others, func(other string) bool { return !r.peer(other).settled(l) }) {
 		ctx.AfterKey(pullTimer{}, r.cfg.pullEvery(), r.cfg.command(Message{}))
 	}
 }
 
-// pullAll pulls from the replicas that may have other events. Those that have fewer pull in return.
+// pullAll sends a pull to each replica whose events may differ from l, and restarts the pull timer.
+// A replica that lacks events responds with a pull of its own.
 func (r *replica[S, C, E]) pullAll(ctx *actor.Context, l Log) {
 	for _, other := range r.cfg.Others {
 		if !r.peer(other).settled(l) {
@@ -175,18 +192,20 @@ func (r *replica[S, C, E]) pullAll(ctx *actor.Context, l Log) {
 	r.schedule(ctx, l)
 }
 
-// pull asks another replica for what its journal has beyond the known part.
+// pull asks the replica named from for the entries of its journal that this replica hasn't received
+// yet.
 func (r *replica[S, C, E]) pull(l Log, from string) {
 	p, m := r.peer(from), r.summary(l, from)
 	p.asked, m.Pull, m.Verbatim, m.Position = true, true, true, l.Read[from]
-	if p.position {
+	if p.hasRead {
 		m.Position = p.read
 	}
 	r.send(from, m)
 }
 
-// publish sends new events to all others. They pull those that don't fit into the message. Each event is in
-// the message twice, because replicas of release 0.3 ignore [Entry.Encoded].
+// publish sends newly stored entries to all other replicas, which pull any that don't fit into the
+// message. Each event is included both as Entry.Event and as [Entry.Encoded], because Troupe 0.3
+// ignores the latter.
 func (r *replica[S, C, E]) publish(s codec.Scope, l Log, entries []Entry) {
 	var page []Entry
 	bytes := 0

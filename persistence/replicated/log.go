@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Version counts the events of each replica. That of an event says what its originator had
-// seen, including the event itself.
+// Version is a version vector: it maps each replica's name to a number of that replica's events. An
+// event's Version counts the events that its originator had seen, including the event itself.
 type Version map[string]uint64
 
-// includes reports whether v has all events of w.
+// includes reports whether v covers every event that w covers.
 func (v Version) includes(w Version) bool {
 	for replica, count := range w { //det:ok the order makes no difference
 		if v[replica] < count {
@@ -20,10 +20,11 @@ func (v Version) includes(w Version) bool {
 	return true
 }
 
-// has reports whether v counts the event of an entry.
+// has reports whether the version vector v covers the event in e.
 func (v Version) has(e Entry) bool { return v[e.Origin] >= e.Version[e.Origin] }
 
-// total is how many events v counts. If v includes w and isn't the same, it is larger.
+// total returns the number of events that v covers. A causally later version always has a larger
+// total.
 func (v Version) total() (n uint64) {
 	for _, count := range v { //det:ok a sum
 		n += count
@@ -35,39 +36,44 @@ func (v Version) total() (n uint64) {
 type Entry struct {
 	// Origin is the replica that made the event.
 	Origin string
-	// Version is what Origin had seen then. Version[Origin] numbers its events, from 1.
+	// Version counts the events that the originating replica had seen, including this one.
+	// Version[Origin] is therefore the event's number at that replica, starting from 1.
 	Version Version
 	// Event is the event of the behaviour.
 	Event any
 	// Tags are those that the effect gave the event, see persistence.Effect.Tag.
 	Tags []string `msgpack:",omitempty"`
-	// From and Position say where the entry was read: in which replica's journal, and under
-	// which number. They are empty for a replica's own events.
+	// From is the replica from which the entry was received, and Position the entry's position in
+	// that replica's journal. Both are zero for an event that was created locally.
 	From     string
 	Position uint64
-	// Writer identifies the start of Origin that made the event, and Follows the one that made
-	// Origin's previous event. They tell apart events that got the same number, because Origin had
-	// lost a part of its journal. 0 means unknown.
+	// Writer identifies the incarnation of the originating replica that created the event, and
+	// Follows the incarnation that created its previous event. They distinguish events that
+	// received the same number because the replica had lost part of its journal. 0 means unknown.
 	Writer  uint64 `msgpack:",omitempty"`
 	Follows uint64 `msgpack:",omitempty"`
-	// Encoded is Event as Origin has stored it, including fields that other releases lack. Only messages have it.
+	// Encoded is the event in its original encoding, including fields that other releases lack. It
+	// is set only in messages, not in stored entries.
 	Encoded []byte `msgpack:",omitempty"`
 }
 
-// Log is what a replica knows about events, besides their effect. It is a part of snapshots.
+// Log is a replica's replication state: which events it has applied, and how far it has read the
+// other replicas' journals. It is stored in snapshots.
 type Log struct {
-	// Seen counts the events that the replica has applied. There are no gaps in it.
+	// Seen holds the number of applied events from each replica. A replica's events are applied in
+	// order, without gaps.
 	Seen Version
-	// Read says up to which number the replica knows the journals of the others.
+	// Read holds, for each other replica, the position up to which its journal has been received.
 	Read map[string]uint64
-	// Length is the number of entries in the replica's own journal. Changes of reminders make its last sequence number higher.
+	// Length is the number of entries in the replica's own journal. The journal's last sequence
+	// number can be higher, because changes to reminders use up numbers too.
 	Length uint64
-	// Writers has the Writer of the last event of each replica, if it is known.
+	// Writers holds the [Entry.Writer] of the last applied event from each replica, if it is known.
 	Writers map[string]uint64 `msgpack:",omitempty"`
 }
 
-// own returns the entry for a new event of the replica self, when n others are about to be
-// stored before it.
+// own returns the entry for a new event of the local replica, whose name is self. n is the number
+// of events that precede it in the same command.
 func (l Log) own(self string, writer uint64, n int, event any) Entry {
 	v := maps.Clone(l.Seen)
 	if v == nil {
@@ -81,7 +87,8 @@ func (l Log) own(self string, writer uint64, n int, event any) Entry {
 	return e
 }
 
-// add returns the log after an entry was stored, and where its event comes from.
+// add records the stored entry e, and returns the updated log and the event's [Origin]. It modifies
+// the maps of l in place.
 func (l Log) add(e Entry) (Log, Origin) {
 	if l.Seen == nil {
 		l.Seen, l.Read = Version{}, map[string]uint64{}
@@ -93,19 +100,19 @@ func (l Log) add(e Entry) (Log, Origin) {
 	}
 	l.Writers[e.Origin] = e.Writer
 	if e.From != "" {
-		l.Read[e.From] = e.Position // it goes back if that journal was restored
+		l.Read[e.From] = e.Position // may decrease if that journal was restored
 	}
 	l.Length++
 	return l, at
 }
 
-// missing returns the entries that the replica should store of those in m. complete reports
-// whether it then knows the sender's journal up to m.Position. If not, entries in between
-// were lost on the way.
+// missing returns the entries of m that the replica lacks and can store in causal order. complete
+// reports whether the replica then has all entries of the sender's journal up to m.Position. If
+// not, an earlier message was lost.
 //
-// Entries are in the order of the sender's journal. The first is the next that the replica
-// doesn't know, or an event that the sender has made itself. Its version then counts all that
-// is in the journal before it, so the replica can tell whether it has missed something.
+// The entries are in the order of the sender's journal. The first one is either the next entry that
+// the replica lacks, or an event that the sender created. The version of such an event covers
+// everything before it in the sender's journal, so a gap is detected.
 func (l Log) missing(m Message) (lacks []Entry, complete bool) {
 	seen := maps.Clone(l.Seen)
 	if seen == nil {
@@ -126,11 +133,11 @@ func (l Log) missing(m Message) (lacks []Entry, complete bool) {
 	return lacks, true
 }
 
-// forked returns a replica that has given one number to two events, of which the log has one and
-// the sender of m the other. It returns "" if m shows no such replica.
+// forked returns the name of a replica that has diverged: l and the sender of m hold different
+// events from it under the same number. It returns "" if m reveals no divergence.
 //
-// Of two replicas with different histories, the one with the shorter history finds out when it gets
-// the next event. If both are equally long, both find out.
+// If two histories differ, the replica with the shorter one detects it when it receives the next
+// event. If they are equally long, both replicas do.
 func (l Log) forked(m Message) (origin string) {
 	differs := func(origin string, number, writer uint64) bool {
 		mine := l.Writers[origin]
@@ -149,7 +156,7 @@ func (l Log) forked(m Message) (origin string) {
 	return ""
 }
 
-// counts returns how many events of a replica the sender of m is known to have.
+// counts returns how many events from the replica origin the sender of m is known to have.
 func (m Message) counts(origin string) uint64 {
 	n := m.Seen[origin]
 	for _, e := range m.Entries {
@@ -158,7 +165,8 @@ func (m Message) counts(origin string) uint64 {
 	return n
 }
 
-// lastWriter returns the writer of the last event of a replica that the sender of m is known to have, or 0.
+// lastWriter returns the [Entry.Writer] of the last event from the replica origin that the sender
+// of m is known to have, or 0.
 func (m Message) lastWriter(origin string) uint64 {
 	writer := m.Writers[origin]
 	for _, e := range slices.Backward(m.Entries) {
@@ -169,8 +177,9 @@ func (m Message) lastWriter(origin string) uint64 {
 	return writer
 }
 
-// continues reports whether the answer m has the next events for a replica that has seen some.
-// It doesn't if that replica's position is one in a journal that was restored since.
+// continues reports whether m, the answer to a pull, leaves no gap for a replica with the version
+// vector seen. A gap occurs if the pull's position dates from before the answering journal was
+// restored.
 func (m Message) continues(seen Version) bool {
 	lacks, complete := Log{Seen: seen}.missing(m)
 	after := Version{}
@@ -181,14 +190,15 @@ func (m Message) continues(seen Version) bool {
 	return complete && (m.More || after.includes(m.Seen))
 }
 
-// Origin says where an event comes from.
+// Origin identifies the replica that created an event, and the event's place in the causal order.
 type Origin struct {
 	// Replica is the name of the replica that made the event.
 	Replica string
-	// Order is larger than that of all events that Replica had seen before.
+	// Order is a logical timestamp. It exceeds the Order of every event that the originating
+	// replica had seen before.
 	Order uint64
-	// Concurrent reports whether this replica has applied events that Replica hadn't seen.
-	// It can differ between replicas.
+	// Concurrent reports whether the local replica has applied events that the originating replica
+	// hadn't seen when it created this event. The value can differ between replicas.
 	Concurrent bool
 }
 

@@ -14,7 +14,8 @@ const (
 	bytesMax   = 256 << 10
 )
 
-// answer sends another replica the next part of this one's journal.
+// answer replies to pull with the next page of local journal entries that its sender lacks. It
+// reads the journal in the background.
 func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 	sys, all := ctx.System(), r.summary(l, pull.From)
 	all.Answer, all.Position = true, l.Length
@@ -25,11 +26,13 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 	actor.Go(ctx, func(c context.Context) (Message, error) {
 		m, err := r.page(c, sys, all, pull.Position, pull)
 		if err == nil && pull.Position > 0 && !m.continues(pull.Seen) {
+			// The pull's position dates from before a restore of this journal, so read from the
+			// start.
 			return r.page(c, sys, all, 0, pull)
 		}
 		return m, err
 	}, func(m Message, err error) {
-		if err != nil { // the other one asks again
+		if err != nil { // the other replica repeats its pull
 			ctx.Log().Warn().Str("id", r.cfg.Store.ID).Str("replica", pull.From).Err(err).Msg("events not sent to another replica")
 			return
 		}
@@ -37,7 +40,8 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 	})
 }
 
-// page adds to the answer m the first entries after a position that the pull doesn't count.
+// page fills the answer m with one page of the journal entries that follow the position after,
+// omitting those that the sender of pull has already seen.
 func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Message, after uint64, pull Message) (Message, error) {
 	bytes := 0
 	for stored, err := range r.cfg.Store.Journal.Replay(ctx, r.cfg.Store.ID, after+1, persistence.SeqMax) {

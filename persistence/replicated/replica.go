@@ -14,9 +14,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
-// Behaviour is a replicated entity as two pure functions over states S, commands C and events
-// E. It may also implement persistence.Initializer, persistence.Signaler and
-// persistence.Tagger.
+// Behaviour defines a replicated entity by two pure functions over states S, commands C and events
+// E. It may also implement persistence.Initializer, persistence.Signaler and persistence.Tagger.
 type Behaviour[S, C, E any] interface {
 	// Decide returns the effect of a command, as in persistence.Behaviour.
 	Decide(state S, command C) persistence.Effect[S, E]
@@ -29,12 +28,12 @@ type Behaviour[S, C, E any] interface {
 type State[S any] struct {
 	// Value is the state of the behaviour.
 	Value S
-	// Log is what the replica knows about events.
+	// Log records which events of each replica have been applied.
 	Log Log
 }
 
-// New returns the actor of a replica, for actor.SpawnTyped, a shard or a singleton. Call it in
-// the factory, once for each start. Everything that persistence.New says applies.
+// New returns the actor of a replica, for actor.SpawnTyped, a shard or a singleton. Call it in the
+// factory, once for each start. The documentation of persistence.New applies.
 func New[S, C, E any](b Behaviour[S, C, E], cfg Config[S, C]) actor.Receiver[C] {
 	if err := cfg.Validate(); err != nil {
 		return invalid[C]{err}
@@ -42,7 +41,7 @@ func New[S, C, E any](b Behaviour[S, C, E], cfg Config[S, C]) actor.Receiver[C] 
 	return persistence.New(&replica[S, C, E]{inner: b, cfg: cfg, peers: map[string]*peer{}}, cfg.Store)
 }
 
-// invalid is an actor that can't start.
+// invalid is the actor that New returns for an invalid Config. It fails at its start.
 type invalid[C any] struct{ err error }
 
 // PreStart stops the actor, because a retry can't fix a mistake in the program.
@@ -54,24 +53,24 @@ func (i invalid[C]) PreStart(ctx *actor.Context) error {
 // Receive is never called.
 func (invalid[C]) Receive(*actor.Context, C) {}
 
-// replica is the persistence.Behaviour around that of the user. It stores the events of all
-// replicas in the order in which it learns of them.
+// replica is the persistence.Behaviour that wraps the user's [Behaviour]. It stores the events of
+// all replicas in the order in which it receives them.
 type replica[S, C, E any] struct {
 	persistence.Effects[State[S], Entry]
 	inner Behaviour[S, C, E]
 	cfg   Config[S, C]
 	peers map[string]*peer
 
-	writer   uint64 // identifies this start, see Entry.Writer
-	wrote    bool   // it has stored an event of its own since
-	made     uint64 // how many of its events another replica is known to have
-	stashed  bool   // commands wait until it has caught up
-	diverged error  // why it stores no more events, or nil
+	writer   uint64 // unique id of this incarnation; see Entry.Writer
+	wrote    bool   // whether this incarnation has stored an event of its own
+	made     uint64 // highest count of this replica's events that any peer has reported
+	stashed  bool   // whether commands are stashed until the replica has caught up
+	diverged error  // error for refusing new events once the replica has diverged, or nil
 }
 
 type starts struct{ atomic.Uint64 }
 
-// newWriter returns a number that no other start of a replica has, and that isn't 0.
+// newWriter returns a unique, non-zero id for a new incarnation of a replica.
 func newWriter(sys *actor.System) (uint64, error) {
 	count, err := actor.Extension(sys, func(*actor.System) (*starts, error) { return &starts{}, nil })
 	if err != nil {
@@ -80,7 +79,8 @@ func newWriter(sys *actor.System) (uint64, error) {
 	return xxhash.Sum64String(fmt.Sprint(sys.UID(), sys.Clock().Now().UnixNano(), count.Add(1))) | 1, nil
 }
 
-// StoresNoFeedPositions implements relay.Positionless: release 0.3 takes [Log.Length] for the last sequence number.
+// StoresNoFeedPositions implements relay.Positionless. Stored feed positions would use up sequence
+// numbers, but Troupe 0.3 assumes that [Log.Length] equals the last sequence number.
 func (*replica[S, C, E]) StoresNoFeedPositions() {}
 
 // RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its original encoding.
@@ -106,7 +106,8 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 				ctx.Unhandled()
 			}
 		})
-	case r.stashed || r.behind(s.Log) && len(decided.Events()) > 0: // later commands keep their order
+	// Once one command is stashed, stash the later ones too, to preserve their order.
+	case r.stashed || r.behind(s.Log) && len(decided.Events()) > 0:
 		r.stashed = true
 		return r.Stash()
 	}
@@ -126,7 +127,8 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 	})
 }
 
-// behind reports whether a new event could get the number of one that the replica has lost.
+// behind reports whether the replica must catch up before it stores new events, because they could
+// reuse the numbers of events that its journal has lost.
 func (r *replica[S, C, E]) behind(l Log) bool {
 	return l.Seen[r.cfg.Replica] < r.made ||
 		r.cfg.CatchUpFirst && slices.ContainsFunc(r.cfg.Others, func(other string) bool { return !r.peer(other).caughtUp })
@@ -147,7 +149,7 @@ func (r *replica[S, C, E]) Tags(e Entry) []string {
 	if !ok || !is {
 		return e.Tags
 	}
-	return r.None().Tag(e.Tags...).Tag(tagger.Tags(event)...).Tags() // each once
+	return r.None().Tag(e.Tags...).Tag(tagger.Tags(event)...).Tags() // Tag removes duplicates
 }
 
 // Signal implements [persistence.Signaler]. After a recovery the replica asks the others what

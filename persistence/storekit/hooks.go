@@ -8,19 +8,24 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// OnRelease is for a Claim that has created the head of its id; ctx is the context of that call. remove is called at most once, if the
-// actor stops without having begun an append, and must not block. The store may then remove the head, unless the id has
-// a snapshot or was claimed again. The journal's stamp must not decrease.
+// OnRelease registers remove to be called if the claiming actor stops without having begun an
+// append. Call it from a Claim that has created the head of its id, with the context of that call.
+// remove is called at most once, and must not block.
+//
+// The store may then remove the head, unless the id has a snapshot or was claimed again. The
+// removal must not lower the journal's stamp.
 func OnRelease(ctx context.Context, remove func()) { provisional.OnRelease(ctx, remove) }
 
-// Superseded reports whether a DeleteTo with this context deletes only earlier versions of a durable state. Readers don't miss those.
+// Superseded reports whether the DeleteTo call that received ctx deletes only outdated versions of
+// a durable state. Such events must not be reported to readers as missed.
 func Superseded(ctx context.Context) bool { return scan.IsSuperseded(ctx) }
 
 // Listeners implements persistence.Notifier. The zero value is ready for use, and must not be copied. It is safe for concurrent use.
 type Listeners struct{ list notify.List }
 
-// Notify adds f. stop removes f, and waits for calls of f that are running.
+// Notify registers f to be called by [Listeners.Tell]. stop removes f, and waits for any running
+// calls of f.
 func (l *Listeners) Notify(f func()) (stop func()) { return l.list.Add(f) }
 
-// Tell calls all functions. Call it after events were committed.
+// Tell calls all registered functions. Call it after events are committed.
 func (l *Listeners) Tell() { l.list.Tell() }

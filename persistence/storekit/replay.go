@@ -9,19 +9,20 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/paging"
 )
 
-// PageBytes is the size of payloads at which a page of events should end.
+// PageBytes is the total payload size at which a store should end a page of events.
 const PageBytes = paging.BytesMax
 
 // History is a page of the events of one persistence id.
 type History struct {
-	// Head is the head of the id, from the same instant as the events. Its fence isn't needed.
+	// Head is the id's head, read at the same instant as the events. Its Fence may be left zero.
 	Head persistence.Head
 	// Events are in the order of their numbers. They begin at the requested number, unless that event was deleted.
 	Events []persistence.Event
 }
 
-// ReadHistory returns the events of id from one number to another, both included. It returns at most the given number of events,
-// and about [PageBytes]. It returns at least one event if the range has any.
+// ReadHistory returns a page of the events of id with sequence numbers in [from, to]. most limits
+// their number, and [PageBytes] roughly their size. It must return at least one event if the range
+// contains any.
 type ReadHistory func(ctx context.Context, id string, from, to uint64, most int) (History, error)
 
 // Replay implements persistence.EventReader.Replay. It reads the next page while the consumer works.

@@ -11,17 +11,22 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// Source is a journal whose events can be read in the order of their offsets. One call of [Source.Events] calls the functions
-// one at a time, and calls Fetch only for a part of the range that Survey has returned last.
+// Source implements paged reads in offset order on top of functions that a store provides. One call
+// of [Source.Events] never calls the functions concurrently, and calls Fetch only within the range
+// that Survey returned last.
 type Source struct {
 	// Journal is the id of the journal. Projections record the id with their progress. It must not be empty.
 	Journal string
-	// Survey returns the range that starts after an offset and has about window events, selected or not. With a window
-	// of 0, the range ends with the journal. Survey returns the error of [NeverIssued] for an offset that the journal hasn't issued.
+	// Survey returns the next readable range following the offset after. The range spans about
+	// window events, whether or not they match f. If window is 0, it extends to the end of the
+	// journal. For an offset that the journal never issued, Survey returns the error from
+	// [NeverIssued].
 	Survey func(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (Range, error)
-	// Fetch adds the selected events after one offset and up to another to the page, in order, until the page is full.
+	// Fetch adds the events that match f and have offsets in (after, end] to page, in order, until
+	// the page is full.
 	Fetch func(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page Page) error
-	// AtEnd is a cheap test whether an issued offset is the end of the journal. It may return false in doubt. Default nil: none.
+	// AtEnd cheaply checks whether after is a valid offset that no event follows. It may return
+	// false if it is unsure. Default nil: none.
 	AtEnd func(ctx context.Context, after persistence.Offset) (bool, error)
 }
 
@@ -29,11 +34,13 @@ type Source struct {
 type Range struct {
 	// End is the last offset of the range, which the journal has issued. An empty range ends where it starts.
 	End persistence.Offset
-	// More says that another range follows.
+	// More reports whether another readable range follows.
 	More bool
-	// Held is the time of the first selected event that is stored, but waits for an earlier append. Zero means none.
+	// Held is the time of the first matching event that is stored, but can't be read until an
+	// earlier append finishes. It is zero if there is none.
 	Held time.Time
-	// Newest is the offset of the last stored event, if that event waits for an earlier append. It is needed only with a window of 0.
+	// Newest is the offset of the last stored event, if that event can't be read until an earlier
+	// append finishes. Survey needs to set it only if window is 0.
 	Newest persistence.Offset
 }
 
@@ -53,8 +60,9 @@ func (s Source) Events(ctx context.Context, f persistence.Filter, after persiste
 	}.Events(ctx, f, after)
 }
 
-// NeverIssued returns the error for an offset that a journal hasn't issued, which wraps persistence.ErrOffsetAhead. common is
-// the last earlier offset that the journal has.
+// NeverIssued returns the error for a read from after, an offset that the journal never issued.
+// common is the last earlier offset in the journal's history. The error wraps
+// persistence.ErrOffsetAhead.
 func NeverIssued(after, common persistence.Offset) error { return paging.NeverIssued(after, common) }
 
 // Page collects the results of one call of [Source].Fetch. It isn't safe for concurrent use.
@@ -66,7 +74,7 @@ func (p Page) Limits() (events, bytes int) { return p.page.Most, p.page.Bytes }
 // Since returns the time before which the reader wants no events; zero for none. [Page.Add] drops such events.
 func (p Page) Since() time.Time { return p.page.Since }
 
-// Add adds an event, and reports whether the page has room for another event.
+// Add adds e to the page, and reports whether the page can hold another event.
 func (p Page) Add(e persistence.Envelope) bool {
 	if e.Time.Before(p.page.Since) {
 		return true
@@ -74,12 +82,14 @@ func (p Page) Add(e persistence.Envelope) bool {
 	return p.page.Add(eventOf(e), e.Event, nil)
 }
 
-// Fail ends the page at an event that is corrupt, so that an operator can skip the event. It needs the event's id, number and
-// offset. Fetch must then return nil.
+// Fail ends the page with err at the corrupt event e, and identifies the event so that an operator
+// can skip it. Only e's PersistenceID, Seq and Offset are used. Fetch must then return nil.
 func (p Page) Fail(e persistence.Envelope, err error) { p.page.Add(eventOf(e), e.Event, err) }
 
-// Deleted reports the newest deleted event of a selected id, if that event was in the range. Projections count such events as
-// missed. It needs the event's id, number and offset. Don't report the deletions that were [Superseded].
+// Deleted tells the reader that it has missed the deleted event e; projections count such events.
+// Call it with the newest deleted event of each matching id, if that event was in the fetched
+// range. Only e's PersistenceID, Seq and Offset are used. Don't report deletions for which
+// [Superseded] was true.
 func (p Page) Deleted(e persistence.Envelope) {
 	others := slices.DeleteFunc(p.page.Deleted, func(d scan.Event) bool { return d.ID == e.PersistenceID })
 	if len(others) < scan.DeletedMax {

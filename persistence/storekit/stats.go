@@ -14,7 +14,8 @@ type Stats struct {
 	Database string
 	// Requests counts the finished requests to the database, each once however often it was sent.
 	Requests uint64
-	// RequestSeconds is the total duration of those requests, including their retries.
+	// RequestSeconds is the total duration of all finished database requests, including their
+	// retries.
 	RequestSeconds float64
 	// Retries counts how often a request was sent again.
 	Retries uint64
@@ -28,10 +29,12 @@ type Stats struct {
 	// AppendsRunning is the number of appends in progress. AppendsWaiting is the number of appends
 	// that the store's concurrency limit holds back.
 	AppendsRunning, AppendsWaiting int
-	// WritersTimedOut counts how often readers stopped waiting for a silent writing process.
+	// WritersTimedOut counts how often readers gave up waiting for the appends of an unresponsive
+	// process.
 	WritersTimedOut uint64
 	// Trimmed counts the index entries of deleted events that were removed.
 	Trimmed uint64
-	// Trims counts the completed passes of trimming, and TrimFailures the failed automatic attempts.
+	// Trims counts the completed passes that remove the index entries of deleted events.
+	// TrimFailures counts the automatic passes that failed.
 	Trims, TrimFailures uint64
 }
