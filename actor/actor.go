@@ -22,11 +22,12 @@ type Receiver[M any] interface {
 	Receive(ctx *Context, msg M)
 }
 
-// PreStarter is an actor that prepares something before its first message.
+// PreStarter is implemented by actors that need to initialise themselves before their first
+// message.
 type PreStarter interface {
-	// PreStart runs at the start, and on the fresh actor at each restart. If it returns
-	// an error, the start has failed and the actor is stopped, unless its [Supervise]
-	// option says otherwise.
+	// PreStart runs when the actor starts, and again on the new instance at each restart. If
+	// PreStart returns an error, the actor is stopped, unless its [Supervise] option specifies
+	// otherwise.
 	PreStart(ctx *Context) error
 }
 
@@ -38,16 +39,17 @@ type PostStopper interface {
 	PostStop(ctx *Context)
 }
 
-// PreRestarter is an actor that does something before a restart replaces it.
+// PreRestarter is implemented by actors that need to clean up before a restart replaces them with a
+// new instance.
 type PreRestarter interface {
 	// PreRestart runs on the actor that failed, before its children are stopped and a
 	// fresh actor takes its place.
 	PreRestart(ctx *Context, cause error)
 }
 
-// Signaler is a [Receiver] that handles the signals it asked for: [Terminated],
-// [ReceiveTimeout], events it subscribed to. Signals of the receiver's message type go to
-// Receive instead.
+// Signaler is implemented by a [Receiver] that also handles messages outside its protocol, such as
+// [Terminated], [ReceiveTimeout] and the events that it has subscribed to. Any message of the
+// receiver's own message type goes to Receive instead.
 type Signaler interface {
 	// Signal handles one signal, on the actor's own turn.
 	Signal(ctx *Context, sig any)
@@ -68,15 +70,16 @@ type Func func(ctx *Context)
 // Receive calls f.
 func (f Func) Receive(ctx *Context) { f(ctx) }
 
-// typed makes a Receiver an Actor. The runtime calls the hooks of the Receiver; see inner.
+// typed adapts a [Receiver] to the [Actor] interface. The runtime unwraps it with the inner method,
+// and calls the Receiver's lifecycle hooks directly.
 type typed[M any] struct{ r Receiver[M] }
 
-// Typed returns the actor that [SpawnTyped] makes of a Receiver. Use it to wrap one in an
-// actor of your own.
+// Typed converts the [Receiver] r to an [Actor], as [SpawnTyped] does. Use it to wrap a Receiver in
+// an actor of your own.
 func Typed[M any](r Receiver[M]) Actor { return &typed[M]{r: r} }
 
-// PreStart, PreRestart and PostStop are for wrappers from other packages, which can't look
-// inside.
+// PreStart calls the Receiver's PreStart, if there is one. Like PreRestart and PostStop, it exists
+// for wrappers in other packages, which can't reach the Receiver directly.
 func (t *typed[M]) PreStart(ctx *Context) error {
 	if h, ok := t.r.(PreStarter); ok {
 		return h.PreStart(ctx)
@@ -108,7 +111,8 @@ func (t *typed[M]) Receive(ctx *Context) {
 
 func (t *typed[M]) inner() any { return t.r }
 
-// hooks returns the value whose optional interfaces the runtime calls.
+// hooks returns the value on which the runtime looks for lifecycle hooks such as PreStart: the
+// user's value inside a typed or intercepted actor, or else a itself.
 func hooks(a Actor) any {
 	if t, ok := a.(interface{ inner() any }); ok {
 		return t.inner()
@@ -131,14 +135,14 @@ func Become[M any](ctx *Context, receive func(ctx *Context, msg M)) {
 	})
 }
 
-// Spawner spawns children: a [System], a [Context], or what [Context.Group] and
-// [System.Internal] return.
+// Spawner spawns child actors. It is implemented by [System], by [Context], and by the results of
+// [Context.Group] and [System.Internal].
 type Spawner interface {
 	Spawn(name string, factory func() Actor, opts ...SpawnOption) (PID, error)
 }
 
-// SpawnTyped spawns an actor whose messages have type M and returns a ref that takes only
-// those. The factory is called at the start and at each restart.
+// SpawnTyped spawns a child of parent whose messages have type M, and returns a typed ref to it.
+// factory is called when the actor starts and at each restart.
 func SpawnTyped[M any](parent Spawner, name string, factory func() Receiver[M], opts ...SpawnOption) (Ref[M], error) {
 	if isNil(parent) {
 		return Ref[M]{}, fmt.Errorf("spawn %q: there is no parent to spawn it on", name)

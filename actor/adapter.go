@@ -8,13 +8,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Adapt returns a ref for messages of another protocol. Each message sent to it is
-// converted on the actor's own turn, and handled like any message of the actor, with its
-// sender. If convert fails, the actor fails. The ref can be watched and works on other
-// nodes. It stays valid across restarts and ends with the actor.
+// Adapt returns a ref through which the running actor can receive messages of a foreign type, In.
+// Each message sent to the ref is passed to convert on the actor's turn, and the actor then handles
+// the result with the original sender. If convert fails, the actor fails. The ref can be watched,
+// and can be used from other nodes. It stays valid across restarts, until the actor stops.
 //
-// An actor has one adapter for each type In. Adapting the same type again, as PreStart
-// does after a restart, replaces the conversion and returns the same ref.
+// An actor has one adapter for each type In. Adapting the same type again, as PreStart does after a
+// restart, replaces the conversion and returns the same ref.
 func Adapt[In, Out any](ctx *Context, convert func(In) Out) Ref[In] {
 	ctx.onTurn()
 	c := ctx.cell
@@ -40,16 +40,19 @@ func Adapt[In, Out any](ctx *Context, convert func(In) Out) Ref[In] {
 	return Ref[In]{p: &a.process}
 }
 
-// adapter is another address of an actor, for messages of types that the actor doesn't
-// know.
+// adapter implements the ref that [Adapt] returns. It is an additional address of its owner, for
+// messages that must be converted before the owner handles them.
 type adapter struct {
 	process
-	owner   *cell
-	temp    atomic.Uint64         // its name, once another node knows it
-	convert func(any) (any, bool) // used on the owner's turn only
+	owner *cell
+	temp  atomic.Uint64 // number in System.temps; 0 until one is assigned
+	// convert converts a message for the owner, and returns false if the message has the wrong
+	// type. It is accessed only on the owner's turn.
+	convert func(any) (any, bool)
 }
 
-// adapted is a message in the owner's mailbox that was sent to an adapter.
+// adapted wraps a message that was sent to an adapter, while the message waits unconverted in the
+// mailbox of the adapter's owner.
 type adapted struct {
 	by  *adapter
 	msg any
@@ -57,7 +60,8 @@ type adapted struct {
 
 func (a *adapter) deliver(env envelope) error { return a.owner.deliver(a.wrap(env)) }
 
-// wrap returns the envelope for the owner's mailbox.
+// wrap returns env with its message marked as sent to this adapter, so that the owner converts the
+// message before handling it.
 func (a *adapter) wrap(env envelope) envelope {
 	msg, carried := wire.Split(env.msg)
 	return envelope{msg: carried.On(&adapted{by: a, msg: msg}), from: env.from}
@@ -74,10 +78,11 @@ func (a *adapter) location() Location {
 	return a.owner.sys.tempLocation(&a.process, &a.temp, lastingMark)
 }
 
-// due converts the message when its turn comes.
+// due converts the message after c has taken it from the mailbox. If the message has the wrong type
+// for the adapter, due reports it as unhandled and returns false.
 func (m *adapted) due(c *cell, env envelope) (envelope, bool) {
 	c.observeHandling(env, false)
-	if a := askScopeOf(env.from); a != nil { // the conversion may fail
+	if a := askScopeOf(env.from); a != nil { // if the conversion panics, the ask must fail too
 		c.from = env.from
 		a.askRecord.Apply(askstate.Convert, c.asHandler())
 	}
@@ -90,7 +95,8 @@ func (m *adapted) due(c *cell, env envelope) (envelope, bool) {
 	return env, ok
 }
 
-// plain returns the message as it was sent, and the ref it was sent to.
+// plain removes the runtime's wrappers (trace, metadata and adapter) from msg. It also returns the
+// ref that the sender used: the adapter if there was one, and otherwise to.
 func plain(to PID, msg any) (PID, any) {
 	msg = untraced(msg)
 	if m, ok := msg.(*adapted); ok {
@@ -99,7 +105,8 @@ func plain(to PID, msg any) (PID, any) {
 	return to, msg
 }
 
-// release frees what outlives restarts but not the actor.
+// release frees the resources that survive restarts: the names of the actor's adapters, and its
+// [Lifetime] timer. It is called when the actor has stopped.
 func (x *extras) release(s *System) {
 	for _, a := range x.adapters { //det:ok releasing commutes
 		s.temps.release(&a.temp)

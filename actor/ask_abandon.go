@@ -10,12 +10,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// abandonedError is the error of an ask whose answer can't come any more. It matches the same errors as a timeout, which is
-// how such an ask ends if nobody notices. It has its cause only as text, so that the asker doesn't mistake the failure of an
-// actor for the outcome of its request.
+// abandonedError is the error of an ask that fails early because no answer can arrive any more. It
+// matches the same errors as a timeout, since the ask would otherwise have timed out. The cause is
+// kept as text and not wrapped, so that the asker can't mistake the actor's failure for the outcome
+// of the request.
 type abandonedError struct {
 	cause    string
-	panicked *PanicError // nil unless a panic is the cause
+	panicked *PanicError // panic that caused the failure, or nil
 }
 
 const abandonedPrefix = "no answer can come, and the request is perhaps done: "
@@ -30,7 +31,8 @@ func (e *abandonedError) Unwrap() []error {
 	return all
 }
 
-// maxHookWait is how long the failure of an ask waits for the supervisor, and for a hook that may answer instead.
+// maxHookWait limits how long an ask stays open after its handler has failed. The delay gives the
+// supervisor time to decide, and PreRestart or PostStop a chance to answer.
 const maxHookWait = 500 * time.Millisecond
 
 // orphan is an ask whose handler has failed without an answer.
@@ -41,10 +43,13 @@ type orphan struct {
 	timer   Timer
 }
 
-// abandonAsk ends the ask of the current message, whose handler has failed. inCallback says that the handler was a continuation.
+// abandonAsk fails the current ask early, because its handler has failed with failure. inCallback
+// is true if the handler was a continuation, such as the callback of [Go].
 //
-// The ask stays open if the request was passed on, or if the failed turn is the first one and has taken a Responder or read the
-// sender. The ask waits for the supervisor's decision if the actor has a hook, which may answer, or work, which goes on after a Resume.
+// The ask stays open if other code may still answer: the request was passed on, or the failure
+// happened in Receive after Receive had obtained a Responder or the sender. Failing the ask is
+// delayed until the supervisor has decided if the actor has a hook that may answer, or work that
+// would continue after a Resume.
 func (c *cell) abandonAsk(failure error, inCallback bool) {
 	a := askScopeOf(c.from)
 	if a == nil {
@@ -86,7 +91,9 @@ func hasEndHook(a Actor) bool {
 	return false
 }
 
-// settleOrphan is called when the supervisor's decision has been carried out. mayAnswer says that work of the actor goes on.
+// settleOrphan fails the ask, if any, that was waiting for the supervisor's decision about its
+// failed handler. If mayAnswer is true, the actor has resumed with work in progress that may still
+// answer, so the ask stays open.
 func (x *extras) settleOrphan(mayAnswer bool) {
 	if x.rare == nil || x.rare.orphan == nil {
 		return
@@ -99,7 +106,9 @@ func (x *extras) settleOrphan(mayAnswer bool) {
 	}
 }
 
-// fail ends the ask, as soon as no handler runs that has forwarded the request and may still answer. It is safe on every goroutine.
+// fail marks the ask as failed. If handlers that forwarded the request are still running, they may
+// yet answer, so the asker is notified only when the last of them returns. fail may be called from
+// any goroutine.
 func (o *orphan) fail() {
 	a := askScopeOf(o.ask)
 	a.update(func(s *scopeState) { s.orphan = o })
@@ -109,19 +118,23 @@ func (o *orphan) fail() {
 	}
 }
 
-// endForward is called when a handler has ended that may have forwarded the current message.
+// endForward is called when a handler has returned or failed. If the handler forwarded the current
+// request, endForward removes it from the ask's count of running forwarders, and delivers any
+// failure that was waiting for that count to reach zero.
 func (c *cell) endForward() {
 	if !c.response.has(forwarded) {
 		return
 	}
 	c.response &^= forwarded
 	before, after := track(c.from, askstate.EndForward, askstate.Nobody)
-	if after.IsFailureDue() && before != after { // the forward of a hook may have been counted for another ask
+	// Unchanged if a hook's Forward was counted for another ask.
+	if after.IsFailureDue() && before != after {
 		askScopeOf(c.from).state.Load().orphan.end()
 	}
 }
 
-// end ends the ask now, unless it has ended or has another holder by now.
+// end sends the failure to the asker, unless the ask has already completed or expired, or the
+// request has moved on from the failed handler.
 func (o *orphan) end() {
 	a := askScopeOf(o.ask)
 	before, _ := a.askRecord.Apply(askstate.Abandon, o.handler)
@@ -134,11 +147,12 @@ func (o *orphan) end() {
 	if t, remote := o.ask.t.(*remoteTarget); remote && lacksNotices(t.link) {
 		return // that node can't tell whether it has sent the request to other actors too
 	}
-	_ = o.ask.t.deliver(envelope{msg: Failure{Err: o.err}}) // a drop has been counted
+	_ = o.ask.t.deliver(envelope{msg: Failure{Err: o.err}}) // a failed delivery is already a dead letter
 }
 
-// abandonAsk ends the ask for which a continuation would have run, if a failure has ended the incarnation. The caller runs the
-// actor's turn, or the actor has stopped.
+// abandonAsk fails the ask on whose behalf k would have run, if k was cancelled because a failure
+// restarted or stopped the actor. It must be called on the actor's turn, or after the actor has
+// stopped.
 func (k *continuation) abandonAsk() {
 	a := askScopeOf(k.from)
 	if a == nil || k.ctx == nil {
@@ -154,10 +168,12 @@ func (k *continuation) abandonAsk() {
 	}
 }
 
-// errNodeGone is why an ask has no answer although its request was sent.
+// errNodeGone is the cause given to an ask whose request was sent to a node that has since
+// disappeared.
 var errNodeGone = errors.New("its node is gone, and may have handled the request")
 
-// abandonAsks ends the asks whose requests are on a node that is gone.
+// abandonAsks is called when node is gone. It fails this system's open asks whose requests were on
+// that node.
 func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 	for _, p := range s.temps.named() {
 		r, isAsk := p.t.(*reply)
@@ -165,7 +181,7 @@ func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 			continue
 		}
 		at := r.askRecord.at.Load()
-		tracked := at != nil && r.askRecord.holder() != askstate.Untracked
+		tracked := at != nil && r.askRecord.requestLocation() != askstate.Untracked
 		isThere := tracked && at.loc.Addr == node.addr && (at.loc.UID == node.uid || at.loc.UID == 0 && end.NothingWaits)
 		unmoved := at != nil && at.link != nil || !end.ReportsMoves
 		switch {
@@ -177,7 +193,8 @@ func (s *System) abandonAsks(node nodeKey, end wire.NodeEnd) {
 	}
 }
 
-// isAddressedTo reports whether the asker has used the ref of an actor on a node.
+// isAddressedTo reports whether the ask was sent directly to an actor on node, rather than through
+// a virtual ref or to another node.
 func (r *reply) isAddressedTo(node nodeKey) bool {
 	if r.asked == nil {
 		return false

@@ -8,10 +8,12 @@ import (
 	"github.com/troupe-go/troupe/internal/base/handle"
 )
 
-// Components hold back the requests for a node that doesn't answer, and repeat some requests that such a node had got.
-// This file keeps the errors of those asks truthful.
+// Components such as sharding buffer the requests for an unresponsive node, and resend some
+// requests that they had already sent to that node. This file ensures that the errors of those asks
+// state correctly whether the request may have taken effect.
 
-// localAsk returns the ask behind a ref if that is an ask of this system, and otherwise nil.
+// localAsk returns the state of the ask that asker refers to, or nil if asker isn't an ask that
+// began on this node.
 func localAsk(asker PID) *reply {
 	if asker.p == nil {
 		return nil
@@ -20,7 +22,9 @@ func localAsk(asker PID) *reply {
 	return r
 }
 
-// Withhold implements handle.Asks.
+// Withhold implements handle.Asks. It returns a ticket for a request that enters a buffer, with
+// which the asker can withdraw the request at its timeout. It returns nil if the ask isn't local,
+// or if the request may have reached a receiver or is already buffered.
 func (runtimeOf) Withhold(asker PID) *askstate.Ticket {
 	r := localAsk(asker)
 	if r == nil || !r.askRecord.Load().IsUntouched() {
@@ -35,15 +39,18 @@ func (runtimeOf) Withhold(asker PID) *askstate.Ticket {
 	return ticket
 }
 
-// SetRepeated implements handle.Asks.
+// SetRepeated implements handle.Asks. It records that the request is being resent, so an earlier
+// attempt may have taken effect.
 func (runtimeOf) SetRepeated(asker PID) {
 	if r := localAsk(asker); r != nil {
 		r.update(func(s *scopeState) { s.repeated = true })
 	}
 }
 
-// truthful returns an error of the ask in a form that claims as much as is known about the request, and no more.
-func (r *reply) truthful(err error) error {
+// withOutcome adjusts the ask's error err so that it states correctly whether the request may have
+// taken effect. A refusal is marked as in doubt if the request was handled or sent before. A
+// timeout is marked as not done if the request can still be withdrawn from a local buffer.
+func (r *reply) withOutcome(err error) error {
 	s := r.state.Load()
 	switch {
 	case s == nil:
@@ -52,17 +59,19 @@ func (r *reply) truthful(err error) error {
 	case !s.repeated && errors.Is(err, ErrTimeout) && r.askRecord.Load().IsUntouched() && s.ticket.Withdraw():
 		return askoutcome.Unsent(err)
 	}
-	return r.askRecord.truthful(err)
+	return r.askRecord.withOutcome(err)
 }
 
-// OnEnd implements handle.Asks.
+// OnEnd implements handle.Asks. If asker is a local ask, f is called when that ask completes.
 func (runtimeOf) OnEnd(asker PID, f func()) {
 	if r := localAsk(asker); r != nil {
 		r.gate.Notify(f)
 	}
 }
 
-// attempt stands in for an ask as the sender of one copy of its request. It has no timer, because its ask has one.
+// attempt represents one try of a request that may be resent. It replaces the original ask as the
+// sender, so that a failure can lead to a retry instead of reaching the asker. It needs no timer,
+// because the original ask enforces the deadline.
 type attempt struct {
 	reply
 	ask     *reply
@@ -92,7 +101,8 @@ func (runtimeOf) NewAttempt(asker PID, repeats func(failure error, lost bool) bo
 	return a
 }
 
-// ended passes the outcome on to the ask, unless the request will be repeated.
+// ended is called when the attempt completes. It completes the original ask with the same outcome,
+// unless the attempt has failed and the request will be resent.
 func (a *attempt) ended(w *worker) {
 	a.sys.temps.remove(&a.reply)
 	value, err := a.result()
@@ -113,12 +123,13 @@ func (a *attempt) ended(w *worker) {
 	a.ask.decideBy(w, value, err)
 }
 
-// isLost reports whether this node has ended an ask because the node of its request is gone or out of reach.
+// isLost reports whether err means that this node failed an ask because the node that had the
+// request is gone or unreachable.
 func isLost(err error) bool {
 	if letter, dead := errors.AsType[*DeadLetterError](err); dead {
 		return letter.Reason == DropQuarantined || letter.Reason == DropUnreachable
 	}
-	_, abandoned := err.(*abandonedError) // the failure of a handler comes as an answer
+	_, abandoned := err.(*abandonedError) // a handler's failure arrives as a Failure answer, not as err
 	return abandoned
 }
 
@@ -137,7 +148,7 @@ func (a *attempt) Close() (wasOpen bool) {
 // FollowAsk implements handle.Attempt.
 func (a *attempt) FollowAsk() {
 	failed, unanswered := a.ask.outcome.(noReply)
-	_, late := failed.err.(*timeoutError) // all nodes know the deadline
+	_, late := failed.err.(*timeoutError) // a timeout needs no cancellation: every node knows the deadline
 	if a.Close() && unanswered && !late && failed.err != errSystemEnded {
 		cancelAsk(&a.process)
 	}

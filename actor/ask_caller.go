@@ -9,7 +9,9 @@ import (
 const errPortShare shedError = "the requests that wait for this receiver hold their share of the HTTP port; " +
 	"to let more requests wait, raise GOMEMLIMIT, or http.connectionsMax and http.requestsMax"
 
-// askForCaller is askOutside while the HTTP port is busy. If ctx derives from a request, the port counts the ask, and may refuse it.
+// askForCaller wraps askOutside while the node's HTTP port is busy. If ctx belongs to an HTTP
+// request, the ask is counted for its receiver, and is refused if the requests waiting for that
+// receiver already use their share of the port's capacity.
 func (s *System) askForCaller(ctx context.Context, to *process, msg any, term askTerm) (any, error) {
 	caller, ofRequest := ctx.Value(overload.CallerKey{}).(overload.Caller)
 	if !ofRequest {
@@ -30,7 +32,8 @@ func (s *System) askForCaller(ctx context.Context, to *process, msg any, term as
 	return nil, &DeadLetterError{Reason: DropOverloaded, Cause: errPortShare}
 }
 
-// soleReceiver returns the ref of the one actor or entity that gets a message. It returns nil for a router, which stands for a whole service.
+// soleReceiver returns the single actor or entity that would receive msg if it were sent to the ref
+// to. It returns nil for a router, which spreads messages over many actors.
 func soleReceiver(to *process, msg any) *process {
 	if to == nil {
 		return nil

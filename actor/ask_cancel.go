@@ -8,13 +8,14 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// Causes of the end of work that follows its caller.
+// These errors are the cancellation causes of work that was started with WorkOptions.FollowCaller.
 var (
 	errCallerCancelled = fmt.Errorf("%w, because the asker has given up", ErrCancelled)
 	errCallerTimedOut  = fmt.Errorf("%w, because the asker's deadline has passed (%w)", ErrCancelled, context.DeadlineExceeded)
 )
 
-// cancellation returns the context that ends when the asker gives up before its deadline.
+// cancellation returns a context that is cancelled if the asker gives up before its deadline. The
+// first call creates the context.
 func (c *askRecord) cancellation() *ending.Context {
 	if opaque.Load(&c.cancelled) == nil {
 		opaque.CompareAndSwap(&c.cancelled, nil, ending.New())
@@ -22,15 +23,17 @@ func (c *askRecord) cancellation() *ending.Context {
 	return opaque.Load(&c.cancelled)
 }
 
-// giveUp ends the ask on behalf of the asker, and tells whoever works for it.
+// giveUp fails the ask with err because the asker has stopped waiting. Unless err is a timeout, it
+// also propagates the cancellation to the work that was started for the request.
 func (r *reply) giveUp(err error) {
-	_, late := err.(*timeoutError) // all nodes know the deadline
+	_, late := err.(*timeoutError) // a timeout needs no cancellation: every node knows the deadline
 	if r.decide(nil, err) && !late {
 		cancelAsk(&r.process)
 	}
 }
 
-// cancelAsk passes the cancellation of an ask to the work on this node, and after its request.
+// cancelAsk cancels the work on this node that follows ask, and passes the cancellation on to the
+// node or virtual ref to which the request was sent.
 func cancelAsk(ask *process) {
 	a := askScopeOf(ask)
 	if a == nil {
@@ -49,7 +52,9 @@ func cancelAsk(ask *process) {
 	}
 }
 
-// followCaller calls cancel if the asker gives up or times out before it has its answer. asker may be nil, or no ask.
+// followCaller arranges for cancel to be called if asker gives up or times out before it is
+// answered. Calling stop undoes the arrangement. followCaller does nothing if asker is nil or isn't
+// an ask.
 func followCaller(asker *process, cancel func(cause error)) (stop func()) {
 	a := askScopeOf(asker)
 	if a == nil || isAnswered(asker) {

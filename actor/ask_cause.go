@@ -9,11 +9,11 @@ import (
 	"github.com/troupe-go/troupe/internal/base/contract"
 )
 
-// explained adds to the error of a wait for p what this node knows about the cause of the delay. msg
-// is the request, or nil.
+// explained annotates err, the error of a failed wait for p, with any reason for the delay that
+// this node knows, such as a missing connection. msg is the request, or nil.
 func explained(p *process, msg any, err error) error {
 	if errors.Is(err, ErrDeadLetter) {
-		return err // has its cause
+		return err // a dead letter already names its cause
 	}
 	search := causeSearch{msg: untraced(msg), refsLeft: maxCauseRefs}
 	if cause := search.at(p); cause != nil {
@@ -22,7 +22,8 @@ func explained(p *process, msg any, err error) error {
 	return err
 }
 
-// noteFailure records the first failure of a handler after which the ask may stay open.
+// noteFailure records that a handler of the request has failed, so that a later timeout can name
+// cause. Only the first failure is kept.
 func (r *reply) noteFailure(cause string) {
 	r.update(func(s *scopeState) { s.failure = cmp.Or(s.failure, &cause) })
 	if s := r.state.Load(); s.failure == &cause && s.onFailure != nil {
@@ -44,7 +45,8 @@ func (runtimeOf) ReportFailure(asker PID, cause string) {
 	}
 }
 
-// withFailure adds the recorded failure to a timeout. The failure is only text, so the error keeps its class.
+// withFailure appends the handler failure recorded by noteFailure to err, if err is a timeout. The
+// failure is added as text, so it doesn't affect errors.Is.
 func (r *reply) withFailure(err error) error {
 	_, late := errors.AsType[*timeoutError](err)
 	if s := r.state.Load(); late && s != nil && s.failure != nil {
@@ -53,7 +55,8 @@ func (r *reply) withFailure(err error) error {
 	return err
 }
 
-// maxCauseRefs is how many refs are examined for one error. Routers may be large, or form a cycle.
+// maxCauseRefs limits how many refs are examined to explain one failed ask. The limit is needed
+// because routers may be large, or form a cycle.
 const maxCauseRefs = 256
 
 // causeSearch follows the path of a request until it finds a reason for its delay.
@@ -62,7 +65,7 @@ type causeSearch struct {
 	refsLeft int
 }
 
-// at returns why messages to p wait, or nil. p may be nil.
+// at returns the reason why messages to p are delayed, or nil if no reason is known. p may be nil.
 func (s *causeSearch) at(p *process) error {
 	if p == nil || s.refsLeft == 0 {
 		return nil
@@ -75,7 +78,8 @@ func (s *causeSearch) at(p *process) error {
 	switch t := t.(type) {
 	case *cell:
 		if cause := p.sys.suspended.cause(t); cause != nil {
-			// As text: the asker must not mistake the actor's failure for the outcome of its request.
+			// Use %v rather than %w: the asker must not mistake the actor's failure for the outcome
+			// of its request.
 			return fmt.Errorf("the actor has failed and hasn't been restarted yet: %v", cause)
 		}
 		if proxy, ok := p.sys.proxies.Load(&t.process); ok {
@@ -94,7 +98,8 @@ func (s *causeSearch) at(p *process) error {
 // AddProxy implements handle.Asks.
 func (r runtimeOf) AddProxy(proxy PID, e contract.Explainer[PID]) { r.sys.proxies.Store(proxy.p, e) }
 
-// behind is at for a ref that passes messages on.
+// behind returns the reason why messages through a forwarding ref, such as a router, are delayed,
+// or nil. It consults ref first, and then the refs to which ref may have forwarded the request.
 func (s *causeSearch) behind(ref contract.Explainer[PID]) error {
 	e := ref.Explain(s.msg)
 	if e.Cause != nil {
@@ -112,14 +117,15 @@ func (s *causeSearch) behind(ref contract.Explainer[PID]) error {
 	return nil
 }
 
-// connectionReporter is a [Link] that knows why its messages wait.
+// connectionReporter is implemented by a [Link] that can report why it isn't connected.
 type connectionReporter interface {
 	// ConnectionError returns why there is no connection to the node, or nil.
 	ConnectionError() error
 }
 
-// suspendedActors has the failures of the actors that wait for their supervisor or their backoff.
-// It is safe for concurrent use.
+// suspendedActors records the error of each failed actor that is waiting for its supervisor's
+// decision or for its backoff, so that timed-out asks can name that error. It is safe for
+// concurrent use.
 type suspendedActors struct {
 	mu     sync.Mutex
 	causes map[*cell]error

@@ -11,13 +11,15 @@ import (
 // errSystemEnded is the error of an ask that was still waiting when its system ended.
 var errSystemEnded = fmt.Errorf("the system has %w before the answer came; the request may have been handled", ErrStopped)
 
-// askLimits knows the asks that are waiting, and ends them when the system ends.
+// askLimits tracks a system's open asks, in order to fail each of them at its deadline or when the
+// system stops. It is divided into stripes to reduce lock contention.
 type askLimits []limitStripe
 
 // of returns the stripe of an ask.
 func (all askLimits) of(r *reply) *limitStripe { return &all[r.stripe(len(all))] }
 
-// close ends all asks when the last actor has stopped, and refuses later ones.
+// close fails all open asks, and causes later asks to fail too. It is called when the system's last
+// actor has stopped.
 func (all askLimits) close() {
 	var failures []func()
 	for i := range all {
@@ -28,19 +30,24 @@ func (all askLimits) close() {
 	callAll(failures)
 }
 
-// limitStripe has some of the waiting asks. It enforces their deadlines with one timer; a timer for each would cost more than
-// the rest of the ask. That timer is used with the machine's clock only, because tests with other clocks count timers.
+// limitStripe holds a subset of the system's open asks, and enforces their deadlines with one
+// shared timer, because a timer per ask would cost more than the rest of the ask. With an injected
+// clock each ask has its own timer instead, because tests count timers.
 type limitStripe struct {
 	mu      sync.Mutex
 	waiting askHeap
-	untimed askHeap // asks that their contexts end; unordered, to save time
+	// untimed holds the asks whose deadlines are enforced by their contexts. To save time, it isn't
+	// kept in heap order.
+	untimed askHeap
 	timer   Timer
-	due     time.Time // when the timer fires, even if that ask has ended; zero: the timer isn't set
-	closed  bool
-	_       cacheLine
+	// due is the time at which the stripe's timer fires, or zero if the timer isn't set. The timer
+	// isn't reset when an ask completes early.
+	due    time.Time
+	closed bool
+	_      cacheLine
 }
 
-// askHeap has the ask with the first deadline on top. It implements heap.Interface.
+// askHeap is a min-heap of asks, ordered by deadline. It implements heap.Interface.
 type askHeap []*reply
 
 func (h askHeap) Len() int           { return len(h) }
@@ -67,7 +74,8 @@ func (h *askHeap) Pop() any {
 	return r
 }
 
-// removeUnordered removes an ask, and gives its place to the last one.
+// removeUnordered removes r by moving the last element to its index. It doesn't restore the heap
+// order.
 func (h *askHeap) removeUnordered(r *reply) {
 	all := *h
 	last := len(all) - 1
@@ -80,7 +88,8 @@ func (h *askHeap) removeUnordered(r *reply) {
 	}
 }
 
-// addUntimed registers an ask that its context ends. It returns false if the system has ended.
+// addUntimed registers an ask whose deadline is enforced by its context, so that the ask fails if
+// the system stops. It returns false if the system has already stopped.
 func (l *limitStripe) addUntimed(r *reply) bool {
 	l.mu.Lock()
 	open := !l.closed
@@ -99,7 +108,8 @@ func (l *limitStripe) removeUntimed(r *reply) {
 	l.mu.Unlock()
 }
 
-// add registers an ask. It returns false if the system has ended.
+// add registers the ask r. If timed is true, the stripe's timer enforces the deadline; otherwise
+// the caller must. add returns false if the system has stopped.
 func (l *limitStripe) add(r *reply, timed bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,7 +123,7 @@ func (l *limitStripe) add(r *reply, timed bool) bool {
 	return true
 }
 
-// setTimer makes the timer fire at the time. The caller holds the lock.
+// setTimer resets the stripe's timer to fire at due. The caller must hold l.mu.
 func (l *limitStripe) setTimer(due time.Time) {
 	if l.timer != nil {
 		l.timer.Stop()
@@ -121,7 +131,8 @@ func (l *limitStripe) setTimer(due time.Time) {
 	l.due, l.timer = due, realClock{}.AfterFunc(realClock{}.MonotonicUntil(due), l.expire)
 }
 
-// expire ends the ask at its deadline or at the end of the system, unless the result is stopped first.
+// expire arranges for the ask to fail at its deadline or when the system stops. The caller must
+// call stop on the result once the ask has completed.
 func (r *reply) expire() askExpiry {
 	_, real := r.sys.clock.(realClock)
 	e := askExpiry{reply: r}
@@ -138,7 +149,7 @@ func (r *reply) timeout() { r.decide(nil, timedOut(r.timeLimit)) }
 // askExpiry is the registration of an ask with askLimits.
 type askExpiry struct {
 	reply *reply
-	timer Timer // of this ask alone; may be nil
+	timer Timer // the ask's own timer; nil with the real clock
 }
 
 func (e askExpiry) stop() {
@@ -153,7 +164,7 @@ func (e askExpiry) stop() {
 	}
 }
 
-// expire ends the asks whose deadline has passed, and sets the timer for the next deadline.
+// expire fails the asks whose deadline has passed, and sets the timer for the next deadline.
 func (l *limitStripe) expire() {
 	var timeouts []func()
 	l.mu.Lock()
@@ -165,6 +176,8 @@ func (l *limitStripe) expire() {
 		l.setTimer(l.waiting[0].deadline)
 	}
 	l.mu.Unlock()
+	// Fail the asks after unlocking, because their completion callbacks call askExpiry.stop, which
+	// locks l.mu.
 	callAll(timeouts)
 }
 

@@ -45,7 +45,8 @@ func askTimeoutOf(ctx context.Context) *askTimeoutContext {
 	return limit
 }
 
-// turnOf returns the actor's Context if ctx is that Context, with or without an ask timeout or further metadata.
+// turnOf returns the actor's [Context] and true if ctx is such a Context, possibly wrapped by
+// [WithAskTimeout] or [WithMetadata]. For any other context it returns nil and false.
 func turnOf(ctx context.Context) (own *Context, inTurn bool) {
 	for {
 		switch c := ctx.(type) {
@@ -61,7 +62,9 @@ func turnOf(ctx context.Context) (own *Context, inTurn bool) {
 	}
 }
 
-// askLimit returns how long an ask may wait. limit may be nil. The caller has the deadline if limited is set.
+// askLimit returns how long an ask that starts at now may wait. That is the shorter of limit's
+// timeout (if limit isn't nil) and the time until deadline (if limited is true), or the system's
+// ask timeout if neither applies. It returns a timeout error if no time is left.
 func (s *System) askLimit(limit *askTimeoutContext, now, deadline time.Time, limited bool) (time.Duration, error) {
 	wait := s.askTimeout
 	if limited {
@@ -90,18 +93,19 @@ func (s *System) askWait(ctx context.Context, now time.Time) (time.Duration, err
 	return s.askLimit(limit, now, deadline, limited)
 }
 
-// askTerm is the time that an ask has.
+// askTerm describes how long an ask may wait for its answer.
 type askTerm struct {
 	deadline  time.Time
-	wait      time.Duration // from the ask's start until the deadline
-	ofContext bool          // the asker's context has the same deadline
+	wait      time.Duration // time from the start of the ask to its deadline
+	ofContext bool          // whether the deadline is that of the asker's context
 }
 
 func termFrom(now time.Time, wait time.Duration) askTerm {
 	return askTerm{deadline: now.Add(wait), wait: wait}
 }
 
-// termOutside returns the term of an ask that begins now, and blocks no turn.
+// termOutside computes the deadline and timeout of an ask that starts now, for a ctx that isn't an
+// actor's [Context]. It returns an error if ctx is already done or no time is left.
 func (s *System) termOutside(ctx context.Context) (askTerm, error) {
 	if ctx.Err() != nil {
 		return askTerm{}, contextError(ctx, 0)
@@ -109,7 +113,7 @@ func (s *System) termOutside(ctx context.Context) (askTerm, error) {
 	limit := askTimeoutOf(ctx)
 	deadline, limited := ctx.Deadline()
 	if clock, real := s.clock.(realClock); real && limited && limit == nil && isMonotonic(deadline) {
-		if wait := clock.MonotonicUntil(deadline); wait > 0 { // most asks, which so need no reading of the wall clock
+		if wait := clock.MonotonicUntil(deadline); wait > 0 { // fast path: avoids reading the wall clock
 			return askTerm{deadline: deadline, wait: wait, ofContext: true}, nil
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Path prefixes of asks, and of other refs that aren't actors.
+// The path of a ref in [temps] begins with tempPrefix. For refs other than asks, such as adapters,
+// lastingMark follows the prefix.
 const (
 	tempPrefix  = wire.TempPath
 	lastingMark = wire.LastingMark
@@ -17,18 +18,19 @@ const (
 
 const (
 	tempsFirst = 64   // initial number of slots in a stripe
-	tempsKept  = 4096 // a larger stripe is freed when its last name is released
+	tempsKept  = 4096 // a stripe with more slots frees them when it becomes empty
 )
 
-// tempStripeShift is the position of the bits of a number that name its stripe. The lower bits name its slot.
+// tempStripeShift divides the number of a ref in [temps]: the bits from this position upwards
+// select the stripe, and the lower bits select the slot.
 const tempStripeShift = 32
 
-// temps holds the replies and other refs, not actors, that other nodes know by a number.
-// Anyone who knows the number can answer, so the numbers seen so far must not reveal the
-// next one. A number is only given out if its slot is free. So lookups need no search,
-// and the table has no collisions.
+// temps assigns numbers to refs that aren't actors, such as asks and adapters, so that other nodes
+// can address them. Anyone who knows an ask's number can answer it, so the numbers must be
+// unpredictable. A random number is used only if its slot is free, so the table has no collisions
+// and a lookup reads a single slot.
 type temps struct {
-	seed    uint64 // see secret.Numbers
+	seed    uint64 // seed for the stripes' random number generators
 	stripes []tempStripe
 }
 
@@ -39,15 +41,15 @@ func newTemps(stripes int, seed uint64) temps {
 
 type tempStripe struct {
 	mu      sync.Mutex
-	numbers *rand.ChaCha8 // nil until the first name
-	slots   []temp        // the length is a power of two
+	numbers *rand.ChaCha8 // generator of ref numbers; created on first use
+	slots   []temp        // refs by number modulo the length, a power of two
 	count   int
 	_       cacheLine
 }
 
-// tempOver replaces the number of a ref that ended without ever having a name. A log line
-// or a forwarded message may ask for its name later. It must not get one then, because
-// nothing would release it.
+// tempOver is stored as the number of a ref that was released before it was assigned a number. A
+// log line or a forwarded message may still request the ref's location later. tempOver prevents the
+// ref from being registered then, which would leak its slot.
 const tempOver = ^uint64(0)
 
 type temp struct {
@@ -55,7 +57,7 @@ type temp struct {
 	p *process
 }
 
-// stripeOf returns the stripe that has the number.
+// stripeOf returns the stripe that is responsible for the ref number n.
 func (all *temps) stripeOf(n uint64) *tempStripe {
 	return &all.stripes[n>>tempStripeShift&uint64(len(all.stripes)-1)]
 }
@@ -64,13 +66,13 @@ func (all *temps) stripeOf(n uint64) *tempStripe {
 // empty.
 func (t *tempStripe) slot(n uint64) *temp { return &t.slots[n&uint64(len(t.slots)-1)] }
 
-// name returns the number of p, which is stored in id, and assigns one if there is none.
-// A ref that has ended gets a number that leads nowhere.
+// name returns the number of p, which is stored in id. The first call assigns the number and
+// registers p. If p has been released, the returned number resolves to no ref.
 func (all *temps) name(p *process, id *atomic.Uint64) uint64 {
 	if n := id.Load(); n != 0 {
 		return n
 	}
-	stripe := 0 // other refs than asks are rare
+	stripe := 0 // refs other than asks are rare, so they share a stripe
 	if r, asks := p.t.(*reply); asks {
 		stripe = r.stripe(len(all.stripes))
 	}
@@ -80,6 +82,8 @@ func (all *temps) name(p *process, id *atomic.Uint64) uint64 {
 	if t.numbers == nil {
 		t.numbers = secret.Numbers(all.seed, "")
 	}
+	// Keep at least half of the slots free, so that the loop below needs at most two draws on
+	// average.
 	if 2*t.count >= len(t.slots) {
 		t.grow()
 	}
@@ -121,7 +125,7 @@ func (all *temps) get(n uint64) *process {
 	return nil
 }
 
-// named returns all refs that have a name.
+// named returns all refs that are currently registered in the table.
 func (all *temps) named() (refs []*process) {
 	for i := range all.stripes {
 		t := &all.stripes[i]
@@ -136,15 +140,15 @@ func (all *temps) named() (refs []*process) {
 	return refs
 }
 
-// TempNames returns how many asks, and other refs that aren't actors, have a name because
-// another node knows them. An idle system has none.
+// TempNames returns how many asks, and other refs that aren't actors, are registered under a
+// temporary name so that other nodes can address them. An idle system has none.
 //
 // TempNames is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) TempNames() int { return len(s.temps.named()) }
 
 func (all *temps) remove(r *reply) { all.release(&r.temp) }
 
-// release frees the name. The ref never gets another one.
+// release unregisters the ref whose number is stored in id. The ref can't be registered again.
 func (all *temps) release(id *atomic.Uint64) {
 	if id.CompareAndSwap(0, tempOver) {
 		return

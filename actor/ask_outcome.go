@@ -14,26 +14,30 @@ func (c *cell) releaseRequest() {
 	track(c.from, askstate.Release, c.asHandler())
 }
 
-// truthful returns an error of the ask in a form that claims no more than is known about the request.
-func (c *askRecord) truthful(err error) error {
+// withOutcome marks err as in doubt if it looks like a refusal although a handler has already
+// received the request. This keeps the asker from concluding that a retry is safe. Other errors are
+// returned unchanged.
+func (c *askRecord) withOutcome(err error) error {
 	if c.Load().IsHandled() && looksRefused(err) {
 		return askoutcome.Handled(err)
 	}
 	return err
 }
 
-// truthfulAnswer is truthful for an answer, which may have a trace. The asker has no use for metadata.
-func (c *askRecord) truthfulAnswer(msg any) any {
+// outgoingAnswer prepares the answer msg for a remote asker. It applies withOutcome to the error of
+// a [Failure], keeps the trace, and removes the metadata, which the asker doesn't need.
+func (c *askRecord) outgoingAnswer(msg any) any {
 	bare, carried := wire.Split(msg)
 	if f, failed := bare.(Failure); failed {
-		bare = Failure{Err: c.truthful(f.Err)}
+		bare = Failure{Err: c.withOutcome(f.Err)}
 	} else if carried.Metadata == "" {
 		return msg
 	}
 	return wire.Carried{Trace: carried.Trace}.On(bare)
 }
 
-// looksRefused reports whether err may pass for proof that a request had no effect.
+// looksRefused reports whether err is a refusal, such as [ErrOverloaded], from which an asker would
+// conclude that its request had no effect.
 func looksRefused(err error) bool {
 	if letter, dead := errors.AsType[*DeadLetterError](err); dead {
 		return !letter.Answer && !letter.Reason.isFinal()
@@ -43,8 +47,9 @@ func looksRefused(err error) bool {
 		slices.ContainsFunc(askoutcome.Refusals, is) || slices.ContainsFunc(askoutcome.LeaseRefusals, is)
 }
 
-// AskHandled reports whether asker is an ask whose request an actor has handled. Remoting sends that fact with a
-// forwarded request, so that a refusal on the next node doesn't pass for proof that the request had no effect.
+// AskHandled reports whether asker is an ask whose request has already reached a handler. Remoting
+// sends this flag with a forwarded request, so that a refusal on the next node isn't mistaken for
+// proof that the request had no effect.
 func (p *Port) AskHandled(asker PID) bool { return askRecordOf(asker.p).state().IsHandled() }
 
 // SetAskHandled records that an actor of another node has handled the request of an ask. It does nothing for other refs.

@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/permit"
 )
 
-// permit returns the ask's permit under RequestTraits.OpenMax, or nil.
+// permit returns the permit that counts the ask against RequestTraits.OpenMax, or nil if the ask
+// has none.
 func (a *askScope) permit() *permit.Permit {
 	if state := a.state.Load(); state != nil {
 		return state.permit
@@ -17,15 +18,16 @@ func (a *askScope) permit() *permit.Permit {
 	return nil
 }
 
-// takePermit returns the permit of an ask whose request has a fixed limit, or the cause of its refusal. The caller has to call
-// EndWork of the permit.
+// takePermit counts the ask in env against the limit traits.OpenMax, and returns its permit. It
+// returns an error if the limit has been reached. After a success, the caller must call the
+// permit's EndWork.
 func (s *System) takePermit(g *gates.Gate, env envelope, traits RequestTraits) (*permit.Permit, error) {
 	class := permit.Class{Name: gates.BoundedName(traits.Class)}
 	if class.Name == "" {
 		class.Request = reflect.TypeOf(untraced(env.msg))
 	}
 	a := askScopeOf(env.from)
-	earlier := a.permit() // from the entity's start, the stash, or an actor that has forwarded the request
+	earlier := a.permit() // set if the request started the entity, or was stashed or forwarded
 	if earlier != nil && earlier.Class() == class && earlier.BeginWork() {
 		return earlier, nil
 	}
@@ -39,7 +41,8 @@ func (s *System) takePermit(g *gates.Gate, env envelope, traits RequestTraits) (
 	return p, nil
 }
 
-// bindPermit lets the answer, the deadline and the cancellation of an ask reach its permit.
+// bindPermit attaches p to the ask asker, so that the permit is notified when the ask is answered,
+// expires or is cancelled.
 func (s *System) bindPermit(asker *process, p *permit.Permit) {
 	a := askScopeOf(asker)
 	var replaced *permit.Permit
@@ -47,7 +50,7 @@ func (s *System) bindPermit(asker *process, p *permit.Permit) {
 	if replaced != nil {
 		replaced.EndWait()
 	}
-	if isAnswered(asker) { // by another receiver of the request
+	if isAnswered(asker) { // another receiver of the request has answered
 		p.EndWait()
 		return
 	}
@@ -59,7 +62,8 @@ func (s *System) bindPermit(asker *process, p *permit.Permit) {
 	})
 }
 
-// holdPermit keeps the permit of the continuation's ask, if there is one, until the continuation has run or is abandoned.
+// holdPermit keeps the ask that k works for counted against RequestTraits.OpenMax until k has run
+// or is abandoned, even if the asker gives up. It does nothing if the ask has no permit.
 func (k *continuation) holdPermit() {
 	if a := askScopeOf(k.from); a != nil && k.permit == nil {
 		if p := a.permit(); p != nil && p.BeginWork() {

@@ -2,14 +2,14 @@ package actor
 
 import "time"
 
-// Promise is a ref that takes one answer. It is for code that asks on behalf of others and can't
-// wait, such as a gateway to another protocol. Make one with [System.Promise], and send the request
-// with its PID as the sender.
+// Promise is a ref that accepts one answer and passes it to a callback. It is for code that asks on
+// behalf of others and must not block, such as a gateway to another protocol. Create one with
+// [System.Promise], and send the request with the promise's PID as the sender.
 type Promise struct{ reply *reply }
 
-// Promise returns a promise that calls then once: with the answer, or with one of the errors of
-// [Ask] if there is none within the time. then runs on the goroutine that answers, so it must not
-// block.
+// Promise returns a promise with the timeout within. The callback then is called exactly once, with
+// the answer or with one of the errors of [Ask]. The callback runs on the goroutine that answers,
+// so it must not block.
 func (s *System) Promise(within time.Duration, then func(answer any, err error)) Promise {
 	r := s.newReply(nil, termFrom(s.clock.Now(), within))
 	expiry := r.expire()
@@ -25,14 +25,16 @@ func (s *System) Promise(within time.Duration, then func(answer any, err error))
 	return Promise{r}
 }
 
-// PID returns the ref.
+// PID returns the ref to use as the sender of the request.
 func (p Promise) PID() PID { return PID{p: &p.reply.process} }
 
-// Fail ends the promise with an error, unless it has ended. That cancels work that follows its caller.
+// Fail completes the promise with err, unless it has already completed. This also cancels work that
+// the receiver has started for the request with WorkOptions.FollowCaller.
 func (p Promise) Fail(err error) { p.reply.giveUp(err) }
 
-// AskDeadline returns the time at which an asker gives up. It returns false if the ref isn't that
-// of an [Ask], or if the ask is on another node and no request has brought its deadline.
+// AskDeadline returns the deadline of the ask that asker, the sender of a request, refers to. It
+// returns false if asker isn't an [Ask], or is an ask on another node whose deadline hasn't reached
+// this node with a request.
 func AskDeadline(asker PID) (time.Time, bool) {
 	if a := askScopeOf(asker.p); a != nil {
 		return a.deadline, true

@@ -8,14 +8,20 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// askRecord is what this node knows about the request of an ask. Package askstate has the rules; this file reports the events.
+// askRecord is this node's record of where the request of an ask is, and whether a handler has
+// received it. Package askstate defines the state machine, and the functions in this file feed it
+// with events.
 type askRecord struct {
 	askstate.Record
-	at        atomic.Pointer[remoteTarget]   // on the node to which the request has gone; nil: it is on this node; see reply.follow
-	cancelled opaque.Pointer[ending.Context] // ends when the asker gives up; nil until somebody needs it
+	// at identifies the remote node to which the request was last sent, or is nil while the request
+	// is on this node. reply.follow updates it when the request moves on.
+	at atomic.Pointer[remoteTarget]
+	// cancelled is a context that is cancelled when the asker gives up. It is created on first use.
+	cancelled opaque.Pointer[ending.Context]
 }
 
-// askRecordOf returns the custody of the ask behind p, also if its deadline is unknown. It returns nil if p is nil, or no ask.
+// askRecordOf returns the record of the ask that p refers to, or nil if p is nil or isn't an ask.
+// Unlike askScopeOf, it also works for a remote ask whose deadline is unknown.
 func askRecordOf(p *process) *askRecord {
 	if p == nil {
 		return nil
@@ -31,7 +37,8 @@ func askRecordOf(p *process) *askRecord {
 	return nil
 }
 
-// note records an event that needs no handler. c may be nil.
+// note records the event e, which isn't attributed to a particular handler. It does nothing if c is
+// nil.
 func (c *askRecord) note(e askstate.Event) {
 	if c != nil {
 		c.Apply(e, askstate.Nobody)
@@ -46,9 +53,11 @@ func (c *askRecord) state() askstate.State {
 	return c.Load()
 }
 
-func (c *askRecord) holder() askstate.Location { return c.Load().Location() }
+func (c *askRecord) requestLocation() askstate.Location { return c.Load().Location() }
 
-// track records an event, and tells the asker's node if this node loses track of the request. ask may be nil, or no ask.
+// track applies the event e, caused by the handler by, to the record of ask, and returns the old
+// and new states. If the request's location becomes unknown, it notifies the asker's node. It does
+// nothing if ask is nil or isn't an ask.
 func track(ask *process, e askstate.Event, by askstate.Handler) (before, after askstate.State) {
 	a := askScopeOf(ask)
 	if a == nil {
@@ -61,20 +70,23 @@ func track(ask *process, e askstate.Event, by askstate.Handler) (before, after a
 	return before, after
 }
 
-// response says what the running handler has done about its ask.
+// response is a set of flags that record what the running handler has done with the current
+// request.
 type response uint8
 
 const (
-	responded response = 1 << iota // it has answered, passed the request on, or arranged a later answer
-	forwarded                      // it is counted among the forwarders
+	// The handler has answered, passed the request on, or arranged a later answer.
+	responded response = 1 << iota
+	forwarded          // the ask record counts the handler as a running forwarder
 )
 
 func (r response) has(flag response) bool { return r&flag != 0 }
 
-// asHandler identifies the actor's current incarnation.
+// asHandler returns the value that identifies the actor's current incarnation in ask records.
 func (c *cell) asHandler() askstate.Handler { return askstate.HandlerOf(c.id, c.incarnation) }
 
-// mayBeAsk is a quick test that excludes the senders of most tells: nobody, and local actors.
+// mayBeAsk cheaply rules out the most common senders that aren't asks. It returns false if from is
+// nil or a local actor.
 func mayBeAsk(from *process) bool {
 	if from == nil {
 		return false
@@ -83,23 +95,29 @@ func mayBeAsk(from *process) bool {
 	return !isActor
 }
 
-// noteQueued is called when a message enters a mailbox. from may be nil.
+// noteQueued records that a request has entered a mailbox, if its sender from is an ask. from may
+// be nil.
 func noteQueued(from *process) {
 	if from != nil {
 		track(from, askstate.Enqueue, askstate.Nobody)
 	}
 }
 
-// noteUnqueued is called when a message leaves a mailbox without having been handled. from may be nil.
+// noteUnqueued records that a request has left a mailbox unhandled, if its sender from is an ask.
+// from may be nil.
 func noteUnqueued(from *process) { track(from, askstate.Dequeue, askstate.Nobody) }
 
-// notePassedOn is called when a message goes to a stash or a virtual ref, which may keep it in a buffer. from may be nil.
+// notePassedOn records that a request has gone to a stash, or to a virtual ref that may buffer it.
+// It does nothing if the sender from is nil or isn't an ask.
 func notePassedOn(from *process) { track(from, askstate.Buffer, askstate.Nobody) }
 
-// untrack is called when several actors may answer an ask. p may be nil, or no ask.
+// untrack records that several actors may answer the ask p, so that one handler's failure no longer
+// fails the ask. It does nothing if p is nil or isn't an ask.
 func untrack(p *process) { track(p, askstate.Untrack, askstate.Nobody) }
 
-// noteLaterAnswer is called when the handler of the current message arranges a later answer, with or without a Responder.
+// noteLaterAnswer records that the current request may be answered after its handler has returned.
+// responder is true if the handler has obtained a [Responder] or the sender's ref, and false if it
+// has scheduled a callback.
 func (c *cell) noteLaterAnswer(responder bool) {
 	switch {
 	case askScopeOf(c.from) == nil:
@@ -111,7 +129,8 @@ func (c *cell) noteLaterAnswer(responder bool) {
 	}
 }
 
-// noteForward is called before the actor sends a message with another sender than itself.
+// noteForward updates the ask record before the actor sends a message with from, rather than
+// itself, as the sender. It does nothing if from isn't an ask.
 func (c *cell) noteForward(from *process) {
 	if askScopeOf(from) == nil {
 		return
@@ -127,7 +146,8 @@ func (c *cell) noteForward(from *process) {
 	}
 }
 
-// beginForward is called when the handler of the current message forwards it.
+// beginForward records that the running handler forwards the current request. Until endForward, a
+// failure of the next receiver doesn't fail the ask, because this handler may still answer.
 func (c *cell) beginForward() {
 	if c.response.has(forwarded) {
 		return
@@ -138,7 +158,8 @@ func (c *cell) beginForward() {
 	}
 }
 
-// noteReturn is called when a request arrives from another node, which may have got it from this node.
+// noteReturn records that a request that was sent to another node is back on this node. It does
+// nothing if the request never left.
 func (c *askRecord) noteReturn() {
 	if c.at.Load() != nil {
 		c.at.Store(nil)
@@ -146,7 +167,8 @@ func (c *askRecord) noteReturn() {
 	}
 }
 
-// send sends a message to the actor's node, and keeps track of a request.
+// send passes msg to the link to the remote actor's node and, if from is an ask, records where the
+// request has gone. mayBlock and the results are those of [Link.Send].
 func (t *remoteTarget) send(msg any, from *process, mayBlock bool) (retry *Latch, err error) {
 	a := askScopeOf(from)
 	if a == nil {
@@ -155,7 +177,7 @@ func (t *remoteTarget) send(msg any, from *process, mayBlock bool) (retry *Latch
 	if p := a.permit(); p != nil {
 		p.EndWait() // the answer may not pass through this node
 	}
-	a.askRecord.at.Store(t) // first, because the other node may act at once
+	a.askRecord.at.Store(t) // before sending, because the other node may react at once
 	before, after := a.askRecord.Apply(askstate.Enqueue, askstate.Nobody)
 	retry, err = t.link.Send(msg, PID{p: from}, mayBlock)
 	switch {
@@ -173,5 +195,6 @@ func (t *remoteTarget) send(msg any, from *process, mayBlock bool) (retry *Latch
 	return retry, err
 }
 
-// isAnswered reports whether the ask behind p has got an answer from this node or, if the ask is local, from anywhere.
+// isAnswered reports whether the ask p has been answered. For a remote ask, only answers sent from
+// this node are known.
 func isAnswered(p *process) bool { return askRecordOf(p).state().IsAnswered() }

@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/askstats"
 )
 
-// askStatsOf returns the figures for the asks to a ref, or nil if it has none.
+// askStatsOf returns the statistics of the asks sent to the ref to, or nil if that ref collects
+// none.
 func askStatsOf(to *process) *askstats.Stats {
 	if to == nil {
 		return nil
@@ -17,7 +18,8 @@ func askStatsOf(to *process) *askstats.Stats {
 	return nil
 }
 
-// sample records the latency of the ask when it ends, if the ask is among the measured ones.
+// sample decides whether this ask is sampled and, if so, arranges for its latency to be added to
+// stats when it completes.
 func (r *reply) sample(stats *askstats.Stats) {
 	if !stats.Sample(time.Unix(0, r.deadline.UnixNano()-int64(r.timeLimit))) { // costs less than Time.Add
 		return

@@ -13,7 +13,7 @@ const (
 	maxStripes          = 256
 )
 
-// cacheLine separates a stripe from the next one in memory.
+// cacheLine is padding that prevents false sharing between adjacent stripes.
 type cacheLine [64]byte
 
 // stripesFor returns the number of stripes, which is a power of two. A system whose runs must be repeatable has one stripe:
@@ -25,10 +25,11 @@ func stripesFor(cfg Config) int {
 	return min(1<<bits.Len(uint(stripesPerProcessor*runtime.GOMAXPROCS(0)-1)), maxStripes)
 }
 
-// stripe chooses one of n stripes for the ask, always the same. Asks that begin at different times differ in their
-// deadlines or, if they share a context, in their time limits.
+// stripe returns the index of the ask's stripe among n, which must be a power of two. It hashes the
+// deadline and the timeout, so the result never changes. The timeout is included because asks that
+// share a context have the same deadline.
 func (a *askScope) stripe(n int) int {
-	const golden = 0x9e3779b97f4a7c15 // spreads the times of a coarse clock
+	const golden = 0x9e3779b97f4a7c15 // multiplicative hash, which also spreads coarse timestamps
 	mixed := (uint64(a.deadline.Nanosecond()) + uint64(a.timeLimit)) * golden
 	return int(mixed>>56) & (n - 1)
 }

@@ -10,24 +10,24 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// GracefulStop sends an actor a [PoisonPill], so that it stops after the messages that
-// are already in its mailbox, and waits for its end. It waits until ctx is done, or for
-// the system's ask timeout if ctx has no deadline.
+// GracefulStop sends a [PoisonPill] to who, so that the actor stops after the messages that are
+// already in its mailbox, and waits for it to stop. It waits until ctx is done, or for the system's
+// ask timeout if ctx has no deadline.
 //
-// It returns nil if the actor has stopped, even if that was before the call. After
-// [ErrTimeout] or the cause of ctx, the actor may still stop later. If the message is
-// refused or can't be sent, the error is a [*DeadLetterError] with the reason; for
-// instance, this node may lack the right to stop actors there. A virtual ref has no end,
-// so GracefulStop returns at once.
+// It returns nil if the actor has stopped, even if that was before the call. If it returns
+// [ErrTimeout] or the cause of ctx, the actor may still stop later. If the message is refused or
+// can't be sent, the error is a [*DeadLetterError] with the reason; for instance, this node may not
+// be allowed to stop actors on the other node. For a virtual ref with no actor to watch,
+// GracefulStop returns at once.
 //
-// Inside Receive it blocks the actor. An actor that would wait for its own end, or for
-// the end of an ancestor, gets [ErrCallCycle].
+// Inside Receive, GracefulStop blocks the calling actor. It returns [ErrCallCycle] if who is the
+// calling actor or one of its ancestors.
 func GracefulStop(ctx context.Context, who Addressable) error {
 	return awaitEnd(ctx, who, func(p, from *process) { _ = p.t.deliver(envelope{msg: PoisonPill{}, from: from}) })
 }
 
-// AwaitTermination waits until an actor has stopped, but doesn't ask it to stop: a message
-// of your own may have done that. Otherwise it is like [GracefulStop].
+// AwaitTermination waits until the actor who has stopped, without asking it to stop. Use it after
+// sending a stop message of your own. Timeouts and errors are as for [GracefulStop].
 func AwaitTermination(ctx context.Context, who Addressable) error {
 	return awaitEnd(ctx, who, func(_, _ *process) {})
 }
@@ -88,11 +88,11 @@ type endWatch struct {
 	over    Latch
 	ended   atomic.Bool
 	refused atomic.Pointer[error] // why the actor can't be stopped or watched
-	temp    atomic.Uint64         // its name, once it watches an actor on another node
+	temp    atomic.Uint64         // number in System.temps; assigned for a remote watch
 }
 
-// fail ends the wait if the request to stop can never succeed. It ignores other dead
-// letters, such as one that says that the actor has already stopped.
+// fail aborts the wait if err shows that the stop request can never succeed. It ignores other dead
+// letters, such as the one for an actor that has already stopped.
 func (w *endWatch) fail(err error) {
 	if why, ok := errors.AsType[*DeadLetterError](err); ok && why.Reason.isFinal() {
 		w.refused.CompareAndSwap(nil, &err)
@@ -120,11 +120,12 @@ func (w *endWatch) signal(s signal) {
 
 func (w *endWatch) location() Location { return w.sys.tempLocation(&w.process, &w.temp, lastingMark) }
 
-// tempLocation gives a ref that isn't an actor a name, because another node needs one.
-// mark is lastingMark, or empty for an ask.
+// tempLocation returns a location at which other nodes can reach p, a ref that isn't an actor. The
+// first call registers p in s.temps and stores its number in id. mark is empty for an ask, and
+// lastingMark for other refs.
 func (s *System) tempLocation(p *process, id *atomic.Uint64, mark string) Location {
 	n := s.temps.name(p, id)
-	var path [len(tempPrefix) + len(lastingMark) + 13]byte // 64 bits take 13 digits
+	var path [len(tempPrefix) + len(lastingMark) + 13]byte // a uint64 has at most 13 digits in base 36
 	b := strconv.AppendUint(append(append(path[:0], tempPrefix...), mark...), n, 36)
 	return Location{System: s.name, Addr: s.Addr(), UID: s.uid, Path: string(b), ID: n}
 }

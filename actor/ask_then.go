@@ -5,12 +5,16 @@ import (
 	"reflect"
 )
 
-// AskThen asks without blocking. When the answer comes, it runs then on a turn of the
-// actor, with the message and sender of the turn that called AskThen. It starts no
-// goroutine. The errors are those of [Ask]. If the actor stops or restarts first, then is
-// never called.
+// AskThen sends request without blocking the actor. When the reply arrives or the ask fails, the
+// callback then runs on a later turn of the actor, where ctx has the same message and sender as
+// when AskThen was called. AskThen starts no goroutine. The errors are those of [Ask]. If the actor
+// stops or restarts first, the callback is never called.
 //
-// Prefer [CallThen], which the compiler checks. Use AskThen for a request that doesn't embed [MessageOf].
+// If the ask can't begin, because the request has the wrong type, the ref is zero or the deadline
+// has passed, the callback receives the error before AskThen returns.
+//
+// Prefer [CallThen], which the compiler checks. Use AskThen for a request that doesn't embed
+// [MessageOf].
 func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R, error)) {
 	if _, ok := request.(M); !ok {
 		var none R
@@ -24,7 +28,7 @@ func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R,
 // Prefer [CallThen] for a request that can embed [Returns].
 func AskAsThen[R, M, T any](ctx *Context, to Ref[M], msg T, then func(R, error)) {
 	m := any(msg)
-	if err := takes(to, m); err != nil {
+	if err := checkMessageType(to, m); err != nil {
 		var none R
 		then(none, err)
 		return
@@ -58,19 +62,20 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 	c.sendAsk(to, request, &a.reply)
 }
 
-// asyncAsk is everything that an [AskThen] needs, in one allocation.
+// asyncAsk holds all the state of one [AskThen] call, so that the state needs a single allocation.
 type asyncAsk[R any] struct {
 	reply
 	k        continuation
 	asker    *cell
 	request  any
-	answered func(error) // of the tracer; may be nil
+	answered func(error) // reports the outcome to the tracer; may be nil
 	then     func(R, error)
 	value    R
 	err      error
 }
 
-// ended schedules run. w is the worker that runs the answering turn, or nil.
+// ended is called when the ask completes. It stores the result, and schedules the callback on the
+// asking actor. w is the worker that runs the answering actor's turn, or nil.
 func (a *asyncAsk[R]) ended(w *worker) {
 	askExpiry{reply: &a.reply}.stop()
 	a.sys.temps.remove(&a.reply)
@@ -82,7 +87,8 @@ func (a *asyncAsk[R]) ended(w *worker) {
 	a.asker.signalFrom(signal{kind: signalContinue, then: &a.k}, w)
 }
 
-// run calls then. The receiver may keep the ask's ref, so run lets go of the turn that has asked.
+// run calls the user's callback with the result. It first clears its references to the request and
+// the asking turn, because a receiver that keeps the ask's ref would otherwise keep them in memory.
 func (a *asyncAsk[R]) run() {
 	then := a.then
 	a.k, a.request, a.answered, a.then = continuation{}, nil, nil, nil

@@ -10,11 +10,11 @@ import (
 // timeoutError is the error of every wait that timed out, whether the clock or the
 // context noticed first.
 type timeoutError struct {
-	after time.Duration // zero: the deadline had passed before the wait began
+	after time.Duration // length of the wait; 0 if the deadline had already passed
 	cause error         // the cause given to the context; may be nil
 }
 
-// Error says how long the wait was.
+// Error returns a message that includes the length of the wait.
 func (e *timeoutError) Error() string {
 	text := ErrTimeout.Error()
 	if e.after > 0 {
@@ -45,11 +45,12 @@ func rounded(d time.Duration) time.Duration {
 	return d
 }
 
-// timedOut returns the error of a wait that timed out after so long.
+// timedOut returns the error for a wait that timed out. after is the length of the wait.
 func timedOut(after time.Duration) error { return &timeoutError{after: after} }
 
-// contextError returns the error of a wait that ctx ended: a timeout if a deadline was the
-// reason, otherwise the cause of ctx. after is the longest that the wait could take.
+// contextError returns the error for a wait that was interrupted because ctx is done: a timeout
+// error if a deadline expired, and otherwise the cause of ctx. after is the timeout to mention in
+// the error.
 func contextError(ctx context.Context, after time.Duration) error {
 	cause := context.Cause(ctx)
 	switch {

@@ -1,21 +1,26 @@
 package actor
 
-// RequestTraits is what a request declares about itself, with a method of the same name:
+// RequestTraits holds properties of a request that affect load shedding and failover. A request
+// declares them with a method of the same name:
 //
 //	func (GetProgress) RequestTraits() actor.RequestTraits { return actor.RequestTraits{ReadOnly: true} }
 //
-// The result may depend on the request's fields. The method must be pure, fast and safe for concurrent use, and may be called
-// several times on any node. The zero value declares nothing, and so does a method that panics.
+// The result may depend on the request's fields. The method must be pure, fast and safe for
+// concurrent use, and may be called several times on any node. The zero value declares nothing, and
+// is also used if the method panics.
 type RequestTraits struct {
-	// ReadOnly says that handling the request changes nothing. A busy entity still answers such a request while its host
-	// leaves. A persistent actor refuses an effect that would store something for the request. Load shedding judges read-only
-	// requests apart from the other requests. If the host of an entity or a singleton fails, such an ask is sent to the successor.
+	// ReadOnly declares that handling the request changes no state. A busy entity still answers
+	// read-only requests while its host leaves the cluster. A persistent actor refuses any effect
+	// that would store data for the request. Load shedding evaluates read-only requests separately
+	// from others. If the host of an entity or a singleton fails, read-only asks are resent to the
+	// new host.
 	ReadOnly bool
 
-	// Class names what the request depends on, such as a provider or a database. Load shedding (see [ShedAsks]) judges each
-	// class alone, whatever the types and fields of its requests, so an overloaded class causes no refusal in another class.
-	// Requests that wait in the same mailbox still delay each other. A node observes 256 classes at a time for each type of
-	// actors, and admits the asks of further classes.
+	// Class names the resource that the request depends on, such as a provider or a database. Load
+	// shedding (see [ShedAsks]) evaluates each class separately, regardless of the types and fields
+	// of its requests, so an overloaded class causes no refusals in another class. Requests that
+	// wait in the same mailbox still delay each other. A node tracks up to 256 classes at a time
+	// for each actor type, and accepts the asks of any further classes.
 	Class string
 
 	// OpenMax, if positive, is a fixed limit on the open asks of the class, which replaces the limit that load shedding would
@@ -28,10 +33,10 @@ type RequestTraits struct {
 	OpenMax int
 }
 
-// declarer is a request with traits.
+// declarer is implemented by requests that declare [RequestTraits].
 type declarer interface{ RequestTraits() RequestTraits }
 
-// TraitsOf returns what a message declares; see [RequestTraits].
+// TraitsOf returns the [RequestTraits] that msg declares, or the zero value if it declares none.
 func TraitsOf(msg any) RequestTraits {
 	if d, ok := untraced(msg).(declarer); ok {
 		return declaredBy(d)
@@ -40,6 +45,6 @@ func TraitsOf(msg any) RequestTraits {
 }
 
 func declaredBy(d declarer) RequestTraits {
-	defer func() { _ = recover() }() // the caller may be a sender or a connection
+	defer func() { _ = recover() }() // a panic must not crash the sender or a connection
 	return d.RequestTraits()
 }

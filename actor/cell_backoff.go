@@ -6,23 +6,26 @@ import (
 	"github.com/troupe-go/troupe/internal/base/restart"
 )
 
-// noteHandled is called when a handler or a continuation has returned. An ask that has been answered or forwarded resets the
-// backoff. An ask that waits for work or in the stash doesn't, because its panic may be yet to come.
+// noteHandled is called when a handler or a continuation has returned. It resets the restart
+// backoff if the current ask was answered or forwarded. An ask that is stashed or waits for work
+// doesn't reset the backoff, because it may still cause a panic.
 func (c *cell) noteHandled() {
 	if !c.failing() && (isAnswered(c.from) || c.response.has(forwarded)) {
 		c.noteServed(c.from)
 	}
 }
 
-// noteServed resets the backoff if asker is the ask of another sender than the actor. It is safe on every goroutine.
+// noteServed records that the actor has dealt with the ask asker, which resets its restart backoff.
+// Tells and the actor's asks to itself don't count. It may be called from any goroutine.
 func (c *cell) noteServed(asker *process) {
 	if a := askScopeOf(asker); a != nil && !c.isOwnAsk(asker) {
 		c.status.markServed()
 	}
 }
 
-// noteRestart begins an incarnation without answers. If the actor keeps restarting, its queue grows because of the backoff,
-// so the shedder's evidence of an overload is discarded, unless that evidence was complete before.
+// noteRestart is called at each restart, and records that the new incarnation hasn't served an ask
+// yet. After repeated restarts it also resets the mailbox's load shedder, because the backlog is
+// then caused by the backoff. A shedder that has already detected an overload is kept.
 func (c *cell) noteRestart() {
 	if l := c.extras().load; l != nil {
 		if c.status.hasServed() {
@@ -36,7 +39,9 @@ func (c *cell) noteRestart() {
 	c.status.clearServed()
 }
 
-// notePanic records the circumstances of a failure that is a panic, for the choice of the backoff.
+// notePanic annotates failure, if it is a panic, with the deadlines of the current and the waiting
+// asks, and with whether the actor has served an ask. The supervisor chooses the backoff from these
+// facts.
 func (c *cell) notePanic(failure error) {
 	p, panicked := failure.(*PanicError)
 	if !panicked || p == nil || p.pc == 0 || p.circumstances != nil {
@@ -51,7 +56,8 @@ func (c *cell) notePanic(failure error) {
 	p.circumstances = &found
 }
 
-// noteWaitingAsks records the asks in the stash, the mailbox and the shared queue.
+// noteWaitingAsks adds to p the remaining time and queue position of the asks that wait for the
+// actor in its stash, its mailbox and its shared queue.
 func (c *cell) noteWaitingAsks(p *restart.Panic) {
 	now, position := c.sys.clock.Now(), 0
 	note := func(env envelope) (more bool) {

@@ -12,15 +12,15 @@ import (
 // /system. A nil family has no children.
 type family struct {
 	mu          sync.Mutex
-	named       map[string]*cell // nil until a name is looked up or has to be checked
-	unnamed     map[uint64]*cell // by id; nil until the first lookup
+	named       map[string]*cell // named children by name; built on first use
+	unnamed     map[uint64]*cell // unnamed children by id; built on first use
 	size        int
 	first, last *cell
 	closed      bool
-	awaited     bool // the parent is waiting for the last child to leave
+	awaited     bool // whether the parent is waiting for its last child to stop
 }
 
-// checkName returns an error if an actor can't have the name.
+// checkName returns an error if name isn't a valid name for a new actor.
 func checkName(name string) error {
 	if strings.HasPrefix(name, "$") {
 		return fmt.Errorf("%w %q: a leading $ is kept for names that are given out", ErrBadName, name)
@@ -94,8 +94,8 @@ func (f *family) byID(id uint64) *cell {
 	return f.unnamed[id]
 }
 
-// leave removes a child, on the child's last turn. It reports whether this was the last
-// child and the parent is waiting for that.
+// leave removes child from the family, on the child's last turn. It returns true if no children
+// remain and the parent was waiting for all of them to stop.
 func (f *family) leave(child *cell) (awaited bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -103,7 +103,7 @@ func (f *family) leave(child *cell) (awaited bool) {
 	switch {
 	case child.name == "":
 		delete(f.unnamed, child.id)
-	case f.named[child.name] == child: // with UniqueName, the next one may be there already
+	case f.named[child.name] == child: // with UniqueName, a successor may already have the name
 		delete(f.named, child.name)
 	}
 	if child.prev != nil {
@@ -122,8 +122,8 @@ func (f *family) leave(child *cell) (awaited bool) {
 	return awaited
 }
 
-// await returns the children, oldest first. From now on the parent is waiting for the
-// last one to leave; see leave.
+// await returns the children, oldest first, and records that the parent is waiting for all of them
+// to stop. leave then returns true for the last child.
 func (f *family) await() []*cell {
 	if f == nil {
 		return nil
@@ -176,7 +176,7 @@ func (f *family) all() []*cell {
 	return f.list()
 }
 
-// list is all for callers that hold the lock.
+// list returns the children, oldest first. The caller must hold f.mu.
 func (f *family) list() []*cell {
 	if f.first == nil {
 		return nil

@@ -9,7 +9,8 @@ func (c consumerOption) applySpawn(o *options) { o.consumer = c.consumer }
 
 func (runtimeOf) ConsumerOption(c contract.Consumer) any { return consumerOption{c} }
 
-// reportIdle tells the consumer at the end of a turn if the actor has nothing to handle.
+// reportIdle is called at the end of a turn of an actor that consumes a shared queue. If the actor
+// can handle messages but has none, it notifies the queue through contract.Consumer.
 func (c *cell) reportIdle() {
 	if !c.receptive() || c.signalled() || c.mailbox.any() {
 		return
@@ -29,21 +30,24 @@ func (c *cell) sharedBacklog() int {
 	return c.spec.consumer.Backlog()
 }
 
-// reportAnswer tells the consumer of an answer that is a failure. It is safe on every goroutine.
+// reportAnswer notifies the actor's shared queue, through contract.Consumer, if the actor's answer
+// to the asker to is a [Failure]. It may be called from any goroutine.
 func (c *cell) reportAnswer(to *process, answer any) {
 	if a := askScopeOf(to); a == nil || a.consumer() != c.spec.consumer { // otherwise the ask reports its answer
 		reportFailure(c.spec.consumer, answer)
 	}
 }
 
-// followAnswer makes an ask report its answer to the consumer, because the handler has passed on the request or taken the asker's ref.
+// followAnswer arranges for the actor's shared queue to be notified if the ask asker is answered
+// with a [Failure]. It is needed when the handler has forwarded the request or obtained the
+// sender's ref, because the answer then bypasses the actor.
 func (c *cell) followAnswer(asker *process) {
 	if a := askScopeOf(asker); a != nil && a.consumer() == nil {
 		a.update(func(s *scopeState) { s.consumer = c.spec.consumer })
 	}
 }
 
-// consumer returns the consumer that follows the ask's answer, or nil.
+// consumer returns the shared-queue consumer to notify if the ask fails, or nil.
 func (a *askScope) consumer() contract.Consumer {
 	if state := a.state.Load(); state != nil {
 		return state.consumer

@@ -6,8 +6,9 @@ func (c *cell) deliver(env envelope) error {
 	return c.deliverFrom(env, nil)
 }
 
-// deliverFrom is deliver for a caller that has reported the message with noteQueued, if that is necessary. w is the worker that runs the
-// sender's turn, or nil. If the receiver was idle, that worker queues it.
+// deliverFrom puts env into the mailbox, and schedules the actor if it was idle. If the sender may
+// be an ask, the caller must have called noteQueued. w is the worker that runs the sender's turn,
+// or nil; the actor is scheduled on that worker.
 func (c *cell) deliverFrom(env envelope, w *worker) (err error) {
 	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
@@ -28,9 +29,9 @@ func (c *cell) deliverFrom(env envelope, w *worker) (err error) {
 	return err
 }
 
-// deliverAll delivers several messages at once. It returns how many the actor took. The
-// caller has to deliver the rest one by one: the actor has stopped, its mailbox is full or
-// of a special kind, or an observer has to see each message.
+// deliverAll appends envs to the mailbox in one step, and returns how many messages were accepted.
+// The caller must deliver the rest one by one. That is necessary if the actor has stopped, its
+// mailbox is full or a priority queue, or an observer must see each message.
 func (c *cell) deliverAll(envs []envelope) int {
 	if c.sys.observer != nil || c.mailbox.special != nil {
 		return 0
@@ -47,7 +48,8 @@ func (c *cell) deliverAll(envs []envelope) int {
 	return taken
 }
 
-// deliverSegment is deliverAll for a full-sized segment; see mailbox.appendSegment.
+// deliverSegment is like deliverAll, but lets the mailbox keep segment instead of copying it. If
+// the mailbox does so, other is an empty segment for the caller to use instead.
 func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) {
 	if c.sys.observer != nil || c.mailbox.special != nil {
 		return 0, nil
@@ -60,16 +62,17 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 	return taken, other
 }
 
-// begin takes a message that the actor sends itself while it starts, and reports whether it has dealt with the message.
-// Such messages have often waited for the start in a buffer, so the account has admitted them before.
+// begin handles a message that the actor sends to itself while starting. It returns false if the
+// caller must deliver env in the normal way. The limit on mailbox bytes isn't enforced, because
+// such messages have often waited for the start in a buffer, where they already passed that limit.
 func (c *cell) begin(env envelope) bool {
 	if c.mailbox.beginWith(env) {
 		return true
 	}
-	if !c.sys.limited || c.sheddingOf(env) != allLimits {
+	if !c.sys.limited || c.limitKindOf(env) != allLimits {
 		return false
 	}
-	_ = c.offer(env, (*cell).pushAdmitted) // a drop has been counted
+	_ = c.offer(env, (*cell).pushAdmitted) // a failed delivery is already a dead letter
 	return true
 }
 
@@ -107,25 +110,27 @@ func (c *cell) limits(size int64) limits {
 	return limits{most: c.spec.mailboxMax, account: c.sys.account, size: size}
 }
 
-// push appends a message within the limits that apply to it. A full mailbox, or one short of memory (MailboxBytes), may shed a message.
+// push appends env to the mailbox. It returns an error if the mailbox is closed, or if the message
+// would exceed the mailbox's bound or Config.MailboxBytes and isn't exempt from that limit.
 func (c *cell) push(env envelope, size int64) error {
-	if d := c.mailbox.special; d != nil && d.Overflow == DropOldest && c.sheddingOf(env) == noLimit {
-		return c.pushUnlimited(env, size) // where it can't be evicted
+	if d := c.mailbox.special; d != nil && d.Overflow == DropOldest && c.limitKindOf(env) == noLimit {
+		return c.pushUnlimited(env, size) // into the runtime's queue, where DropOldest can't evict it
 	}
 	err := c.mailbox.push(env, c.limits(size))
 	if err != ErrMailboxFull && err != errOverBudget {
 		return err
 	}
-	switch loadshed := c.sheddingOf(env); {
-	case loadshed == noLimit:
+	switch kind := c.limitKindOf(env); {
+	case kind == noLimit:
 		return c.pushUnlimited(env, size)
-	case err == errOverBudget && loadshed == countLimit:
+	case err == errOverBudget && kind == countLimit:
 		return c.pushAdmitted(env, size)
 	}
 	return err
 }
 
-// pushAdmitted appends a message within the bound of the mailbox, even if the account has no room.
+// pushAdmitted appends env even if that exceeds the system's limit on mailbox bytes. The bound on
+// the number of messages still applies.
 func (c *cell) pushAdmitted(env envelope, size int64) error {
 	l := c.limits(size)
 	l.force = true
@@ -140,8 +145,8 @@ func (c *cell) pushUnlimited(env envelope, size int64) error {
 	return c.mailbox.push(env, limits{account: c.sys.account, size: size, force: true})
 }
 
-// deliverSelf puts a message of the runtime behind the messages in the mailbox, even if
-// that is full.
+// deliverSelf appends one of the runtime's own messages, such as a timer tick, to the mailbox, even
+// if the mailbox is full.
 func (c *cell) deliverSelf(env envelope) {
 	if c.mailbox.pushOwn(env) == nil {
 		c.wake(held, nil)
@@ -150,9 +155,11 @@ func (c *cell) deliverSelf(env envelope) {
 
 func (c *cell) signal(s signal) { c.signalFrom(s, nil) }
 
-// signalFrom is signal for a sender whose turn w runs.
+// signalFrom queues the signal s and schedules the actor. w is the worker that runs the sender's
+// turn, or nil.
 func (c *cell) signalFrom(s signal, w *worker) {
 	if s.kind == signalStop && !c.needsStopSender() {
+		// A stop without a sender can use the shared plainStop, which saves an allocation.
 		s.from = nil
 	}
 	if !c.signals.push(s) {
@@ -181,16 +188,17 @@ func answerAllDead(all *waitingSignal) {
 	}
 }
 
-// wake schedules c, unless it is scheduled already or has one of the flags in not. w is
-// the worker that runs the sender's turn, or nil.
+// wake schedules a turn of c, unless one is already due or the mailbox has one of the flags in the
+// mask not. w is the worker that runs the sender's turn, or nil.
 func (c *cell) wake(not uint64, w *worker) {
 	if c.mailbox.makeDue(not) {
 		c.scheduleBy(w)
 	}
 }
 
-// scheduleBy schedules c, which must be idle. Worker w queues it if both belong to the
-// same system.
+// scheduleBy queues a turn of c, which must not be queued already. It uses the local queue of the
+// worker w if possible: w isn't nil and belongs to the same system, and c is neither Dedicated nor
+// Pinned.
 func (c *cell) scheduleBy(w *worker) {
 	if w == nil || w.p != c.sys.own || c.spec.inLane() {
 		c.schedule()
@@ -208,7 +216,8 @@ func (c *cell) scheduleLast(w *worker) {
 	w.pushLast(c)
 }
 
-// schedule queues c in its lane if it has one, otherwise with the executor.
+// schedule queues a turn of c: on its own run queue (lane) if the actor is Dedicated or Pinned, and
+// otherwise with the system's executor.
 func (c *cell) schedule() {
 	if c.spec.inLane() && c.x.lane != nil {
 		c.x.lane.push(c)

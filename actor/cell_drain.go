@@ -8,26 +8,36 @@ import (
 	"github.com/troupe-go/troupe/internal/base/logging"
 )
 
-// draining is the state of an actor that has received a lifecycle.Drain.
+// draining is the state of an actor that has received a lifecycle.Drain, a request to stop once its
+// mailbox, its stash and its outstanding work are finished.
 type draining struct {
-	waiting         bool // for work or the stash; no Drain is in the mailbox
-	ignoreStash     bool
-	awaitsTimerWork bool // the work that timers and watches begin is accepted work, as without a Drain
-	rounds          int  // times in a row that the Drain has gone behind other messages
+	// waiting is set while the stop waits for outstanding work or for the stash. No Drain message
+	// is in the mailbox during that time.
+	waiting     bool
+	ignoreStash bool
+	// awaitsTimerWork is set if work started by timer ticks and Terminated messages also delays the
+	// stop.
+	awaitsTimerWork bool
+	rounds          int // consecutive times that the Drain was requeued behind messages
 	timers          []Timer
-	workBegan       time.Time       // of the latest work in a move
-	readWork        int             // how much of the accepted work read-only requests have begun in a move
-	repeat          lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
+	workBegan       time.Time // when the actor last started work during a move
+	// readWork is the part of cell.accepted that read-only requests have started during a move.
+	readWork int
+	// repeat is the Drain that the actor sends itself in order to check again. It shares the
+	// cancellation flag of the original Drain.
+	repeat lifecycle.Drain
 }
 
-// maxDrainRounds is how often a Drain goes behind the messages that have arrived since. An actor
-// that keeps its own mailbox busy must still stop.
+// maxDrainRounds limits how many times in a row a Drain is requeued behind newer messages. Without
+// the limit, an actor that keeps sending messages to itself would never stop.
 const maxDrainRounds = 16
 
-// stashExpired is the StashWithin of the Drain that ends the wait for the stash.
+// stashExpired is a sentinel value for Drain.StashWithin. A timer sends a Drain with this value to
+// tell the actor to stop waiting for its stash.
 const stashExpired = -1
 
-// drain stops the actor if it has finished its accepted work. Otherwise the Drain comes again later.
+// drain handles a lifecycle.Drain. It stops the actor if no messages or work are outstanding, and
+// otherwise arranges for another check later.
 func (c *cell) drain(m lifecycle.Drain) {
 	if c.spec.mailboxMax > 0 {
 		c.mailbox.ownGone()
@@ -48,7 +58,7 @@ func (c *cell) drain(m lifecycle.Drain) {
 	if d == nil || d.repeat.Marker {
 		d = c.beginDrain(m)
 	}
-	if m.Cancelled == nil { // a second Drain, which is final
+	if m.Cancelled == nil { // an uncancellable Drain overrides an earlier cancellable one
 		d.repeat.Cancelled = nil
 	}
 	d.ignoreStash = d.ignoreStash || m.StashWithin == stashExpired
@@ -56,7 +66,7 @@ func (c *cell) drain(m lifecycle.Drain) {
 	switch {
 	case d.waiting:
 		d.rounds = 0
-	case c.mailbox.any() && d.rounds < maxDrainRounds: // it may have the result of the work
+	case c.mailbox.any() && d.rounds < maxDrainRounds: // the mailbox may contain the result of the work
 		d.rounds++
 		_ = c.deliver(envelope{msg: d.repeat}) // the mailbox is open, and a Drain ignores its bound
 	default:
@@ -71,7 +81,8 @@ func (c *cell) forgetCancelledDrain() {
 	}
 }
 
-// passesPill reports whether the PoisonPill that has just left the mailbox goes to Receive.
+// passesPill is called for a [PoisonPill] that was just taken from the mailbox. It reports whether
+// the actor is lifecycle.SelfDraining, and so handles the pill in Receive instead of being stopped.
 func (c *cell) passesPill() bool {
 	host, hosted := hooks(c.actor).(lifecycle.Host[PID])
 	receives := hosted && host.HostKind() == lifecycle.SelfDraining
@@ -81,7 +92,8 @@ func (c *cell) passesPill() bool {
 	return receives
 }
 
-// endDrain stops an actor whose time for draining is over.
+// endDrain logs a warning and stops an actor that hasn't finished its work in the time, within,
+// that its Drain allowed.
 func (c *cell) endDrain(within time.Duration) {
 	if due, unlogged := c.sys.logLimiter.Take(logging.Source{Kind: logging.Ends, Name: "drain"}, c.sys.clock.Now()); due {
 		c.sys.Log().Warn().Str("actor", c.path()).Stringer("within", within).Func(unlogged).
@@ -113,11 +125,14 @@ func (d *draining) stop() {
 	}
 }
 
+// hasAcceptedWork reports whether a Drain must still wait for outstanding work or for stashed
+// messages.
 func (c *cell) hasAcceptedWork() bool {
 	return c.accepted > 0 || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash)
 }
 
-// continueDrain repeats the Drain of an actor that has just finished what the Drain waits for.
+// continueDrain resends the pending Drain once the actor has finished its outstanding work and its
+// stash. During a move, it consults the actor's lifecycle.Host instead.
 func (c *cell) continueDrain() {
 	if c.isMoving() {
 		c.reportToHost()
@@ -127,14 +142,19 @@ func (c *cell) continueDrain() {
 		return
 	}
 	c.x.drain.waiting = false
-	_ = c.deliver(envelope{msg: c.x.drain.repeat}) // an actor that has stopped needs none
+	_ = c.deliver(envelope{msg: c.x.drain.repeat}) // a stopped actor needs no Drain
 }
 
+// refusesTimerWork reports whether the actor is draining, and its stop doesn't wait for new work
+// that timers and watches start.
 func (c *cell) refusesTimerWork() bool {
 	return c.x != nil && c.x.drain != nil && !c.x.drain.awaitsTimerWork
 }
 
-// acceptWork counts the work that k waits for, unless it is background work.
+// acceptWork decides whether a Drain must wait for the work whose callback is k, and counts the
+// work if so. A Drain doesn't wait for background work: work that is started while the actor isn't
+// in the running phase (as in PreStart), by other background work, or by a timer or watch during
+// the drain.
 func (c *cell) acceptWork(k *continuation) {
 	k.background = c.background || c.phase != running || c.refusesTimerWork() && c.x.origin != nil
 	if !k.background {
@@ -142,7 +162,8 @@ func (c *cell) acceptWork(k *continuation) {
 	}
 }
 
-// countWork makes the work that k waits for accepted work.
+// countWork adds the work whose callback is k to c.accepted, so that a Drain waits for it. If the
+// counter is saturated, the work is treated as background work.
 func (c *cell) countWork(k *continuation) {
 	k.background = c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
 	if k.background {
@@ -157,7 +178,8 @@ func (c *cell) countWork(k *continuation) {
 
 func (t hostedTurn) MarkDone() { t.c.extras().done = true }
 
-// unmarkDone takes back MarkDone if env comes from outside of the actor and its children.
+// unmarkDone clears the flag set by MarkDone if env brings new work. Messages from the actor or its
+// children, stop requests and [Identify] leave the flag set.
 func (c *cell) unmarkDone(env envelope) {
 	if _, identify := env.msg.(Identify); identify || endsActor(env.msg) || c.isFromFamily(env) {
 		return
@@ -174,8 +196,9 @@ func (c *cell) isFromFamily(env envelope) bool {
 	return ok && (from == c || from.parent == c)
 }
 
-// handUnhandledToHost closes the mailbox, offers the messages that the actor hasn't handled to its last
-// incarnation, and returns those that are left.
+// handUnhandledToHost closes the mailbox of a stopped actor. If last, the actor's final instance,
+// has a lifecycle.Host, the host may take the unhandled messages in order to deliver them
+// elsewhere. The remaining messages are returned.
 func (c *cell) handUnhandledToHost(last Actor) []envelope {
 	host := hostOf(last)
 	if host == nil || host.HostKind() == lifecycle.SelfDraining {

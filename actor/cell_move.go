@@ -6,9 +6,12 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
-// In a move, the lifecycle.Host decides when the actor stops. The cell only reports what the actor is doing.
+// This file supports moving an entity to another node. A move begins with a marker, which is a
+// lifecycle.Drain with Marker set. From then on the cell reports the actor's activity to its
+// lifecycle.Host, and the host decides when the actor stops.
 
-// beginMove makes the actor report to its host, unless the actor drains already.
+// beginMove marks the actor as moving to another node, so that its lifecycle.Host is consulted
+// after each message. It does nothing if the actor is already draining or moving.
 func (c *cell) beginMove(marker lifecycle.Drain) {
 	c.forgetCancelledDrain()
 	if c.extras().drain == nil {
@@ -16,10 +19,12 @@ func (c *cell) beginMove(marker lifecycle.Drain) {
 	}
 }
 
-// isMoving reports whether the actor reports to its host.
+// isMoving reports whether the actor is about to move to another node, and is waiting for its
+// lifecycle.Host to choose the moment to stop.
 func (c *cell) isMoving() bool { return c.x != nil && c.x.drain != nil && c.x.drain.repeat.Marker }
 
-// reachMarker is called when the actor has taken a marker from its mailbox.
+// reachMarker handles marker, the Drain that announces a move to another node. The actor stops at
+// once if its lifecycle.Host agrees, and is otherwise marked as moving.
 func (c *cell) reachMarker(marker lifecycle.Drain) {
 	if c.mayFollow(marker, true) {
 		c.beginStop()
@@ -28,7 +33,8 @@ func (c *cell) reachMarker(marker lifecycle.Drain) {
 	c.beginMove(marker)
 }
 
-// reportToHost shows a moving actor to its host, and stops the actor before its next message if the host says so.
+// reportToHost asks the lifecycle.Host of a moving actor whether the actor can stop now. If so, the
+// actor stops before its next message.
 func (c *cell) reportToHost() {
 	c.forgetCancelledDrain()
 	if c.isMoving() && c.active() && c.mayFollow(c.x.drain.repeat, false) {
@@ -36,12 +42,16 @@ func (c *cell) reportToHost() {
 	}
 }
 
+// mayFollow asks the actor's lifecycle.Host whether the actor may stop now in order to move to
+// another node. atMarker is true if marker, the Drain that announces the move, has just been taken
+// from the mailbox.
 func (c *cell) mayFollow(marker lifecycle.Drain, atMarker bool) bool {
 	host := hostOf(c.actor)
 	return host != nil && host.MayFollow(hostedTurn{c}, marker, atMarker)
 }
 
-// noteWorkInMove records accepted work that a moving actor begins in the background.
+// noteWorkInMove records that a moving actor has started asynchronous work with the callback k, and
+// whether a read-only request started it.
 func (c *cell) noteWorkInMove(k *continuation) {
 	d := c.x.drain
 	d.workBegan = c.sys.clock.Now()
@@ -51,7 +61,8 @@ func (c *cell) noteWorkInMove(k *continuation) {
 	}
 }
 
-// endReadWork is called when the result of work for a read-only request has arrived.
+// endReadWork decrements a moving actor's count of outstanding work for read-only requests. It is
+// called when such work completes.
 func (c *cell) endReadWork() {
 	if c.isMoving() {
 		c.x.drain.readWork = max(c.x.drain.readWork-1, 0) // the work may be from a move that was called off
@@ -113,7 +124,8 @@ func isMarker(msg any) bool {
 	return ok && d.Marker && !d.IsCancelled()
 }
 
-// comesOnlyOnce reports whether a message of the runtime is due, and wouldn't be repeated.
+// comesOnlyOnce reports whether msg is a runtime message that would be lost for good if the actor
+// moved now: the tick of a one-shot timer, a Terminated, or a runtime message that was stashed.
 func comesOnlyOnce(msg any) bool {
 	switch m := msg.(type) {
 	case *timer:
@@ -124,7 +136,8 @@ func comesOnlyOnce(msg any) bool {
 	return false
 }
 
-// endsWithActor reports whether an entry of the mailbox comes from the runtime, and concerns only this incarnation.
+// endsWithActor reports whether env is a runtime message, such as a timer tick, that concerns only
+// this incarnation and so needn't be passed on when the actor moves.
 func endsWithActor(env envelope) bool {
 	switch untraced(env.msg).(type) {
 	case *timer, *terminatedNote, *idleTick, *stashedOwn, *coalesced, Identify, lifecycle.Drain:
@@ -137,7 +150,8 @@ func endsWithActor(env envelope) bool {
 	return measures
 }
 
-// snapshot returns a copy of the waiting messages, in the order of their arrival. Only the consumer may call it.
+// snapshot returns a copy of the waiting messages, in the order of their arrival. It must be called
+// on the actor's turn.
 func (m *mailbox) snapshot() (all []envelope) {
 	if m.hasFirst {
 		all = append(all, m.first)

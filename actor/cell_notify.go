@@ -2,8 +2,9 @@ package actor
 
 import "sync"
 
-// notify is offerTo for a notification of the runtime, which a local actor gets even if its mailbox is full.
-// See overload.Notice for the key.
+// notify delivers a notification from the runtime without blocking. A local actor receives it even
+// if its mailbox is full. If key isn't nil, the notification replaces an earlier one with the same
+// key that was queued beyond the mailbox's limits; see overload.Notice.
 func notify(to target, env envelope, key any) error {
 	switch t := to.(type) {
 	case *pathTarget:
@@ -22,9 +23,11 @@ func notify(to target, env envelope, key any) error {
 	return offerTo(to, env)
 }
 
-// pushNotice appends a notification, beyond the limits if necessary.
+// pushNotice appends a notification to the mailbox, even if that exceeds the mailbox's limits. In
+// that case, a non-nil key lets later notifications replace this one.
 func (c *cell) pushNotice(env envelope, size int64, key any) error {
-	if d := c.mailbox.special; d == nil || d.Overflow != DropOldest { // otherwise, it could be evicted
+	// DropOldest could evict a normally queued notification.
+	if d := c.mailbox.special; d == nil || d.Overflow != DropOldest {
 		if err := c.mailbox.push(env, c.limits(size)); err != ErrMailboxFull && err != errOverBudget {
 			return err
 		}
@@ -40,8 +43,9 @@ func (c *cell) pushNotice(env envelope, size int64, key any) error {
 	return err
 }
 
-// notices has the notifications that wait beyond the limits of a mailbox, so that later notifications can replace them.
-// It is safe for concurrent use.
+// notices indexes the notifications that were queued although their mailbox was full. A later
+// notification with the same key replaces the queued one, so the mailbox doesn't keep growing. It
+// is safe for concurrent use.
 type notices struct {
 	mu      sync.Mutex
 	waiting map[noticeKey]*coalesced
@@ -52,10 +56,11 @@ type noticeKey struct {
 	key any
 }
 
-// coalesced is the entry of a mailbox that stands for the latest notification with a key.
+// coalesced is a placeholder in a mailbox for the latest notification with a given key. Its message
+// can be replaced while it waits.
 type coalesced struct {
 	key noticeKey
-	msg any // guarded by the lock of notices
+	msg any // latest notification; guarded by notices.mu
 }
 
 func (n *notices) add(key noticeKey, msg any) *coalesced {
@@ -68,7 +73,8 @@ func (n *notices) add(key noticeKey, msg any) *coalesced {
 	return n.waiting[key]
 }
 
-// replace reports whether a notification with the key waits, and replaces its message.
+// replace substitutes msg for the queued notification with key. It returns false if there is no
+// such notification.
 func (n *notices) replace(key noticeKey, msg any) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -79,7 +85,8 @@ func (n *notices) replace(key noticeKey, msg any) bool {
 	return entry != nil
 }
 
-// take returns the message of an entry that has left its mailbox.
+// take returns the latest message of entry, and removes entry from the index. It is called when
+// entry leaves its mailbox.
 func (n *notices) take(entry *coalesced) any {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Offer is [Ref.TellFrom] that never waits: a full [Mailbox] with BlockSender refuses the
-// message at once, with [ErrMailboxFull]. It is for code that runs on the turn of the receiver,
-// for which no room appears while it waits.
+// Offer is like [Ref.TellFrom], but never blocks: a full [Mailbox] with BlockSender refuses the
+// message at once with [ErrMailboxFull]. Use it in code that runs on the receiver's own turn, where
+// waiting is pointless because the mailbox can't shrink in the meantime.
 func (r Ref[M]) Offer(msg M, sender Addressable) error {
 	if r.p == nil {
 		return ErrNoRecipient
@@ -23,7 +23,7 @@ func (p *process) offer(env envelope) error {
 	}
 	if a, ok := env.msg.(overload.Admitted); ok {
 		env.msg = a.Msg
-		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.sheddingOf(env) == allLimits {
+		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.limitKindOf(env) == allLimits {
 			return c.offer(env, (*cell).pushAdmitted)
 		}
 		return p.t.deliver(env)
@@ -31,7 +31,8 @@ func (p *process) offer(env envelope) error {
 	return offerTo(p.t, env)
 }
 
-// offerTo follows paths, adapters and virtual refs to the mailbox behind them.
+// offerTo delivers env to the target to without blocking on a full mailbox, even if that mailbox is
+// reached through a path, an adapter or a virtual ref.
 func offerTo(to target, env envelope) error {
 	switch t := to.(type) {
 	case *cell:
@@ -60,7 +61,8 @@ func (t hostedTurn) Room() lifecycle.Room {
 	return mailboxRoom(t)
 }
 
-// mailboxRoom is the lifecycle.Room of a cell that blocks senders.
+// mailboxRoom implements lifecycle.Room, with which a proxy waits for free capacity in a mailbox
+// that has [BlockSender].
 type mailboxRoom struct{ c *cell }
 
 func (r mailboxRoom) IsFull() bool {
@@ -81,7 +83,8 @@ func (r mailboxRoom) Await(since time.Time) bool {
 	return r.c.awaitRoom(since.Add(r.c.mailbox.special.Wait), false, nil)
 }
 
-// offer is deliver without the wait for a mailbox with BlockSender. push appends the message.
+// offer delivers env without blocking, even if the mailbox is full and has [BlockSender]. The
+// function push appends the message, and so determines which limits apply.
 func (c *cell) offer(env envelope, push func(*cell, envelope, int64) error) (err error) {
 	noteQueued(env.from)
 	size := c.sys.sizeOf(env.msg)

@@ -7,8 +7,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// An entity that recovers its state may be passivated for memory, but no recovery restores a Responder, a sender or a child. So such an
-// entity lists the asks that its handlers may have kept or passed on. Other actors keep no list.
+// A persistent entity may be passivated to free memory, but recovery doesn't restore its
+// Responders, its saved senders or its children, so pending answers would be lost. Such an entity
+// therefore lists the asks that it may still have to answer. Other actors keep no list.
 
 // noteOwed records that the actor, or a child of the actor, may answer an ask after the current turn.
 func (c *cell) noteOwed(ask *process) {
@@ -17,7 +18,8 @@ func (c *cell) noteOwed(ask *process) {
 	}
 }
 
-// addOwed removes the asks that have ended whenever the list is full, so the list grows only with the open asks.
+// addOwed adds ask to the asks that the entity may still have to answer. Before the slice grows,
+// completed asks are removed, so its size depends only on the number of open asks.
 func (x *rareExtras) addOwed(ask *process) {
 	n := len(x.owed)
 	if n > 0 && x.owed[n-1] == ask {
@@ -30,14 +32,16 @@ func (x *rareExtras) addOwed(ask *process) {
 	x.owed = append(x.owed, ask)
 }
 
-// releaseAnswered is called after a handler, so that an idle entity holds no answers in memory.
+// releaseAnswered drops completed asks from the end of the list of owed asks. It runs after each
+// handler, so that an idle entity doesn't keep their answers in memory.
 func (x *extras) releaseAnswered() {
 	if x.rare != nil {
 		x.rare.trimOwed()
 	}
 }
 
-// trimOwed releases the latest asks that have ended, and their answers. Afterwards the list is empty, or ends with an open ask.
+// trimOwed removes completed asks from the end of x.owed. Afterwards the list is empty, or its last
+// ask is still open.
 func (x *rareExtras) trimOwed() {
 	n := len(x.owed)
 	for n > 0 && !isOwed(x.owed[n-1]) {
@@ -61,7 +65,7 @@ func isOwed(p *process) bool {
 	if cancelled := opaque.Load(&a.askRecord.cancelled); cancelled != nil && cancelled.Err() != nil {
 		return false
 	}
-	isElsewhere := a.askRecord.at.Load() != nil && a.askRecord.holder() == askstate.Queued
+	isElsewhere := a.askRecord.at.Load() != nil && a.askRecord.requestLocation() == askstate.Queued
 	return !isElsewhere && p.sys.clock.Now().Before(a.deadline)
 }
 

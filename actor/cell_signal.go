@@ -9,54 +9,56 @@ import (
 type signalKind uint8
 
 const (
-	signalStop       signalKind = iota // stop, after the children
-	signalWatch                        // from wants to know when the cell stops
-	signalUnwatch                      // from no longer wants to know
-	signalTerminated                   // the watched actor from has stopped
-	signalFailed                       // the child from failed with err
-	signalChildGone                    // the child from has stopped: the last one, or a guardian
-	signalRestart                      // replace the actor because of err
+	signalStop       signalKind = iota // stop the children, and then the actor
+	signalWatch                        // signal.from starts watching the actor
+	signalUnwatch                      // signal.from stops watching the actor
+	signalTerminated                   // the watched actor signal.from has stopped
+	signalFailed                       // the child signal.from has failed with signal.err
+	signalChildGone                    // the last child, or a child that is a guardian, has stopped
+	signalRestart                      // restart the actor because of signal.err
 	signalResume                       // continue after a failure
-	signalContinue                     // run the continuation in then
-	signalInspect                      // answer the inspection in then
-	signalVisit                        // run the visit of a host in then
+	signalContinue                     // run the continuation signal.then
+	signalInspect                      // answer the Inspect call in signal.then
+	signalVisit                        // run signal.then for lifecycle.Visitor.Visit
 	signalSuspend                      // an ancestor has failed
 	signalRelease                      // the failed ancestor was resumed
-	signalCount                        // note how many messages the turn has handled, which any signal does
+	signalCount                        // make a running turn publish its count of handled messages
 )
 
 // signal is a message from the runtime to a cell. Signals are handled before user
 // messages.
 type signal struct {
 	kind signalKind
-	// round is the number of a group's restart: the one to carry out, or the last one before a failure.
+	// round numbers the restarts of an AllForOne group. In signalRestart it is the restart to
+	// perform, and in signalFailed the last restart that the child had received.
 	round uint32
 	from  *process
-	// as is the ref that the watcher used for the watched actor. Terminated has to
-	// contain the same one.
+	// as is the ref through which the actor is watched, which may be an adapter or a path. The
+	// watcher's Terminated message must contain this same ref.
 	as   *process
 	err  error
 	then *continuation
 }
 
-// continuation is a function that runs on a later turn, unless the incarnation that
-// ordered it has ended by then.
+// continuation is a callback, such as that of [Go] or [AskThen], that runs on a later turn of an
+// actor. It is dropped if the actor restarts or stops first.
 type continuation struct {
 	incarnation uint32
-	await       bool // messages wait until it has run
-	detached    bool // ignore the asker's deadline
-	background  bool // a Drain doesn't wait for it
-	forRead     bool // a read-only request has begun it during a move
+	await       bool // whether the actor handles no messages until the callback has run
+	detached    bool // whether Detach has lifted the asker's deadline
+	background  bool // whether a Drain may stop the actor without waiting for the callback
+	forRead     bool // whether a read-only request started the work during a move
 	fn          func()
 	msg         any
 	from        *process
-	ctx         *Context // of the turn that has ordered it; may be nil
+	ctx         *Context // Context of the handler that scheduled the callback; may be nil
 	span        *activeSpan
-	permit      *permit.Permit // of its ask, while the continuation holds the permit
-	queued      waitingSignal  // the memory of its one signal
+	permit      *permit.Permit // the ask's OpenMax permit while the callback holds it, or nil
+	queued      waitingSignal  // preallocated queue entry for the signal that runs the callback
 }
 
-// abandon ends the span and the ask of a continuation that never runs.
+// abandon cleans up after a continuation that will never run. It releases the permit, ends the
+// span, and fails the associated ask if the actor has failed.
 func (k *continuation) abandon() {
 	k.releasePermit()
 	k.span.end(ErrStopped)
@@ -75,7 +77,8 @@ type waitingSignal struct {
 }
 
 var (
-	// signalsShut is on top when the cell accepts no more signals.
+	// signalsShut is a sentinel that is stored in signals.top once the cell accepts no more
+	// signals.
 	signalsShut = &waitingSignal{}
 	// plainStop represents a stop that is the first signal in its queue. Cells share it,
 	// because many actors never get another signal. It must not be modified.
@@ -108,7 +111,8 @@ func (q *signals) push(s signal) bool {
 
 func (q *signals) waiting() bool { top := q.top.Load(); return top != nil && top != signalsShut }
 
-// take returns all waiting signals, oldest first. Only the consumer calls it.
+// take removes and returns all waiting signals, oldest first. It must be called on the actor's
+// turn.
 func (q *signals) take() *waitingSignal {
 	if !q.waiting() {
 		return nil
@@ -116,6 +120,7 @@ func (q *signals) take() *waitingSignal {
 	return inOrderOfSending(q.top.Swap(nil))
 }
 
+// inOrderOfSending reverses a stack of signals into a list that begins with the oldest.
 func inOrderOfSending(newest *waitingSignal) (oldest *waitingSignal) {
 	for w := newest; w != nil && w != signalsShut; {
 		older := w.next
@@ -123,6 +128,7 @@ func inOrderOfSending(newest *waitingSignal) (oldest *waitingSignal) {
 			if oldest == nil {
 				return w
 			}
+			// All cells share plainStop, so link a copy instead of modifying it.
 			w = &waitingSignal{signal: w.signal}
 		}
 		w.next, oldest = oldest, w
@@ -131,6 +137,6 @@ func inOrderOfSending(newest *waitingSignal) (oldest *waitingSignal) {
 	return oldest
 }
 
-// close refuses further signals and returns the waiting ones, oldest first. Only the
-// consumer calls it.
+// close makes the queue refuse further signals, and returns the waiting ones, oldest first. It must
+// be called on the actor's turn.
 func (q *signals) close() *waitingSignal { return inOrderOfSending(q.top.Swap(signalsShut)) }

@@ -20,7 +20,7 @@ func (c *cell) childFailed(p *process, err error, round uint32) {
 		return
 	}
 	verdict := Stop
-	defer func() { // even if Decide ends the goroutine
+	defer func() { // deferred, so that it runs even if Decide calls runtime.Goexit
 		s.Decide = func(error) Directive { return verdict }
 		c.supervise(child, s, err, round)
 	}()
@@ -53,6 +53,7 @@ func (c *cell) supervise(child *cell, s Supervise, err error, round uint32) {
 		}
 	}
 	if directive == Stop || directive == Escalate {
+		// Keep the failure for Terminated.Cause, in case the parent watches the child.
 		h.cause = err
 	}
 	child.history = &h
@@ -93,15 +94,18 @@ func (c *cell) supervise(child *cell, s Supervise, err error, round uint32) {
 type group struct {
 	cell      *cell
 	supervise Supervise
-	history   history // of the whole group; owned by the parent's turn
+	history   history // failures of the whole group; owned by the parent's turn
 
-	mu      sync.Mutex // guards the rest: the timer of a backoff doesn't wait for the parent's turn
-	pending bool       // a restart waits for its backoff
-	round   uint32     // restarts so far
-	newest  uint64     // the highest id among the members of the last round
+	// mu guards pending, round and newest, which the backoff timer accesses outside the parent's
+	// turn.
+	mu      sync.Mutex
+	pending bool   // whether a group restart is waiting for its backoff
+	round   uint32 // number of group restarts so far
+	newest  uint64 // highest actor id included in the last group restart
 }
 
-// allForOneGroup returns the group that fails together with the cell, or nil.
+// allForOneGroup returns the actor's supervision group if that group uses AllForOne, and otherwise
+// nil.
 func (c *cell) allForOneGroup() *group {
 	if g := c.spec.group; g != nil && g.supervise.allForOne() {
 		return g
@@ -118,15 +122,16 @@ func (g *group) members() (all []*cell) {
 	return all
 }
 
-// covers reports whether a restart is under way that deals with the failure of a member. round is
-// the last one that the member had seen when it failed.
+// covers reports whether a group restart that is pending or already ordered will restart the failed
+// member, so that no further restart is needed. round is the last group restart that member had
+// received when it failed.
 func (g *group) covers(member *cell, round uint32) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.pending || round != g.round && member.id <= g.newest
 }
 
-// restartAfter begins the next round after the delay.
+// restartAfter restarts all members of the group after delay.
 func (g *group) restartAfter(delay time.Duration, cause error) {
 	if delay <= 0 {
 		g.restart(cause)
@@ -155,7 +160,7 @@ func (c *cell) leaveFamily() {
 	if c.parent == nil {
 		return
 	}
-	if c.parent.children().leave(c) || c.guards() {
+	if c.parent.children().leave(c) || c.isGuardian() {
 		c.parent.signalFrom(signal{kind: signalChildGone, from: &c.process}, c.worker)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Run is one turn: signals first, then messages, then signals again. Only the executor
-// calls it.
+// Run executes one turn of the actor. It handles a limited number of messages, and always handles
+// pending signals before the next message. Only the executor calls it.
 func (c *cell) Run() {
 	if c.status.isInstrumented() {
 		c.reportTurn()
@@ -45,7 +45,8 @@ func (c *cell) Run() {
 	}
 }
 
-// reportTurn tells the observer and the consumer that a turn begins.
+// reportTurn records the start of a turn for the [Observer]'s check of Context use, and tells the
+// actor's shared queue, if any, that the actor is busy.
 func (c *cell) reportTurn() {
 	if c.sys.observer != nil {
 		c.x.turnOn.Store(c.runner())
@@ -55,7 +56,9 @@ func (c *cell) reportTurn() {
 	}
 }
 
-// reportEndOfTurn is the counterpart of reportTurn. The caller hasn't yet permitted the next turn, which may run on another goroutine.
+// reportEndOfTurn records the end of a turn for the [Observer]'s check and the actor's shared
+// queue. It must be called before the next turn can be scheduled, because that turn may run on
+// another goroutine.
 func (c *cell) reportEndOfTurn() {
 	if c.spec.consumer != nil {
 		c.reportIdle()
@@ -70,8 +73,8 @@ func (c *cell) signalled() bool {
 	return c.signals.waiting() || c.x != nil && c.x.unhandled != nil
 }
 
-// handleSignals handles the waiting signals. If a hook ends the goroutine, the signals
-// after that one wait for the next turn.
+// handleSignals handles the waiting signals. If a hook calls runtime.Goexit, the remaining signals
+// are saved for the next turn.
 func (c *cell) handleSignals() {
 	var left *waitingSignal
 	if c.x != nil && c.x.unhandled != nil {
@@ -101,8 +104,9 @@ func (c *cell) active() bool { return c.phase == running && c.suspends == 0 }
 // receptive reports whether the actor may handle messages.
 func (c *cell) receptive() bool { return c.active() && c.awaiting == 0 }
 
-// endTurn makes the cell idle, or schedules another turn. It is the one deferred call for all messages of a turn: if a batch is still
-// running, then a handler has panicked or ended its goroutine.
+// endTurn marks the cell as idle, or schedules another turn. Run defers it once per turn, which
+// avoids a defer per message. If *batched is still positive, a handler has panicked or called
+// runtime.Goexit, and endTurn makes the actor fail.
 func (c *cell) endTurn(batched *int) {
 	if *batched > 0 {
 		c.abortBatch(recovered(recover()), batched)
@@ -126,22 +130,25 @@ func (c *cell) endTurn(batched *int) {
 		c.scheduleLast(w)
 	case !c.mailbox.settle(c.receptive(), handled):
 		c.scheduleLast(w)
-	case c.signals.waiting() && c.mailbox.makeDue(0): // came before the turn was over
+	// A signal's sender saw this turn running, and scheduled none.
+	case c.signals.waiting() && c.mailbox.makeDue(0):
 		c.scheduleLast(w)
 	}
 }
 
-// batch handles up to budget messages, and counts them in batched. It reports true if it has ended for the budget, a signal or a failure,
-// and false if the mailbox is empty or the turn has sent too much.
+// batch handles up to budget messages, and counts them in *batched. It returns true if it stopped
+// because of the budget, a signal, a failure or an Await. It returns false if the turn should end,
+// because the mailbox is empty or the actor has sent too many messages.
 func (c *cell) batch(budget int, batched *int) (more bool) {
 	for {
 		env, ok := c.mailbox.pop()
 		if !ok {
 			return false
 		}
+		// Count the message before handling it: endTurn recognises a panic by a nonzero count.
 		*batched++
 		if !c.spec.shedAsks || !c.consumesUnderLoad(env) {
-			c.one(env)
+			c.handleMessage(env)
 		}
 		if c.worker.exhausted() {
 			return false
@@ -152,7 +159,8 @@ func (c *cell) batch(budget int, batched *int) (more bool) {
 	}
 }
 
-// endBatch forgets the last message of a batch.
+// endBatch clears the state of the last handled message, adds *batched to the turn's count, and
+// resets *batched to 0.
 func (c *cell) endBatch(batched *int) {
 	c.detached = false
 	c.msg, c.from = nil, nil
@@ -163,9 +171,10 @@ func (c *cell) endBatch(batched *int) {
 	*batched = 0
 }
 
-// abortBatch ends a batch whose handler hasn't returned, and with that batch the turn.
+// abortBatch fails the actor with err after a handler has panicked or called runtime.Goexit, and
+// then ends the batch and the turn.
 func (c *cell) abortBatch(err error, batched *int) {
-	defer c.endTurn(batched) // also if an observer ends the goroutine
+	defer c.endTurn(batched) // deferred in case an observer calls runtime.Goexit
 	defer c.endBatch(batched)
 	c.detached = false
 	if c.x != nil {
@@ -175,8 +184,8 @@ func (c *cell) abortBatch(err error, batched *int) {
 	c.extras().endMessage()
 }
 
-// one handles an entry of the mailbox.
-func (c *cell) one(env envelope) {
+// handleMessage handles a single message that has been taken from the mailbox.
+func (c *cell) handleMessage(env envelope) {
 	if c.x != nil {
 		var ok bool
 		if env, ok = c.unwrap(env); !ok {
@@ -203,30 +212,31 @@ func (c *cell) one(env envelope) {
 	}
 }
 
-// consumesOwn deals with a message that the runtime understands. It reports false if the actor has to handle the message.
+// consumesOwn handles the messages that the runtime itself interprets, such as [PoisonPill] and
+// [Identify]. It returns false if env must be passed to the actor instead.
 func (c *cell) consumesOwn(env envelope) bool {
 	switch msg := env.msg.(type) {
 	case PoisonPill:
-		if c.guards() || c.passesPill() {
+		if c.isGuardian() || c.passesPill() {
 			return false
 		}
 		c.beginStop()
 	case lifecycle.Drain:
 		c.drain(msg)
 	case Kill:
-		if c.guards() {
+		if c.isGuardian() {
 			return false
 		}
 		if c.spec.mailboxMax > 0 {
 			c.mailbox.ownGone()
 		}
-		c.from = nil // of the message before
+		c.from = nil // don't fail the ask of the previous message
 		c.failed(ErrKilled)
 	case Identify:
 		c.identify(env)
-	case *traced, *coalesced: // the actor's first such message, which only unwrap can open
+	case *traced, *coalesced: // only unwrap opens these wrappers, and it needs extras
 		c.extras()
-		c.one(env)
+		c.handleMessage(env)
 	}
 	return true
 }
@@ -254,14 +264,14 @@ func (c *cell) handleAsk(a *askScope, env envelope) {
 	}
 }
 
-// behave handles the current message of an actor with extras, which may have a trace, metadata or another
-// behaviour than Receive.
+// behave passes the current message to the actor's current behaviour, after adding the message's
+// metadata and span to ctx. c.x must not be nil.
 func (c *cell) behave(ctx *Context) {
 	if c.x.carried.Metadata != "" {
 		ctx = c.withMetadata(ctx)
 	}
 	if c.x.carried.Trace != "" {
-		ctx = c.follow(ctx)
+		ctx = c.startSpan(ctx)
 	}
 	if c.x.become != nil {
 		c.x.become(ctx)
@@ -270,14 +280,15 @@ func (c *cell) behave(ctx *Context) {
 	}
 }
 
-// finishMessage does what is due after a handler of an actor with extras has returned.
+// finishMessage runs after a handler has returned. It acts on a call of [Context.Fail], ends the
+// span, rearms timers and continues a pending Drain. c.x must not be nil.
 func (c *cell) finishMessage(msg any) {
 	x := c.x
 	if x.failure != nil {
 		c.failed(x.failure)
 	}
 	if x.span != nil {
-		c.unfollow(nil)
+		c.endSpan(nil)
 	}
 	if x.idle.after > 0 {
 		x.idle.touch(c, msg)
@@ -306,7 +317,7 @@ func (c *cell) takeFailure() (err error) {
 func (c *cell) unwrap(env envelope) (envelope, bool) {
 	c.x.endMessage()
 	c.x.load.begin()
-	c.from = nil // a failure in here isn't one of the message before
+	c.from = nil // a failure here must not fail the previous message's ask
 	env.msg = c.arrive(env.msg)
 	switch m := env.msg.(type) {
 	case *timer:
@@ -334,7 +345,8 @@ func (c *cell) unwrap(env envelope) (envelope, bool) {
 	return env, true
 }
 
-// unwrapOwn is unwrap for entries that the runtime put into the mailbox.
+// unwrapOwn reports an unwrapped runtime message, such as a timer tick, to the observer if ok is
+// true. It returns its arguments unchanged.
 func (c *cell) unwrapOwn(env envelope, ok bool) (envelope, bool) {
 	if ok {
 		c.observeHandling(env, true)

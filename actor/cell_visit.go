@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
-// hostOf returns the host among an actor and the actors that it wraps, or nil. a may be nil.
+// hostOf returns the first lifecycle.Host among a and the actors that a wraps, or nil. Components
+// such as sharding implement that interface to control how their actors stop. a may be nil.
 func hostOf(a Actor) lifecycle.Host[PID] {
 	for {
 		switch h := hooks(a).(type) {
@@ -61,7 +62,8 @@ func (visitor) Outranks(actor PID, msg any) bool {
 	return c != nil && c.mailbox.special != nil && c.mailbox.special.outranksMarker(msg)
 }
 
-// hostedTurn is the lifecycle.Hosted of a cell.
+// hostedTurn implements lifecycle.Hosted, through which a component such as sharding examines one
+// of its actors on that actor's turn.
 type hostedTurn struct{ c *cell }
 
 func (t hostedTurn) Activity() lifecycle.Activity {
@@ -79,7 +81,8 @@ func (t hostedTurn) Activity() lifecycle.Activity {
 	return a
 }
 
-// noteRecovery tells the actor's host that a call of Await in the background has ended.
+// noteRecovery marks an entity as recovered and notifies its lifecycle.Host. It is called when an
+// [Await] that counts as background work, such as one started in PreStart, has completed.
 func (c *cell) noteRecovery() {
 	if host := hostOf(c.actor); host != nil && host.HostKind() == lifecycle.Entity {
 		c.extras().recovered = true

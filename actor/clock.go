@@ -25,8 +25,8 @@ type realClock struct{}
 
 func (realClock) Now() time.Time { return time.Now() }
 
-// MonotonicUntil returns time.Until, which reads one of the two clocks that time.Now reads. Package
-// remote calls it for each ask.
+// MonotonicUntil returns time.Until(t). That is cheaper than calling Now, because it reads only the
+// monotonic clock and not the wall clock. Package remote calls it for each ask.
 func (realClock) MonotonicUntil(t time.Time) time.Duration { return time.Until(t) }
 
 func (realClock) AfterFunc(d time.Duration, f func()) Timer {

@@ -21,8 +21,10 @@ import (
 // safe on every goroutine and keep referring to the same message, so a derived context may
 // outlive the turn.
 type Context struct {
-	cell  *cell
-	scope atomic.Pointer[scope] // nil in the cell's own Context until it is needed
+	cell *cell
+	// scope holds the deadline, values and Done channel. In the actor's default Context, it is nil
+	// until first used.
+	scope atomic.Pointer[scope]
 }
 
 // Message returns the message being handled.
@@ -31,9 +33,12 @@ func (c *Context) Message() any {
 	return c.cell.msg
 }
 
-// Sender returns the sender of the message being handled: the actor that used
-// [Context.Tell], or the asker. It is the zero PID if there is none. The result may go anywhere, like a [Responder]. So after
-// the call, a failure of this handler, or of an actor to which it passes the request, doesn't end an ask before its deadline.
+// Sender returns the sender of the message being handled: the actor that used [Context.Tell], or
+// the asker. It is the zero PID if there is none.
+//
+// Any code that is given the result can answer the ask, as with a [Responder]. After a call of
+// Sender, the ask therefore no longer fails early if this handler, or an actor to which it passes
+// the request, fails.
 func (c *Context) Sender() PID {
 	to, onTurn := c.sender()
 	if onTurn {
@@ -45,7 +50,8 @@ func (c *Context) Sender() PID {
 	return PID{p: to}
 }
 
-// peekSender is Sender for a caller that doesn't keep the result in order to answer.
+// peekSender returns the sender of the current message. Unlike Sender, it doesn't record that the
+// ask may be answered later, so the caller must not keep the result in order to answer.
 func (c *Context) peekSender() PID {
 	to, _ := c.sender()
 	return PID{p: to}
@@ -97,19 +103,23 @@ func (c *Context) Forward(to Addressable) {
 	c.send(to, c.cell.msg, c.cell.from)
 }
 
-// send passes a message on. Most messages go from an actor without extras, and so without an observer or a trace, to another local actor.
+// send sends msg to the ref to, with from as the sender. It has a fast path for the most common
+// case: a message to another local actor from an actor without extras, which implies that there is
+// no observer or trace.
 func (c *Context) send(to Addressable, msg any, from *process) {
 	pid := to.PID()
 	if self := c.cell; self.x == nil && from == &self.process && pid.p != nil {
 		if receiver, ok := pid.p.t.(*cell); ok && receiver != self {
-			_ = receiver.deliverFrom(envelope{msg: msg, from: from}, self.worker) // a drop has been counted
+			// A failed delivery is already a dead letter.
+			_ = receiver.deliverFrom(envelope{msg: msg, from: from}, self.worker)
 			return
 		}
 	}
 	c.sendAny(pid, msg, from)
 }
 
-// sendAny is send for every kind of sender and receiver. It checks the turn for its callers, so that the compiler can inline them.
+// sendAny is the general path of send, for every kind of sender and receiver. The onTurn check is
+// here, so that callers such as Tell stay small enough to be inlined.
 func (c *Context) sendAny(pid PID, msg any, from *process) {
 	c.onTurn()
 	if from != &c.cell.process {
@@ -127,21 +137,26 @@ func (c *Context) sendAny(pid PID, msg any, from *process) {
 		if mayBeAsk(from) { // saves the call
 			noteQueued(from)
 		}
-		_ = to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
+		// A failed delivery is already a dead letter.
+		_ = to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
 		return
 	}
 	if r, ok := pid.p.t.(*reply); ok {
-		_ = r.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
+		// A failed delivery is already a dead letter.
+		_ = r.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
 		return
 	}
 	if v, ok := pid.p.t.(*virtualTarget); ok && v.picker != nil && c.sendToPicked(v, msg, from) {
 		return
 	}
-	_ = pid.p.tell(envelope{msg: c.carry(msg), from: from}, false, c.cell.worker) // a drop has been counted
+	// A failed delivery is already a dead letter.
+	_ = pid.p.tell(envelope{msg: c.carry(msg), from: from}, false, c.cell.worker)
 }
 
-// sendToPicked sends a message straight to the receiver that a ref picks. It reports false if the ref has to handle the
-// message. Troupe's own refs handle a message for a full receiver, because they may choose another receiver.
+// sendToPicked asks the virtual ref v, such as a router, to pick a receiver, and sends msg directly
+// to that receiver. It returns false if the caller must send msg through v instead. That happens if
+// v picks nobody, or if v is one of Troupe's own refs and the connection or buffer for the receiver
+// is full, since v may then choose another receiver.
 func (c *Context) sendToPicked(v *virtualTarget, msg any, from *process) bool {
 	bare, carried := wire.Split(msg)
 	to, what, ok := v.picker.Pick(bare)
@@ -151,7 +166,8 @@ func (c *Context) sendToPicked(v *virtualTarget, msg any, from *process) bool {
 	what = carried.On(what)
 	if _, ofProgram := v.ref.(handlerAdapter); !ofProgram && to.p != nil {
 		if _, isActor := to.p.t.(*cell); !isActor {
-			retry, _ := TellOrRetry(to, c.carry(what), PID{p: from}, false) // a drop has been counted
+			// A failed delivery is already a dead letter.
+			retry, _ := TellOrRetry(to, c.carry(what), PID{p: from}, false)
 			return retry == nil
 		}
 	}
@@ -159,8 +175,8 @@ func (c *Context) sendToPicked(v *virtualTarget, msg any, from *process) bool {
 	return true
 }
 
-// Unhandled says that the actor doesn't handle the current message, which is then published
-// as an [Unhandled] event. For a [Terminated] the actor fails with [ErrDeathPact] instead.
+// Unhandled reports that the actor has no use for the current message, and publishes an [Unhandled]
+// event. If the message is a [Terminated], the actor fails with [ErrDeathPact] instead.
 func (c *Context) Unhandled() {
 	c.onTurn()
 	if t, ok := c.cell.msg.(Terminated); ok {
@@ -194,10 +210,10 @@ func (c *Context) Spawn(name string, factory func() Actor, opts ...SpawnOption) 
 	return c.cell.spawnChild(name, factory, opts)
 }
 
-// Group returns a spawner for children that are supervised together, as s says. With
-// AllForOne, a failure of one child restarts or stops all of them; the group then has one
-// backoff and one count of restarts, and failures that one restart covers count once. A
-// [Supervise] among the options of a single child is an error.
+// Group returns a spawner for children that share the supervision settings s. With AllForOne, a
+// failure of one child restarts or stops all of them. The group then has one backoff and one
+// restart count, and several failures that lead to the same restart count once. Passing a
+// [Supervise] option for an individual child is an error.
 func (c *Context) Group(s Supervise) Spawner {
 	c.onTurn()
 	return &group{cell: c.cell, supervise: s}
@@ -245,12 +261,13 @@ func (c *Context) Stop(who Addressable) {
 	stop(who, &c.cell.process)
 }
 
-// Watch asks for one [Terminated] when the actor has stopped or its node is gone. If that
-// has already happened, Terminated comes at once. Watching an actor twice has no effect.
-// A restart of the watcher stops its children and ends its watches on them.
+// Watch subscribes to one [Terminated] message, which is delivered when the actor who has stopped
+// or its node is gone. If that has already happened, Terminated is sent at once. Watching the same
+// actor again has no effect. A restart of the watcher stops its children and cancels its watches on
+// them.
 //
-// A virtual ref with no actor of its own, such as an entity's ref, has no end to watch, so Terminated
-// comes at once. A watch on a singleton's ref watches the local proxy, not the instance.
+// For a virtual ref with no actor of its own, such as an entity's ref, Terminated is sent at once.
+// Watching a singleton's ref watches the local proxy, not the instance.
 func (c *Context) Watch(who Addressable) {
 	c.onTurn()
 	c.cell.watch(who.PID().p, nil)
@@ -263,7 +280,8 @@ func (c *Context) WatchWith(who Addressable, msg any) {
 	c.cell.watch(who.PID().p, msg)
 }
 
-// Unwatch ends a watch. No Terminated comes after it, not even from the stash.
+// Unwatch stops watching who. No Terminated for that watch is delivered afterwards, even if one is
+// already in the mailbox or the stash.
 func (c *Context) Unwatch(who Addressable) {
 	c.onTurn()
 	c.cell.unwatch(who.PID().p)
@@ -304,7 +322,8 @@ func (c *Context) Unbecome() {
 	}
 }
 
-// spawnChild is spawn on the cell's own turn.
+// spawnChild spawns a child on the actor's own turn. It returns [ErrStopped] if the actor is
+// stopping.
 func (c *cell) spawnChild(name string, factory func() Actor, opts []SpawnOption) (PID, error) {
 	if c.phase == stopping || c.phase == stopped {
 		return PID{}, ErrStopped
@@ -324,7 +343,7 @@ func (c *cell) spawn(name string, factory func() Actor, opts []SpawnOption, w *w
 	if err != nil {
 		return PID{}, err
 	}
-	c.observeBirth(child)
+	c.observeSpawn(child)
 	child.scheduleBy(w)
 	w.sent()
 	return PID{p: &child.process}, nil

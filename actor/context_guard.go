@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
-// onTurn is called by all methods that are only allowed on the actor's own turn. It costs
-// a branch unless the system has an [Observer].
+// onTurn checks that the Context is being used on its actor's turn. The check runs only if the
+// system has an [Observer]; otherwise it costs one branch.
 func (c *Context) onTurn() {
 	if c.cell.sys.observer != nil {
 		c.checkTurn()
 	}
 }
 
-// runner identifies the calling goroutine if Observer.CheckContext is set. Otherwise all goroutines are 1.
+// runner returns the calling goroutine's number if Observer.CheckContext is set, and the constant 1
+// otherwise.
 func (c *cell) runner() uint64 {
 	if c.sys.observer.CheckContext {
 		return goroutineNumber()
@@ -23,8 +24,9 @@ func (c *cell) runner() uint64 {
 	return 1
 }
 
-// checkTurn reports a call from a goroutine that doesn't run the cell's turn. Without Observer.CheckContext, it
-// finds the calls between turns, and those with an ask's Context during another message's turn.
+// checkTurn reports [ActivityMisused] to the observer if the calling goroutine isn't running the
+// actor's turn. Without Observer.CheckContext it detects only two cases: calls between turns, and
+// calls with an ask's Context while the actor handles another message.
 func (ctx *Context) checkTurn() {
 	c := ctx.cell
 	if c.x.turnOn.Load() == c.runner() {
@@ -38,7 +40,8 @@ func (ctx *Context) checkTurn() {
 			"let actor.Go bring the result back to the actor, or answer with actor.ReplyLater", what, c.path(), where)})
 }
 
-// misuse returns the function of this package that was called, and the place of the call.
+// misuse examines the stack for a warning about a misused Context. It returns the name of the
+// function of this package that user code called, and the file and line of that call.
 func misuse() (what, where string) {
 	var pcs [32]uintptr
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs[:])])

@@ -7,7 +7,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// turnHandle implements handle.Turn. It is one word, like the values that it returns, and so needs no allocation.
+// turnHandle implements handle.Turn, which gives Troupe's other packages access to the current
+// turn. It is a single pointer, like the handles that it returns, so converting it to an interface
+// doesn't allocate.
 type turnHandle struct{ ctx *Context }
 
 var _ handle.Turn[PID] = turnHandle{}

@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Reply answers the request that is being handled. The compiler checks the type of the answer. If request
-// isn't that message or a copy of it, the log gets a warning; [ReplyLater] answers an earlier request.
+// Reply sends r as the answer to the request that is being handled. The parameter request lets the
+// compiler check the type of r. If request isn't the current message or a copy of it, a warning is
+// logged. To answer on a later turn, use [ReplyLater].
 func Reply[R any](ctx *Context, request Request[R], r R) {
 	if to, onTurn := ctx.sender(); onTurn {
 		ctx.cell.checkRequest("actor.Reply", request)
@@ -37,7 +38,8 @@ func (c *Context) answer(to *process, msg any) {
 	c.send(PID{p: to}, msg, &c.cell.process)
 }
 
-// answerAfterTurn uses nothing that belongs to the turn.
+// answerAfterTurn sends msg to the asker to when the Context is used outside its turn. It avoids
+// the cell's turn state, which another goroutine may be changing.
 func (c *Context) answerAfterTurn(to *process, msg any) {
 	Responder[any]{to: to, from: &c.cell.process}.Reply(msg)
 }
@@ -50,8 +52,9 @@ type Responder[R any] struct {
 	carried  wire.Carried
 }
 
-// ReplyLater returns the [Responder] of the request that is being handled. Call it in the request's turn.
-// A Responder that only the actor's state has is lost when the actor restarts or moves, and the ask then times out.
+// ReplyLater returns a [Responder] with which the current request can be answered later. Call it
+// while handling the request. A Responder that is kept only in the actor's state is lost when the
+// actor restarts or moves, and the ask then times out.
 func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
 	to, onTurn := ctx.sender()
 	r := Responder[R]{to: to, from: &ctx.cell.process}
@@ -62,7 +65,8 @@ func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
 	return r
 }
 
-// lend records that the handler has taken a Responder, and returns what the answer carries.
+// lend records that the handler has obtained a [Responder], and returns the trace and metadata to
+// attach to the answer.
 func (c *cell) lend() wire.Carried {
 	c.response |= responded
 	c.noteLaterAnswer(true)
@@ -75,7 +79,8 @@ func (r Responder[R]) Reply(answer R) { r.send(answer) }
 // Fail makes the ask return err.
 func (r Responder[R]) Fail(err error) { r.send(Failure{Err: err}) }
 
-// noteResponse is called before a Responder of the actor behind p answers. p may be nil.
+// noteResponse is called before a [Responder] of the actor p sends the answer msg. It resets the
+// actor's restart backoff, and reports a Failure to the actor's shared queue. p may be nil.
 func (p *process) noteResponse(to *process, msg any) {
 	if p == nil {
 		return
@@ -93,7 +98,8 @@ func (r Responder[R]) send(msg any) {
 	r.from.noteResponse(r.to, msg)
 	switch {
 	case r.to != nil:
-		_ = r.to.tell(envelope{msg: r.carried.On(msg), from: r.from}, false, nil) // a drop has been counted
+		// A failed delivery is already a dead letter.
+		_ = r.to.tell(envelope{msg: r.carried.On(msg), from: r.from}, false, nil)
 	case r.from != nil:
 		r.from.sys.drop(PID{}, msg, PID{p: r.from}, DropNoRecipient)
 	}
@@ -106,9 +112,10 @@ func (c *cell) checkRequest(function string, request any) {
 	}
 }
 
-// sender returns whom c answers. That is the sender of the message being handled, unless c is used on another
-// goroutine while the actor is no longer handling c's ask. Then onTurn is false, and to is c's asker or nil, so that
-// the answer never reaches another asker.
+// sender returns the recipient of a reply that is sent through c. Normally that is the sender of
+// the current message, and onTurn is true. If c is used on another goroutine after the actor has
+// moved on from c's message, onTurn is false and to is c's original asker or nil, so that the reply
+// never reaches a different asker.
 func (c *Context) sender() (to *process, onTurn bool) {
 	c.onTurn()
 	current, own := c.cell.from, c.asker()
@@ -125,7 +132,7 @@ func (c *Context) sender() (to *process, onTurn bool) {
 	return own, false
 }
 
-// asker returns the ask whose request c came with, or nil.
+// asker returns the ask for whose request c was created, or nil if c doesn't belong to an ask.
 func (c *Context) asker() *process {
 	if s := c.scope.Load(); s != nil {
 		return s.asker

@@ -47,8 +47,9 @@ func (c *Context) Stash() error {
 	return nil
 }
 
-// chargeStash counts the bytes of the message being handled for the stash, and reports whether they fit. The backlog that the
-// mailbox holds when the actor begins to stash always fits, because moving the backlog takes no memory.
+// chargeStash counts the current message against the stash's share of Config.MailboxBytes, and
+// reports whether it fits. Messages that were already in the mailbox when the actor began to stash
+// always fit, because moving them needs no additional memory.
 func (c *cell) chargeStash() bool {
 	if c.x.origin != nil || !c.sys.limited {
 		return true
@@ -61,14 +62,15 @@ func (c *cell) chargeStash() bool {
 	if c.sys.account.TakeFor(&l.stash, size, c.msg, size) {
 		return true
 	}
-	own := l.admitted || c.sheddingOf(envelope{msg: c.msg, from: c.from}) != allLimits
+	own := l.admitted || c.limitKindOf(envelope{msg: c.msg, from: c.from}) != allLimits
 	if own {
 		c.sys.account.Force(&l.stash, size)
 	}
 	return own
 }
 
-// unstashed records that n messages have left the stash. Their bytes are released in proportion.
+// unstashed records that n messages have left the stash. Individual sizes aren't stored, so it
+// releases a proportional share of the stash's bytes.
 func (c *cell) unstashed(n int) {
 	c.sys.counters.stashed.Add(-int64(n))
 	if c.x.load == nil || n == 0 {
@@ -112,6 +114,7 @@ func (c *cell) unstash(envs []envelope) {
 	c.mailbox.prepend(envs, c.sys)
 }
 
+// takeFront removes and returns the first n messages of the mailbox, which must have at least n.
 func (c *cell) takeFront(n int) []envelope {
 	front := make([]envelope, n)
 	for i := range front {
@@ -123,7 +126,7 @@ func (c *cell) takeFront(n int) []envelope {
 	return front
 }
 
-// StashFull reports whether the stash has no room for the message being handled.
+// StashFull reports whether the stash is too full to accept the message being handled.
 func (c *Context) StashFull() bool {
 	cell := c.cell
 	if full := c.Stashed() >= cell.spec.stashMax; full || !cell.sys.limited {
@@ -132,7 +135,7 @@ func (c *Context) StashFull() bool {
 	before := cell.ownLoad().stash.Held()
 	fits := cell.chargeStash()
 	cell.sys.account.Release(&cell.x.load.stash, cell.x.load.stash.Held()-before)
-	cell.x.load.admitted = fits // other queues may take the room before Stash is called
+	cell.x.load.admitted = fits // keep the answer valid even if other queues fill up before Stash
 	return !fits
 }
 
@@ -191,13 +194,14 @@ func (c *Context) DiscardStash() {
 	}
 }
 
-// stashPlace says where the message being handled is. A positive value is its position in the
-// mailbox, counted from 1, after the same handler has unstashed it.
+// stashPlace records whether the message being handled has been stashed, and where it is now. A
+// positive value means that the same handler has also unstashed the message, and is its position in
+// the mailbox, counted from 1.
 type stashPlace int32
 
 const (
 	notStashed stashPlace = -iota
-	inStash               // as the last message
+	inStash               // the current message is the last one in the stash
 	discarded
 )
 
@@ -211,14 +215,16 @@ type origin interface {
 	consume(c *cell) bool
 }
 
-// stashedOwn is a message of the runtime that the actor has put aside.
+// stashedOwn wraps a stashed timer tick, Terminated or ReceiveTimeout. It remembers the message's
+// origin, so that the message can be dropped if the timer or watch is cancelled.
 type stashedOwn struct {
 	origin  origin
 	msg     any
 	carried wire.Carried
 }
 
-// due is called when the message reaches the head of the mailbox again.
+// due unwraps the unstashed message when it is taken from the mailbox. It returns false if the
+// timer or watch has been cancelled in the meantime.
 func (s *stashedOwn) due(c *cell, from *process) (envelope, bool) {
 	if !s.origin.consume(c) {
 		return envelope{}, false
@@ -235,7 +241,8 @@ func (c *cell) saved() any {
 	return c.ctx.carry(c.msg)
 }
 
-// endMessage forgets what belongs to the message that has been handled.
+// endMessage resets the origin and the stash position of the current message, once it has been
+// handled.
 func (x *extras) endMessage() { x.origin, x.stashedAt = nil, notStashed }
 
 func (c *cell) takeStash() (all []envelope) {
@@ -246,8 +253,9 @@ func (c *cell) takeStash() (all []envelope) {
 	return all
 }
 
-// purgeStash removes the messages of an origin that is cancelled, so that Stashed and Unstash don't
-// count them. Those that are back in the mailbox are skipped when they are due.
+// purgeStash removes the stashed messages of the timers and watches for which cancelled returns
+// true, so that Stashed and Unstash don't count them. Messages that are already back in the mailbox
+// are skipped when they are dequeued.
 func (c *cell) purgeStash(cancelled func(origin) bool) {
 	x := c.x
 	obsolete := func(env envelope) bool {
@@ -260,7 +268,8 @@ func (c *cell) purgeStash(cancelled func(origin) bool) {
 	}
 	x.stash = slices.DeleteFunc(x.stash, obsolete)
 	c.sys.counters.stashed.Add(int64(len(x.stash) - before))
-	if len(x.stash) == 0 && x.load != nil { // ticks have no bytes
+	// Purged ticks weren't charged, so release bytes only once the stash is empty.
+	if len(x.stash) == 0 && x.load != nil {
 		c.sys.account.Release(&x.load.stash, x.load.stash.Held())
 	}
 }

@@ -44,10 +44,10 @@ type deadLetterLog struct {
 	counts [dropReasons]atomic.Uint64
 
 	mu           sync.Mutex
-	total        uint64 // without messages of protocols, which are logged at debug level
+	total        uint64 // dead letters so far, excluding Troupe's protocol messages
 	logged       int
-	suppressedAt time.Time // when logging stopped
-	silent       int       // number of messages dropped since then
+	suppressedAt time.Time // when the rate limit began to suppress log lines
+	silent       int       // dead letters not logged since suppressedAt
 	closed       bool
 }
 
@@ -73,13 +73,14 @@ func (s *System) drop(to PID, msg any, from PID, reason DropReason) {
 	s.dropBecause(to, msg, from, reason, nil)
 }
 
-// dropBecause is drop with a cause for the asker. The cause may be nil.
+// dropBecause records a dead letter like [System.Drop]. cause, which may be nil, is added to the
+// error that the asker receives.
 func (s *System) dropBecause(to PID, msg any, from PID, reason DropReason, cause error) {
 	to, msg = plain(to, msg)
 	if isNotice(msg) {
 		return
 	}
-	if reason == DropStopped && endsActor(msg) { // it has its effect already
+	if reason == DropStopped && endsActor(msg) { // stopping a stopped actor isn't a lost message
 		tellAsker(from, msg, &DeadLetterError{Reason: reason, Cause: cause})
 		return
 	}
@@ -104,8 +105,9 @@ func (s *System) dropBecause(to PID, msg any, from PID, reason DropReason, cause
 	}
 }
 
-// tellAsker makes an ask fail with err, if asker is one that still waits. An answer to
-// another node's ask may become a dead letter itself. No further answer follows then.
+// tellAsker fails the ask asker with err, because msg has become a dead letter. It does nothing if
+// asker isn't waiting for an answer. A remote asker isn't notified if msg is itself a [Failure], so
+// that an undeliverable notification can't cause another one.
 func tellAsker(asker PID, msg any, err *DeadLetterError) {
 	if asker.p == nil {
 		return
@@ -191,7 +193,8 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 	ev.Msg("dead letter")
 }
 
-// loggedReason tells an ask that has expired, which a mere pause explains, from an ask that an overload has refused.
+// loggedReason returns the reason to log for a dead letter. An ask that was shed after its deadline
+// is logged as "expired" rather than "overloaded", because a mere pause can also make asks expire.
 func loggedReason(now time.Time, from PID, reason DropReason) string {
 	if deadline, isAsk := AskDeadline(from); isAsk && reason == DropOverloaded && !now.Before(deadline) {
 		return "expired"

@@ -2,11 +2,11 @@ package actor
 
 import "strconv"
 
-// DropReason says why a message was not delivered. There are no reasons other than those
-// below.
+// DropReason is the reason why a message was not delivered. The Drop constants list all possible
+// values.
 type DropReason uint8
 
-// The reasons.
+// The reasons why a message can become a dead letter.
 const (
 	// DropStopped: the actor has stopped, or never existed.
 	DropStopped DropReason = iota
@@ -16,7 +16,8 @@ const (
 	DropStashFull
 	// DropNoRecipient: the ref was the zero value.
 	DropNoRecipient
-	// DropLateReply: the asker has its answer or has given up.
+	// DropLateReply: the message is a reply to an ask that was already answered, or whose asker has
+	// given up.
 	DropLateReply
 	// DropUnreachable: the actor's node can't be reached.
 	DropUnreachable
@@ -36,14 +37,16 @@ const (
 	DropConnectionLost
 	// DropRefused: the receiving node does not accept the message from its sender.
 	DropRefused
-	// DropOverBudget: the receiver holds its share of the memory; see Config.MailboxBytes.
+	// DropOverBudget: the receiver's waiting messages already use its share of the memory; see
+	// Config.MailboxBytes.
 	DropOverBudget
 	// DropNoRoutee: the router has no routee that could take the message.
 	DropNoRoutee
 	// DropDiscarded: the actor had stashed the message and then discarded it.
 	DropDiscarded
-	// DropOverloaded: the actor can't answer in time (see [ShedAsks]), or its node is short of memory (see
-	// remote.Config.MemoryMax). If the deadline of an ask has already passed, the log gives the reason as "expired".
+	// DropOverloaded: the actor can't answer in time (see [ShedAsks]), or its node is low on memory
+	// (see remote.Config.MemoryMax). If the deadline of an ask has already passed, the log gives
+	// the reason as "expired".
 	DropOverloaded
 	dropReasons
 )
@@ -62,9 +65,9 @@ func (r DropReason) String() string {
 	return "reason " + strconv.Itoa(int(r))
 }
 
-// isFinal reports whether the reason lies in the message or in the sender's rights, and
-// not in the connection. Then sending it again can't help, and the other node can be
-// told.
+// isFinal reports whether the drop was caused by the message itself or by the sender's permissions.
+// In that case resending can't help, and the connection still works, so the other node can be
+// notified.
 func (r DropReason) isFinal() bool {
 	return r == DropEncode || r == DropTooLarge || r == DropDecode || r == DropRefused
 }
@@ -77,7 +80,8 @@ type DeadLetterError struct {
 	// or what can't be encoded. It may be nil. It is always nil in an error from another
 	// node, where the text contains it.
 	Cause error
-	// Answer says that the answer was the dead letter, so the request has been handled.
+	// Answer is true if the reply, rather than the request, became a dead letter. The request has
+	// then been handled.
 	Answer bool
 }
 

@@ -126,7 +126,7 @@ func Session(ctx *Context, within time.Duration, factory func() Actor, opts ...S
 	return ctx.SpawnTemporary(within, factory, opts...)
 }
 
-// Scope says which actors a directive applies to.
+// Scope specifies which actors a supervision directive applies to.
 //
 // Deprecated: Use the field AllForOne of [Supervise].
 type Scope uint8
@@ -146,8 +146,8 @@ func (s *Supervise) allForOne() bool { return s.AllForOne || s.Scope == AllForOn
 
 func (s *Supervise) restartsOnStop() bool { return s.RestartOnStop || s.Revive }
 
-// DeathPactError is the failure of an actor that didn't handle the end of the actor Ref, which
-// it watched.
+// DeathPactError is the failure of an actor that watched the actor Ref, but didn't handle the
+// [Terminated] message.
 //
 // Deprecated: Test for [ErrDeathPact] with errors.Is.
 type DeathPactError struct{ Ref PID }

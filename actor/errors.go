@@ -12,14 +12,15 @@ import (
 var (
 	// ErrStopped: the actor or the system has stopped or is stopping.
 	ErrStopped = errors.New("stopped")
-	// ErrNameTaken: a sibling has the name.
+	// ErrNameTaken: another child of the same parent already has the name.
 	ErrNameTaken = errors.New("name is taken")
 	// ErrBadName: the name, or an element of the path, is empty, too long, . or .., or
 	// contains characters that aren't allowed in a path.
 	ErrBadName = errors.New("bad actor name")
 	// ErrMailboxFull: the mailbox is bounded and full.
 	ErrMailboxFull = errors.New("mailbox is full")
-	// ErrTimeout: no answer came in time, or none can come any more. It also matches context.DeadlineExceeded.
+	// ErrTimeout: no answer arrived in time, or none can arrive any more. It also matches
+	// context.DeadlineExceeded.
 	ErrTimeout error = noAnswer{}
 	// ErrDeadLetter: the message could not be delivered.
 	ErrDeadLetter = errors.New("dead letter")
@@ -39,17 +40,19 @@ var (
 	ErrAttached = errors.New("remoting is attached already")
 	// ErrKilled: the actor was sent a [Kill].
 	ErrKilled = errors.New("killed")
-	// ErrDeathPact: the actor watched another one and didn't handle its end. Errors from
-	// other nodes don't match it, because supervisors stop an actor that fails with it.
+	// ErrDeathPact: the actor watched another actor, and didn't handle the [Terminated] message.
+	// Errors received from other nodes never match ErrDeathPact, because a supervisor would stop a
+	// local actor that failed with such an error.
 	ErrDeathPact = errors.New("unhandled end of a watched actor")
 	// ErrCallCycle: actors that block in asks are waiting for each other.
 	ErrCallCycle = errors.New("asks wait for each other")
-	// ErrBackpressure: the connection to the actor's node is full. If the buffer for an entity's
-	// silent host is full, the error matches both ErrBackpressure and [ErrMailboxFull].
+	// ErrBackpressure: the connection to the actor's node is full. If messages for an entity are
+	// buffered because its host is unresponsive, and that buffer is full, the error matches both
+	// ErrBackpressure and [ErrMailboxFull].
 	ErrBackpressure = errors.New("outbound buffer is full")
-	// ErrOverloaded: the actor has more work than it can do in time, or its node is short of
-	// memory. The message was not handled. A handler may pass the error on as its own answer, so
-	// ask troupe.NotDone whether it is safe to repeat a request.
+	// ErrOverloaded: the actor has more work than it can do in time, or its node is low on memory.
+	// The message was not handled. However, a handler may return this error from a nested ask as
+	// its own answer, so use troupe.NotDone to decide whether a retry is safe.
 	ErrOverloaded = errors.New("overloaded: the message was not handled")
 	// ErrCancelled: the work of [GoWith] was cancelled. It also matches context.Canceled.
 	ErrCancelled error = &cancellation{"the work was cancelled"}
@@ -64,8 +67,8 @@ type PanicError struct {
 	// Stack is the stack of the panic.
 	Stack []byte
 
-	pc            uintptr        // where it panicked; 0 if unknown
-	circumstances *restart.Panic // nil until the panic has made an actor fail
+	pc            uintptr        // program counter of the panic; 0 if unknown
+	circumstances *restart.Panic // inputs for choosing the backoff; set when the actor fails
 }
 
 // Error describes the panic, without the stack.
@@ -100,9 +103,9 @@ func (noAnswer) Is(target error) bool { return target == context.DeadlineExceede
 // Timeout is the method by which a net.Error marks a timeout.
 func (noAnswer) Timeout() bool { return true }
 
-// Failure is the answer to a request that failed: the ask returns Err. If Err is nil, the
-// ask still returns an error. A handler that answers with a Failure has had the request, so
-// troupe.NotDone is false for the ask's error, whatever Err wraps.
+// Failure is a reply that makes the ask return the error Err. If Err is nil, the ask still returns
+// an error. A handler that replies with a Failure has received the request, so troupe.NotDone is
+// false for the ask's error, whatever Err wraps.
 type Failure struct{ Err error }
 
 // errNoCause stands in for the missing error of a Failure.

@@ -8,13 +8,14 @@ import (
 	"sync/atomic"
 )
 
+// eventStream holds a system's subscriptions, for [Subscribe] and [System.Publish].
 type eventStream struct {
-	process             // watches the subscribers
-	any     atomic.Bool // set by the first subscription, never reset
+	process             // ref with which the stream watches its subscribers
+	any     atomic.Bool // whether there has ever been a subscription
 
-	mu     sync.Mutex // guards the fields below
+	mu     sync.Mutex // guards topics, broad and wants
 	topics map[reflect.Type]*topic
-	broad  []reflect.Type // the interfaces among the topics, oldest first
+	broad  []reflect.Type // subscribed types that are interfaces, oldest first
 	wants  map[*process][]*topic
 }
 
@@ -32,10 +33,10 @@ type subscription struct {
 	over atomic.Bool
 }
 
-// Subscribe sends an actor every event of type E that is published in the system. If E is
-// an interface, these are all events that implement it. An event comes only once, even if
-// several subscriptions match. The subscription ends with [Unsubscribe] or with the
-// actor. If who is nil or the zero ref, Subscribe returns [ErrNoRecipient].
+// Subscribe subscribes who to every event of type E that is published in the system. If E is an
+// interface, that includes all events that implement it. Each event is delivered once, even if
+// several subscriptions match. The subscription lasts until [Unsubscribe] is called or the actor
+// stops. If who is nil or the zero ref, Subscribe returns [ErrNoRecipient].
 func Subscribe[E any](s *System, who Addressable) error {
 	p := processOf(who)
 	if p == nil {
@@ -99,16 +100,17 @@ func (e *eventStream) send(sub *subscription, ev any) {
 		e.sendVirtual(v, ev)
 		return
 	}
-	_ = sub.who.t.deliver(envelope{msg: ev}) // a drop has been counted
+	_ = sub.who.t.deliver(envelope{msg: ev}) // a failed delivery is already a dead letter
 }
 
-// sendVirtual calls a Handler, which is user code and would run on the publisher's goroutine.
+// sendVirtual delivers ev to a subscriber that is a virtual ref. Its [Handler] is user code, so the
+// call is isolated to protect the publisher from a panic or runtime.Goexit.
 func (e *eventStream) sendVirtual(v *virtualTarget, ev any) {
 	e.sys.isolate("Handler.Deliver", func() { _ = v.deliver(envelope{msg: ev}) })
 }
 
-// matching returns the lists of subscriptions that match a type. It returns the first one
-// separately, because most events have no more.
+// matching returns the subscriber lists for events of type typ. The first list is returned
+// separately, which avoids an allocation in the common case that only one list matches.
 func (e *eventStream) matching(typ reflect.Type) (first []*subscription, more [][]*subscription) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,10 +8,12 @@ import (
 	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
-// mistakes reports the mistakes in a program's actors that the runtime can see.
+// mistakes logs warnings about programming mistakes that the runtime detects in actors, such as a
+// request that is never answered.
 type mistakes struct {
 	mistake.Reporter
-	// timing says that a timer waits for the deadline of another node's unanswered ask. One such ask is timed at once.
+	// timing is set while a timer waits for the deadline of an unanswered ask from another node. At
+	// most one such timer runs at a time.
 	timing atomic.Bool
 }
 
@@ -25,7 +27,8 @@ func (s *System) reportMistakes() {
 	}
 }
 
-// actorHooks returns the optional methods of an actor.
+// actorHooks describes an actor's optional methods, such as PreStart, so that the runtime can warn
+// about one that is misspelt or has the wrong signature.
 func actorHooks() []mistake.Hook {
 	either := func(a reflect.Method, found bool) func(reflect.Method, bool) (reflect.Method, bool) {
 		return func(b reflect.Method, misspelt bool) (reflect.Method, bool) {
@@ -47,12 +50,13 @@ func actorHooks() []mistake.Hook {
 		}),
 		mistake.HookOf[Signaler]("Signal", func(t reflect.Type) (reflect.Method, bool) {
 			m, ok := t.MethodByName("Signal")
-			return m, ok && m.Type.NumIn() > 1 // not that of an embedded sync.Cond
+			return m, ok && m.Type.NumIn() > 1 // ignore the Signal method of an embedded sync.Cond
 		}),
 	}
 }
 
-// reportKeptContext is safe on every goroutine.
+// reportKeptContext warns, once per actor type, that the Context of an earlier message was used. It
+// may be called from any goroutine.
 func (c *cell) reportKeptContext() {
 	typ := c.sys.types.typeOf(c.status.typeNumber())
 	if !c.sys.mistakes.Seen(mistake.KeptContext, typ) {
@@ -97,7 +101,8 @@ func (c *cell) noteUnanswered(a *askScope, env envelope) {
 	}
 }
 
-// reportUnanswered is called when an ask has timed out.
+// reportUnanswered is called when an ask has timed out. It logs a warning if the handler returned
+// without answering, unless the user's actors have been shut down.
 func (s *System) reportUnanswered(a *askScope) {
 	if state := a.state.Load(); state != nil && state.unanswered != nil && !s.user.mailbox.isClosed() {
 		s.mistakes.ReportNoAnswer(state.unanswered, "call actor.Reply on every path of the handler, or take actor.ReplyLater to answer later")

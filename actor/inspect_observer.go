@@ -7,10 +7,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Observer sees what a system does. Test kits and tracers use one. Each of its functions
-// may be nil. They are called when things happen, while an actor or a sender waits for them,
-// and many at once. So they must be quick and safe for concurrent use, and must not block. A
-// panic in Send counts as its error; one in the other functions is logged.
+// Observer holds callbacks through which test kits and tracers monitor a system. Each callback may
+// be nil. The callbacks are called synchronously and concurrently, so they must be quick and safe
+// for concurrent use, and must not block. A panic in Send is treated as an error from Send; a panic
+// in another callback is logged.
 //
 // Observer is for Troupe's own packages. It keeps working, but programs don't need it.
 type Observer struct {
@@ -21,20 +21,23 @@ type Observer struct {
 	// it is delivered. The message that Send returns is delivered instead. If Send
 	// returns an error, the message becomes a dead letter with the reason DropEncode.
 	Send func(Sending) (any, error)
-	// Activity is called for everything else.
+	// Activity is called for each event listed under [ActivityKind], such as a handled message or a
+	// new timer.
 	Activity func(Activity)
 	// CheckContext reports every use of a [Context] outside of its actor's turn, as
 	// ActivityMisused. It costs some microseconds per turn and per call, so it is for
 	// tests. Without it, a use on another goroutine while the actor runs may go unreported.
 	CheckContext bool
-	// Unsendable is called once for each type that can't be encoded although it might have to be:
-	// a message to an entity, a singleton, a cluster router, a topic or a service of a cluster, or
-	// a reply of one of them, even if both ends are on this node. The message is still delivered.
-	// It is also called when a program recognizes an unregistered error in such a reply.
-	// The check encodes each such message, so it is for tests.
+	// Unsendable is called once for each message type that can't be encoded, but might have to
+	// cross the network in a cluster. It checks the messages to entities, singletons, cluster
+	// routers, topics and cluster services, and their replies, even if sender and receiver are on
+	// this node. The message is still delivered. Unsendable is also called when the program matches
+	// an unregistered error in one of those replies. The check encodes each message, so it is meant
+	// for tests.
 	Unsendable func(typ reflect.Type, err error)
-	// Tick is called in place of Clock.AfterFunc for each tick of an actor's timer, with the timer's message. If Tick returns nil,
-	// the clock gets the call. Tick must not panic.
+	// Tick is called instead of Clock.AfterFunc to schedule each tick of an actor's timer. msg is
+	// the timer's message. If Tick returns nil, the tick is scheduled on the system's clock as
+	// usual. Tick must not panic.
 	Tick func(msg any, d time.Duration, f func()) Timer
 
 	// Act is the former name of Activity. If both are set, both are called.
@@ -47,7 +50,8 @@ type Observer struct {
 type Sending struct {
 	To, From PID
 	Message  any
-	// Ask says that From is waiting for an answer, Answer that To is.
+	// Ask is true if the message is the request of a local ask, and Answer is true if it is the
+	// reply to one.
 	Ask, Answer bool
 }
 
@@ -56,10 +60,10 @@ type Sending struct {
 // ActivityKind is for Troupe's own packages. It keeps working, but programs don't need it.
 type ActivityKind uint8
 
-// The kinds, with the fields of Activity that they use.
+// The kinds of [Activity]. Each comment names the fields of Activity that are set for that kind.
 const (
-	// ActivityHandled: Actor is about to handle Message from Other. Own says that the
-	// runtime put it into the mailbox, such as a timer's tick or a Terminated.
+	// ActivityHandled: Actor is about to handle Message from Other. Own is true if the runtime
+	// generated the message, as with a timer tick or a Terminated.
 	ActivityHandled ActivityKind = iota + 1
 	// ActivityStashed: Actor has stashed Message from Other, and will handle it again.
 	ActivityStashed
@@ -81,7 +85,7 @@ const (
 	ActivityReceiveTimeout
 	// ActivityStop: Actor asks Other to stop.
 	ActivityStop
-	// ActivityFailed: Actor has failed with Err. Own says that it failed to start.
+	// ActivityFailed: Actor has failed with Err. Own is true if it failed while starting.
 	ActivityFailed
 	// ActivityPublished: Message was published as an event.
 	ActivityPublished
@@ -89,12 +93,13 @@ const (
 	ActivityAdapted
 	// ActivityWork: Actor has started work on another goroutine; see [Go].
 	ActivityWork
-	// ActivityMisused: Actor's Context was used outside of its turn. Err says how and
-	// where. See Observer.CheckContext.
+	// ActivityMisused: Actor's Context was used outside of its turn. Err names the method and the
+	// call site. See Observer.CheckContext.
 	ActivityMisused
 )
 
-// Activity is something that an actor does, or that happens to it.
+// Activity describes an event in an actor's life, for an [Observer]. Kind determines which of the
+// other fields are set.
 //
 // Activity is for Troupe's own packages. It keeps working, but programs don't need it.
 type Activity struct {
@@ -117,7 +122,7 @@ func (s *System) act(a Activity) {
 }
 
 func (s *System) showActivity(a Activity) {
-	if a.Kind == ActivityHandled { // for every message, and where the actor's supervisor takes over
+	if a.Kind == ActivityHandled { // too frequent to isolate, and the supervisor handles a Goexit here
 		s.contain("Observer.Activity", func() { s.callObserver(&a) })
 		return
 	}
@@ -160,7 +165,7 @@ func (s *System) observe(to *process, env envelope) (envelope, error) {
 	return env, nil
 }
 
-func (c *cell) observeBirth(child *cell) {
+func (c *cell) observeSpawn(child *cell) {
 	o := c.sys.observer
 	if o == nil {
 		return
@@ -193,7 +198,8 @@ func (c *cell) drop(env envelope, reason DropReason) {
 	c.dropBecause(env, reason, cause)
 }
 
-// dropBecause is drop with a cause for the asker. The cause may be nil.
+// dropBecause records env, a message to this actor, as a dead letter and informs the observer.
+// cause, which may be nil, is added to the error that the asker receives.
 func (c *cell) dropBecause(env envelope, reason DropReason, cause error) {
 	self := PID{p: &c.process}
 	c.sys.dropBecause(self, env.msg, PID{p: env.from}, reason, cause)
@@ -203,8 +209,8 @@ func (c *cell) dropBecause(env envelope, reason DropReason, cause error) {
 	}
 }
 
-// wrapper is an actor around another one. Factories that an [Observer] returns make them.
-// The runtime calls the hooks of the wrapper, which has to call those of the inner actor.
+// wrapper is an actor that wraps another actor, typically created by a factory that Observer.Spawn
+// returns. The runtime calls the wrapper's hooks, which must call those of the inner actor.
 // [Inspect] shows the inner actor.
 type wrapper interface {
 	Actor

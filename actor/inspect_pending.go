@@ -9,7 +9,7 @@ package actor
 // stopped, or has failed and hasn't been restarted or resumed yet.
 func (r Ref[M]) Pending() (waiting int, busy, ok bool) { return r.p.pending() }
 
-// pending is [Ref.Pending]. p may be nil.
+// pending implements [Ref.Pending]. p may be nil.
 func (p *process) pending() (waiting int, busy, ok bool) {
 	if p == nil {
 		return 0, false, false
@@ -21,8 +21,8 @@ func (p *process) pending() (waiting int, busy, ok bool) {
 	return c.mailbox.length(), c.mailbox.busy(), true
 }
 
-// mailboxBehind returns the actor of this node whose mailbox gets all messages to a target. It returns nil if there is no
-// such actor, or the actor handles no messages.
+// mailboxBehind returns the local actor that receives all messages sent to the target to. It
+// returns nil if there is no such actor, or if the actor has failed or stopped.
 func mailboxBehind(to target) *cell {
 	to = withoutStandIn(to)
 	if t, byPath := to.(*pathTarget); byPath {
@@ -35,7 +35,8 @@ func mailboxBehind(to target) *cell {
 	return c
 }
 
-// withoutStandIn returns the actor behind a stand-in, such as the front of a singleton's proxy, and other targets unchanged.
+// withoutStandIn returns the underlying actor if t is a stand-in, and otherwise t. A stand-in is a
+// virtual ref that represents exactly one actor, such as a singleton's proxy.
 func withoutStandIn(t target) target {
 	if v, ok := t.(*virtualTarget); ok {
 		if traits := v.ref.Traits(); traits.StandsIn {
@@ -45,16 +46,18 @@ func withoutStandIn(t target) target {
 	return t
 }
 
-// addStandIn records the ref of the stand-in in front of a child of /system, until that actor stops.
+// addStandIn records that the virtual ref front represents actor, which is a child of /system. The
+// entry is removed when the actor stops.
 func (s *System) addStandIn(actor, front *process) {
 	s.standIns.Store(actor, front)
+	// Check after storing: an actor that has already stopped won't remove the entry itself.
 	if c, ok := actor.t.(*cell); ok && c.mailbox.isClosed() {
 		s.standIns.Delete(actor)
 	}
 }
 
-// withStandIn returns the ref of the stand-in in front of an actor, and other refs unchanged. Both have one
-// location, and programs know only the stand-in.
+// withStandIn returns the stand-in (the virtual ref that represents an actor) for pid, or pid if it
+// has none. Both refs have the same location, but programs know only the stand-in.
 func withStandIn(pid PID) PID {
 	if pid.p == nil {
 		return pid

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
-// checkSendable starts the check behind Observer.Unsendable.
+// checkSendable enables the check that messages can be encoded, if Observer.Unsendable is set.
 func (s *System) checkSendable() {
 	if s.observer == nil || s.observer.Unsendable == nil {
 		return
@@ -26,7 +26,8 @@ func messageTypeOf(value any) reflect.Type {
 	return nil
 }
 
-// checkSent is the system's sendable.Check.
+// checkSent checks that msg, a message to a cluster component, can be encoded, and arranges for the
+// reply to sender to be checked too. It implements sendable.Check.
 func (s *System) checkSent(component string, msg, sender any) {
 	msg = untraced(msg)
 	if !s.sendable.Request(component, msg) {
@@ -38,7 +39,8 @@ func (s *System) checkSent(component string, msg, sender any) {
 	}
 }
 
-// checkReply checks a message if it is a reply of a component, and returns the message to deliver.
+// checkReply checks that the message in env can be encoded, if it is a reply from a cluster
+// component such as an entity. It returns the message to deliver.
 func (s *System) checkReply(to *process, env envelope) any {
 	_, toAsker := to.t.(*reply)
 	_, msg := plain(PID{}, env.msg)

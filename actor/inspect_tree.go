@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// ActorInfo is what a system knows about an actor without asking it. The numbers may be
-// out of date when the caller reads them.
+// ActorInfo holds the statistics of an actor that can be read without interrupting it. The numbers
+// may be out of date when the caller reads them.
 type ActorInfo struct {
 	Ref  PID
 	Path string
@@ -18,7 +18,7 @@ type ActorInfo struct {
 	Depth int
 	// Waiting is the number of messages in the mailbox.
 	Waiting int
-	// Busy says whether the actor is in a turn, or about to be.
+	// Busy reports whether a turn of the actor is running or scheduled.
 	Busy bool
 	// Oldest is how long the oldest message has been waiting. It is zero without
 	// Config.MessageAges.
@@ -43,8 +43,8 @@ func (s *System) Tree() iter.Seq[ActorInfo] {
 	}
 }
 
-// Info returns what [System.Tree] says about one actor. ok is false if pid isn't an actor of
-// this system.
+// Info returns the [ActorInfo] of the actor pid, as [System.Tree] would. ok is false if pid isn't
+// an actor of this system.
 func (s *System) Info(pid PID) (info ActorInfo, ok bool) {
 	if pid.p == nil {
 		return ActorInfo{}, false
@@ -78,13 +78,14 @@ func (c *cell) info(depth int) ActorInfo {
 	return i
 }
 
-// Inspector is an actor that shows some of its state; see [Inspect].
+// Inspector is implemented by actors that expose some of their state to [Inspect].
 type Inspector interface {
-	// Inspect runs on the actor's turn. Its result must not be changed afterwards.
+	// Inspect returns the state to expose. It runs on the actor's turn, and the actor must not
+	// modify the result afterwards.
 	Inspect() any
 }
 
-// Inspection is what [Inspect] returns about an actor.
+// Inspection holds the details about an actor that [Inspect] returns.
 type Inspection struct {
 	ActorInfo
 	// Type is the Go type of the actor; empty while it is being restarted.
@@ -146,7 +147,7 @@ func Inspect(ctx context.Context, who Addressable) (Inspection, error) {
 	return *q.got, q.err
 }
 
-// run answers the request on the cell's turn.
+// run collects the details of c and wakes the caller of [Inspect]. It must be called on c's turn.
 func (q *inspection) run(c *cell) {
 	got := &Inspection{ActorInfo: c.info(depthOf(c))}
 	if c.actor != nil {
@@ -177,8 +178,8 @@ func depthOf(c *cell) int {
 	return n
 }
 
-// profiled labels the goroutine with the actor's type, until the returned function is
-// called.
+// profiled sets a pprof label with the actor's type on the current goroutine. The returned function
+// removes the label.
 func (c *cell) profiled() func() {
 	c.mark()
 	labels := c.worker.baseLabels() // after the turn, the cell may have another worker

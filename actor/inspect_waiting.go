@@ -6,30 +6,33 @@ import (
 	"time"
 )
 
-// backlogs finds the actors whose messages wait, and for how long. Messages have no time of
-// arrival. Instead, each look notes how many messages an actor had got by then. The messages of a
-// later look are as old as the oldest note that the actor hasn't caught up with. The result is wrong by
-// the time between two looks at most.
+// backlogs estimates how long messages have been waiting in mailboxes, without a timestamp per
+// message. Each scan records a mark for each actor with a backlog: the time, and the number of
+// messages received so far. The oldest waiting message is at least as old as the oldest mark whose
+// count the actor hasn't reached yet. The error is at most the interval between two scans.
 type backlogs struct {
 	mu    sync.Mutex
-	marks map[*cell][]mark // of actors that had messages at the last look
+	marks map[*cell][]mark // marks of each actor that had a backlog at the last scan
 }
 
-// mark says how many messages an actor had got by some time, since it was created.
+// mark records the total number of messages that an actor had received at a given time.
 type mark struct {
 	at  time.Time
 	got uint64
 }
 
 const (
-	// maxMarks limits the marks of an actor. When it has more, every second one goes.
+	// maxMarks limits the marks (samples of the message count) kept per actor. At the limit, every
+	// second mark is discarded.
 	maxMarks = 8
-	// maxMarked limits the actors with marks. Further ones count as if their messages had just come.
+	// maxMarked limits the number of actors whose backlog age is estimated. Further actors report
+	// an age of zero.
 	maxMarked = 10_000
 )
 
-// addTo adds what waits to the figures of the types. It visits all actors, which takes a few
-// milliseconds for 100,000, but idle ones cost only a glance.
+// addTo adds the number and age of the waiting messages to all, which is indexed by actor type
+// number. It visits every actor below root, which takes a few milliseconds for 100,000 actors; idle
+// mailboxes aren't locked.
 func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -37,7 +40,8 @@ func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
 	var visit func(c *cell)
 	visit = func(c *cell) {
 		if waiting := c.mailbox.backlog() + c.sharedBacklog(); waiting > 0 {
-			if n := int(c.status.typeNumber()); n < len(all) { // otherwise, the type is newer than all
+			// Skip types that were registered after the slice was built.
+			if n := int(c.status.typeNumber()); n < len(all) {
 				all[n].Waiting += waiting
 				all[n].Oldest = max(all[n].Oldest, b.age(c, waiting, now, marks))
 			}
@@ -50,8 +54,8 @@ func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
 	b.marks = marks
 }
 
-// age returns how long the oldest message of an actor has been waiting, at least, and adds the
-// marks for the next look.
+// age returns a lower bound for how long c's oldest message has been waiting. waiting is the length
+// of c's backlog. age stores c's updated marks in marks, for the next scan.
 func (b *backlogs) age(c *cell, waiting int, now time.Time, marks map[*cell][]mark) time.Duration {
 	if age, exact := c.oldest(now); exact {
 		return age
@@ -79,8 +83,8 @@ func (b *backlogs) age(c *cell, waiting int, now time.Time, marks map[*cell][]ma
 	return now.Sub(left[0].at)
 }
 
-// oldest returns how long the oldest message has been waiting. exact is false if the mailbox doesn't
-// know.
+// oldest returns how long the oldest message has been waiting. exact is false if the mailbox
+// records no arrival times, because Config.MessageAges isn't set.
 func (c *cell) oldest(now time.Time) (age time.Duration, exact bool) {
 	d := c.mailbox.special
 	if d == nil || d.clock == nil {
@@ -92,7 +96,8 @@ func (c *cell) oldest(now time.Time) (age time.Duration, exact bool) {
 	return age, true
 }
 
-// backlog is length for the many mailboxes that are idle: then it takes no lock.
+// backlog returns the number of waiting messages, like length, but avoids the lock if the mailbox
+// is idle.
 func (m *mailbox) backlog() int {
 	if m.state.Load()&(due|filled|held) == 0 {
 		return 0

@@ -36,7 +36,7 @@ func (c *cell) around(receive func(*Context)) func(*Context) {
 	if len(layers) == 0 {
 		return receive
 	}
-	current := &c.ctx // of the message being handled
+	current := &c.ctx // Context of the message being handled
 	next := func(msg any) {
 		c.msg = msg
 		receive(current)
@@ -48,6 +48,6 @@ func (c *cell) around(receive func(*Context)) func(*Context) {
 	return func(ctx *Context) {
 		current = ctx
 		next(c.msg)
-		current = &c.ctx // doesn't keep an ask alive
+		current = &c.ctx // drop the reference, so that the ask can be garbage collected
 	}
 }

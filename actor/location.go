@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Location says where an actor lives. It is the identity of a ref.
+// Location is the full address of an actor: its system, its node and its path. It is the identity
+// of a ref.
 type Location struct {
 	// System is the name of the actor's system.
 	System string

@@ -31,26 +31,26 @@ func (c *Context) Slog() *slog.Logger {
 // debug becomes trace.
 func LevelFromSlog(level slog.Level) zerolog.Level { return slogbridge.Level(level) }
 
-// SetLogLevel changes the level of the log at once: for the whole system if path is empty,
-// otherwise for what the actor with this path, such as "/user/shop", and those below it write
-// to their [Context.Log]. [zerolog.Disabled] turns the log off, and [zerolog.NoLevel] takes
-// back what was set. The longest path wins.
+// SetLogLevel changes the log level immediately. If path is empty, the level applies to the whole
+// system. Otherwise it applies to the [Context.Log] of the actor with that path, such as
+// "/user/shop", and of its descendants. The longest matching path wins. [zerolog.Disabled] turns
+// logging off, and [zerolog.NoLevel] removes an earlier setting.
 //
-// The level replaces the one that Config.Logger came with, also that of a log/slog handler,
-// unless the handler itself drops lines in Handle. Loggers that the program has derived from
-// [System.Log] or [Context.Log] keep theirs. At most 100 paths can have a level.
+// The level overrides that of Config.Logger, and that of a log/slog handler unless the handler
+// itself drops lines in Handle. Loggers that the program has derived from [System.Log] or
+// [Context.Log] keep their level. At most 100 paths can have a level.
 func (s *System) SetLogLevel(path string, level zerolog.Level) error {
 	return s.logging.SetLevel(path, level)
 }
 
-// LogLevel returns the level from which on an actor's lines are logged, or those of the whole
-// system if path is empty.
+// LogLevel returns the minimum level that is logged for the actor at path, or for the whole system
+// if path is empty.
 func (s *System) LogLevel(path string) zerolog.Level { return s.logging.Level(path) }
 
-// LogLevels returns what was set with [System.SetLogLevel], by path.
+// LogLevels returns the levels that were set with [System.SetLogLevel], by path.
 func (s *System) LogLevels() map[string]zerolog.Level { return s.logging.Levels() }
 
-// LogLine is a line of a system's log, for those who follow it.
+// LogLine is one line of a system's log, as passed to the callback of [System.FollowLog].
 type LogLine struct {
 	Time    time.Time
 	Level   zerolog.Level
@@ -59,11 +59,11 @@ type LogLine struct {
 	Fields []byte
 }
 
-// FollowLog calls f with every line of at least a level that the system's log writes from now on,
-// until stop is called. [System.SetLogLevel] decides which lines are written at all.
+// FollowLog calls f for every new line in the system's log whose level is at least from, until stop
+// is called. [System.SetLogLevel] determines which lines are written at all.
 //
-// The goroutines that log wait for f, also several at a time. So it must be quick,
-// and must not log. While nobody follows a level, its lines are only counted.
+// The goroutines that log wait for f, and may call it concurrently. So f must be quick, and must
+// not log. Lines of a level that has no follower are only counted, not captured.
 func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
 	return s.logging.Follow(from, func(line logging.Line) { f(LogLine(line)) })
 }

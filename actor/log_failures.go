@@ -8,9 +8,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/logging"
 )
 
-// logSource identifies the actor as the cause of log lines.
+// logSource returns the key under which the actor's log lines of the given kind are rate-limited.
 func (c *cell) logSource(kind logging.Kind) logging.Source {
-	key := logging.Source{Kind: kind, Name: c.name} // generated names count as one
+	key := logging.Source{Kind: kind, Name: c.name} // unnamed siblings share one key
 	if c.parent != nil {
 		key.Parent = c.parent.id
 	}

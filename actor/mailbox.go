@@ -12,42 +12,53 @@ type envelope struct {
 	from *process
 }
 
-// mailbox is a queue with many senders and one consumer, the actor's turn. It also tracks
-// whether a turn is due.
+// mailbox is a queue with many senders and one consumer, the actor's turn. It also tracks whether a
+// turn is due, which means scheduled or running.
 //
-// The message that wakes an idle actor goes into a separate field, written by the sender
-// that made the turn due. All other messages are appended to a buffer, which an actor has
-// only while it needs one. So a message costs one atomic operation or one short lock, and no
-// allocation.
+// The sender that wakes an idle actor stores its message in the field first. All other messages are
+// appended to a buffer, which exists only while the actor needs it. Sending therefore costs one
+// atomic operation or one short lock, and normally no allocation.
 type mailbox struct {
-	state   atomic.Uint64          // flags in the low bits, the number of handled messages above them
-	buffer  atomic.Pointer[buffer] // any goroutine may create the buffer; only the consumer removes it
-	special *priorityQueue         // replaces the buffer's segments if set
+	state atomic.Uint64 // flags in the low bits, the number of handled messages above them
+	// buffer holds the waiting messages, and may be nil. Any goroutine may create it, but only the
+	// actor's turn removes it.
+	buffer atomic.Pointer[buffer]
+	// special, if not nil, holds the messages instead of buffer. It is used with the Mailbox option
+	// and with Config.MessageAges.
+	special *priorityQueue
 
-	// The message that made the turn due, if hasFirst. Both fields belong to the sender
-	// that made the turn due, and then to the turn.
+	// first is the message that woke the idle actor, and is valid if hasFirst is set. The sender
+	// that set the due flag owns both fields until it schedules the turn, which owns them
+	// afterwards.
 	first    envelope
 	hasFirst bool
-	owes     uint8        // n > 0: the consumer releases charged bytes every 2^(n-1) messages; belongs to the turn
-	trimmed  uint16       // the period of the last trim; belongs to the turn
-	own      atomic.Int32 // the runtime's own messages among all; a bound ignores them
+	// releaseShift determines how often the turn returns the bytes of dequeued messages to the
+	// system's account: every 2^(releaseShift-1) messages, or never if it is 0. Only the turn
+	// accesses it.
+	releaseShift uint8
+	// trimmed is the scheduler monitor's period in which trim last ran. Only the turn accesses it.
+	trimmed uint16
+	own     atomic.Int32 // number of queued runtime messages, which the bound ignores
 }
 
 // The flags of a mailbox.
 const (
-	// due: a turn is running or must be scheduled. Setting the flag obliges the setter to
-	// schedule the turn.
+	// due is set while a turn is scheduled or running. Whoever sets the flag must schedule the
+	// turn.
 	due = 1 << iota
-	// filled: there are appended messages; first doesn't count.
+	// filled is set while senders have appended messages that the turn hasn't collected yet. The
+	// message in mailbox.first doesn't count.
 	filled
-	// held: the actor can't take messages now, so new ones make no turn due.
+	// held is set while the actor can't handle messages, as during Await. New messages then don't
+	// schedule a turn.
 	held
-	// counted: all messages are checked and appended, even those that find the actor idle. The
-	// mailbox has a bound or is special, or the system has an observer.
+	// counted disables the fast paths, so that every message is checked and appended even if the
+	// actor is idle. It is set if the mailbox is bounded or a priority queue, or the system has an
+	// observer.
 	counted
-	// shut: the mailbox accepts no more messages.
+	// shut is set once the mailbox accepts no more messages.
 	shut
-	// timed: measure how long the next message waits.
+	// timed requests a measurement of how long the next message waits in the mailbox.
 	timed
 	flagBits = 8
 	flags    = 1<<flagBits - 1
@@ -60,13 +71,15 @@ func (m *mailbox) wakeUp(env envelope) bool {
 	if s&flags != 0 || !m.state.CompareAndSwap(s, s|due) {
 		return false
 	}
+	// No lock is needed: only one sender can set the due flag, and no turn runs until that sender
+	// schedules it.
 	m.first, m.hasFirst = env, true
 	return true
 }
 
-// beginWith is wakeUp for a message that the actor sends itself while it starts. It fails if
-// the mailbox isn't empty. Many actors begin with such a message and then rest; their
-// mailboxes need no buffer.
+// beginWith stores a message that the actor sends to itself while starting, without allocating a
+// buffer. Many actors handle one such message and then stay idle. It returns false if the mailbox
+// isn't empty, is closed, or must check each message.
 func (m *mailbox) beginWith(env envelope) bool {
 	if m.any() || m.special != nil || m.state.Load()&(counted|shut) != 0 {
 		return false
@@ -75,8 +88,8 @@ func (m *mailbox) beginWith(env envelope) bool {
 	return true
 }
 
-// makeDue marks a turn as due, unless one already is or a flag in not is set. If it
-// succeeds, the caller must schedule the turn.
+// makeDue sets the due flag, unless that flag or a flag in the mask not is already set. If it
+// returns true, the caller must schedule a turn.
 func (m *mailbox) makeDue(not uint64) bool {
 	for {
 		s := m.state.Load()
@@ -89,12 +102,13 @@ func (m *mailbox) makeDue(not uint64) bool {
 	}
 }
 
-// settle ends a turn that has handled the given number of messages. It returns false, and
-// the turn must go on, if the actor is receptive and there are messages.
+// settle adds handled to the message count at the end of a turn, and tries to mark the actor as
+// idle. receptive tells whether the actor can handle messages. If it can and messages are waiting,
+// settle returns false, and the caller must schedule another turn.
 func (m *mailbox) settle(receptive bool, handled uint32) bool {
 	for {
 		s := m.state.Load()
-		if receptive && (s&filled != 0 || m.rest()) {
+		if receptive && (s&filled != 0 || m.hasCollected()) {
 			m.count(handled)
 			return false
 		}
@@ -102,6 +116,8 @@ func (m *mailbox) settle(receptive bool, handled uint32) bool {
 		if !receptive {
 			next |= held
 		}
+		// The swap fails if a sender has set filled since the load. That sender may have seen the
+		// due flag and scheduled nothing, so the loop must check again.
 		if m.state.CompareAndSwap(s, next) {
 			return true
 		}
@@ -136,14 +152,15 @@ func (m *mailbox) lock() *buffer {
 	}
 }
 
-// remove takes the buffer out of the mailbox. The caller is the consumer and holds the lock.
+// remove detaches the buffer b from the mailbox. It must be called on the actor's turn, with b.mu
+// held.
 func (m *mailbox) remove(b *buffer) {
-	b.in = nil // without room, the buffer refuses the senders in pushFast that still refer to it
+	b.in = nil // zero capacity makes pushFast fail for senders that still have b
 	m.buffer.Store(nil)
 }
 
-// pushFast is push for the common case: the message needs no check, and the senders' segment has
-// room. It reports whether it has appended the message.
+// pushFast appends env in the common case that the mailbox needs no checks and its current segment
+// has free capacity. If it returns false, the caller must take the slow path.
 func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	b := m.buffer.Load()
 	if b == nil || m.state.Load()&(counted|timed|shut) != 0 {
@@ -161,12 +178,12 @@ func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	return room
 }
 
-// limits are what a message has to respect to enter a mailbox.
+// limits holds the limits on count and bytes that are checked when a message enters a mailbox.
 type limits struct {
-	most    int // messages; 0: no bound
+	most    int // maximum number of waiting messages; 0 means no bound
 	account *overload.Account
-	size    int64 // of the message; 0: the account has no limit
-	force   bool  // the account counts the message, but doesn't refuse it
+	size    int64 // size of the message in bytes; 0 if bytes aren't limited
+	force   bool  // whether to accept the message even beyond the byte limit
 }
 
 // push appends a message. It fails if the mailbox is closed, or the message exceeds a limit.
@@ -202,11 +219,13 @@ func (m *mailbox) ownGone() {
 // users returns how many user messages are waiting. The caller holds the lock.
 func (m *mailbox) users(b *buffer) int { return b.length() - int(m.own.Load()) }
 
-// lockOpen is lock, but returns nil if the mailbox is closed.
+// lockOpen returns the buffer, locked, or nil if the mailbox is closed.
 func (m *mailbox) lockOpen() *buffer {
 	if m.isClosed() { // a stopped actor gets no new buffer
 		return nil
 	}
+	// The mailbox may close while this sender waits for the lock. Check again afterwards, or the
+	// message would be neither handled nor reported as a dead letter.
 	b := m.lock()
 	if m.isClosed() {
 		b.mu.Unlock()
@@ -237,8 +256,8 @@ func (m *mailbox) append(env envelope, l limits) error {
 	return nil
 }
 
-// appendAll appends the messages if the mailbox accepts all of them, and returns their number or 0.
-// l has the size of all of them.
+// appendAll appends either all of envs or none, and returns the number of appended messages. l.size
+// is their total size.
 func (m *mailbox) appendAll(envs []envelope, l limits) int {
 	b := m.lockOpen()
 	if b == nil {
@@ -281,7 +300,8 @@ func (m *mailbox) appendSegment(segment []envelope, l limits) (taken int, other 
 	return len(segment), other
 }
 
-// arrive counts n messages from the senders. The caller holds the lock.
+// arrive records that n messages have been appended, and sets the filled flag. The caller must hold
+// b.mu.
 func (m *mailbox) arrive(b *buffer, n int32) {
 	b.arrived += n
 	if m.state.Load()&filled == 0 {
@@ -296,6 +316,8 @@ func (m *mailbox) pushSpecial(env envelope, l limits) error {
 		}
 		return m.pushOwn(env)
 	}
+	// Both rank and the report of an evicted message can run user code, so they are called outside
+	// the lock.
 	priority := m.special.rank(env.msg)
 	b := m.lock()
 	evicted, err := m.special.push(env, priority, l)
@@ -309,7 +331,8 @@ func (m *mailbox) pushSpecial(env envelope, l limits) error {
 	return err
 }
 
-// length returns how many messages are waiting, without the one that made the turn due.
+// length returns the number of waiting messages, not counting the one in m.first that woke the
+// actor.
 func (m *mailbox) length() int {
 	b := m.buffer.Load()
 	if b == nil {
@@ -320,7 +343,8 @@ func (m *mailbox) length() int {
 	return b.length()
 }
 
-// visit calls fn for the waiting messages, under a lock, until fn returns false. Only the consumer may call it.
+// visit calls fn for each waiting message, under a lock, until fn returns false. It must be called
+// on the actor's turn.
 func (m *mailbox) visit(fn func(envelope) bool) {
 	if m.hasFirst && !fn(m.first) {
 		return
@@ -334,8 +358,9 @@ func (m *mailbox) visit(fn func(envelope) bool) {
 	}
 }
 
-// rest reports whether the consumer holds messages. Only the consumer may call it.
-func (m *mailbox) rest() bool {
+// hasCollected reports whether messages remain that the turn has already collected from the senders,
+// including m.first. It must be called on the actor's turn.
+func (m *mailbox) hasCollected() bool {
 	if m.hasFirst {
 		return true
 	}
@@ -343,10 +368,11 @@ func (m *mailbox) rest() bool {
 	return b != nil && b.taken.Load() > 0
 }
 
-// any reports whether there are messages. Only the consumer may call it.
-func (m *mailbox) any() bool { return m.rest() || m.state.Load()&filled != 0 }
+// any reports whether any message is waiting. It must be called on the actor's turn.
+func (m *mailbox) any() bool { return m.hasCollected() || m.state.Load()&filled != 0 }
 
-// pop takes the oldest message. Only the consumer may call it.
+// pop removes and returns the next message, or returns false if there is none. It must be called on
+// the actor's turn.
 func (m *mailbox) pop() (envelope, bool) {
 	if m.hasFirst {
 		env := m.first
@@ -401,9 +427,9 @@ func (m *mailbox) advance(b *buffer) bool {
 	return true
 }
 
-// trim removes the buffer if the mailbox is empty. Otherwise every actor would keep the
-// room of its largest burst. A turn ends with it when a new period has begun since the last
-// time.
+// trim frees the buffer if the mailbox is empty, so that an actor doesn't keep the memory of its
+// largest burst forever. It is called at the end of a turn, at most once per period of the
+// scheduler's monitor.
 func (m *mailbox) trim(period uint16) {
 	m.trimmed = period
 	b := m.buffer.Load()
@@ -418,8 +444,8 @@ func (m *mailbox) trim(period uint16) {
 	}
 }
 
-// prepend puts messages in front of all others. They count against the limits, but are never refused.
-// Only the consumer may call it.
+// prepend puts envs in front of all other messages. They count against the limits, but are never
+// refused. It must be called on the actor's turn.
 func (m *mailbox) prepend(envs []envelope, sys *System) {
 	if m.hasFirst {
 		envs = append(envs, m.first)
@@ -445,8 +471,8 @@ func (m *mailbox) prepend(envs []envelope, sys *System) {
 	b.mu.Unlock()
 }
 
-// close makes the mailbox refuse further messages and returns the waiting ones. Only the
-// consumer may call it.
+// close makes the mailbox refuse further messages, and returns the waiting ones. It must be called
+// on the actor's turn.
 func (m *mailbox) close() []envelope {
 	m.state.Or(shut) // first: a sender that creates a buffer after the check below finds this flag
 	var rest []envelope

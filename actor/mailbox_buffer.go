@@ -13,17 +13,19 @@ import (
 // The senders' fields and the consumer's fields have a cache line each: with 128 bytes, a buffer
 // is aligned to cache lines.
 type buffer struct {
-	mu        sync.Mutex  // guards in, arrived, uncharged and long
-	in        []envelope  // the segment being filled
-	arrived   int32       // messages in the senders' segments
-	uncharged int32       // their bytes that the account doesn't know; negative: charged in advance
-	firstIn   [1]envelope // the memory of a first segment
+	mu      sync.Mutex // guards in, arrived, uncharged and long
+	in      []envelope // segment to which senders append
+	arrived int32      // number of appended messages that the turn hasn't collected
+	// uncharged is the size in bytes of the appended messages that haven't been charged to the
+	// system's account yet. It is negative if bytes were charged in advance.
+	uncharged int32
+	firstIn   [1]envelope // initial backing array of in, which saves an allocation
 
-	out      []envelope   // the consumer's segment
-	next     int32        // index of the first message of out
-	taken    atomic.Int32 // messages in out and in long.more
-	long     *backlog     // set once one segment wasn't enough, or bytes were charged
-	firstOut [1]envelope  // the memory of the other first segment
+	out      []envelope   // segment from which the actor's turn reads
+	next     int32        // index in out of the next message to handle
+	taken    atomic.Int32 // number of messages left in out and in long.more
+	long     *backlog     // further segments and byte accounting; nil until needed
+	firstOut [1]envelope  // initial backing array of out, which saves an allocation
 }
 
 func newBuffer() *buffer {
@@ -35,16 +37,16 @@ func newBuffer() *buffer {
 // backlog holds the additional segments of a mailbox that needs more than one.
 type backlog struct {
 	filled [][]envelope // the senders' full segments, oldest first
-	more   [][]envelope // the consumer's segments after out, oldest first
-	passed int          // how many segments of more were consumed; they are nil
+	more   [][]envelope // segments that the turn reads after buffer.out, oldest first
+	passed int          // number of leading entries of more that are consumed and nil
 
-	charges *charges // nil until bytes are charged
+	charges *charges // the mailbox's byte accounting; nil until bytes are charged
 }
 
 // rest returns the segments that the consumer has not started.
 func (b *backlog) rest() [][]envelope { return b.more[b.passed:] }
 
-// pass removes the first of those segments and returns it.
+// pass removes and returns the oldest segment that the consumer hasn't started.
 func (b *backlog) pass() []envelope {
 	segment := b.more[b.passed]
 	b.more[b.passed] = nil
@@ -56,8 +58,8 @@ const (
 	// maxSegment is the size of a full segment, in messages. All mailboxes share a pool
 	// of them: an actor without messages keeps none.
 	maxSegment = 512
-	// maxSmall bounds the size of the segments that an actor keeps. The first has room for
-	// one message, and each further one is widening times as large.
+	// maxSmall is the capacity of the largest segment that a mailbox keeps for reuse. A segment
+	// starts with a capacity of one message, and grows by the factor widening.
 	maxSmall = 64
 	widening = 8
 )
@@ -67,7 +69,8 @@ var segments = sync.Pool{New: func() any { return new([maxSegment]envelope) }}
 
 func newSegment() []envelope { return segments.Get().(*[maxSegment]envelope)[:0] }
 
-// emptied returns what the mailbox keeps of a segment whose messages were all taken.
+// emptied recycles a segment whose messages have all been consumed. It returns a small segment with
+// length 0 for reuse, and nil for a larger one. A full-sized segment goes back to the pool.
 func emptied(segment []envelope) []envelope {
 	if cap(segment) <= maxSmall {
 		return segment[:0]
@@ -90,7 +93,8 @@ func (b *buffer) backlog() *backlog {
 	return b.long
 }
 
-// widen makes room in the senders' full segment.
+// widen provides free capacity when b.in is full. It grows the segment or, at the maximum size,
+// starts a new one.
 func (b *buffer) widen() {
 	old := b.in
 	switch n := cap(old); {
@@ -116,7 +120,8 @@ func (b *buffer) appendAll(envs []envelope) {
 	}
 }
 
-// exchange appends a full-sized segment, and returns an empty one.
+// exchange takes ownership of segment, queues it behind the waiting messages, and returns an empty
+// full-sized segment for the caller to reuse.
 func (b *buffer) exchange(segment []envelope) []envelope {
 	old := b.in
 	b.in = segment

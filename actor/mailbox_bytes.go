@@ -12,10 +12,11 @@ import (
 // such as in a map or behind a pointer.
 type Sizer interface{ MessageSize() int }
 
-// errOverBudget is the error for a message for which the system's account of bytes has no room.
+// errOverBudget is the error for a message that is refused because of the system's limit on the
+// bytes of waiting messages.
 var errOverBudget error = overBudget{fmt.Errorf("%w: the receiver holds its share of Config.MailboxBytes, or of the memory", ErrMailboxFull)}
 
-// overBudget is a full mailbox that also matches [ErrOverloaded].
+// overBudget wraps an [ErrMailboxFull] error so that it also matches [ErrOverloaded].
 type overBudget struct{ error }
 
 func (e overBudget) Unwrap() []error { return []error{e.error, ErrOverloaded} }
@@ -24,14 +25,15 @@ func (e overBudget) Unwrap() []error { return []error{e.error, ErrOverloaded} }
 // Config.MailboxBytes, or 0 if there is no limit.
 func (s *System) MailboxBytes() int64 { return s.account.Used() }
 
-// openAccount creates the account of bytes.
+// openAccount creates the account that tracks and limits the bytes of all waiting messages. chosen
+// is Config.MailboxBytes.
 func (s *System) openAccount(chosen int64) {
 	s.account = overload.NewAccountIn(s.memory, s.clock.Now, chosen)
 	s.limited = s.account.Limit() > 0
 }
 
-// sizeOf returns what a waiting message costs, or 0 if there is no limit. It may call the message's [Sizer], so it
-// runs without any lock held.
+// sizeOf returns the estimated size of msg in bytes, or 0 if the system doesn't limit mailbox
+// bytes. It may call the message's [Sizer], so the caller must not hold a lock.
 func (s *System) sizeOf(msg any) int64 {
 	if !s.limited {
 		return 0
@@ -39,7 +41,8 @@ func (s *System) sizeOf(msg any) int64 {
 	return s.measure(msg)
 }
 
-// sizeOf is System.sizeOf, but faster for the type that the actor usually gets.
+// sizeOf estimates the size of msg like System.sizeOf, but is faster for the message type that is
+// cached in c.shape.
 func (c *cell) sizeOf(msg any) int64 {
 	if !c.sys.limited {
 		return 0
@@ -54,7 +57,8 @@ func (c *cell) measure(msg any) int64 {
 	return c.sys.measure(msg)
 }
 
-// noteShape remembers the type of a message. Senders call it only now and then, because they share the field.
+// noteShape caches the layout of msg's type in c.shape, to speed up later size estimates. Senders
+// call it only occasionally, to avoid contention on that field.
 func (c *cell) noteShape(msg any) {
 	if shape := c.sys.account.Sizes.ShapeOf(msg); shape != nil && shape != c.shape.Load() {
 		c.shape.Store(shape)
@@ -87,18 +91,19 @@ func (s *System) sizeOfAll(envs []envelope) (size int64) {
 	return size
 }
 
-// loadshed says which limits a message has to respect.
-type loadshed uint8
+// limitKind specifies which mailbox limits apply to a message.
+type limitKind uint8
 
 const (
-	allLimits  loadshed = iota
-	countLimit          // the bound of the mailbox, but not the account
+	allLimits  limitKind = iota
+	countLimit           // only the bound on the message count applies, not the byte limit
 	noLimit
 )
 
-// sheddingOf returns the limits for a message. The runtime's own messages are never shed; this is the one place
-// that decides which messages those are. It takes some time, so call it only if a limit applies.
-func (c *cell) sheddingOf(env envelope) loadshed {
+// limitKindOf returns which limits apply to env. It is the only place that decides which messages
+// belong to the runtime, and so must never be shed. It is relatively slow, so call it only when a
+// limit matters.
+func (c *cell) limitKindOf(env envelope) limitKind {
 	_, msg := plain(PID{}, env.msg)
 	if env.from != nil {
 		if v, ok := env.from.t.(*virtualTarget); ok && v.ref.Traits().Paced {
@@ -122,25 +127,31 @@ func (c *cell) isInternal() bool {
 	return c.name == "system"
 }
 
-// charges are the bytes of a first-in, first-out mailbox in the system's account.
+// charges tracks the bytes that a first-in, first-out mailbox has charged to the system's account
+// of waiting messages.
 //
-// The account is shared by all processors, so a mailbox doesn't visit it for each message. Senders count their bytes in the
-// buffer, and charge them when they exceed the account's grain. The consumer takes the charges over with the messages, and
-// releases them in steps, in proportion to the messages that it has handled.
+// All processors share the account, so updating it for each message would cause contention. Senders
+// add up their bytes in the buffer, and charge them once they exceed a threshold. The consumer
+// takes over the charges together with the messages, and releases them in steps, in proportion to
+// the messages that it has handled.
 type charges struct {
 	account *overload.Account
 	queue   overload.Queue
-	arrived int64 // for the senders' segments; guarded by the buffer's lock
+	// arrived is the number of bytes charged for messages that the turn hasn't collected yet.
+	// buffer.mu guards it.
+	arrived int64
 
-	// These fields belong to the consumer.
-	taken    int64 // for the consumer's segments
-	messages int64 // in those segments at the last release
+	// Only the actor's turn accesses taken and messages.
+	taken    int64 // bytes charged for the messages that the turn has collected
+	messages int64 // number of collected messages left at the last release
 }
 
-// maxBatchBytes is the most bytes that a long backlog charges in advance, or releases late.
+// maxBatchBytes limits how many bytes a mailbox with a long backlog charges to the system's account
+// in advance, or releases late.
 const maxBatchBytes = 32 << 10
 
-// batchOf returns by how many bytes the charges of a backlog may be too high.
+// batchOf returns how many bytes a mailbox that holds backlog bytes may charge in advance or
+// release late, in order to update the shared account less often.
 func (ch *charges) batchOf(backlog int64) int64 {
 	if ch.account.Limit() < 32*maxBatchBytes { // a small account is exact
 		return 0
@@ -157,7 +168,8 @@ func (b *buffer) chargesIn(a *overload.Account) *charges {
 	return l.charges
 }
 
-// spend counts bytes that arrive, if that needs no visit to the account. The caller holds the lock.
+// spend adds size to the buffer's uncharged bytes, if the sum stays within slack. Otherwise it
+// returns false, and the caller must charge the shared account. The caller must hold b.mu.
 func (b *buffer) spend(size, slack int64) bool {
 	uncharged := int64(b.uncharged) + size
 	if uncharged > slack {
@@ -167,8 +179,9 @@ func (b *buffer) spend(size, slack int64) bool {
 	return true
 }
 
-// charge counts bytes that arrive, and reports whether they fit. With force they always fit. msg is nil if the bytes belong to
-// several messages. The caller holds the lock.
+// charge counts size bytes of arriving messages against the account a, and reports whether they
+// fit. With force they always fit. msg is nil if the bytes belong to several messages. The caller
+// must hold b.mu.
 func (b *buffer) charge(a *overload.Account, msg any, size int64, force bool) bool {
 	if b.spend(size, a.Slack()) {
 		return true
@@ -185,7 +198,8 @@ func (b *buffer) charge(a *overload.Account, msg any, size int64, force bool) bo
 	return true
 }
 
-// takeCharges is called when the consumer has taken the senders' segments. The caller holds the lock.
+// takeCharges transfers the charged bytes from the senders to the consumer, after the consumer has
+// collected the senders' segments. The caller must hold b.mu.
 func (m *mailbox) takeCharges(b *buffer) {
 	b.uncharged = 0
 	if b.long != nil && b.long.charges != nil && b.long.charges.arrived > 0 {
@@ -195,21 +209,24 @@ func (m *mailbox) takeCharges(b *buffer) {
 	}
 }
 
-// planRelease decides after how many messages the consumer releases bytes.
+// planRelease chooses how many messages the turn dequeues before it next returns their bytes to the
+// system's account.
 func (m *mailbox) planRelease(b *buffer, ch *charges) {
-	m.owes, ch.messages = 0, int64(b.taken.Load())
+	m.releaseShift, ch.messages = 0, int64(b.taken.Load())
 	if ch.taken > 0 {
 		each := max(ch.taken/ch.messages, 1)
-		m.owes = uint8(bits.Len64(uint64(max(max(ch.batchOf(ch.taken), ch.account.Grain())/each, 1))))
+		m.releaseShift = uint8(bits.Len64(uint64(max(max(ch.batchOf(ch.taken), ch.account.Grain())/each, 1))))
 	}
 }
 
-// isReleaseDue reports whether the consumer, which has so many messages left, releases bytes now.
+// isReleaseDue reports whether the turn should now return bytes to the system's account. left is
+// the number of collected messages that remain.
 func (m *mailbox) isReleaseDue(left int32) bool {
-	return m.owes != 0 && left&(1<<((m.owes-1)&31)-1) == 0
+	return m.releaseShift != 0 && left&(1<<((m.releaseShift-1)&31)-1) == 0
 }
 
-// release returns the bytes of the messages that the consumer has taken out since planRelease.
+// release credits the system's account with the bytes of the messages that were dequeued since
+// planRelease.
 func (m *mailbox) release(b *buffer) {
 	ch := b.long.charges
 	keep := ch.taken / ch.messages * int64(b.taken.Load())
@@ -218,7 +235,8 @@ func (m *mailbox) release(b *buffer) {
 	m.planRelease(b, ch)
 }
 
-// charged returns how many messages wait, or 0 if the account counts none of them. Only the consumer may call it.
+// charged returns the number of waiting messages, or 0 if the mailbox has charged no bytes to the
+// system's account. It must be called on the actor's turn.
 func (m *mailbox) charged() int {
 	b := m.buffer.Load()
 	if b == nil {
@@ -232,9 +250,10 @@ func (m *mailbox) charged() int {
 	return 0
 }
 
-// releaseAll returns the bytes of a mailbox that is closed. The caller holds the lock.
+// releaseAll credits the system's account with all bytes of a closed mailbox. The caller must hold
+// b.mu.
 func (m *mailbox) releaseAll(b *buffer) {
-	m.owes = 0
+	m.releaseShift = 0
 	if b.long != nil && b.long.charges != nil {
 		ch := b.long.charges
 		ch.account.Release(&ch.queue, ch.queue.Held())

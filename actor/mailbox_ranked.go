@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Overflow says what happens to a message that arrives at a full mailbox.
+// Overflow specifies what happens when a message arrives at a full mailbox.
 type Overflow uint8
 
 // The overflow strategies.
@@ -19,25 +19,26 @@ const (
 	// DropNewest refuses the message: it becomes a dead letter, and [Ref.TryTell] returns
 	// an error.
 	DropNewest Overflow = iota
-	// DropOldest makes room: the oldest message of the lowest priority becomes a dead
-	// letter.
+	// DropOldest accepts the new message, and turns the oldest message of the lowest priority into
+	// a dead letter.
 	DropOldest
-	// BlockSender makes a sender in this system wait for room, for up to Mailbox.Wait. If
-	// there is none by then, the message is refused as with DropNewest. Messages from
-	// other nodes are refused at once. Two actors that send to each other's full
-	// mailboxes block each other until the wait ends, so use it for mailboxes at the end
-	// of a chain.
+	// BlockSender makes a sender in this system wait for free capacity, for up to Mailbox.Wait.
+	// After that, the message is refused as with DropNewest. Messages from other nodes are refused
+	// at once. Two actors that send to each other's full mailboxes block each other until the wait
+	// expires, so use BlockSender for the last actor of a pipeline.
 	BlockSender
 )
 
 // Mailbox is the spawn option for a mailbox that isn't simply first in, first out. For a
 // plain bound, [Bounded] is faster.
 type Mailbox struct {
-	// Max is how many messages fit. Zero means no limit; a negative number is an error.
+	// Max is the maximum number of waiting messages. Zero means no limit; a negative number is an
+	// error.
 	Max int
-	// Overflow says what happens to a message when the mailbox is full.
+	// Overflow specifies what happens when a message arrives at a full mailbox.
 	Overflow Overflow
-	// Wait is how long BlockSender waits at most. Default 1 s.
+	// Wait is the longest time that a sender waits for a full mailbox with BlockSender. Default
+	// 1 s.
 	Wait time.Duration
 	// Priority orders the messages: lower values come first, equal ones in the order in
 	// which they were sent. nil puts messages with a method ControlMessage() before all
@@ -73,20 +74,26 @@ type priorityQueue struct {
 	evicted func(envelope) // called with a message that was evicted
 	account *overload.Account
 	queue   overload.Queue
-	clock   Clock // nil: ages don't count
+	clock   Clock // source of arrival times; nil without Config.MessageAges
 	mu      sync.Mutex
 	ranked  rankedHeap
 	sent    uint64
-	epoch   uint64     // PoisonPills and Kills so far; later messages have a higher epoch
-	own     []unranked // the runtime's messages, oldest first
-	late    int        // ranked messages that arrived after the last one in own
-	front   []ranked   // unstashed messages; they come before all others
-	room    []*Latch   // waiting senders, first come first served
-	asking  bool       // one of them may wait for a message of the runtime to leave
-	closed  bool
+	// epoch counts the stop requests, such as PoisonPill, queued so far. Messages are ordered by it
+	// before their priority, so that none overtakes a stop request.
+	epoch uint64
+	own   []unranked // the runtime's messages, oldest first
+	late  int        // number of user messages queued after the newest runtime message
+	front []ranked   // unstashed messages; they come before all others
+	room  []*Latch   // latches of the blocked senders, oldest first
+	// asking is set if a blocked sender may be sending an Identify. Runtime messages count against
+	// the bound for Identify, so dequeuing one must wake a sender too.
+	asking bool
+	closed bool
 
-	admitting  bool // Max doesn't apply; see lifecycle.Room
-	markerRank int  // the highest priority value in the mailbox when the last marker arrived
+	admitting bool // whether lifecycle.Room.Admit has suspended the bound Max
+	// markerRank is the priority value of the least urgent message that was waiting when the last
+	// move marker (a lifecycle.Drain with Marker set) arrived.
+	markerRank int
 }
 
 func newPriorityQueue(m Mailbox) *priorityQueue {
@@ -97,6 +104,8 @@ func newPriorityQueue(m Mailbox) *priorityQueue {
 	return &priorityQueue{Mailbox: m}
 }
 
+// ranked is a user message in a priority mailbox. Messages are sorted by epoch, then by priority,
+// then by order of arrival.
 type ranked struct {
 	envelope
 	epoch    uint64
@@ -111,10 +120,11 @@ type ranked struct {
 type unranked struct {
 	envelope
 	order uint64
-	ahead int // ranked messages between the previous unranked one and this one
+	ahead int // number of user messages between the previous runtime message and this one
 	since time.Time
 }
 
+// endsActor reports whether msg is a stop request: a PoisonPill, a Kill or a lifecycle.Drain.
 func endsActor(msg any) bool {
 	switch untraced(msg).(type) {
 	case PoisonPill, Kill, lifecycle.Drain:
@@ -198,7 +208,8 @@ func (d *priorityQueue) rank(msg any) (p int) {
 	return d.Priority(msg)
 }
 
-// push adds a user message. evicted is the message that had to make room for it, if any.
+// push adds a user message. evicted is the message that [DropOldest] has removed in exchange, or
+// nil.
 func (d *priorityQueue) push(env envelope, priority int, l limits) (evicted *envelope, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -216,7 +227,7 @@ func (d *priorityQueue) push(env envelope, priority int, l limits) (evicted *env
 			evicted = d.evict()
 		}
 		if evicted == nil {
-			d.pay(size)
+			d.releaseBytes(size)
 			return nil, ErrMailboxFull
 		}
 	}
@@ -251,7 +262,8 @@ func (d *priorityQueue) pushOwn(env envelope) error {
 	return nil
 }
 
-// outranksMarker reports whether a message goes before some message that the last marker has found in the mailbox.
+// outranksMarker reports whether msg is more urgent than at least one message that was waiting when
+// the last move marker (a lifecycle.Drain with Marker set) arrived.
 func (d *priorityQueue) outranksMarker(msg any) bool {
 	priority := d.rank(msg)
 	d.mu.Lock()
@@ -285,7 +297,7 @@ func (d *priorityQueue) full() bool {
 
 // left updates the counts after a ranked message was removed.
 func (d *priorityQueue) left(r ranked) {
-	d.pay(r.size)
+	d.releaseBytes(r.size)
 	i, _ := slices.BinarySearchFunc(d.own, r.order, func(u unranked, order uint64) int { return cmp.Compare(u.order, order) })
 	if i < len(d.own) {
 		d.own[i].ahead--
@@ -294,8 +306,8 @@ func (d *priorityQueue) left(r ranked) {
 	}
 }
 
-// pay returns bytes to the account.
-func (d *priorityQueue) pay(size int64) { d.account.Release(&d.queue, size) }
+// releaseBytes credits the system's account of waiting messages with size bytes.
+func (d *priorityQueue) releaseBytes(size int64) { d.account.Release(&d.queue, size) }
 
 func (d *priorityQueue) stamped(r ranked) ranked {
 	if d.clock != nil {
@@ -347,12 +359,12 @@ func (d *priorityQueue) pop() (envelope, bool) {
 	switch {
 	case len(d.front) > 0:
 		next = d.front[0].envelope
-		d.pay(d.front[0].size)
+		d.releaseBytes(d.front[0].size)
 		d.front[0], d.front = ranked{}, d.front[1:]
 	case len(d.own) > 0 && d.own[0].ahead == 0:
 		next = d.own[0].envelope
 		d.own[0], d.own = unranked{}, d.own[1:]
-		if !d.asking { // it didn't count against the bound of other messages
+		if !d.asking { // a runtime message frees no capacity for user messages
 			return next, true
 		}
 	case len(d.ranked) > 0:
@@ -396,7 +408,7 @@ func (d *priorityQueue) close() []envelope {
 	d.closed = true
 	var rest []envelope
 	for _, r := range d.front {
-		d.pay(r.size)
+		d.releaseBytes(r.size)
 		rest = append(rest, r.envelope)
 	}
 	for _, u := range d.own {
@@ -404,7 +416,7 @@ func (d *priorityQueue) close() []envelope {
 	}
 	for len(d.ranked) > 0 {
 		r := d.ranked.pop()
-		d.pay(r.size)
+		d.releaseBytes(r.size)
 		rest = append(rest, r.envelope)
 	}
 	for _, g := range d.room {
@@ -414,8 +426,9 @@ func (d *priorityQueue) close() []envelope {
 	return rest
 }
 
-// await returns a latch that opens when a message has left the mailbox. It is already
-// open if there is room. For an [Identify], messages of the runtime count, too.
+// await returns a latch that opens when a message has left the mailbox. The latch is already open
+// if the mailbox is closed or has free capacity. ask is true if the sender's message is an
+// [Identify], for which runtime messages also count against the bound.
 func (d *priorityQueue) await(ask bool) *Latch {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -432,7 +445,7 @@ func (d *priorityQueue) await(ask bool) *Latch {
 	return g
 }
 
-// leave removes a sender that no longer waits for room.
+// leave removes g, the latch of a sender that has stopped waiting for free capacity.
 func (d *priorityQueue) leave(g *Latch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -441,7 +454,8 @@ func (d *priorityQueue) leave(g *Latch) {
 	}
 }
 
-// deliverWaiting delivers to a full mailbox with BlockSender, waiting for room.
+// deliverWaiting delivers env to a full mailbox with [BlockSender]. It waits up to Mailbox.Wait for
+// free capacity, and then returns [ErrMailboxFull].
 func (c *cell) deliverWaiting(env envelope, size int64, w *worker) error {
 	deadline := c.sys.clock.Now().Add(c.mailbox.special.Wait)
 	_, ask := untraced(env.msg).(Identify)

@@ -8,15 +8,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Metadata has the keys and values that belong to a request as a whole, such as a tenant, a user or a request id. It is
-// immutable, and the zero value is empty.
+// Metadata holds key-value pairs that apply to a request as a whole, such as a tenant, a user or a
+// request id. It is immutable, and the zero value is empty.
 //
-// A caller adds metadata to its context with [WithMetadata]. Asks and [Ref.TellContext] take the metadata along, on this node
-// and to others, and a handler passes it on wherever it passes on a [Trace]. So [MetadataOf] finds it in the [Context] of every
-// handler that the request reaches, and in the context of their work. Metadata isn't stored, and costs nothing if there is none.
+// A caller adds metadata to its context with [WithMetadata]. Asks and [Ref.TellContext] send the
+// metadata with the message, also to other nodes, and handlers propagate it in the same way as a
+// [Trace]. [MetadataOf] therefore finds it in the [Context] of every handler that the request
+// reaches, and in the context of their work. Metadata isn't stored, and costs nothing if there is
+// none.
 //
-// Only members of the cluster are trusted: a node ignores the metadata of clients, except for the keys that their gateway
-// allows. Nodes before release 0.5 neither see metadata nor pass it on.
+// Only members of the cluster are trusted: a node ignores the metadata of clients, except for the
+// keys that their gateway allows. Nodes before release 0.5 neither see metadata nor pass it on.
 type Metadata struct{ text wire.Metadata }
 
 // WithMetadata returns a context whose [Metadata] has the value under the key, in addition to the other keys of parent. Keys and

@@ -16,7 +16,7 @@ import (
 // make the spawn fail.
 type SpawnOption interface{ applySpawn(*options) }
 
-// spec is everything that is fixed when an actor is spawned.
+// spec holds the factory and the options with which an actor was spawned.
 type spec struct {
 	factory func() Actor
 	*options
@@ -41,10 +41,10 @@ type options struct {
 
 var noOptions = &options{stashMax: stashMaxDefault}
 
-// Options combines options, in their order, into one. Actors that are spawned with only the
-// result share its memory, and the options are checked once: it is for those who spawn
-// many actors alike. Options fails if a spawn with these options would fail in every
-// system.
+// Options combines opts, in order, into a single option. Use it to spawn many similar actors: if
+// the result is their only option, they share one copy of the settings, which is validated only
+// once. Options returns an error for invalid or contradictory options. Checks that depend on the
+// system, such as the size of a [Dedicated] class, are left to the spawn.
 func Options(opts ...SpawnOption) (SpawnOption, error) {
 	s, err := newSpec(func() Actor { return nil }, opts)
 	if err != nil {
@@ -53,10 +53,10 @@ func Options(opts ...SpawnOption) (SpawnOption, error) {
 	return &combined{each: slices.Clone(opts), shared: s.options}, nil
 }
 
-// combined are options that several actors share.
+// combined is the spawn option that [Options] returns.
 type combined struct {
 	each   []SpawnOption
-	shared *options // never changes
+	shared *options // validated settings that the actors share; immutable
 }
 
 func (c *combined) applySpawn(o *options) {
@@ -168,7 +168,8 @@ func (s Supervise) validate() error {
 	return cmp.Or(notNegative(length("Supervise.Within", s.Within)), s.Backoff.Validate("Supervise.Backoff"))
 }
 
-// Validate returns an error if the Backoff is invalid. name is what the error calls it.
+// Validate returns an error if b is invalid. name is the name of the setting, for use in the error
+// message.
 func (b Backoff) Validate(name string) error {
 	switch {
 	case b.Max != 0 && b.Max < b.Min:

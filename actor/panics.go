@@ -11,8 +11,8 @@ import (
 // failWith is the value with which Abort panics.
 type failWith struct{ err error }
 
-// recovered turns the result of recover into an error. It is called only if a function
-// didn't return, so nil means that the function ended its goroutine.
+// recovered converts v, the result of recover, to an error. Call it only if a function didn't
+// return normally, so that a nil v means that the function called runtime.Goexit.
 func recovered(v any) error {
 	if v == nil {
 		return callback.ErrGoexit
@@ -38,14 +38,14 @@ func contained[R any](f func() (R, error)) (r R, err error) {
 	return r, err
 }
 
-// recovering is contained for a function without results.
+// recovering runs f, and returns its panic as an error, or nil if f didn't panic.
 func recovering(f func()) error {
 	_, err := contained(func() (struct{}, error) { f(); return struct{}{}, nil })
 	return err
 }
 
-// isolated runs f on another goroutine and waits for it. It turns a panic or runtime.Goexit into
-// an error; a goroutine can't survive the latter.
+// isolated runs f on another goroutine, waits for it, and returns a panic or a call of
+// runtime.Goexit as an error. The extra goroutine is needed because Goexit can't be recovered from.
 func isolated(f func()) error {
 	err := callback.ErrGoexit
 	callback.Isolate(func() { err = recovering(f) })

@@ -20,13 +20,15 @@ type PID = Ref[any]
 // Addressable is implemented by every Ref, whatever its message type.
 type Addressable interface{ PID() PID }
 
-// process is what all refs to one actor share; its address is their identity.
+// process is the object to which all refs to the same receiver point. Two refs are equal if they
+// point to the same process.
 type process struct {
 	sys *System
 	t   target
 }
 
-// target is where a ref leads: a cell, a reply, another node or a handler.
+// target is the receiver behind a ref, such as a local actor, an ask, an actor on another node, or
+// the handler of a virtual ref.
 type target interface {
 	// deliver takes a user message. If it can't accept the message, it turns it into a
 	// dead letter itself; the error is only for information.
@@ -35,20 +37,22 @@ type target interface {
 	location() Location
 }
 
-// Tell sends msg without a sender. The message is delivered at most once, after those
-// that the same sender sent before. If it can't be delivered, it becomes a dead letter.
-// Tell returns at once, with two exceptions: if the connection to the actor's node is
-// full, it waits as long as that node keeps accepting messages, also behind the ref of an
-// entity, a singleton, a router or a client's actor; and it waits for a full
-// [Mailbox] with BlockSender. TryTell doesn't wait for a connection.
+// Tell sends msg without a sender. The message is delivered at most once, after the messages that
+// the same caller sent before. If it can't be delivered, it becomes a dead letter.
+//
+// Tell returns at once, with two exceptions. If the connection to the actor's node is full, Tell
+// waits as long as that node keeps accepting messages; this also applies to the refs of entities,
+// singletons, routers and a client's actors. Tell also waits for a full [Mailbox] with BlockSender.
+// TryTell doesn't wait for a connection.
 func (r Ref[M]) Tell(msg M) {
 	if r.p != nil {
 		r.p.tellAnonymously(msg)
 	}
 }
 
-// TellContext is Tell for a message that carries the [Trace] and the [Metadata] of ctx, which may be the [Context] of a
-// handler, the context of its work, or any other context. The end of ctx has no effect.
+// TellContext is like Tell, but attaches the [Trace] and the [Metadata] of ctx to the message. ctx
+// may be a handler's [Context], the context of its work, or any other context. Its deadline and
+// cancellation are ignored.
 func (r Ref[M]) TellContext(ctx context.Context, msg M) { r.p.tellWith(ctx, msg) }
 
 // TryTell is Tell that returns an error if the message is refused at once:
@@ -77,7 +81,7 @@ func processOf(who Addressable) *process {
 	return who.PID().p
 }
 
-// PID returns the ref as one that takes any message.
+// PID returns r as an untyped ref, which accepts any message.
 func (r Ref[M]) PID() PID { return PID(r) }
 
 // Narrow returns pid as a ref for messages of type M. It doesn't check that the actor
@@ -96,7 +100,7 @@ func (r Ref[M]) System() *System {
 	return r.p.sys
 }
 
-// Location says where the actor lives. It is the zero Location for the zero Ref.
+// Location returns the actor's full address. It returns the zero Location for the zero Ref.
 func (r Ref[M]) Location() Location { return r.p.whereabouts() }
 
 // Path returns the actor's path in its system. It is empty for the zero Ref.
@@ -111,7 +115,8 @@ func (r Ref[M]) IsLocal() bool { return r.p.isLocal() }
 // String returns the ref in the form troupe://system@host:port/path#id.
 func (r Ref[M]) String() string { return r.p.text() }
 
-// The methods of Ref are compiled again for each type of messages, so their work is in the methods below. p may be nil.
+// The methods of Ref are compiled again for each message type, so they delegate to the non-generic
+// methods below. p may be nil in all of them.
 
 //go:noinline
 func (p *process) whereabouts() Location {
@@ -153,7 +158,7 @@ func compareProcesses(a, b *process) int { return a.t.location().compare(b.t.loc
 type deadTarget struct {
 	process
 	loc Location
-	err error // why it can't be reached; nil: it doesn't exist
+	err error // why the actor is unreachable; nil if it doesn't exist
 }
 
 func (d *deadTarget) deliver(env envelope) error {
@@ -162,7 +167,8 @@ func (d *deadTarget) deliver(env envelope) error {
 		return d.err
 	}
 	if _, question := untraced(env.msg).(Identify); question {
-		tellAsker(PID{p: env.from}, env.msg, &DeadLetterError{Reason: DropStopped}) // nobody is there: that is the answer
+		// A missing actor is a normal result for Identify, so log nothing.
+		tellAsker(PID{p: env.from}, env.msg, &DeadLetterError{Reason: DropStopped})
 		return ErrStopped
 	}
 	reason := DropStopped
@@ -177,18 +183,18 @@ func (d *deadTarget) signal(s signal) { answerDead(s) }
 
 func (d *deadTarget) location() Location { return d.loc }
 
-// pathTarget leads to whichever actor of this system has a path at the moment of the
-// send.
+// pathTarget is the target of a ref that names a local actor by path only. Each message goes to
+// whichever actor has that path when the message is sent.
 type pathTarget struct {
 	process
 	loc    Location
-	latest atomic.Pointer[cell] // result of the last lookup; nil: no actor
-	// virtual is the virtual ref at the path. It needs only one lookup, because it leads
-	// to the same handler permanently.
+	latest atomic.Pointer[cell] // actor found by the last lookup of the path, or nil
+	// virtual caches the virtual ref at the path, if there is one. Its handler never changes, so
+	// one lookup is enough.
 	virtual atomic.Pointer[virtualTarget]
 }
 
-// find returns where the path leads now.
+// find returns the target that currently has the path.
 func (t *pathTarget) find() target {
 	if v := t.virtual.Load(); v != nil {
 		return v

@@ -2,9 +2,11 @@ package actor
 
 import "context"
 
-// TellOrRetry is [Ref.TellFrom] for a forwarder that keeps the message while the connection or buffer on its way is
-// full. In that case it returns a latch, which opens when the caller should try again. It returns no latch once the
-// way has stalled; the message is a dead letter then. With atOnce it never blocks, like [Ref.Offer].
+// TellOrRetry is like [Ref.TellFrom], for a forwarder that can keep msg while the connection or
+// buffer for the receiver is full. In that case msg isn't sent, and retry is a latch that opens
+// when the caller should try again. If the connection or buffer has stopped making progress, retry
+// is nil and msg becomes a dead letter. If atOnce is true, TellOrRetry doesn't block on a full
+// mailbox either, like [Ref.Offer].
 //
 // TellOrRetry is for Troupe's own packages. It keeps working, but programs don't need it.
 func TellOrRetry(to PID, msg any, from PID, atOnce bool) (retry *Latch, err error) {
@@ -31,32 +33,33 @@ func deliverOrRetry(to target, env envelope, atOnce bool) (retry *Latch, err err
 	return nil, to.deliver(env)
 }
 
-// tellAnonymously is [Ref.Tell].
+// tellAnonymously implements [Ref.Tell].
 func (p *process) tellAnonymously(msg any) {
 	if c, ok := p.t.(*cell); ok {
-		_ = c.deliver(envelope{msg: msg}) // a drop has been counted
+		_ = c.deliver(envelope{msg: msg}) // a failed delivery is already a dead letter
 		return
 	}
 	_ = p.tell(envelope{msg: msg}, false, nil) // as above
 }
 
-// tellWith is [Ref.TellContext]. p may be nil.
+// tellWith implements [Ref.TellContext]. p may be nil.
 func (p *process) tellWith(ctx context.Context, msg any) {
 	if p != nil {
 		p.tellAnonymously(p.sys.carriedBy(ctx).On(msg))
 	}
 }
 
-// tryTell is [Ref.TryTell].
+// tryTell implements [Ref.TryTell].
 func (p *process) tryTell(msg any) error {
 	return p.t.deliver(envelope{msg: msg})
 }
 
-// tell is deliver for a sender that would rather wait than lose the message. It is the one place where a sender blocks
-// for a connection or a buffer. w is the worker that runs the sender's turn, or nil.
+// tell delivers env with backpressure: it blocks while the connection or buffer for the receiver is
+// full. Senders block for those nowhere else. If atOnce is true, it doesn't block on a full
+// mailbox. w is the worker that runs the sender's turn, or nil.
 func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 	remote, isRemote := p.t.(*remoteTarget)
-	if isRemote { // the tracer sees the message once
+	if isRemote { // outside the loop, so that the tracer sees the message only once
 		remote.answer(env.msg)
 		env.msg = remote.outgoing(env)
 	}
@@ -82,10 +85,11 @@ func (runtimeOf) Tell(to PID, e refEnvelope) error {
 	return to.p.tell(envelope{msg: e.Msg, from: e.From.p}, e.AtOnce, nil)
 }
 
-// readyBacklog is the length from which a mailbox takes no messages that other receivers have no room for.
+// readyBacklog is the mailbox length at which an actor stops counting as ready, so that messages
+// for full receivers are no longer diverted to it.
 const readyBacklog = 64
 
-// readyLink is a [Link] that knows whether its node takes messages.
+// readyLink is implemented by a [Link] that can report whether its node currently accepts messages.
 type readyLink interface{ IsReady() bool }
 
 func (runtimeOf) IsReady(to PID) bool {

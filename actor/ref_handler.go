@@ -10,38 +10,45 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// handlerAdapter implements the contract of refs for the [Handler] of a program. It is the only place that looks for a
-// handler's optional methods. It is one word, and so needs no allocation.
+// handlerAdapter adapts a program's [Handler] to contract.Ref, the interface of all virtual refs.
+// It is the only code that looks for a handler's optional methods. It is a single pointer, so
+// converting it to an interface doesn't allocate.
 type handlerAdapter struct{ t *virtualTarget }
 
-// The optional methods of a [Handler], besides those of the traits. A trace may be empty, except in DeliverTraced.
+// These interfaces are the optional methods of a [Handler], in addition to those in
+// contract.Traits. The trace argument may be empty, except in DeliverTraced.
 type (
-	// traceHandler gets the messages that have a trace. It must add the trace to the messages that it sends on.
+	// traceHandler is a Handler with a separate method for messages that have a trace. It must
+	// attach the trace to the messages that it forwards.
 	traceHandler interface {
 		DeliverTraced(msg any, from PID, t Trace) error
 	}
-	// offerHandler gets the messages whose senders don't wait for a mailbox.
+	// offerHandler is a Handler with a separate method for senders that must not block on a full
+	// mailbox.
 	offerHandler interface {
 		DeliverAtOnce(msg any, from PID, t Trace) error
 	}
-	// patientHandler gets the messages whose senders can wait; see [TellOrRetry].
-	patientHandler interface {
+	// retryHandler is a Handler with a separate method for senders that may block, which it can
+	// tell to retry later; see [TellOrRetry].
+	retryHandler interface {
 		DeliverOrRetry(msg any, from PID, t Trace, atOnce bool) (retry *Latch, err error)
 	}
-	// askHandler gets the requests of this node's asks.
+	// askHandler is a Handler with a separate method for the requests of local asks, which also
+	// receives the asker's context.
 	askHandler interface {
 		DeliverAsk(msg any, from PID, t Trace, origin context.Context) error
 	}
-	// standInHandler passes every message to its actor.
+	// standInHandler is a Handler that represents a single actor, and passes every message to that
+	// actor.
 	standInHandler interface {
 		contract.Front[PID]
 		StandsIn()
 	}
-	// delayReporter knows why messages wait.
+	// delayReporter is a Handler that can report why its messages are delayed.
 	delayReporter interface{ DelayCause() error }
-	// hopReporter knows the ref to which it passes its messages.
+	// hopReporter is a Handler that can report the ref to which it forwards messages.
 	hopReporter interface{ NextHop() PID }
-	// hopsReporter knows the refs to which a message may have gone.
+	// hopsReporter is a Handler that can list the refs to which it may have forwarded a message.
 	hopsReporter interface{ PossibleHops(msg any) []PID }
 )
 
@@ -51,7 +58,7 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 	trace := Trace(carried.Trace)
 	switch {
 	case e.MayBlock:
-		if h, ok := handler.(patientHandler); ok {
+		if h, ok := handler.(retryHandler); ok {
 			return h.DeliverOrRetry(msg, e.From, trace, e.AtOnce)
 		}
 		if e.AtOnce {
@@ -73,7 +80,8 @@ func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 	return nil, handler.Deliver(msg, e.From)
 }
 
-// noteRequest records that code of the program gets the request of an ask.
+// noteRequest marks the ask from as handled if the Handler is user code, because the request may
+// then have an effect.
 func (a handlerAdapter) noteRequest(from *process) {
 	if c := askRecordOf(from); c != nil && !sendable.IsOwn(reflect.TypeOf(a.t.handler)) {
 		c.note(askstate.HandleInRef)

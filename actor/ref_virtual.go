@@ -5,7 +5,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// The types of the contract that all virtual refs implement.
+// These aliases instantiate the generic types of package contract, which defines the interface of
+// virtual refs.
 type (
 	refContract    = contract.Ref[PID, Latch]
 	refEnvelope    = contract.Envelope[PID]
@@ -21,15 +22,15 @@ type Handler interface {
 	Deliver(msg any, from PID) error
 }
 
-// virtualTarget is the target of a virtual ref. There may be millions, so it keeps only the traits that each
-// message needs.
+// virtualTarget is the target of a virtual ref. There may be millions of them, so it caches only
+// those of the ref's traits that are needed for every message.
 type virtualTarget struct {
 	process
-	path     string // empty: the ref is asked
+	path     string // path of the ref; if empty, the Named trait supplies it
 	handler  Handler
-	ref      refContract          // one of Troupe's own, or the handlerAdapter of handler
-	picker   contract.Picker[PID] // nil: none
-	watches  *watches             // nil: the ref isn't watchable by itself
+	ref      refContract          // implementation: one of Troupe's own refs, or a handlerAdapter
+	picker   contract.Picker[PID] // chooses the receiver of each message, as in a router; may be nil
+	watches  *watches             // watchers of the ref; nil unless it has the Watchable trait
 	isolated bool
 }
 
@@ -39,8 +40,9 @@ func (t *virtualTarget) deliver(env envelope) error {
 	return err
 }
 
-// offer is deliver for a sender that serves other recipients too, such as a connection or a topic. A
-// program's handler that panics or ends its goroutine loses only this message.
+// offer delivers env without blocking, for a sender that also serves other recipients, such as a
+// connection or a topic. If a program's Handler panics or calls runtime.Goexit, only this message
+// is lost.
 func (t *virtualTarget) offer(env envelope) error {
 	notePassedOn(env.from)
 	if t.picker != nil {
@@ -77,7 +79,8 @@ func (t *virtualTarget) signal(s signal) {
 	}
 }
 
-// behind returns the actor in front of which the ref stands, or nil.
+// behind returns the actor that receives the watches and stop signals sent to this virtual ref, or
+// nil if there is none.
 func (t *virtualTarget) behind() *process {
 	if front := t.ref.Traits().Front; front != nil {
 		return front.Actor().p
@@ -96,11 +99,10 @@ func (t *virtualTarget) location() Location {
 	return Location{System: t.sys.name, Path: path}
 }
 
-// NewRef makes a virtual ref: one that isn't an actor but leads to actors, such as an
-// entity or the proxy of a singleton. Every call makes a ref that is different from all
-// others, so keep it if you compare refs with ==. When the ref is sent to another node,
-// it is resolved there by its path; see [System.Resolve]. If h is nil, all messages to
-// the ref become dead letters.
+// NewRef creates a virtual ref, whose messages are passed to h instead of a mailbox. The refs of
+// entities and singletons are examples of virtual refs. Every call returns a distinct ref, so keep
+// the result if you compare refs with ==. When the ref is sent to another node, it is resolved
+// there by path; see [System.Resolve]. If h is nil, all messages to the ref become dead letters.
 func (s *System) NewRef(path string, h Handler) PID {
 	if isNil(h) {
 		return PID{p: s.dead(Location{System: s.name, Path: path})}
@@ -111,14 +113,16 @@ func (s *System) NewRef(path string, h Handler) PID {
 	return v.PID()
 }
 
-// VirtualRef is a virtual ref that is part of its handler. It is for those who make many:
-// one object takes less time and memory than two. The ref keeps the handler alive.
+// VirtualRef is a virtual ref that can be embedded in its [Handler]. Compared with [System.NewRef],
+// that saves one allocation per ref, which matters if there are many. The ref keeps the handler
+// alive.
 //
 // VirtualRef is for Troupe's own packages. It keeps working, but programs don't need it.
 type VirtualRef struct{ target virtualTarget }
 
-// Init makes the ref lead to h, which must not be nil. Call it once, before the first use.
-// A method Path() string of h returns the path of the ref; otherwise see [System.NewRef].
+// Init binds the ref to h, which must not be nil. Call it once, before the first use. If h has a
+// method Path() string, that method supplies the ref's path. In other respects the ref behaves like
+// one from [System.NewRef].
 func (v *VirtualRef) Init(s *System, h Handler) {
 	if own, ok := h.(contract.Own[PID, Latch]); ok {
 		v.target.bind(s, h, own.Contract())

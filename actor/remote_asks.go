@@ -8,27 +8,30 @@ import (
 )
 
 const (
-	askStripes = 16  // of the asks from other nodes
+	askStripes = 16  // number of stripes in the table of asks from other nodes
 	asksFirst  = 32  // initial size of a stripe's table
 	asksMax    = 512 // maximum size of a stripe's table
-	asksNearby = 8   // neighbouring places in which an ask may be
+	asksNearby = 8   // number of consecutive slots that are probed for an ask
 )
 
-// processTable hides a generic map from the packages that name a [System].
+// processTable holds an intern.Map from locations to refs. It hides the map's generic type, so that
+// packages that use [System] don't have to compile that type again.
 type processTable struct{ lazy opaque.Lazy }
 
-// interned returns the table's map. A method's signature would expose the map's type.
+// interned returns the map in t. It is a function because a method's signature would expose the
+// generic type that processTable hides.
 func interned(t *processTable) *intern.Map[Location, process] {
 	return opaque.Get[intern.Map[Location, process]](&t.lazy)
 }
 
-// askStripe has the refs to some of the asks on other nodes. Other nodes send many asks, and each gets one answer. Most are
-// over before it would pay to register a cleanup for them, so they are held until they are answered or evicted.
+// askStripe is one stripe of the table that interns the refs to asks on other nodes. These refs are
+// numerous and short-lived, so registering a garbage-collector cleanup for each would be too
+// expensive. The stripe holds them strongly instead, until they are answered or evicted.
 type askStripe struct {
 	mu      sync.Mutex
 	held    heldAsks
 	evicted processTable
-	evicts  bool // evicted has been used
+	evicts  bool // whether any ask has been moved to the evicted table
 	_       cacheLine
 }
 
@@ -51,7 +54,8 @@ func (s *askStripe) intern(loc *Location, make func() *process) *process {
 	return p
 }
 
-// evict treats an ask like an actor from now on. The caller holds the lock.
+// evict moves the ask t to s.evicted, where it stays until it is garbage collected, like the ref of
+// a remote actor. The caller must hold s.mu.
 func (s *askStripe) evict(t *remoteTarget) {
 	s.evicts = true
 	interned(&s.evicted).GetOrMake(t.loc, func() *process { return &t.process })
@@ -68,15 +72,15 @@ func (s *askStripe) answered(loc *Location) {
 // keyed by the numbers of the asks, which the asking nodes draw at random. It isn't safe
 // for concurrent use; the zero value is empty.
 type heldAsks struct {
-	places []*remoteTarget // the length is a power of two
+	places []*remoteTarget // slots of the hash table; the length is a power of two
 }
 
-// place returns one of the places in which the ask with this number may be.
+// place returns the slot at offset nearby in the probe sequence for the ask number id.
 func (h *heldAsks) place(id uint64, nearby int) **remoteTarget {
 	return &h.places[(id/askStripes+uint64(nearby))&uint64(len(h.places)-1)]
 }
 
-// at returns the place of the ask at loc, or nil if it isn't held.
+// at returns the slot that contains the ask at loc, or nil if the ask isn't in the table.
 func (h *heldAsks) at(loc *Location) **remoteTarget {
 	places, id := h.places, loc.ID
 	if len(places) == 0 {
@@ -119,7 +123,8 @@ func (h *heldAsks) hold(t *remoteTarget, evict func(*remoteTarget)) {
 	}
 }
 
-// put adds an ask if one of its places is free, and reports whether it did.
+// put stores t in the first free slot of its probe sequence. It returns false if all those slots
+// are taken.
 func (h *heldAsks) put(t *remoteTarget) bool {
 	for k := range min(asksNearby, len(h.places)) {
 		if p := h.place(t.loc.ID, k); *p == nil {

@@ -9,7 +9,7 @@ const batchMax = 32
 type batch struct {
 	to   *process
 	few  []envelope
-	many []envelope // a segment, once there were more than batchMax; otherwise nil
+	many []envelope // mailbox segment for the messages beyond batchMax, or nil
 }
 
 // Collect delivers a message to an actor of this system, now or later: at the latest when
@@ -98,7 +98,7 @@ func (b *batch) deliverEach(envs []envelope) {
 			for len(envs) > 0 {
 				env := envs[0]
 				envs = envs[1:]
-				_ = offerTo(b.to.t, env) // a drop has been counted
+				_ = offerTo(b.to.t, env) // a failed delivery is already a dead letter
 			}
 		})
 	}

@@ -9,14 +9,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Nodes tell each other about asks with notices. A notice is addressed like an answer, so no mailbox is on its way. It is
-// sent only to nodes that understand it. The loss of a notice is no dead letter: the ask still ends at its deadline.
+// Notices are control messages with which nodes inform each other about asks. A notice is addressed
+// like an answer, so it never waits in a mailbox. Notices are sent only to nodes that understand
+// them. A lost notice isn't reported as a dead letter, because the ask still fails at its deadline.
 type (
-	// askMoved tells an asker that a node has passed the request on to another node. If to is zero, the request can't be tracked any more.
+	// askMoved tells the asker's node that the request was forwarded from one node to another. If
+	// the field to is zero, the request's location is no longer known.
 	askMoved struct{ from, to nodeKey }
-	// askCancelled tells the node that has a request that the asker has given up.
+	// askCancelled is sent to the node that has a request, when the asker has given up.
 	askCancelled struct{ ask Location }
-	// askHandlerFailed tells an asker about a failure after which the ask may stay open.
+	// askHandlerFailed tells the asker's node that a handler has failed, although the ask may still
+	// be answered. If the ask times out, its error names cause.
 	askHandlerFailed struct{ cause string }
 )
 
@@ -28,7 +31,8 @@ func isNotice(msg any) bool {
 	return false
 }
 
-// noticeLink is a [Link] that knows whether its node understands notices.
+// noticeLink is implemented by a [Link] that can report whether its node understands ask notices,
+// such as askMoved.
 type noticeLink interface{ TakesNotices() (takes, known bool) }
 
 func takesNotices(l Link) bool {
@@ -40,7 +44,8 @@ func takesNotices(l Link) bool {
 	return takes
 }
 
-// lacksNotices reports whether a node is known to run a release without notices. l may be nil.
+// lacksNotices reports whether the node behind l is known to run an older release that doesn't
+// understand ask notices. l may be nil.
 func lacksNotices(l Link) bool {
 	link, ok := l.(noticeLink)
 	if !ok {
@@ -50,7 +55,9 @@ func lacksNotices(l Link) bool {
 	return known && !takes
 }
 
-// reportMove tells the node of an ask, if that is another node, where the request has gone. to is nil if that is unknown.
+// reportMove tells the node of a remote ask that this node has forwarded the request to the target
+// to. A nil target means that the request's location is unknown. It does nothing for a local or
+// answered ask.
 func reportMove(ask *process, to *remoteTarget) {
 	asker, remote := ask.t.(*remoteTarget)
 	if !remote || !takesNotices(asker.link) || isAnswered(ask) {
@@ -60,15 +67,17 @@ func reportMove(ask *process, to *remoteTarget) {
 	if to != nil {
 		notice.to = nodeKey{to.loc.Addr, to.loc.UID}
 	}
-	if notice.to.addr != asker.loc.Addr { // the asker's node notices a request that returns
+	if notice.to.addr != asker.loc.Addr { // the asker's node can see for itself that a request has returned
 		_, _ = asker.link.Send(notice, PID{}, false)
 	}
 }
 
-// causeLink is a [Link] that sends an askHandlerFailed if its node understands that notice, also if the node is yet to be met.
+// causeLink is implemented by a [Link] that can send an askHandlerFailed notice. The link checks
+// that its node understands the notice, even if the nodes haven't connected yet.
 type causeLink interface{ SendCause(notice any) }
 
-// reportCause gives an unanswered ask the failure that its timeout will name.
+// reportCause tells an unanswered ask, local or remote, that a handler has failed. If the ask later
+// times out, its error names cause.
 func reportCause(ask *process, cause string) {
 	if isAnswered(ask) {
 		return
@@ -83,10 +92,12 @@ func reportCause(ask *process, cause string) {
 	}
 }
 
-// noticePath is the path of an ask that can't exist.
+// noticePath is the path to which askCancelled notices are sent. It is the path of ask number 0,
+// which is never assigned.
 const noticePath = tempPrefix + "0"
 
-// sendNotice sends a notice to the node of an actor, behind the messages to that actor.
+// sendNotice sends notice to the node of the remote actor at. The notice is ordered after earlier
+// messages to that actor, so it can't overtake the request.
 func sendNotice(at *remoteTarget, notice askCancelled) {
 	node := Location{System: at.loc.System, Addr: at.loc.Addr, UID: at.loc.UID, Path: noticePath}
 	if link := opaque.Load(&at.sys.wire).link(node); takesNotices(link) {
@@ -94,7 +105,9 @@ func sendNotice(at *remoteTarget, notice askCancelled) {
 	}
 }
 
-// takeNotice handles a message for the ask with a number, and reports whether the ask must not get the message.
+// takeNotice examines msg, which another node has sent to the local ask with the given number. It
+// returns true if it has consumed msg, which is either a notice or an early failure that must not
+// complete the ask. Otherwise the caller delivers msg as the answer.
 func (s *System) takeNotice(number uint64, msg any) bool {
 	switch m := msg.(type) {
 	case askMoved:
@@ -127,13 +140,13 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 	return false
 }
 
-// isTracked reports whether the request is known to have one holder.
+// isTracked reports whether the request is known to be in exactly one place.
 func (c *askRecord) isTracked() bool {
 	at := c.at.Load()
-	return c.holder() != askstate.Untracked && (at == nil || !lacksNotices(at.link))
+	return c.requestLocation() != askstate.Untracked && (at == nil || !lacksNotices(at.link))
 }
 
-// askNumbered returns the open ask of this system with a number, or nil.
+// askNumbered returns the open local ask that other nodes know by number, or nil.
 func (s *System) askNumbered(number uint64) *reply {
 	p := s.temps.get(number)
 	if p == nil {
@@ -143,14 +156,16 @@ func (s *System) askNumbered(number uint64) *reply {
 	return r
 }
 
-// follow records a move of the request, in a remoteTarget that has only a location. The notices of two nodes may overtake each
-// other, and then the track is lost.
+// follow updates the ask record with the node to which the request has moved. Notices from two
+// nodes may arrive out of order. If m doesn't start at the recorded node, the request is marked as
+// untracked.
 func (r *reply) follow(m askMoved) {
 	at := r.askRecord.at.Load()
 	if at == nil { // the request has returned to this node
 		r.askRecord.note(askstate.Untrack)
 		return
 	}
+	// This target only records a location. It has no link, so nothing can be sent through it.
 	next := &remoteTarget{process: process{sys: r.sys}, loc: at.loc}
 	if at.loc.Addr == m.from.addr && m.to.addr != "" {
 		next.loc.Addr, next.loc.UID = m.to.addr, m.to.uid

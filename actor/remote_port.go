@@ -13,21 +13,22 @@ import (
 //
 // Link is for Troupe's own packages. It keeps working, but programs don't need it.
 type Link interface {
-	// Send sends a user message to the actor. If that is impossible, the message becomes
-	// a dead letter through [Port.Drop], and Send returns an error. The error is only for
-	// information: nil doesn't mean that the message will arrive. msg may carry a trace.
+	// Send sends a user message to the actor. If that is impossible, the message becomes a dead
+	// letter through [Port.Drop], and Send returns an error. The error is only for information: nil
+	// doesn't mean that the message will arrive. msg may carry a trace.
 	//
-	// If the connection is full, a patient sender keeps the message, and gets a latch that
-	// opens when it is worth trying again, which is soon in any case.
+	// If the connection is full and mayBlock is true, msg is neither sent nor dropped. Send then
+	// returns a latch, retry, that opens when the caller should try again. The latch always opens
+	// soon.
 	Send(msg any, from PID, mayBlock bool) (retry *Latch, err error)
-	// SendSystem sends a message of the runtime itself. It is delivered exactly once and
-	// in order, or the node is quarantined. Package internal/wire has the kinds.
+	// SendSystem sends a system message, such as a watch or a stop. It is delivered exactly once
+	// and in order, or the node is quarantined. Package wire defines the values of kind.
 	SendSystem(kind byte, from PID)
 }
 
-// Port is the handle through which remoting delivers into a system. Its methods never
-// block. They are safe for concurrent use, except for Collect and Flush, which keep
-// messages in the Port: each connection has to use them on a copy of its own.
+// Port is the handle through which remoting delivers messages to a system. Its methods never block.
+// They are safe for concurrent use, except for Collect and Flush, which buffer messages in the
+// Port, so each connection must call those on its own copy.
 //
 // Port is for Troupe's own packages. It keeps working, but programs don't need it.
 type Port struct {
@@ -48,8 +49,9 @@ func (s *System) Attach(addr string, link func(to Location) Link) (Port, error) 
 	return Port{sys: s}, nil
 }
 
-// Arrived returns a message from another node with its trace, as it is delivered. to is zero for
-// an answer.
+// Arrived prepares msg, received from another node, for delivery to the actor to. It reports the
+// trace t to the system's [Tracer], and returns msg with the resulting trace attached. For an
+// answer, to is the zero PID and the tracer isn't called.
 func (p *Port) Arrived(to PID, msg any, t Trace) any {
 	if p.sys.tracer != nil && !to.IsZero() {
 		p.sys.contain("Tracer.Deliver", func() { t = cmp.Or(p.sys.tracer.Deliver(t, to), t) })
@@ -57,24 +59,28 @@ func (p *Port) Arrived(to PID, msg any, t Trace) any {
 	return WithTrace(msg, t)
 }
 
-// AskerAt is [System.RefOf] for an ask on another node, if the caller has the link to that ask at hand.
+// AskerAt returns the ref to the remote ask at loc. It is like [System.RefOf], but uses link
+// instead of creating a new [Link].
 func (p *Port) AskerAt(loc Location, link Link) PID {
 	return PID{p: p.sys.remoteRefs.intern(&loc, func() *process { return &newRemoteTarget(p.sys, &loc, link).process })}
 }
 
-// SetAskTimeout is [Port.SetAskDeadline] for an asker that waits for that much longer.
+// SetAskTimeout is like [Port.SetAskDeadline], but takes the time that remains until the remote
+// asker's deadline.
 func (p *Port) SetAskTimeout(asker PID, remaining time.Duration) {
 	p.SetAskTimes(asker, p.sys.clock.Now(), remaining)
 }
 
-// SetAskDeadline records until when an asker on another node waits; see [AskDeadline].
-// Only the first call for an ask counts. It does nothing for other refs.
+// SetAskDeadline records the deadline of asker, an ask on another node; see [AskDeadline]. Only the
+// first call for an ask sets the deadline. It does nothing if asker isn't an ask.
 func (p *Port) SetAskDeadline(asker PID, deadline time.Time) {
 	now := p.sys.clock.Now()
 	p.SetAskTimes(asker, now, deadline.Sub(now))
 }
 
-// SetAskTimes is [Port.SetAskTimeout] for a caller that has read the clock at the arrival of the request.
+// SetAskTimes sets the deadline of the remote ask asker to arrived plus remaining. It is like
+// [Port.SetAskTimeout], but avoids reading the clock if the caller already knows when the request
+// arrived.
 func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration) {
 	if asker.p == nil {
 		return
@@ -104,7 +110,7 @@ func (p *Port) DeliverAnswer(id uint64, msg any, from PID) bool {
 	if to == nil {
 		return false
 	}
-	_ = to.t.deliver(envelope{msg: msg, from: from.p}) // a drop has been counted
+	_ = to.t.deliver(envelope{msg: msg, from: from.p}) // a failed delivery is already a dead letter
 	return true
 }
 
@@ -119,8 +125,8 @@ func (p *Port) AskNumber(pid PID) uint64 {
 	return 0
 }
 
-// Serial returns a number that tells senders apart. It is unique for each actor of this
-// system and never reused, and 0 for any other ref.
+// Serial returns a number that identifies pid among the actors of this system, and is never reused.
+// It returns 0 if pid isn't a local actor.
 func (p *Port) Serial(pid PID) uint64 {
 	if pid.p != nil {
 		if c, ok := pid.p.t.(*cell); ok {
@@ -134,10 +140,10 @@ func (p *Port) Serial(pid PID) uint64 {
 // an actor of that node, to an actor of this system.
 func (p *Port) DeliverSystem(kind byte, to, from PID) { p.sys.deliverSystem(kind, to.p, from.p) }
 
-// NodeGone declares that the incarnation uid of the node at addr is permanently gone. Every
-// actor here that watches an actor of that node receives its Terminated; thousands of watches end
-// in small steps, after NodeGone has returned. Repeated calls for the same incarnation have no effect.
-// Asks that wait for an answer from there fail.
+// NodeGone declares that the incarnation uid of the node at addr is permanently gone. Every local
+// actor that watches an actor on that node receives a Terminated, and asks that wait for an answer
+// from that node fail. If there are thousands of watches, the Terminated messages are sent in small
+// batches after NodeGone has returned. Repeated calls for the same incarnation have no effect.
 func (p *Port) NodeGone(addr string, uid uint64) {
 	runtimeOf{p.sys}.NodeEnded(addr, uid, wire.NodeEnd{})
 }

@@ -1,8 +1,8 @@
 package actor
 
-// Receipt returns a latch that opens when the user messages that this node has sent so far to the node of an
-// actor have arrived there, or are lost. A protocol waits for it before it sends a message again. The latch is
-// open already for an actor of this node.
+// Receipt returns a latch that opens once all user messages sent so far to the node of the actor to
+// have arrived there or are lost. Protocols wait for the latch before they resend a message. For a
+// local actor, the latch is already open.
 //
 // Receipt is for Troupe's own packages. It keeps working, but programs don't need it.
 func Receipt(to PID) *Latch {
@@ -14,9 +14,9 @@ func Receipt(to PID) *Latch {
 	return arrived
 }
 
-// Arrivals returns a number that changes whenever data of user messages arrives from the node of an actor. A
-// protocol that waits for an answer from there gives up only when the number stands still. It is 0 for an actor of
-// this node.
+// Arrivals returns a counter that changes whenever user-message data arrives from the node of the
+// actor from. A protocol that waits for an answer from that node can keep waiting as long as the
+// counter changes. For a local actor, Arrivals returns 0.
 //
 // Arrivals is for Troupe's own packages. It keeps working, but programs don't need it.
 func Arrivals(from PID) uint64 {
@@ -34,7 +34,8 @@ func (runtimeOf) Enqueued(to PID) uint64 {
 	return 0
 }
 
-// progressLink is a [Link] that knows how far the messages between two nodes have come.
+// progressLink is implemented by a [Link] that can report the progress of message transfer to and
+// from its node.
 type progressLink interface {
 	Receipt() *Latch
 	Arrivals() uint64

@@ -21,13 +21,15 @@ type remoteTarget struct {
 	process
 	loc  Location
 	link Link
-	ask  *remoteAsk // nil: it is an actor
+	ask  *remoteAsk // state of the remote ask; nil if the target is an actor
 }
 
 // remoteAsk is an ask on another node. Its deadline arrives with the request.
 type remoteAsk struct {
-	target           remoteTarget
-	claimed, limited atomic.Bool // one goroutine writes the deadline, and then publishes it
+	target remoteTarget
+	// claimed is set by the one goroutine that may write the ask's deadline. That goroutine sets
+	// limited afterwards, to show that the deadline can be read.
+	claimed, limited atomic.Bool
 	askScope
 }
 
@@ -57,10 +59,11 @@ func (t *remoteTarget) deliver(env envelope) error {
 	return err
 }
 
-// outgoing returns the message to send, after the tracer has seen its trace.
+// outgoing returns env's message in the form in which it is sent to the other node. An answer is
+// prepared by outgoingAnswer. For a message with a trace, Tracer.Send may replace the trace.
 func (t *remoteTarget) outgoing(env envelope) any {
 	if t.ask != nil {
-		return t.ask.askRecord.truthfulAnswer(env.msg)
+		return t.ask.askRecord.outgoingAnswer(env.msg)
 	}
 	if t.sys.tracer == nil {
 		return env.msg
@@ -82,7 +85,8 @@ func (t *remoteTarget) outgoing(env envelope) any {
 	return m
 }
 
-// answer records that an ask is about to get its answer.
+// answer records that msg is about to be sent as the answer, if t is a remote ask. It does nothing
+// for an actor.
 func (t *remoteTarget) answer(msg any) {
 	if t.ask != nil {
 		t.ask.noteAnswer(t.sys, msg)
@@ -136,8 +140,8 @@ func (s *System) deliverSystem(kind byte, to, from *process) {
 	}
 }
 
-// remoteRefs has one process for every actor of another node, so that refs to the same
-// actor are equal. It doesn't keep them alive, except for asks that have no answer yet.
+// remoteRefs interns the refs to actors and asks on other nodes, so that two refs to the same
+// receiver compare equal. It holds the refs weakly, except for asks that haven't been answered.
 type remoteRefs struct {
 	actors processTable
 	asks   [askStripes]askStripe
@@ -276,9 +280,9 @@ func (r Ref[M]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return r.p.appendTo(b), nil
 }
 
-// appendTo appends the ref to a message. p may be nil.
+// appendTo appends the wire form of the ref to b. p may be nil.
 func (p *process) appendTo(b []byte) []byte {
-	untrack(p) // every reader of the message may answer
+	untrack(p) // if p is an ask, anyone who decodes the ref can answer it
 	return PID{p: p}.Location().Append(b)
 }
 
@@ -329,7 +333,8 @@ func (r Ref[M]) Wide() any { return r.PID() }
 func (r *Ref[M]) DecodeMsgpack(dec *msgpack.Decoder) error { return decodeMsgpack(&r.p, dec) }
 
 func decodeMsgpack(into **process, dec *msgpack.Decoder) error {
-	s, ok := codec.ScopeOfDecoder(dec) // first: only codec's decoders check lengths before they allocate
+	// Check first: only package codec's decoders validate lengths before allocating.
+	s, ok := codec.ScopeOfDecoder(dec)
 	if !ok {
 		return fmt.Errorf("decode ref: %w", ErrNoSystem)
 	}

@@ -16,8 +16,8 @@ import (
 // Children don't inherit the option. It only works with the executor that a system makes
 // for itself; others, such as the simulator's, run the actor like any other.
 type Dedicated struct {
-	// Class names the bulkhead. Its first actor decides its size; a spawn with another
-	// size fails.
+	// Class is the name of the goroutine pool. The first actor of a class determines the pool's
+	// size, and a later spawn with a different size fails.
 	Class string
 	// Goroutines is how many actors of the class can be in a turn at once. Zero means the
 	// size that the class already has, or 16 for a new class. A higher number lets more
@@ -36,21 +36,23 @@ func (Pinned) applySpawn(o *options) { o.pinned = true }
 
 const dedicatedGoroutines = 16
 
-// inLane reports whether the actor runs on a lane instead of the shared workers.
+// inLane reports whether the actor is [Dedicated] or [Pinned], and so runs on a [lane] instead of
+// the shared workers.
 func (o *options) inLane() bool { return o.pinned || o.dedicated != nil }
 
-// lane is a queue of cells with its own goroutines.
+// lane is a run queue with its own goroutines. It serves one [Dedicated] class or one [Pinned]
+// actor.
 type lane struct {
 	p      *workers
 	most   int
 	pinned bool
 	wake   chan struct{} // wakes the goroutine of a pinned lane
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex // guards ready, running, usage and idle
 	ready   fifo
 	running int
 	usage   usage
-	idle    bool // the goroutine of a pinned lane is sleeping
+	idle    bool // whether the goroutine of a pinned lane is sleeping
 }
 
 type lanes struct {
@@ -58,8 +60,9 @@ type lanes struct {
 	m  map[string]*lane
 }
 
-// lane returns the lane that the options ask for. It returns nil if they ask for none, or
-// if the system doesn't use its own executor.
+// lane returns the run queue for an actor with the options o: a new one if it is [Pinned], or that
+// of its class if it is [Dedicated]. It returns nil for other actors, and if the system has a
+// custom executor.
 func (s *System) lane(o *options) *lane {
 	switch {
 	case s.own == nil || !o.inLane():
@@ -79,7 +82,8 @@ func (s *System) lane(o *options) *lane {
 	return l.m[o.dedicated.Class]
 }
 
-// checkClass returns an error if the class already has another number of goroutines.
+// checkClass returns an error if the class of d already exists with a different number of
+// goroutines. d may be nil.
 func (s *System) checkClass(d *Dedicated) error {
 	if d == nil || d.Goroutines == 0 || s.own == nil {
 		return nil
@@ -112,8 +116,8 @@ func (l *lane) push(c *cell) {
 	}
 }
 
-// next takes a cell. If there is none, it returns nil and no longer counts the caller as
-// running, or marks a pinned lane as idle.
+// next removes and returns the next runnable cell. If there is none, it returns nil, and the
+// calling goroutine must exit or, in a pinned lane, wait on l.wake.
 func (l *lane) next() *cell {
 	l.mu.Lock()
 	defer l.mu.Unlock()

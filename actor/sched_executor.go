@@ -30,15 +30,18 @@ type Executor interface {
 // value is a closed latch. A Latch is safe for concurrent use and must not be copied
 // after its first use.
 type Latch struct {
-	mu     sync.Mutex
-	open   bool
-	won    atomic.Bool // for owners at which goroutines race to store a result before they open it
+	mu   sync.Mutex
+	open bool
+	// won isn't used by the latch itself. Goroutines that race to store a result and then open the
+	// latch use it to pick one winner.
+	won    atomic.Bool
 	done   chan struct{}
-	waiter chan struct{}  // for one waiter that doesn't use done
-	notify *notifications // behind a pointer, so that an ask stays in its size class
+	waiter chan struct{}  // pooled channel for the first waiter, which avoids allocating done
+	notify *notifications // callbacks registered by Notify; a pointer, to keep asks small
 }
 
-// notifications are the functions that a latch calls. Most latches have at most one, which needs no further allocation.
+// notifications holds the callbacks that a latch calls when it opens. It has inline storage for
+// one, which is all that most latches need.
 type notifications struct {
 	calls []func()
 	room  [1]func()
@@ -57,19 +60,20 @@ func (g *Latch) Open() bool {
 		close(g.done)
 	}
 	if g.waiter != nil {
-		g.waiter <- struct{}{} // never blocks: the channel has room for one
+		g.waiter <- struct{}{} // never blocks: the channel has a capacity of one
 	}
 	notify := g.notify
 	g.notify = nil
 	g.mu.Unlock()
+	// Run the callbacks after unlocking, so that they can use the latch without deadlocking.
 	if notify != nil {
 		callAll(notify.calls)
 	}
 	return true
 }
 
-// callAll calls the functions in order. If one panics or ends the goroutine, the others are still
-// called before that takes effect.
+// callAll calls the functions in order. If one panics or calls runtime.Goexit, the remaining
+// functions are still called while the stack unwinds.
 func callAll(calls []func()) {
 	defer func() {
 		if len(calls) > 0 {
@@ -83,9 +87,9 @@ func callAll(calls []func()) {
 	}
 }
 
-// wait blocks the goroutine until the latch is open or cancel is closed, and reports whether the
-// latch has opened. cancel may be nil. wait takes its channel, which has room for one element,
-// from the pool.
+// wait blocks until the latch is open or cancel is closed, and reports whether the latch has
+// opened. cancel may be nil. To avoid an allocation, wait borrows a channel of capacity one from
+// pool.
 func (g *Latch) wait(pool *sync.Pool, cancel <-chan struct{}) bool {
 	g.mu.Lock()
 	if g.open {

@@ -5,13 +5,13 @@ import (
 	"sync/atomic"
 )
 
-// goroutineGroup counts goroutines. Unlike a sync.WaitGroup, which may then panic, the group can start a
-// goroutine while someone waits for its end.
+// goroutineGroup tracks running goroutines, so that a caller can wait for all of them to exit. New
+// goroutines may be started during that wait, which could make a sync.WaitGroup panic.
 type goroutineGroup struct {
 	running atomic.Int64
 
 	mu      sync.Mutex
-	waiting *Latch // nil: nobody waits
+	waiting *Latch // opens when the last goroutine exits; nil if nobody waits
 }
 
 // Go runs f on a new goroutine.
@@ -38,8 +38,10 @@ func (g *goroutineGroup) done() {
 	}
 }
 
-// ended returns a latch that opens when no goroutine runs.
+// ended returns a latch that opens once all of the group's goroutines have exited.
 func (g *goroutineGroup) ended() *Latch {
+	// Count the caller as a goroutine, so that the deferred done opens the latch if the group is
+	// already empty.
 	g.running.Add(1)
 	defer g.done()
 	g.mu.Lock()

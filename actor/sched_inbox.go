@@ -6,15 +6,16 @@ import (
 	"sync/atomic"
 )
 
-// inbox has the runnable cells that don't come from a worker. It is divided into stripes with a lock each. Senders fill the
-// stripes in rotation, and workers empty them in the same rotation. So concurrent calls use different locks, and cells leave
-// in the order of their arrival unless calls overlap.
+// inbox is the executor's global run queue, for cells that are scheduled from outside a worker. It
+// is divided into stripes with one lock each. Senders fill the stripes round-robin, and workers
+// empty them in the same order. Concurrent calls therefore use different locks, and cells leave in
+// the order of their arrival unless calls overlap.
 type inbox struct {
-	stripes []inboxStripe // the length is a power of two
+	stripes []inboxStripe // independently locked queues; their number is a power of two
 	_       cacheLine
-	tail    atomic.Uint32 // position in the rotation of the next push
+	tail    atomic.Uint32 // round-robin counter that selects the stripe of the next push
 	_       cacheLine
-	head    atomic.Uint32 // position in the rotation at which the next pop begins its search
+	head    atomic.Uint32 // round-robin counter that selects the first stripe for pop to try
 	_       cacheLine
 }
 
@@ -65,7 +66,8 @@ func (in *inbox) pop() *cell {
 	}
 }
 
-// search returns the position of the first stripe with a cell, within one rotation.
+// search returns the position of the first non-empty stripe, starting at from and wrapping around.
+// found is false if all stripes are empty.
 func (in *inbox) search(from uint32) (position uint32, found bool) {
 	for i := range uint32(len(in.stripes)) {
 		if in.at(from+i).waiting.Load() > 0 {

@@ -9,40 +9,45 @@ import (
 	"time"
 )
 
-// TypeStats says how many actors of a type there are, what they do, and how long that takes.
+// TypeStats holds the statistics of all actors of one Go type: their number, their backlog and
+// their handling times.
 type TypeStats struct {
-	// Type is the type of the actors in Go. It is unique: if two types have the same short name, the
-	// one that started later has its import path, and perhaps a number.
+	// Type is the name of the actors' Go type. It is unique: if two types have the same short name,
+	// the type that started later is named with its import path, and if necessary with a numeric
+	// suffix.
 	Type string
-	// Created counts the actors that have started, Stopped those that have ended. A restarted actor
-	// is still the same.
+	// Created and Stopped count the actors of this type that have started and stopped. A restart
+	// changes neither.
 	Created, Stopped uint64
-	// Waiting is how many messages are in their mailboxes.
+	// Waiting is the total number of messages in the mailboxes of the actors of this type.
 	Waiting int
-	// Oldest is how long the oldest of these messages has been waiting. Only Config.MessageAges
-	// makes it exact. Otherwise the age counts from the call of TypeStats that first found the
-	// message, so it is right if the calls are regular, and 0 in the first.
+	// Oldest is how long the oldest message for an actor of this type has been waiting. It is exact
+	// only with Config.MessageAges. Otherwise it is measured from the call of [System.TypeStats]
+	// that first saw the message, so it is 0 in the first call, and accurate only if the calls are
+	// regular.
 	Oldest time.Duration
-	// Messages is how many messages they have handled, and Busy the time that this took.
+	// Messages is the estimated number of messages that the actors of this type have handled, and
+	// Busy is the estimated total time spent on them.
 	Messages uint64
 	Busy     time.Duration
-	// Times counts the messages by the time that they took, the shortest first.
+	// Times is a histogram of the handling time per message, with the shortest bucket first.
 	Times []HandlingTime
-	// Waits counts messages by the time that they waited in the mailbox, and Waited is the sum
-	// of these times. Unlike Messages, they don't stand for others: at most one message is timed
-	// for each turn that is measured.
+	// Waits is a histogram of the time that sampled messages waited in the mailbox, and Waited is
+	// the sum of those times. At most one message is timed per sampled turn. Unlike Messages, these
+	// figures aren't scaled up to estimate a total.
 	Waits  []HandlingTime
 	Waited time.Duration
 }
 
-// HandlingTime counts messages that took at most Within, and longer than the one before it in
-// TypeStats.Times or TypeStats.Waits. The last one has the rest; its Within is 0.
+// HandlingTime is one bucket of the histograms TypeStats.Times and TypeStats.Waits. It counts the
+// messages that took at most Within, but longer than the previous bucket's Within. The last bucket
+// has no upper bound, and its Within is 0.
 type HandlingTime struct {
 	Within   time.Duration
 	Messages uint64
 }
 
-// handlingTimes returns counts of nothing, from 1 µs to 5 s.
+// handlingTimes returns an empty histogram with bucket bounds from 1 µs to 5 s.
 func handlingTimes() (all []HandlingTime) {
 	for unit := time.Microsecond; unit <= time.Second; unit *= 10 {
 		all = append(all, HandlingTime{Within: unit}, HandlingTime{Within: unit * 5 / 2}, HandlingTime{Within: unit * 5})
@@ -51,27 +56,28 @@ func handlingTimes() (all []HandlingTime) {
 }
 
 const (
-	// meterEvery is how many turns of a worker pass for each one that is measured. With 128,
-	// measuring costs a turn about a nanosecond.
+	// meterEvery is the sampling interval: each worker measures one in this many turns. At 128,
+	// measuring costs about a nanosecond per turn on average.
 	meterEvery = 128
-	// neverMeasured is a turn that never comes.
+	// neverMeasured is the value of worker.measure while no turn is selected for measurement.
 	neverMeasured = math.MaxUint64
 )
 
-// meter measures turns once somebody has asked for the result.
+// meter collects sampled handling times for each actor type. It is off until the first call of
+// [System.TypeStats].
 type meter struct {
 	on atomic.Bool
 
 	mu    sync.Mutex
-	types [maxTypes + 1]*TypeStats // by number
+	types [maxTypes + 1]*TypeStats // measurements, indexed by actor type number
 }
 
-// TypeStats returns the figures of each type of actors, sorted by type. It visits every actor, which
-// takes a few milliseconds for 100,000.
+// TypeStats returns the statistics of each actor type, sorted by type name. It visits every actor,
+// which takes a few milliseconds for 100,000.
 //
-// Messages and times are what the actors have done since the first call, which begins the
-// measurement. One turn in 128 is measured and counts for all, so these are estimates, and types that
-// do little may have none. Nor are there any if Config.Executor is set.
+// The first call starts the measurement of message counts and times. One turn in 128 is measured
+// and the results are scaled up, so they are estimates, and may be zero for types with little
+// traffic. They are always zero if Config.Executor is set.
 func (s *System) TypeStats() []TypeStats {
 	all := s.types.stats()
 	s.backlogs.addTo(all, s.root, s.clock.Now())
@@ -83,7 +89,8 @@ func (s *System) TypeStats() []TypeStats {
 	return all
 }
 
-// addTo adds what was measured to the figures of the types, and begins to measure.
+// addTo copies the measurements into all, which is indexed by actor type number. The first call
+// turns measuring on.
 func (m *meter) addTo(all []TypeStats) {
 	m.on.Store(true)
 	m.mu.Lock()
@@ -96,8 +103,8 @@ func (m *meter) addTo(all []TypeStats) {
 	}
 }
 
-// jittered returns a number from 1 to 127 that looks random. Without it, actors that take turns in a
-// fixed order would always have the same one measured.
+// jittered returns a pseudo-random offset from 1 to 127 for the next sampled turn. Without it, if
+// actors ran in a fixed order, the same actor could be sampled every time.
 func jittered(turn uint64) uint64 { return max(1, turn*0x9E3779B97F4A7C15>>57) }
 
 // measured runs a turn, and notes how long it took.
@@ -114,17 +121,19 @@ func (w *worker) measured(c *cell) {
 	began := clock.Now()
 	c.Run()
 	took := clock.Now().Sub(began)
-	// Another turn may have begun, but hardly ever ended.
+	// The actor's next turn may have begun on another worker, but has very rarely added to the
+	// count yet.
 	n := c.mailbox.handled() - before
 	if n > 1 && c.sys.observer == nil && c.mailbox.state.Load()&timed == 0 {
-		n-- // the stopwatch
+		n-- // don't count the stopwatch's Identify message
 	}
 	if n > 0 {
 		w.p.meter.add(c.status.typeNumber(), took, n)
 	}
 }
 
-// add notes a turn that handled n messages.
+// add records a sampled turn that handled n messages in the time took, for the actor type with the
+// number of. It scales the figures by the sampling interval.
 func (m *meter) add(of uint32, took time.Duration, n uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +143,8 @@ func (m *meter) add(of uint32, took time.Duration, n uint64) {
 	t.Busy += took * meterEvery
 }
 
-// ofType returns the figures of a type. The caller holds the lock.
+// ofType returns the measurements for an actor type number, and creates them if necessary. The
+// caller must hold m.mu.
 func (m *meter) ofType(of uint32) *TypeStats {
 	if m.types[of] == nil {
 		m.types[of] = &TypeStats{Times: handlingTimes(), Waits: handlingTimes()}
@@ -142,16 +152,16 @@ func (m *meter) ofType(of uint32) *TypeStats {
 	return m.types[of]
 }
 
-// count adds n messages that took so long each.
+// count adds n observations of the duration took to the histogram times.
 func count(times []HandlingTime, took time.Duration, n uint64) {
 	last := len(times) - 1
 	at, _ := slices.BinarySearchFunc(times[:last], took, func(x HandlingTime, d time.Duration) int { return cmp.Compare(x.Within, d) })
 	times[at].Messages += n
 }
 
-// stopwatch measures how long a message waits in a mailbox. It enters just before the message, as
-// the sender of an [Identify], which every actor answers without seeing it. So no message needs a
-// time of its own, and no turn has to look for one.
+// stopwatch measures how long one message waits in a mailbox. It queues an [Identify] just ahead of
+// that message, with itself as the sender, and stops when the runtime answers. Ordinary messages
+// therefore need no timestamp, and turns needn't check for one.
 type stopwatch struct {
 	process
 	of    *cell
@@ -173,7 +183,8 @@ func (c *cell) startStopwatch() {
 	_ = c.mailbox.pushOwn(envelope{msg: Identify{}, from: &s.process}) // fails if the actor has stopped
 }
 
-// deliver takes the answer, on the actor's turn.
+// deliver receives the answer to the stopwatch's [Identify], and records the elapsed time. It runs
+// on the measured actor's turn.
 func (s *stopwatch) deliver(envelope) error {
 	s.of.mailbox.ownGone()
 	took := s.sys.clock.Now().Sub(s.began)
@@ -190,5 +201,5 @@ func (s *stopwatch) signal(signal) {}
 
 func (s *stopwatch) location() Location { return Location{} }
 
-// Actors returns how many actors the system has, with those of the runtime.
+// Actors returns the number of live actors in the system, including the runtime's own.
 func (s *System) Actors() int { return int(s.nextID.Load() - s.ended.Load()) }

@@ -6,32 +6,34 @@ import (
 	"time"
 )
 
-// monitor finds queues that make no progress although they have work.
+// monitor is the goroutine that detects blocked workers. It periodically checks for run queues that
+// have work but make no progress, and hands them to spare workers.
 type monitor struct {
 	p      *workers
 	wake   chan struct{}
 	parked atomic.Bool
-	// requested counts the workers that the monitor has put to work and that haven't
-	// started yet.
+	// requested counts the spare workers that the monitor has woken or created, but that aren't
+	// running yet.
 	requested atomic.Int32
-	// period changes every second or so while there is work.
+	// period is incremented about once a second while there is work. A mailbox tries to free its
+	// buffer at most once per period.
 	period atomic.Uint32
 }
 
 const (
 	monitorPeriod = time.Millisecond
-	// After a take-over the monitor looks again sooner, because handlers that block
-	// rarely come alone.
+	// After replacing a blocked worker, the monitor performs monitorFastChecks checks at this
+	// shorter interval, because other handlers are likely to block too.
 	monitorFastPeriod = 50 * time.Microsecond
 	monitorFastChecks = 10
-	// Each time in a row that the monitor finds a stalled queue, it doubles the number of
-	// cells that run on spare workers, up to maxMonitorBurst.
+	// maxMonitorBurst limits how many waiting cells the monitor starts on spare workers in one
+	// check. That number doubles with each consecutive check that finds a stalled queue.
 	maxMonitorBurst = 64
-	// monitorIdle is how many looks without waiting work it takes until the monitor
-	// sleeps.
+	// monitorIdle is the number of consecutive checks without waiting work after which the monitor
+	// goes to sleep.
 	monitorIdle = 10
-	// monitorLooks is how many looks a period has.
-	monitorLooks = 1000
+	// checksPerPeriod is the number of checks after which monitor.period is incremented.
+	checksPerPeriod = 1000
 )
 
 func (m *monitor) wakeUp() {
@@ -44,7 +46,7 @@ func (m *monitor) wakeUp() {
 }
 
 func (m *monitor) loop() {
-	fastChecks, burst, looks := 0, 0, 0
+	fastChecks, burst, checks := 0, 0, 0
 	for idle := monitorIdle; ; {
 		if idle >= monitorIdle {
 			m.parked.Store(true)
@@ -63,22 +65,23 @@ func (m *monitor) loop() {
 		} else {
 			time.Sleep(monitorPeriod)
 		}
-		looks++
-		if looks >= monitorLooks {
-			looks = 0
+		checks++
+		if checks >= checksPerPeriod {
+			checks = 0
 			m.period.Add(1)
 		}
 		m.mark()
-		m.p.watchdog.look()
+		m.p.watchdog.check()
 		if !m.pending() {
 			idle++
-			if m.atRest() {
-				looks, idle = looks+monitorIdle-idle, monitorIdle // the skipped looks count for the period
+			if m.allIdle() {
+				// The skipped checks count towards the period.
+				checks, idle = checks+monitorIdle-idle, monitorIdle
 			}
 			continue
 		}
 		idle = 0
-		if m.look() {
+		if m.replaceBlocked() {
 			fastChecks = monitorFastChecks
 			burst = min(2*burst+1, maxMonitorBurst)
 			m.p.runExtra(burst)
@@ -88,11 +91,11 @@ func (m *monitor) loop() {
 	}
 }
 
-// sleep waits until the monitor is roused. If a turn is running, a timer rouses the
-// monitor to check how long the turn takes.
+// sleep blocks until wakeUp is called. If a turn is running, it also sets a timer, so that the
+// watchdog can check whether that turn has become slow.
 func (m *monitor) sleep() {
 	if m.p.watchdog.needed() {
-		defer time.AfterFunc(m.p.watchdog.limit/looksPerLimit, m.wakeUp).Stop()
+		defer time.AfterFunc(m.p.watchdog.limit/checksPerLimit, m.wakeUp).Stop()
 	}
 	<-m.wake
 }
@@ -112,9 +115,10 @@ func (m *monitor) pending() bool {
 	return false
 }
 
-// atRest reports whether all workers sleep, and none has begun a turn between the last two looks. The
-// monitor then sleeps at once: otherwise each timer of an idle system would wake the process monitorIdle times.
-func (m *monitor) atRest() bool {
+// allIdle reports whether all workers are asleep, and none has begun a turn between the last two
+// checks. The monitor then sleeps at once. Otherwise each timer in an idle system would cause
+// monitorIdle further wake-ups of the process.
+func (m *monitor) allIdle() bool {
 	return !slices.ContainsFunc(m.p.queues, func(q *queue) bool { return !q.still || q.busy.Load() })
 }
 
@@ -124,21 +128,21 @@ func (m *monitor) needed(q *queue) bool {
 	return q.next.Load() != nil || q.waiting.Load() > 0 || !m.p.sleepers.any() && m.p.available()
 }
 
-// mark finds out which queues have started a turn since the last look. The workers clear
-// the mark when they start a turn, which costs them next to nothing.
+// mark determines which queues have begun a turn since the previous check. It sets a flag on each
+// queue, which the worker clears when it begins a turn. This costs the workers almost nothing.
 func (m *monitor) mark() {
 	for _, q := range m.p.queues {
-		q.still = q.looked.Swap(true)
+		q.still = q.checked.Swap(true)
 		if !q.still {
-			q.looks++
+			q.checks++
 		}
 	}
 }
 
-// look gives every stalled queue to another worker, and reports whether there was one. It
-// does nothing while workers that it summoned earlier are still waiting for a processor:
-// more workers wouldn't get one either.
-func (m *monitor) look() (took bool) {
+// replaceBlocked hands every stalled queue to a spare worker, and reports whether there was such a
+// queue. It does nothing while spare workers from an earlier check are still waiting for a
+// processor, because additional workers couldn't run either.
+func (m *monitor) replaceBlocked() (took bool) {
 	if m.requested.Load() > 0 {
 		return false
 	}

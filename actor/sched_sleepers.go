@@ -2,11 +2,13 @@ package actor
 
 import "sync/atomic"
 
-// sleepers has the workers that wait for work, each in the slot of its queue. Whoever takes a worker from its slot has to
-// wake the worker. No lock is needed, and while all workers are busy the slots are only read.
+// sleepers is the lock-free set of workers that are waiting for work, with one slot per run queue.
+// Whoever removes a worker from its slot must wake that worker. While all workers are busy, the
+// slots are only read.
 type sleepers []atomic.Pointer[worker]
 
-// add lists the owner of a queue, which is about to sleep. A sleeping worker can't lose its queue, so the slot is free.
+// add registers w, which owns a queue and is about to sleep. The queue's slot is always free,
+// because a queue never changes its owner while that owner sleeps.
 func (s sleepers) add(w *worker) { s[w.queue.index].Store(w) }
 
 // any reports whether a worker sleeps.
@@ -19,7 +21,8 @@ func (s sleepers) any() bool {
 	return false
 }
 
-// take removes a worker, or returns nil. It prefers the same few workers, whose stacks and queues are in the processors' caches.
+// take removes and returns a sleeping worker, or nil. It always searches from the first slot, which
+// favours workers whose stacks and queues are still in the CPU caches.
 func (s sleepers) take() *worker {
 	for i := range s {
 		if w := s[i].Load(); w != nil && s[i].CompareAndSwap(w, nil) {

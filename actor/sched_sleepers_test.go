@@ -10,7 +10,7 @@ func TestAWorkerThatHasLostItsQueueDoesNotSleepInItsSlot(t *testing.T) {
 	p, q := stuckWorkers(0)
 	former := q.owner.Load()
 	require.True(t, q.pass(former, p.newWorker()))
-	require.True(t, former.rest())
+	require.True(t, former.waitForWork())
 	require.False(t, p.sleepers.any())
 	require.True(t, q.busy.Load())
 }
@@ -27,12 +27,12 @@ func TestASleepingWorkerKeepsItsQueue(t *testing.T) {
 func TestAWorkerThatRestsAfterTheCloseEnds(t *testing.T) {
 	p, q := stuckWorkers(0)
 	p.close()
-	require.False(t, q.owner.Load().rest())
+	require.False(t, q.owner.Load().waitForWork())
 	require.False(t, p.sleepers.any())
 }
 
 func TestAWorkerThatRestsWhileWorkWaitsIsWoken(t *testing.T) {
 	p, q := stuckWorkers(0)
-	require.True(t, q.owner.Load().rest())
+	require.True(t, q.owner.Load().waitForWork())
 	require.EqualValues(t, 1, p.searching.Load())
 }

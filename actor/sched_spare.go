@@ -12,8 +12,8 @@ func (w *worker) blocking() {
 	}
 }
 
-// takeOver gives the queue of a worker that is blocked in its turn to a spare worker.
-// requested says whether the monitor asked for it.
+// takeOver transfers q from its blocked owner, from, to a spare worker. requested is true if the
+// caller is the monitor.
 func (p *workers) takeOver(q *queue, from *worker, requested bool) {
 	w, fresh := p.spareWorker()
 	if w == nil {
@@ -56,7 +56,8 @@ func (p *workers) spareWorker() (w *worker, fresh bool) {
 	return p.newWorker(), true
 }
 
-// put starts a spare worker. summon says whether the monitor asked for it.
+// put sets the spare worker w running. It starts a goroutine if fresh is true, and otherwise wakes
+// the existing one. requested is true if the caller is the monitor.
 func (w *worker) put(fresh, requested bool) {
 	if requested {
 		w.requested = true
@@ -83,24 +84,25 @@ func (q *queue) pass(from, to *worker) bool {
 		q.ready.push(c)
 		q.waiting.Store(int32(q.ready.len()))
 	}
-	q.looked.Store(false)
+	q.checked.Store(false)
 	return true
 }
 
-// come tells the monitor that a worker that it summoned has started.
-func (w *worker) come() {
+// noteStarted decrements the monitor's count of spare workers that aren't running yet, if the
+// monitor requested w.
+func (w *worker) noteStarted() {
 	if w.requested {
 		w.requested = false
 		w.p.monitor.requested.Add(-1)
 	}
 }
 
-// becomeSpare waits in the pool until the worker is needed. It returns false if the
-// worker must end.
+// becomeSpare puts the worker into the pool of spare workers, and sleeps until it is needed. It
+// returns false if the worker must exit, because the pool is full or the executor is closed.
 func (w *worker) becomeSpare() bool {
 	p := w.p
-	if w.look {
-		w.look = false
+	if w.searching {
+		w.searching = false
 		p.searching.Add(-1)
 	}
 	p.mu.Lock()
@@ -113,7 +115,8 @@ func (w *worker) becomeSpare() bool {
 	return w.sleep()
 }
 
-// takeAssigned takes the cell that the worker should run without a queue, if there is one.
+// takeAssigned returns and clears the single cell that the monitor has assigned to this spare
+// worker, or returns nil.
 func (w *worker) takeAssigned() *cell {
 	c := w.assigned
 	if c != nil {

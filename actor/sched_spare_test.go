@@ -28,10 +28,10 @@ func TestMonitorWaitsForTheWorkersItHasPutToWork(t *testing.T) {
 	p, q := stuckWorkers(1)
 	stuck, spare := q.owner.Load(), p.spare[0]
 	p.monitor.requested.Store(1)
-	require.False(t, p.monitor.look())
+	require.False(t, p.monitor.replaceBlocked())
 	require.Same(t, stuck, q.owner.Load())
 	p.monitor.requested.Store(0)
-	require.True(t, p.monitor.look())
+	require.True(t, p.monitor.replaceBlocked())
 	require.Same(t, spare, q.owner.Load())
 	require.EqualValues(t, 1, p.monitor.requested.Load())
 	require.True(t, spare.sleep())
@@ -70,11 +70,11 @@ func TestSpareWorkerThatIsGivenBackTooLateEnds(t *testing.T) {
 
 func TestMonitorIsAtRestOnlyIfNoWorkerRunsOrHasJustRun(t *testing.T) {
 	p, q := stuckWorkers(0)
-	require.False(t, p.monitor.atRest(), "a turn is running")
+	require.False(t, p.monitor.allIdle(), "a turn is running")
 	q.busy.Store(false)
 	q.owner.Load().begin(&cell{})
 	p.monitor.mark()
-	require.False(t, p.monitor.atRest(), "a turn began since the last look")
+	require.False(t, p.monitor.allIdle(), "a turn began since the last look")
 	p.monitor.mark()
-	require.True(t, p.monitor.atRest())
+	require.True(t, p.monitor.allIdle())
 }

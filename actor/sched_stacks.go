@@ -22,9 +22,10 @@ const (
 	workerLabelValues = 1024
 	// profileDepth is the number of frames at which the profile cuts a stack off by default.
 	profileDepth = 128
-	// maxCandidates is how many stacks a report has if the label doesn't single one out.
+	// maxCandidates limits the number of stacks in a [SlowTurn] report, if the profiler label
+	// doesn't identify a single goroutine.
 	maxCandidates = 4
-	// turnFunction is in the stack of every turn.
+	// turnFunction is the function name by which a stack is recognised as running an actor's turn.
 	turnFunction = "/actor.(*cell).Run"
 )
 
@@ -61,8 +62,8 @@ func (w *worker) baseLabels() context.Context {
 // label. Those without the label are under "".
 type turnStacks map[string][]string
 
-// takeTurnStacks takes a goroutine profile. The time that this takes grows with the number of
-// goroutines, but the two pauses of the process don't.
+// takeTurnStacks takes a goroutine profile, and returns the stacks of all running turns. The total
+// time grows with the number of goroutines, but the two stop-the-world pauses don't.
 func takeTurnStacks() turnStacks {
 	var profile strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder doesn't fail
@@ -74,8 +75,8 @@ func takeTurnStacks() turnStacks {
 		if _, value, ok := strings.Cut(rest, `"`+workerLabel+`":"`); ok {
 			label, _, _ = strings.Cut(value, `"`)
 		}
-		// Goroutines that a handler starts inherit the label, but aren't in a turn. Of a stack
-		// that is cut off, only the label is known.
+		// Goroutines that a handler starts inherit the label, but aren't in a turn. A truncated
+		// stack may have lost turnFunction, so it is kept if it has a label.
 		pcs := strings.Fields(addresses)
 		if !strings.Contains(rest, turnFunction) && (label == "" || len(pcs) < profileDepth) {
 			continue

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// DispatcherStats says how busy the goroutines are that run actors.
+// DispatcherStats describes the utilisation of a dispatcher, which is a pool of goroutines that run
+// actors.
 type DispatcherStats struct {
 	// Name is "default" for the goroutines that run most actors, and "dedicated/CLASS" for those of
 	// a [Dedicated] class. Actors that are [Pinned] have their own, which aren't listed.
@@ -18,13 +19,13 @@ type DispatcherStats struct {
 	Goroutines int
 	// Waiting is how many actors have messages and wait for their turn.
 	Waiting int
-	// Busy is how long the goroutines had work since the first call, all together. That call begins
-	// the measurement.
+	// Busy is the total time that the dispatcher's goroutines have spent working since the first
+	// call of [System.Dispatchers], which starts the measurement.
 	Busy time.Duration
 }
 
-// Dispatchers returns what runs the system's actors: the default dispatcher, and those of Dedicated
-// classes, sorted by name. There are none if Config.Executor is set.
+// Dispatchers returns the statistics of the default goroutine pool and of each [Dedicated] class,
+// sorted by name. It returns nil if Config.Executor is set.
 func (s *System) Dispatchers() []DispatcherStats {
 	if s.own == nil {
 		return nil
@@ -52,36 +53,39 @@ func (p *workers) dispatcher(clock Clock) DispatcherStats {
 	return d
 }
 
-// idleTimes adds up how long the workers sleep, once somebody has asked: the rest of the time they are
-// busy. A worker notes the time itself, so whoever wakes it isn't held up. Times are in nanoseconds
-// after the first call of busy, so a sleep that began earlier counts from 0.
+// idleTimes sums the time that the workers sleep, from which their busy time is derived. Measuring
+// starts with the first call of busy. Each worker reads the clock itself, so the goroutine that
+// wakes it isn't delayed. Times are nanoseconds since measuring started, so an earlier sleep counts
+// from 0.
 type idleTimes struct {
-	on    atomic.Bool // clock and since are set
+	on    atomic.Bool // whether measuring has started; set after clock and since
 	clock Clock
 	since time.Time
-	over  atomic.Int64 // sum of the rests that have ended
+	over  atomic.Int64 // total duration of the completed sleeps, in nanoseconds
 
-	mu   sync.Mutex // of those who ask
+	mu   sync.Mutex // serialises calls of busy
 	last time.Duration
 }
 
 func (r *idleTimes) now() int64 { return int64(r.clock.Now().Sub(r.since)) }
 
-// begin notes that the owner of a queue goes to sleep. Call it before the queue stops being busy.
+// begin records that the worker of q is going to sleep. Call it before clearing q.busy.
 func (r *idleTimes) begin(q *queue) {
 	if r.on.Load() {
 		q.idleSince.Store(r.now())
 	}
 }
 
-// end notes that the owner is awake. Only the owner calls it, before the queue becomes busy.
+// end records that the worker of q has woken up. Only that worker may call it, before it sets
+// q.busy.
 func (r *idleTimes) end(q *queue) {
 	if r.on.Load() {
 		r.over.Add(r.now() - q.idleSince.Load())
 	}
 }
 
-// busy returns how long the owners of the queues were awake, all together.
+// busy returns the total time that the workers of queues have been awake. The first call starts the
+// measurement.
 func (r *idleTimes) busy(clock Clock, queues []*queue) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,7 +100,8 @@ func (r *idleTimes) busy(clock Clock, queues []*queue) time.Duration {
 			awake -= now - q.idleSince.Load()
 		}
 	}
-	// A rest that has just ended may count twice here, but never be left out.
+	// A sleep that has just ended may be subtracted twice, but is never missed. Taking the maximum
+	// keeps the result from decreasing.
 	r.last = max(r.last, time.Duration(awake-r.over.Load()))
 	return r.last
 }
@@ -107,9 +112,10 @@ func (l *lane) dispatcher(class string, clock Clock) DispatcherStats {
 	return DispatcherStats{Name: "dedicated/" + class, Goroutines: l.most, Waiting: l.ready.len(), Busy: l.usage.read(clock, l.running)}
 }
 
-// usage adds up how long the goroutines of a lane are busy, once somebody has asked.
+// usage sums the time that the goroutines of a [Dedicated] class are busy. Measuring starts with
+// the first call of read.
 type usage struct {
-	clock Clock // nil: nobody has asked
+	clock Clock // source of time; nil until measuring starts
 	since time.Time
 	busy  time.Duration
 }
@@ -125,7 +131,8 @@ func (u *usage) pass(n int) {
 	u.since = now
 }
 
-// read returns the sum.
+// read returns the total busy time. n is the number of goroutines that are currently busy. The
+// first call starts the measurement.
 func (u *usage) read(clock Clock, n int) time.Duration {
 	if u.clock == nil {
 		u.clock, u.since = clock, clock.Now()

@@ -22,43 +22,47 @@ type SlowTurn struct {
 	Actor PID
 	// For is how long the message had taken when it was noticed.
 	For time.Duration
-	// Stack is the stack of the actor's goroutine. It can be empty: stacks are taken at
-	// most once in ten seconds, and the turn may have ended by then. A process with more
-	// than 25,000 goroutines takes them only after one slow turn for each 25,000.
+	// Stack is the stack of the actor's goroutine. It can be empty, because stacks are captured at
+	// most once in ten seconds, and the turn may have ended by then. In a process with more than
+	// 25,000 goroutines, stacks are captured only once per N slow turns, where N is the number of
+	// goroutines divided by 25,000.
 	Stack string
 }
 
-// watchdog finds turns that take too long. It adds next to nothing to the cost of a turn:
-// a queue only notes its current cell, and the monitor looks at the queues from time to
-// time.
+// watchdog detects handlers that run longer than Config.SlowTurn. It adds almost nothing to the
+// cost of a turn: a worker only records its current cell, and the monitor goroutine samples the
+// workers periodically.
 type watchdog struct {
 	p     *workers
 	limit time.Duration
 
 	mu          sync.Mutex
-	inLane      map[*worker]*turnWatch // turns on goroutines without a queue
-	profiling   bool                   // a goroutine profile is being taken
-	nextProfile time.Time              // the earliest time for another one
-	budget      int                    // how many goroutines it may visit
+	inLane      map[*worker]*turnWatch // running turns of the workers that own no run queue
+	profiling   bool                   // whether a goroutine profile is being taken
+	nextProfile time.Time              // earliest time for the next goroutine profile
+	// budget grows with each slow turn. A profile is taken only once the budget covers the number
+	// of goroutines in the process.
+	budget int
 
-	// Only the monitor uses these fields.
+	// queues holds the watched turn of each run queue. Only the monitor goroutine accesses this
+	// field and those below.
 	queues       []turnWatch
-	last         time.Time // time of the last look
-	logged       int       // slow turns logged since hushed
+	last         time.Time // time of the last check for slow turns
+	logged       int       // number of slow turns logged since suppressedAt
 	suppressedAt time.Time
 }
 
-// turnWatch is a running turn that may become a slow one.
+// turnWatch is the watchdog's record of a running turn that may turn out to be slow.
 type turnWatch struct {
 	cell      *cell
 	turn      uint64
 	goroutine uint64
-	handled   uint64 // the cell's count of messages, which hasn't changed since then
+	handled   uint64 // the cell's count of handled messages when timing began
 	since     time.Time
 	reported  bool
 }
 
-// watchOf begins to watch the worker's turn of c, which may be nil.
+// watchOf returns a watchdog record for the turn of c on this worker, timed from now. c may be nil.
 func (w *worker) watchOf(c *cell, now time.Time) turnWatch {
 	v := turnWatch{cell: c, goroutine: w.goroutine.Load(), since: now}
 	if c != nil {
@@ -67,16 +71,19 @@ func (w *worker) watchOf(c *cell, now time.Time) turnWatch {
 	return v
 }
 
-// settled reports whether the message that the turn is handling has been reported.
+// settled reports whether the turn's current message has already been reported as slow.
 func (v *turnWatch) settled() bool { return v.reported && v.cell.mailbox.handled() == v.handled }
 
-// turnsFound are the turns that a look has found to go on.
+// turnsFound collects the results of one watchdog check: the turns that are still running since the
+// previous check, and those among them that have become slow.
 type turnsFound struct {
 	slow    []turnWatch
 	running []*cell
 }
 
-// check adds a turn that was already running at the previous look.
+// check examines v, a turn that was already running at the previous check. If the actor has
+// finished a message since, timing restarts. Otherwise the turn is added to f.slow once it has
+// reached limit.
 func (f *turnsFound) check(v *turnWatch, now time.Time, limit time.Duration) {
 	f.running = append(f.running, v.cell)
 	if handled := v.cell.mailbox.handled(); handled != v.handled {
@@ -88,16 +95,17 @@ func (f *turnsFound) check(v *turnWatch, now time.Time, limit time.Duration) {
 }
 
 const (
-	// looksPerLimit is how many times the monitor looks within the limit. With 8, a slow
-	// turn is noticed at most a quarter of the limit late.
-	looksPerLimit = 8
+	// checksPerLimit is how many times the watchdog checks the running turns per Config.SlowTurn
+	// interval. With 8, a slow turn is noticed at most a quarter of that interval late.
+	checksPerLimit = 8
 	// At most slowTurnsLogged slow turns are logged in each slowTurnsSuppressed.
 	slowTurnsLogged     = 10
 	slowTurnsSuppressed = time.Minute
-	// A goroutine profile costs processor time for every goroutine of the process. The next
-	// one waits for profilesApart, and for profileRest times as long as the last one took.
-	profilesApart = 10 * time.Second
-	profileRest   = 20
+	// A goroutine profile costs processor time for every goroutine of the process. The interval
+	// between two profiles is therefore at least profilesApart, and at least profileIntervalFactor
+	// times the duration of the last profile.
+	profilesApart         = 10 * time.Second
+	profileIntervalFactor = 20
 	// Each slow turn adds budgetPerTurn to the goroutines that the next profile may visit. So
 	// the average cost of a slow turn has a bound, however many goroutines there are.
 	budgetPerTurn = 25_000
@@ -109,7 +117,8 @@ func (d *watchdog) begin(w *worker, c *cell) {
 	d.follow(w)
 }
 
-// follow watches the turn of a worker without a queue, which may not have begun yet.
+// follow makes the watchdog track w, a worker that owns no run queue or is about to lose it. The
+// worker's turn needn't have begun yet.
 func (d *watchdog) follow(w *worker) {
 	if d.limit <= 0 {
 		return
@@ -143,7 +152,7 @@ func (d *watchdog) needed() bool {
 		return false
 	}
 	for i, q := range d.p.queues {
-		current, turn := q.running(), q.looks
+		current, turn := q.running(), q.checks
 		if v := &d.queues[i]; current != nil && !(v.cell == current && v.turn == turn && v.settled()) {
 			return true
 		}
@@ -158,20 +167,20 @@ func (d *watchdog) needed() bool {
 	return false
 }
 
-// look reports the turns that have become slow. It does nothing if the last look was too
+// check reports the turns that have become slow. It does nothing if the previous check was too
 // recent.
-func (d *watchdog) look() {
+func (d *watchdog) check() {
 	if d.limit <= 0 {
 		return
 	}
 	now := time.Now()
-	if now.Sub(d.last) < d.limit/looksPerLimit {
+	if now.Sub(d.last) < d.limit/checksPerLimit {
 		return
 	}
 	d.last = now
 	var found turnsFound
 	for i, q := range d.p.queues {
-		current, turn := q.running(), q.looks
+		current, turn := q.running(), q.checks
 		v := &d.queues[i]
 		if current == nil || v.cell != current || v.turn != turn {
 			if v.reported {
@@ -179,7 +188,7 @@ func (d *watchdog) look() {
 			}
 			*v = q.owner.Load().watchOf(current, now)
 			v.turn = turn
-		} else if now.Sub(v.since) >= d.limit/looksPerLimit {
+		} else if now.Sub(v.since) >= d.limit/checksPerLimit {
 			found.check(v, now, d.limit)
 		}
 	}
@@ -217,7 +226,7 @@ func (d *watchdog) checkLanes(now time.Time, found *turnsFound) {
 	for w, v := range d.inLane { //det:ok sorted by the caller
 		if current := w.current.Load(); current == nil || current != v.cell {
 			*v = w.watchOf(current, now)
-		} else if now.Sub(v.since) >= d.limit/looksPerLimit {
+		} else if now.Sub(v.since) >= d.limit/checksPerLimit {
 			found.check(v, now, d.limit)
 		}
 	}
@@ -264,7 +273,7 @@ func (d *watchdog) beginProfile(now time.Time, turns, goroutines int) bool {
 func (d *watchdog) endProfile(began time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.profiling, d.nextProfile = false, began.Add(max(profilesApart, profileRest*time.Since(began)))
+	d.profiling, d.nextProfile = false, began.Add(max(profilesApart, profileIntervalFactor*time.Since(began)))
 }
 
 // goroutineNumber returns the number of the current goroutine, as it appears in stacks.

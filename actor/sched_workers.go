@@ -8,26 +8,24 @@ import (
 	"time"
 )
 
-// workers is the executor that a system makes for itself. There is one worker per
-// processor, and each runs the cells of its own queue. A message from one actor to
-// another needs no switch of goroutines: the worker that ran the sender runs the receiver
-// next. Workers without work steal from the others, and sleep when there is nothing to
-// steal.
+// workers is the default executor, a work-stealing scheduler. There is one worker per processor,
+// and each runs the cells in its own queue. A message between actors needs no goroutine switch,
+// because the worker that ran the sender runs the receiver next. Idle workers steal from the
+// others, and sleep when there is nothing to steal.
 //
-// A handler may block. Before a worker waits for a [Latch], it gives its queue to a spare
-// worker. For every other kind of blocking there is a monitor: when a queue with work has
-// made no progress for about a millisecond, the monitor gives it to a spare worker. A
-// worker that returns from such a turn no longer has a queue, and becomes a spare one or
-// ends.
+// A handler may block. Before a worker waits for a [Latch], it hands its queue to a spare worker.
+// The [monitor] detects all other blocking: when a queue with work has made no progress for about a
+// millisecond, the monitor hands it to a spare worker. When the blocked turn returns, its worker
+// has no queue, and becomes a spare worker or exits.
 type workers struct {
 	goroutines goroutineGroup
 	queues     []*queue
 
 	inbox     inbox
 	sleepers  sleepers
-	searching atomic.Int32 // woken workers that have found no work yet
+	searching atomic.Int32 // number of woken workers that haven't found work yet
 
-	mu     sync.Mutex // guards spare, and the change of closed
+	mu     sync.Mutex // guards spare, and writes to closed
 	spare  []*worker
 	closed atomic.Bool
 
@@ -35,7 +33,7 @@ type workers struct {
 	watchdog  watchdog
 	meter     meter
 	lanes     lanes
-	waiters   sync.Pool // of channels; see Latch
+	waiters   sync.Pool // reusable wake-up channels for Latch.wait
 	idleTimes idleTimes
 }
 
@@ -46,11 +44,12 @@ const (
 	// sendsBeforeSharing is how many messages a turn may send before the worker's next
 	// cell is offered to other workers.
 	sendsBeforeSharing = 256
-	// nextInARow is how many times in a row a worker runs the cell in next while others
-	// wait in its queue.
+	// nextInARow limits how many times in a row a worker runs the most recently woken cell
+	// (queue.next) while other cells wait. Without it, two actors that exchange messages could
+	// starve the rest.
 	nextInARow = 16
-	// maxSpare is how many workers without a queue are kept: as many as the monitor runs
-	// cells on at once.
+	// maxSpare limits the pool of idle spare workers. It equals the largest number of cells that
+	// the monitor starts in one check.
 	maxSpare = maxMonitorBurst
 )
 
@@ -83,46 +82,46 @@ func (f *fifo) pop() *cell {
 	return c
 }
 
-// queue is the work of one worker. It may get another owner while the old one is in a
-// turn. The old owner notices when it next checks.
+// queue is the run queue of one worker. If that worker blocks in a turn, the queue may be handed to
+// another worker. The former owner finds out when it next reads the field owner.
 type queue struct {
-	index  int // in workers.queues
-	owner  atomic.Pointer[worker]
-	next   atomic.Pointer[cell] // runs first; can't be stolen
-	busy   atomic.Bool          // the owner is not asleep
-	looked atomic.Bool          // the monitor has looked since the last turn began
+	index   int // position of this queue in workers.queues
+	owner   atomic.Pointer[worker]
+	next    atomic.Pointer[cell] // most recently woken cell, which runs first and can't be stolen
+	busy    atomic.Bool          // whether the owning worker is awake
+	checked atomic.Bool          // set at each check by the monitor, and cleared when a turn begins
 
-	mu      sync.Mutex // guards ready, every change of the owner, and the owner's going to sleep
+	mu      sync.Mutex // guards ready; also held to change the owner or put it to sleep
 	ready   fifo
 	waiting atomic.Int32 // length of ready; read without the lock
 
 	idleSince atomic.Int64 // when the owner last went to sleep; see idleTimes
 
-	// Only the monitor uses these fields.
-	still bool   // no turn began between the last two looks
-	looks uint64 // number of looks that found a new turn
+	// Only the monitor goroutine accesses still and checks.
+	still  bool   // whether no turn began between the monitor's last two checks
+	checks uint64 // number of the monitor's checks that found a new turn
 }
 
 // worker is a goroutine that runs cells.
 type worker struct {
-	p        *workers
-	queue    *queue // nil: a spare worker
-	wake     chan struct{}
-	sends    int    // messages sent in the current turn
-	inRow    int    // cells taken from next in a row
-	turns    uint64 // number of calls of take
-	measure  uint64 // the first turn from here on is measured
-	look     bool   // the worker is counted in searching
-	assigned *cell  // to run without a queue; set before a spare worker wakes
+	p         *workers
+	queue     *queue // run queue that the worker owns; nil for a spare worker
+	wake      chan struct{}
+	sends     int    // messages sent in the current turn
+	inRow     int    // number of consecutive cells taken from queue.next
+	turns     uint64 // number of calls of take, which approximates the turns run
+	measure   uint64 // value of turns at which the meter samples the next turn
+	searching bool   // whether the worker is counted in workers.searching
+	assigned  *cell  // single cell for a spare worker to run; set before it is woken
 
-	requested bool // counted in monitor.summoned; set before a spare worker wakes
+	requested bool // whether the worker is counted in monitor.requested
 
 	// current is the cell of the worker's latest turn, or nil while the worker sleeps. The queue can't keep that cell,
 	// because the worker may lose its queue between taking a cell and running the cell.
 	current atomic.Pointer[cell]
 
-	goroutine atomic.Uint64   // the number of its goroutine in stacks
-	labels    context.Context // the profiler labels of its goroutine; nil without a watchdog
+	goroutine atomic.Uint64   // id of the worker's goroutine, as shown in stack traces
+	labels    context.Context // pprof labels of the goroutine; nil if the watchdog is off
 }
 
 // newWorkers starts the workers. Turns longer than slow are reported; zero or less
@@ -157,7 +156,8 @@ func (p *workers) newWorker() *worker {
 	return &worker{p: p, wake: make(chan struct{}, 1), measure: neverMeasured}
 }
 
-// Schedule accepts a task that doesn't come from a worker.
+// Schedule queues t from outside a worker. A cell goes to the global inbox, and any other task runs
+// on a new goroutine.
 func (p *workers) Schedule(t Task) {
 	c, ok := t.(*cell)
 	if !ok {
@@ -171,11 +171,12 @@ func (p *workers) Schedule(t Task) {
 // Go runs f on a new goroutine.
 func (p *workers) Go(f func()) { p.goroutines.Go(f) }
 
-// Wait blocks the calling goroutine. A turn has to tell its worker first; see
-// [worker.blocking].
+// Wait blocks the calling goroutine until g is open. In a turn, call [worker.blocking] first, so
+// that the worker's other cells keep running.
 func (p *workers) Wait(g *Latch) { g.wait(&p.waiters, nil) }
 
-// close ends the workers. The latch opens when all goroutines of the executor have ended.
+// close tells all workers to exit. The returned latch opens when all goroutines of the executor
+// have exited.
 func (p *workers) close() *Latch {
 	p.mu.Lock()
 	p.closed.Store(true)
@@ -195,10 +196,11 @@ func (p *workers) wakeOne() {
 	if p.monitor.parked.Load() {
 		p.monitor.wakeUp()
 	}
-	// A worker that lists itself during a failed attempt finds searching set, so the attempt is repeated.
+	// A worker that goes to sleep during a failed attempt sees that searching is set, and wakes
+	// nobody. Repeat the attempt, so that the wake-up isn't lost.
 	for p.searching.Load() == 0 && p.sleepers.any() && p.searching.CompareAndSwap(0, 1) {
 		if w := p.sleepers.take(); w != nil {
-			w.look = true
+			w.searching = true
 			w.wake <- struct{}{}
 			return
 		}
@@ -222,7 +224,7 @@ func (p *workers) available() bool {
 // loop runs cells until the executor is closed.
 func (w *worker) loop() {
 	w.setGoroutine()
-	w.come()
+	w.noteStarted()
 	alive := true
 	defer func() {
 		if alive { // a handler called runtime.Goexit: continue on a new goroutine
@@ -256,7 +258,8 @@ func (w *worker) turnInLane(c *cell) {
 	w.turn(c)
 }
 
-// find returns the next cell to run, or nil if the worker must end.
+// find returns the next cell to run, and sleeps while there is none. It returns nil if the worker
+// must exit.
 func (w *worker) find() *cell {
 	for {
 		c, mine := w.take()
@@ -280,12 +283,12 @@ func (w *worker) find() *cell {
 		}
 		if c != nil {
 			w.begin(c)
-			if w.look {
+			if w.searching {
 				w.found()
 			}
 			return c
 		}
-		if !w.rest() {
+		if !w.waitForWork() {
 			return nil
 		}
 	}
@@ -294,14 +297,14 @@ func (w *worker) find() *cell {
 // begin records that the worker is about to run c for its queue.
 func (w *worker) begin(c *cell) {
 	w.current.Store(c)
-	if q := w.queue; q.looked.Load() {
-		q.looked.Store(false)
+	if q := w.queue; q.checked.Load() {
+		q.checked.Store(false)
 	}
 }
 
-// take takes a cell from the worker's own queue. mine is false if the worker no longer
-// owns a queue. While other cells wait, the oldest runs after every nextInARow newest
-// ones. Every 64th time the inbox comes first.
+// take returns the next cell from the worker's own queue, or nil. mine is false if the worker no
+// longer owns a queue. The most recently woken cell is preferred. To prevent starvation, the oldest
+// cell runs after nextInARow such picks, and every 64th call tries the global inbox first.
 func (w *worker) take() (c *cell, mine bool) {
 	q := w.queue
 	if q == nil || q.owner.Load() != w {
@@ -395,26 +398,29 @@ func (w *worker) steal() *cell {
 	return nil
 }
 
-// found ends the search for work. If there is more, it wakes another worker.
+// found records that a woken worker has found work. If more work is waiting, it wakes another
+// worker.
 func (w *worker) found() {
-	w.look = false
+	w.searching = false
 	w.p.searching.Add(-1)
 	if w.p.available() {
 		w.p.wakeOne()
 	}
 }
 
-// rest sleeps until there is work. It returns false if the worker must end.
-func (w *worker) rest() bool {
+// waitForWork puts the worker to sleep until there is work. It returns false if the worker must
+// exit.
+func (w *worker) waitForWork() bool {
 	p := w.p
-	if w.look {
-		w.look = false
+	if w.searching {
+		w.searching = false
 		p.searching.Add(-1)
 	}
 	if !w.enlist() {
 		return true // the queue's new owner looks for work
 	}
-	// Work or a close that came before the worker was listed found no worker to wake.
+	// Check again after registering as a sleeper. New work or a call of close just before the
+	// registration found no worker to wake.
 	if p.closed.Load() {
 		p.sleepers.wakeAll()
 	} else if p.available() {
@@ -423,7 +429,7 @@ func (w *worker) rest() bool {
 	return w.sleep()
 }
 
-// enlist lists the worker among the sleepers. It returns false if the worker has just lost its queue.
+// enlist registers the worker as sleeping. It returns false if the worker has just lost its queue.
 func (w *worker) enlist() bool {
 	q := w.queue
 	q.mu.Lock()
@@ -438,10 +444,10 @@ func (w *worker) enlist() bool {
 	return true
 }
 
-// sleep waits for the wake-up. It returns false if the worker must end.
+// sleep blocks until the worker is woken. It returns false if the executor is closed.
 func (w *worker) sleep() bool {
 	<-w.wake
-	w.come()
+	w.noteStarted()
 	w.restoreLabels()
 	if w.queue != nil && !w.queue.busy.Load() {
 		w.p.idleTimes.end(w.queue)
@@ -450,13 +456,16 @@ func (w *worker) sleep() bool {
 	return !w.p.closed.Load()
 }
 
-// push makes c runnable. The worker's current turn has sent it a message.
+// push schedules c to run next on this worker. It is called when the worker's current turn has sent
+// c a message.
 func (w *worker) push(c *cell) {
 	q := w.queue
 	if q == nil {
 		w.p.Schedule(c)
 		return
 	}
+	// Check the owner after the swap, because the monitor may reassign the queue at any moment. The
+	// new owner may already be asleep, and no other worker can steal q.next.
 	old := q.next.Swap(c)
 	switch {
 	case q.owner.Load() != w: // another worker has taken over the queue

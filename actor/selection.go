@@ -10,8 +10,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Identify asks an actor for its ref. The runtime answers with an [ActorIdentity]; the
-// actor doesn't see the message. If nobody is there, the ask fails, and there is no dead letter.
+// Identify asks an actor for its ref. The runtime answers with an [ActorIdentity]; the actor
+// doesn't see the message. If the actor doesn't exist, the ask fails, but no dead letter is
+// recorded.
 type Identify struct {
 	// ID is copied to the answer.
 	ID uint64
@@ -37,8 +38,8 @@ func (c *cell) identify(env envelope) {
 // pattern and system.
 type Selection struct {
 	sys     *System
-	addr    string // empty: this system
-	pattern string // absolute, without . and ..
+	addr    string // address of the node to search; empty for this system
+	pattern string // absolute path pattern, without . and .. elements
 }
 
 // Select returns the selection for an absolute path such as "/user/shop-*/till", or
@@ -123,7 +124,8 @@ func (s Selection) PID() PID {
 
 // Tell sends msg to every match, without a sender. Like [Ref.Tell], it waits for a full connection.
 func (s Selection) Tell(msg any) {
-	if retry, _ := selectionRef(s).Send(refEnvelope{Msg: msg, MayBlock: true}); retry != nil { // a drop has been counted
+	// A failed delivery is already a dead letter.
+	if retry, _ := selectionRef(s).Send(refEnvelope{Msg: msg, MayBlock: true}); retry != nil {
 		s.PID().Tell(msg)
 	}
 }
@@ -137,7 +139,7 @@ func (s Selection) DeliverTraced(msg any, from PID, t Trace) error {
 	return err
 }
 
-// selectionRef is the ref to a selection.
+// selectionRef implements the virtual ref that [Selection.PID] returns.
 type selectionRef Selection
 
 func (s selectionRef) Send(e refEnvelope) (retry *Latch, err error) {
@@ -186,8 +188,8 @@ func (s Selection) Resolve(ctx context.Context) (PID, error) {
 	return id.Ref, nil
 }
 
-// selected is a message to a selection on another node. The guardian /user there passes
-// it on.
+// selected wraps a message for a selection on another node. That node's /user actor delivers it to
+// the actors that match the pattern.
 type selected struct {
 	pattern string
 	msg     any

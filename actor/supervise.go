@@ -10,16 +10,16 @@ import (
 	"github.com/troupe-go/troupe/internal/base/restart"
 )
 
-// Directive is what a supervisor does about a failed actor.
+// Directive is a supervisor's decision about a failed actor.
 type Directive uint8
 
 // The directives.
 const (
 	// Restart replaces the actor's value with a fresh one; ref, mailbox and watches stay.
 	Restart Directive = iota
-	// Resume lets the actor continue with its next message and its present state. If that
-	// state can't be trusted, because the error has a method EndsIncarnation like those of
-	// package persistence, the default directive takes the place of Resume.
+	// Resume lets the actor continue with its next message and its current state. An error with a
+	// method EndsIncarnation, like those of package persistence, indicates that the state can't be
+	// trusted. For such an error the default directive is applied instead of Resume.
 	Resume
 	// Stop stops the actor.
 	Stop
@@ -42,9 +42,9 @@ func (d Directive) String() string {
 	return "unknown"
 }
 
-// Supervise says what happens when an actor fails. It is an option for spawning that
-// actor, and its parent carries it out. The zero value restarts the actor at once and
-// without limit, and stops it if it fails to start.
+// Supervise is the spawn option that specifies what happens when the spawned actor fails. The
+// actor's parent applies it. The zero value restarts the actor at once and without limit, and stops
+// it if it fails to start.
 type Supervise struct {
 	// MaxRestarts is how many restarts are allowed Within the window; one more failure
 	// stops the actor. 0 means no limit, a negative number no restarts.
@@ -54,10 +54,10 @@ type Supervise struct {
 	Within time.Duration
 	// Backoff delays restarts. The zero value means no delay.
 	Backoff Backoff
-	// Decide chooses the directive by the cause of the failure. If it is nil, the
-	// directive is Restart, or Stop if the actor was killed, didn't handle the end of an
-	// actor that it watched, or failed to start without a Backoff. Decide must be pure.
-	// If it panics or returns an unknown directive, the actor is stopped.
+	// Decide chooses the directive by the cause of the failure. If it is nil, the directive is
+	// Restart, or Stop if the actor was killed, didn't handle a [Terminated], or failed to start
+	// without a Backoff. Decide must be pure. If it panics or returns an unknown directive, the
+	// actor is stopped.
 	Decide func(err error) Directive
 	// RestartOnStop restarts an actor that stops itself, as if it had failed with
 	// [ErrStopped]. Its parent, a [PoisonPill] and the end of the system still stop it.
@@ -66,8 +66,10 @@ type Supervise struct {
 	// AllForOne applies the directive for one failed member of a [Group] to all its
 	// members, which share MaxRestarts and the Backoff. It is valid only in [Context.Group].
 	AllForOne bool
-	// MinBackoffForAsks keeps a panic in the handling of an ask from doubling the Backoff: the restart follows after
-	// Backoff.Min. So no series of bad requests delays other requests for long, but an outage fails all waiting asks. Default false.
+	// MinBackoffForAsks restarts the actor after Backoff.Min, without doubling the delay, if it
+	// panics while handling an ask. A series of bad requests then can't delay other requests for
+	// long. The drawback is that during an outage, in which every request panics, all waiting asks
+	// fail. Default false.
 	//
 	// It also applies in the options of entities, singletons and troupe.Workers. With their default
 	// backoff, the restart then follows after 10 ms.
@@ -82,7 +84,7 @@ type Supervise struct {
 	// Deprecated: Use AllForOne.
 	Scope Scope
 
-	isDefault bool // Troupe has chosen the Backoff
+	isDefault bool // whether Backoff is a default of Troupe rather than the user's choice
 }
 
 // Backoff is a supervisor's exponential backoff: a delay that doubles with every restart, from Min
@@ -115,8 +117,8 @@ func (b Backoff) Delay(n int, random *rand.Rand) time.Duration {
 	return d + time.Duration(random.Int64N(int64(d)/5+1))
 }
 
-// withDefaultBackoff completes a supervision that only adjusts a component's default backoff: one
-// with a Max but no Min, or with MinBackoffForAsks but no Backoff. Neither has a meaning by itself.
+// withDefaultBackoff fills in s.Backoff from a component's defaults if s only adjusts them. That is
+// the case if s has a Max but no Min, or MinBackoffForAsks but no Backoff.
 func (s Supervise) withDefaultBackoff(defaults Backoff) Supervise {
 	switch {
 	case s.Backoff.Min == 0 && s.Backoff.Max > 0:
@@ -127,9 +129,10 @@ func (s Supervise) withDefaultBackoff(defaults Backoff) Supervise {
 	return s
 }
 
-// history is what a supervisor remembers about one actor.
+// history records an actor's earlier restarts, from which its supervisor computes the backoff and
+// enforces MaxRestarts.
 type history struct {
-	restarts []time.Time    // within the window, oldest first
+	restarts []time.Time    // times of the restarts within Supervise.Within, oldest first
 	streak   restart.Streak // restarts since the backoff started over
 	last     time.Time      // time of the last restart
 	cause    error          // the failure after which the actor was stopped
@@ -140,7 +143,7 @@ type history struct {
 type StartError struct {
 	// Path is the path of the actor.
 	Path string
-	// Err is what failed.
+	// Err is the error or panic of the factory or of PreStart.
 	Err error
 }
 
@@ -155,8 +158,9 @@ func (e *StartError) Error() string {
 // Unwrap returns the cause.
 func (e *StartError) Unwrap() error { return e.Err }
 
-// decide is all of supervision as a pure function. It takes a failure with err at now,
-// and returns the directive, the delay of a restart, and the new history.
+// decide applies the supervision rules s to the failure err, which happened at now to an actor with
+// the history h. It returns the directive, the delay before a restart, and the updated history, and
+// doesn't act on the decision.
 func decide(s Supervise, h history, now time.Time, err error, random *rand.Rand) (Directive, time.Duration, history) {
 	switch d := s.directive(err); d {
 	case Restart:

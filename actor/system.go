@@ -35,25 +35,25 @@ type System struct {
 	stacks     logging.Stacks
 	logLimiter logging.Limiter
 	exec       Executor
-	own        *workers  // exec, if the system made it itself
-	observer   *Observer // nil: none
-	tracer     Tracer    // nil: none
+	own        *workers  // the default executor; nil if Config.Executor is set
+	observer   *Observer // Config.Observer; may be nil
+	tracer     Tracer    // Config.Tracer; may be nil
 	logging    logging.Log
 	registry   *codec.Registry
-	random     *rand.Rand // for supervisors; locked
+	random     *rand.Rand // source of backoff jitter; safe for concurrent use
 
 	askTimeout  time.Duration
 	stopTimeout time.Duration
 	turnMax     int
 	account     *overload.Account
-	limited     bool // the account has a limit
+	limited     bool // whether the total size of waiting messages is limited
 	gates       *systemGates
 
 	root   *cell
 	user   *cell
 	system *cell
 	nextID atomic.Uint64
-	ended  atomic.Uint64 // actors that have stopped
+	ended  atomic.Uint64 // number of actors that have stopped
 
 	wire          opaque.Pointer[wiring]
 	remoteRefs    remoteRefs
@@ -75,17 +75,22 @@ type System struct {
 	suspended   suspendedActors
 	shutdown    *shutdown.Coordinator
 	gone        Latch
-	life        *ending.Context // ends after gone has opened
+	life        *ending.Context // cancelled when the system has stopped, after gone opens
 	types       actorTypes
 	backlogs    backlogs
 	notices     notices
-	sendable    *sendable.Checker // nil: none
+	sendable    *sendable.Checker // checks that messages can be encoded; nil without Observer.Unsendable
 	mistakes    mistakes
-	proxies     opaque.Map // from an actor's process to its contract.Explainer
-	standIns    opaque.Map // from an actor's process to that of the stand-in in front of the actor
+	// proxies maps the *process of a proxy actor to a contract.Explainer, which reports why the
+	// proxy's messages are delayed.
+	proxies opaque.Map
+	// standIns maps the *process of an actor to that of its stand-in, the virtual ref through which
+	// programs address the actor.
+	standIns opaque.Map
 }
 
-// wiring is what [System.Attach] sets.
+// wiring holds the network address and the link factory that remoting has passed to
+// [System.Attach].
 type wiring struct {
 	link func(to Location) Link
 	addr string
@@ -140,19 +145,21 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s.checkSendable()
 	s.reportMistakes()
 	s.registerHandle()
-	s.grow()
+	s.startGuardians()
 	return s, nil
 }
 
-// grow starts the guardians: the root, /user for the program's actors, and /system for
-// the actors of extensions.
-func (s *System) grow() {
+// startGuardians starts the top-level actors: the root, /user for the program's actors, and /system
+// for the actors of extensions.
+func (s *System) startGuardians() {
 	s.root = newCell(s, nil, "", spec{factory: func() Actor { return &rootGuardian{} }, options: noOptions})
 	s.root.schedule()
 	guard := func(name string) *cell {
 		c, _ := s.root.ownFamily().add(name, false, func() *cell {
 			return newCell(s, s.root, name, spec{factory: func() Actor { return guardianActor{} }, options: noOptions})
 		})
+		// Create the family up front. Stopping closes only an existing family, and System.Spawn
+		// must fail once the guardian is stopping.
 		c.ownFamily()
 		c.schedule()
 		return c
@@ -250,7 +257,7 @@ func (s *System) Executor() Executor { return s.exec }
 // Registry returns the registry of types that may leave the process.
 func (s *System) Registry() *codec.Registry { return s.registry }
 
-// Scope returns what is needed to encode and decode messages of the system.
+// Scope returns the [codec.Scope] with which to encode and decode this system's messages.
 func (s *System) Scope() codec.Scope { return codec.Scope{Registry: s.registry, System: s} }
 
 // Spawn starts an actor below /user. If name is empty, the actor gets a generated one.
@@ -280,17 +287,19 @@ func (s *System) StopActor(who Addressable) { stop(who, &s.user.process) }
 // Stopped returns a latch that opens when the last actor has stopped.
 func (s *System) Stopped() *Latch { return &s.gone }
 
-// terminated is called when the root has stopped.
+// terminated is called when the root actor has stopped. It opens the latch of [System.Stopped], and
+// fails all open asks.
 func (s *System) terminated() {
 	s.deadLetters.close()
-	defer func() { // last: those who wait for gone may know a more precise cause
+	defer func() { // last, because callbacks of s.gone may fail asks with a more precise cause
 		s.life.End(context.Canceled)
 		s.askLimits.close()
 	}()
 	s.contain("a function of Latch.Notify", func() { s.gone.Open() })
 }
 
-// alive returns the paths of up to most actors, parents before children.
+// alive returns the paths of the actors that haven't stopped, parents before children. most limits
+// the number of paths.
 func (s *System) alive(most int) []string {
 	var paths []string
 	var visit func(c *cell)

@@ -2,13 +2,14 @@ package actor
 
 import "github.com/troupe-go/troupe/internal/base/logging"
 
-// contain calls user code that has no supervisor, such as a tracer. A panic is logged and
-// goes no further.
+// contain calls f, which is user code without a supervisor, such as a tracer. A panic is recovered
+// and logged, with what as the name of the callback.
 func (s *System) contain(what string, f func()) { s.logCallback(what, recovering(f)) }
 
-// isolate is contain for user code that runs in the middle of the runtime's own work, which
-// runtime.Goexit must not cut short either. Other executors than the system's own decide on which
-// goroutine code runs, so with them only panics are contained.
+// isolate calls the user code f on a separate goroutine and waits for it, so that neither a panic
+// nor runtime.Goexit can interrupt the runtime. Failures are logged under the name what. A custom
+// executor must control all goroutines, so with one, f is called directly and only panics are
+// caught.
 func (s *System) isolate(what string, f func()) {
 	if s.own == nil {
 		s.contain(what, f)

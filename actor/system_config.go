@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Config configures a system. The zero value is meant for production. [NewSystem] returns
-// an error for invalid values, such as a negative number in a field that doesn't mention
-// them.
+// Config configures a system. The zero value is suitable for production. [NewSystem] returns an
+// error for invalid values. Negative numbers are invalid unless the field's documentation gives
+// them a meaning.
 type Config struct {
 	// AskTimeout is how long an ask waits if its context has no deadline. Default 5 s.
 	// Higher values hide slow actors for longer; lower ones give up on them sooner.
@@ -22,11 +22,12 @@ type Config struct {
 	// StopTimeout is how long [System.Stop] waits for actors to stop. Default 10 s. It
 	// bounds the shutdown if a Receive or PostStop blocks.
 	StopTimeout time.Duration
-	// StopBudget is the time that the process has for a stop, such as its grace period. Phases and transfers
-	// of messages end early enough for the node to leave its cluster and close its stores within that time, and
-	// [System.Stop] reports the work that was cut off. Default 0: each phase has its full timeout, and a
-	// transfer extends its phase by about two minutes at most. The workers of troupe.Workers may spend half of
-	// the budget on a backlog, or about 20 s without a budget.
+	// StopBudget is the total time that a graceful shutdown may take, such as the process's grace
+	// period. Shutdown phases and message transfers are cut short so that the node can leave its
+	// cluster and close its stores within that time, and [System.Stop] reports the work that was
+	// cut off. Default 0: each phase has its full timeout, and a transfer extends its phase by
+	// about two minutes at most. The workers of troupe.Workers may spend half of the budget on a
+	// backlog, or about 20 s without a budget.
 	StopBudget time.Duration
 	// Shutdown changes phases of the coordinated shutdown or adds new ones.
 	Shutdown map[Phase]PhaseConfig
@@ -39,18 +40,22 @@ type Config struct {
 	// handlers that block, but also report those that are just busy. It only works with
 	// the system's own executor.
 	SlowTurn time.Duration
-	// MailboxBytes is the limit for the total size of the messages that wait in mailboxes, stashes and the
-	// buffers of Troupe's components, in bytes. No queue may hold more than is left for the others,
-	// so a single queue gets half. A further message for that queue becomes a dead letter with the
-	// reason [DropOverBudget]; the runtime's own messages are never refused. Sizes are shallow;
-	// see [Sizer]. By default the live heap decides instead: nothing is refused below a third of the
-	// limit of Memory (GOMEMLIMIT), and beyond that the queues that have filled the heap
-	// are refused first. Without a limit of Memory, or with a negative value, there is no limit. A
-	// higher value lets slow actors fall further behind before messages are lost.
+	// MailboxBytes is the limit for the total size of the messages that wait in mailboxes, stashes
+	// and the buffers of Troupe's components, in bytes. No queue may hold more bytes than remain
+	// free for the others, so a single queue can use at most half of the limit. Further messages
+	// for that queue become dead letters with the reason [DropOverBudget]; the runtime's own
+	// messages are never refused. Size estimates don't follow pointers; see [Sizer]. A higher value
+	// lets slow actors fall further behind before messages are lost.
+	//
+	// By default the size of the live heap is used instead. Nothing is refused below a third of the
+	// memory limit (GOMEMLIMIT; see Memory). Above that, messages for the queues that have filled
+	// the heap are refused first. If the process has no memory limit either, or if MailboxBytes is
+	// negative, there is no limit.
 	MailboxBytes int64
-	// TenantKey is the key of the [Metadata] that names the tenant of a request. Under overload, the asks of the tenants
-	// that send the most are then refused first, and a tenant within its fair share keeps its answers. Requests without the key
-	// count as one tenant. Default empty: refusals don't depend on the sender.
+	// TenantKey is the key of the [Metadata] that names the tenant of a request. Under overload,
+	// the asks of the tenants that send the most are then refused first, and a tenant within its
+	// fair share is still served. Requests without the key count as one tenant. Default empty:
+	// refusals don't depend on the sender.
 	TenantKey string
 	// MessageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns
 	// a message.
@@ -69,13 +74,16 @@ type Config struct {
 	// its descendants, and "/" covers everything. Default: the level of the
 	// Logger. [System.SetLogLevel] changes them later.
 	LogLevels map[string]zerolog.Level
-	// Registry holds the types that may leave the process. Default: a new one.
+	// Registry holds the types that can be encoded for other nodes and for stores. Default: a new
+	// one.
 	Registry *codec.Registry
 
-	// Tracer makes spans of a tracing library from the traces of messages, see
-	// telemetry/otel. Default nil: none. Messages without a trace don't reach it.
+	// Tracer creates spans in a tracing library for messages that carry a trace; see
+	// telemetry/otel. Default nil: none. It isn't called for the handling of messages without a
+	// trace.
 	Tracer Tracer
-	// Observer is told what the system does. Default nil: none, at no cost.
+	// Observer receives callbacks about the system's spawns, messages and other activity. Default
+	// nil: none, at no cost.
 	Observer *Observer
 	// Clock is the system's source of time. Default: the machine's clock.
 	Clock Clock

@@ -6,8 +6,8 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// Counts are figures of a whole system since it started. See also [System.Dropped],
-// [System.Failures] and [System.TypeStats].
+// Counts holds system-wide counters, accumulated since the system started. See also
+// [System.Dropped], [System.Failures] and [System.TypeStats].
 type Counts struct {
 	// Restarts counts restarts of actors.
 	Restarts uint64
@@ -21,7 +21,7 @@ type Counts struct {
 	Logged map[zerolog.Level]uint64
 }
 
-// counters are what [System.Counts] returns, apart from the log.
+// counters holds the atomic counters behind [System.Counts], except for the counts of log lines.
 type counters struct {
 	restarts, unhandled, askTimeouts atomic.Uint64
 	stashed                          atomic.Int64

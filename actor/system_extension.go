@@ -10,15 +10,15 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// extensions holds the values of which a system has one each, by type. Reading takes no lock, because
-// some extensions are looked up for each request.
+// extensions holds the values that [Extension] has created for a system, one per type. Reading
+// takes no lock, because some extensions are looked up for each request.
 type extensions struct {
-	byType opaque.Map // from reflect.Type to *extension
+	byType opaque.Map // maps each extension's reflect.Type to its *extension
 }
 
 type extension struct {
 	ready Latch
-	made  atomic.Bool // ready is open, or about to be; unlike a latch, it is read without a lock
+	made  atomic.Bool // whether value and err are final; avoids the lock of ready
 	value any
 	err   error
 }
@@ -36,7 +36,8 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 	key := reflect.TypeFor[T]()
 	e, mine := s.extensions.entry(key)
 	if mine {
-		e.err = fmt.Errorf("extension %v: %w", key, callback.ErrGoexit) // unless create returns
+		// Overwritten unless create calls runtime.Goexit.
+		e.err = fmt.Errorf("extension %v: %w", key, callback.ErrGoexit)
 		defer e.finish()
 		v, err := contained(func() (T, error) { return create(s) })
 		e.value, e.err = v, nil

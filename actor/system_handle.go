@@ -2,11 +2,13 @@ package actor
 
 import "github.com/troupe-go/troupe/internal/base/handle"
 
-// runtimeOf implements the interfaces of handle.System. Each method is in the file of its subject.
+// runtimeOf implements the interfaces in handle.System, through which Troupe's other packages use
+// unexported features of the runtime. Each method is defined next to the feature that it exposes.
 type runtimeOf struct{ sys *System }
 
-// registerHandle offers the system's handle to Troupe's components. As a field of System, the handle would make every package
-// that names a System compile the handle's generic types.
+// registerHandle stores the system's handle.System as an [Extension], where Troupe's other packages
+// find it. It isn't a field of System, because every package that uses System would then have to
+// compile the handle's generic types.
 func (s *System) registerHandle() {
 	h := &handle.System[PID]{
 		Refs: runtimeOf{s}, Asks: runtimeOf{s}, Supervision: runtimeOf{s}, Visitor: visitor{},

@@ -51,8 +51,8 @@ type PhaseConfig struct {
 	Timeout time.Duration
 	// Disabled skips the tasks of the phase.
 	Disabled bool
-	// Strict ends the phases when a task fails or takes too long: the tasks of later
-	// phases don't run, the actors stop, and [System.Stop] returns the error. Without
+	// Strict aborts the remaining phases if a task of this phase fails or times out. The tasks of
+	// later phases then don't run, the actors stop, and [System.Stop] returns the error. Without
 	// Strict the failure is only logged.
 	Strict bool
 	// After names phases that must run before this one, in addition to the built-in
@@ -68,7 +68,8 @@ func (c PhaseConfig) timeout(p Phase) time.Duration {
 	return cmp.Or(c.Timeout, 5*time.Second)
 }
 
-// reserve returns the time that earlier phases leave for a phase: enough for a healthy node without a backlog.
+// reserve returns how much of the stop budget the earlier phases must leave for p. That is enough
+// for a healthy node without a backlog.
 func (p Phase) reserve() time.Duration {
 	switch p {
 	case PhaseClusterLeave:
@@ -172,13 +173,13 @@ func (s *System) BeginStopAt(from Phase, reason string) (bool, error) {
 	return s.shutdown.BeginAt(string(from), reason), nil
 }
 
-// HoldStop keeps the shutdown in its current phase until over opens, however long that takes.
-// It is for work that can't be stopped, and that another node would begin to do as well if
-// this one left, such as that of an actor that doesn't return from Receive. why names the
-// work. Call HoldStop in a task of the shutdown.
+// HoldStop keeps the shutdown in its current phase until the latch over opens, however long that
+// takes. Call it in a shutdown task when work can't be stopped, such as an actor that doesn't
+// return from Receive, and another node would duplicate that work if this node left the cluster.
+// why describes the work.
 //
-// [System.Stop] waits for half a minute, or until Config.StopBudget is used up, and then returns
-// an error with why. The system still runs, and only the end of the process ends the work.
+// [System.Stop] waits for half a minute, or until Config.StopBudget is used up, and then returns an
+// error that contains why. The system keeps running, and only exiting the process stops the work.
 func (s *System) HoldStop(over *Latch, why string) { s.shutdown.Hold(over, why) }
 
 // StopReason returns why the system is stopping or has stopped. It is empty while the

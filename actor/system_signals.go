@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// secondSignal is the time after which another signal ends the process. Process managers and
-// the command timeout send the first one twice: to the process, and to its group.
+// secondSignal is how long further OS signals are ignored after the first; a later one terminates
+// the process. Process managers and the timeout command send the first signal twice: to the
+// process, and to its group.
 const secondSignal = 500 * time.Millisecond
 
 // StopOnSignal makes the system begin to stop when the process receives one of the

@@ -11,18 +11,20 @@ import (
 	"github.com/troupe-go/troupe/internal/base/shutdown"
 )
 
-// Stop stops the system in order: first the phases of its coordinated shutdown, then the
-// actors below /user, children before parents, then those below /system. It blocks until
-// all have stopped, ctx is done, Config.StopBudget is used up, or Config.StopTimeout has passed
-// after the last phase. In the last three cases the error names the actors that are still running.
-// Stop also gives up if [System.HoldStop] holds up the shutdown for too long. The failure of a
-// strict phase is returned as an error as well. Stopping twice is allowed. Don't call Stop inside
-// Receive; use [System.BeginStop] there.
+// Stop stops the system in order: it runs the phases of the coordinated shutdown, stops the actors
+// below /user, children before parents, and then those below /system. Stopping twice is allowed.
+// Don't call Stop inside Receive; use [System.BeginStop] there.
 //
-// A phase outlasts its timeout while messages still move between this node and others. Config.StopBudget
-// ends such a transfer early enough for the node to leave its cluster. Without a StopBudget, the transfer
-// may take about two minutes, or until the deadline of ctx if that is later. Stop returns an [ErrTimeout]
-// that names the work that was cut off. The end of ctx only ends the call: the shutdown continues.
+// Stop blocks until all actors have stopped, ctx is done, Config.StopBudget is used up, or
+// Config.StopTimeout has passed after the last phase. In the last three cases the error names the
+// actors that are still running. Stop also returns an error if [System.HoldStop] delays the
+// shutdown for too long, or if a strict phase fails. When ctx is done, only the call returns; the
+// shutdown continues.
+//
+// A phase may exceed its timeout while messages are still being transferred between this node and
+// others. Config.StopBudget cuts such a transfer short, early enough for the node to leave its
+// cluster. Without a StopBudget, the transfer may take about two minutes, or until the deadline of
+// ctx if that is later. If work was cut off, Stop returns an [ErrTimeout] that names it.
 func (s *System) Stop(ctx context.Context) error {
 	d := s.shutdown
 	deadline, limited := ctx.Deadline()
@@ -40,7 +42,8 @@ func (s *System) Stop(ctx context.Context) error {
 		s.name, ErrTimeout, strings.Join(cutOff, ", ")))
 }
 
-// awaitStop waits for a stop that has begun.
+// awaitStop waits until the running shutdown has finished or run out of time, and returns the error
+// for [System.Stop].
 func (s *System) awaitStop(ctx context.Context) error {
 	d := s.shutdown
 	var ended Latch
@@ -82,7 +85,8 @@ func (s *System) waitFor(ctx context.Context, d time.Duration, g *Latch) bool {
 	return g.IsOpen()
 }
 
-// stopLate returns the reason why [System.Stop] no longer waits.
+// stopLate returns an error that names the limit at which [System.Stop] gave up: ctx,
+// Config.StopBudget or Config.StopTimeout.
 func (s *System) stopLate(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return contextError(ctx, 0)

@@ -10,15 +10,16 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// maxTypes limits how many types of actors a system tells apart. The rest share the last number.
+// maxTypes limits the number of actor types with separate statistics. All further types share the
+// last entry, which is named "other".
 const maxTypes = 200
 
-// actorTypes counts the actors of each type. Types have numbers from 1 on, in the order of their first
-// actors, so a cell needs no more than a number to say what it is.
+// actorTypes counts the actors of each Go type. Types are numbered from 1 in the order of their
+// first use, so that a cell can store its type as a small integer.
 type actorTypes struct {
-	numbers opaque.Map // reflect.Type → uint32
+	numbers opaque.Map // maps each actor's reflect.Type to its uint32 type number
 	mu      sync.Mutex
-	names   []string // of the numbers from 1 on
+	names   []string // names[i] is the name of type number i+1
 
 	counts [maxTypes + 1]struct{ created, stopped atomic.Uint64 }
 }
@@ -30,9 +31,9 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.names) == maxTypes {
-		return maxTypes // not remembered: the map is bounded, too
+		return maxTypes // not cached, so that the map stays bounded
 	}
-	if n, known := t.numbers.Load(of); known { // since a moment ago
+	if n, known := t.numbers.Load(of); known { // another goroutine added the type before the lock was taken
 		return n.(uint32)
 	}
 	name := t.uniqueName(of)
@@ -45,14 +46,15 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	return n
 }
 
-// name returns the name of the type with a number from 1 on.
+// name returns the name of the actor type with the given number, which must be at least 1.
 func (t *actorTypes) name(number uint32) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.names[number-1]
 }
 
-// typeOf returns the type with a number, or nil. It is slow.
+// typeOf returns the actor type with the given number, or nil. It scans all types, so avoid it on
+// hot paths.
 func (t *actorTypes) typeOf(number uint32) reflect.Type {
 	for of, n := range t.numbers.Range {
 		if n == number {
@@ -83,28 +85,31 @@ func (t *actorTypes) uniqueName(of reflect.Type) string {
 	return unique
 }
 
-// stats returns the counts of all types, by number. The first has no type.
+// stats returns the numbers of created and stopped actors, indexed by type number. Element 0 is
+// unused.
 func (t *actorTypes) stats() []TypeStats {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all := make([]TypeStats, len(t.names)+1)
 	for i, name := range t.names {
 		c := &t.counts[i+1]
-		stopped := c.stopped.Load() // first: no more may have stopped than were created
+		stopped := c.stopped.Load() // load this first, so that Stopped never exceeds Created
 		all[i+1] = TypeStats{Type: name, Created: c.created.Load(), Stopped: stopped}
 	}
 	return all
 }
 
-// status is what other goroutines may know of an actor: its type, and whether it is halted, which
-// it is from a failure until it runs again. Only the actor's turn changes them.
+// status is the part of an actor's state that other goroutines may read: its type number in the low
+// bits, and flags in the high bits. The flag halted is set from a failure until the actor runs
+// again. Only the actor's turn changes the status, except for the flag served.
 type status struct{ atomic.Uint32 }
 
 const (
 	halted  = 1 << 31
-	working = 1 << 30 // the actor has accepted work
+	working = 1 << 30 // the actor has outstanding work that a Drain would wait for
 	served  = 1 << 29 // the incarnation has answered an ask; a Responder sets this flag on any goroutine
-	// instrumented: an observer, a consumer or the profiler follows the turns. So an actor that has none of those pays for one test.
+	// instrumented is set if an observer, a shared queue or the profiler must be told about each
+	// turn. Combining them in one flag lets other actors skip all three with one test.
 	instrumented = 1 << 28
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Schedule says when a timer started by [Context.Schedule] ticks. [Context.After] and
+// Schedule specifies when a timer started by [Context.Schedule] ticks. [Context.After] and
 // [Context.Every] are short forms.
 type Schedule struct {
 	// Key names the timer. Starting another timer with an equal key cancels this one. nil
@@ -23,21 +23,25 @@ type Schedule struct {
 	// FixedRate, the next tick comes Every after Receive has returned from the previous
 	// one, and missed ticks are not made up for.
 	FixedRate bool
-	// Propagate makes every tick carry the [Trace] and the [Metadata] of the message that is being handled, even if the
-	// timer repeats. The timer doesn't count towards the limit of eight timers in a row; see [Context.Schedule]. Set Propagate for
-	// the retries or steps of one request. Default false.
+	// Propagate makes every tick carry the [Trace] and the [Metadata] of the message that is being
+	// handled, even if the timer repeats. The timer doesn't count towards the limit of eight
+	// chained timers, after which both are normally dropped; see [Context.Schedule]. Set Propagate
+	// for the retries or steps of one request. Default false.
 	Propagate bool
 }
 
-// Schedule sends msg to the actor itself at the times that s defines. The timer ends when
-// it is cancelled with [TimerHandle.Cancel], and when the actor stops or restarts. After
-// that the actor receives none of its ticks, not even those already in the mailbox or the
-// stash.
+// Schedule starts a timer that sends msg to the actor itself at the times that s specifies. The
+// timer runs until it is cancelled with [TimerHandle.Cancel], or the actor stops or restarts. After
+// that the actor receives none of its ticks, not even those already in the mailbox or the stash.
 //
-// A single tick carries the [Trace] and the [Metadata] of the message that is being handled now.
-// A loop outlives the request that has started it, so both pass through at most eight timers in a row on a node, whatever
-// messages lie between those timers. Later ticks, and repeated ticks, carry only what [Schedule].Propagate or [WithTrace] gives them.
-// [Context.SetTrace] and [WithTrace] restart the count for the trace, and [WithMetadata] for both.
+// The tick of a one-shot timer carries the [Trace] and the [Metadata] of the current message. So
+// that an endless chain of timers isn't attributed to the request that started it, both are dropped
+// after they have passed through eight timers on a node, even if other messages came between those
+// timers. [Context.SetTrace] and [WithTrace] reset this count for the trace, and [WithMetadata]
+// resets it for both.
+//
+// The ticks of a repeating timer, and ticks beyond that limit, carry neither unless
+// [Schedule].Propagate is set or msg is wrapped by [WithTrace].
 func (c *Context) Schedule(s Schedule, msg any) TimerHandle {
 	c.onTurn()
 	if s.Every > 0 {
@@ -119,7 +123,7 @@ type timers struct {
 	live    map[*timer]struct{}
 	byKey   map[any]*timer
 	started uint64
-	handled *timer // the timer being handled, if its next tick counts from the end of that
+	handled *timer // fixed-delay timer to rearm when the current handler returns, or nil
 }
 
 // rearm schedules the next tick of the timer whose tick has just been handled.
@@ -131,21 +135,22 @@ func (ts *timers) rearm() {
 	}
 }
 
-// timer sends messages from an actor to itself, once or repeatedly. Its fields belong to
-// the actor's turn; the pending call only puts the timer into the mailbox.
+// timer sends messages from an actor to itself, once or repeatedly. Only the actor's turn modifies
+// its fields. The clock's callback merely puts the timer into the mailbox.
 type timer struct {
 	cell     *cell
-	number   uint64 // counts the actor's timers in the order in which they started
+	number   uint64 // sequence number among the timers that the actor has started
 	key      any
 	msg      any
 	carried  wire.Carried
 	every    time.Duration
-	due      time.Time // time of the next tick, at a fixed rate
+	due      time.Time // time of the next tick of a fixed-rate timer; otherwise zero
 	call     Timer
-	finished bool // no further tick is produced
-	// cancelled makes a tick in the stash obsolete.
+	finished bool // whether the timer will produce no more ticks
+	// cancelled is set once the timer has been cancelled. Its stashed ticks must then not be
+	// delivered.
 	cancelled bool
-	stashed   bool // the stash may have one of its ticks
+	stashed   bool // whether a tick of this timer may be in the stash
 }
 
 // TimerHandle cancels a timer of [Context.Schedule] and its short forms.
@@ -191,10 +196,12 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	return TimerHandle{t}
 }
 
-// maxTimersInARow is the number of timers through which a trace and metadata pass without Schedule.Propagate.
+// maxTimersInARow limits how many chained one-shot timers inherit a trace and metadata, unless
+// Schedule.Propagate is set.
 const maxTimersInARow = 8
 
-// inherit returns what the ticks carry if the current message carries c.
+// inherit returns the trace and metadata for the ticks of a new timer. c holds the trace and
+// metadata of the current message.
 func (s Schedule) inherit(c wire.Carried) wire.Carried {
 	switch {
 	case s.Propagate:
@@ -237,7 +244,7 @@ func (t *timer) tick(c *cell) (envelope, bool) {
 	case t.every <= 0:
 		c.x.timers.forget(t)
 	case t.due.IsZero():
-		c.x.timers.handled = t // rearm continues when the tick has been handled
+		c.x.timers.handled = t // rearm schedules the next tick after the handler returns
 	default:
 		t.due = t.due.Add(t.every)
 		t.arm(max(t.due.Sub(c.sys.clock.Now()), 0))
@@ -246,12 +253,13 @@ func (t *timer) tick(c *cell) (envelope, bool) {
 	return envelope{msg: t.msg, from: &c.process}, true
 }
 
-// restore implements origin. A single tick keeps its timer pending while it is in the stash.
+// restore implements origin. A one-shot timer becomes pending again while its tick is in the stash,
+// so that it can still be cancelled.
 func (t *timer) restore(c *cell) bool {
 	switch ts := &c.x.timers; {
 	case t.every > 0 || t.cancelled || !t.finished:
 	case t.key != nil && ts.byKey[t.key] != nil:
-		t.cancelled = true // the handler has replaced it
+		t.cancelled = true // the handler has started another timer with the same key
 	default:
 		t.finished = false
 		ts.add(t)
@@ -300,6 +308,8 @@ func (ts *timers) cancelAll() {
 	for t := range ts.live { //det:ok sorted below
 		all = append(all, t)
 	}
+	// Map order is random. Cancel in the order of creation, so that observers see a repeatable
+	// sequence.
 	slices.SortFunc(all, func(a, b *timer) int { return cmp.Compare(a.number, b.number) })
 	for _, t := range all {
 		ts.cancel(t)

@@ -22,19 +22,20 @@ func (c *Context) SetReceiveTimeout(d time.Duration) {
 	c.cell.setIdle(d)
 }
 
-// idle is the receive timeout of one actor. The pending call isn't rescheduled for every
-// message. If it fires too early, it is set again for the remaining time.
+// idle implements an actor's receive timeout. To keep messages cheap, its timer isn't reset for
+// each message. If the timer fires too early, it is set again for the remaining time.
 type idle struct {
 	after   time.Duration
 	call    Timer
 	current *idleTick
 }
 
-// idleTick identifies one call of SetReceiveTimeout, so that earlier ones are ignored. It goes
-// through the mailbox, so that messages that arrived before it count as activity.
+// idleTick is the mailbox entry that the receive timeout's timer sends. Each call of
+// SetReceiveTimeout creates a new one, so ticks from earlier calls can be ignored. It passes
+// through the mailbox so that messages that arrived earlier count as activity.
 type idleTick struct {
-	last    time.Time // of the latest activity
-	stashed bool      // the stash may have one of its ReceiveTimeouts
+	last    time.Time // when the actor last handled a message that counts as activity
+	stashed bool      // whether a ReceiveTimeout from this tick may be in the stash
 }
 
 func (c *cell) setIdle(d time.Duration) {
@@ -57,7 +58,8 @@ func (i *idle) arm(c *cell, d time.Duration) {
 	})
 }
 
-// tick is called when the idleTick reaches the head of the mailbox.
+// tick is called when t is taken from the mailbox. It returns a [ReceiveTimeout] if the actor has
+// been idle for long enough, and false if the actor was active or the timeout was changed.
 func (t *idleTick) tick(c *cell) (envelope, bool) {
 	i := &c.x.idle
 	if i.current != t {
@@ -79,7 +81,7 @@ func (t *idleTick) restore(c *cell) bool {
 
 func (t *idleTick) consume(c *cell) bool { return c.x.idle.current == t }
 
-// touch records that msg was handled by an actor with a receive timeout.
+// touch restarts the idle period after the actor has handled msg, unless msg is [Background].
 func (i *idle) touch(c *cell, msg any) {
 	if _, background := msg.(Background); !background {
 		i.current.last = c.sys.clock.Now()

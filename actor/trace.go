@@ -19,7 +19,7 @@ import (
 // with [WithTrace]. Messages without a trace cost nothing extra.
 type Trace string
 
-// traced is a message with its trace, in transit.
+// traced wraps a message in transit together with its trace and metadata.
 type traced = wire.Traced
 
 // WithTrace wraps msg so that it arrives with a trace. Pass the result to a [PID], with
@@ -31,7 +31,7 @@ func WithTrace(msg any, t Trace) any {
 	return carried.On(plain)
 }
 
-// bounded returns the trace as a message carries it.
+// bounded returns t as a string, or "" if t is too long to be sent with a message.
 func (t Trace) bounded() string {
 	if len(t) > wire.TraceMax {
 		return ""
@@ -55,9 +55,9 @@ func (c *Context) Trace() Trace {
 	return Trace(c.cell.x.carried.Trace)
 }
 
-// SetTrace replaces the trace of messages that the actor sends until it has handled the
-// current message, for example with the trace of a new span. Empty means no trace.
-// The trace starts its own count of timers; see [Context.Schedule].
+// SetTrace sets the trace for the messages that the actor sends while it handles the current
+// message, for example to the trace of a new span. Empty means no trace. SetTrace also resets the
+// count of chained timers through which the trace has passed; see [Context.Schedule].
 func (c *Context) SetTrace(t Trace) {
 	c.onTurn()
 	if t == "" && c.cell.x == nil {
@@ -96,12 +96,14 @@ func (c *cell) currentCarried() wire.Carried {
 	return c.x.carried
 }
 
-// contextTracer is a [Tracer] that finds the spans of its library in a context.
+// contextTracer is implemented by a [Tracer] that can extract the trace of the current span from a
+// context.
 type contextTracer interface {
 	TraceOf(ctx context.Context) Trace
 }
 
-// carriedBy returns the trace and the metadata of a told message.
+// carriedBy returns the trace and metadata to attach to a message that is sent with
+// [Ref.TellContext] and ctx.
 func (s *System) carriedBy(ctx context.Context) wire.Carried {
 	own, inTurn := turnOf(ctx)
 	if !inTurn {
@@ -114,13 +116,15 @@ func (s *System) carriedBy(ctx context.Context) wire.Carried {
 	}
 	if derived := carry.In(ctx); derived.Metadata != "" {
 		carried.Metadata, carried.Timers.Metadata = derived.Metadata, derived.Timers.Metadata
-		// SetTrace restarts the trace's count in the actor, and WithMetadata restarts it in the context.
+		// SetTrace resets the trace's timer count in the actor, and WithMetadata resets it in the
+		// context. The minimum honours both.
 		carried.Timers.Trace = min(carried.Timers.Trace, derived.Timers.Trace)
 	}
 	return carried
 }
 
-// carriedIn is carriedBy without a look at an actor's turn.
+// carriedIn returns the trace and metadata that are stored in ctx. Unlike carriedBy, it reads no
+// actor's state, so it is safe on any goroutine.
 func (s *System) carriedIn(ctx context.Context) wire.Carried {
 	carried := carry.In(ctx)
 	if tracer, ok := s.tracer.(contextTracer); ok {
@@ -133,7 +137,8 @@ func (s *System) carriedIn(ctx context.Context) wire.Carried {
 	return carried
 }
 
-// carriedByAsk adds the trace and the metadata of ctx to a request. In a turn, the actor adds the rest when it sends the request.
+// carriedByAsk returns request with the trace and metadata of ctx attached. On an actor's turn, it
+// leaves the current message's trace to Context.carry, which adds it when the request is sent.
 func carriedByAsk(ctx context.Context, request any) any {
 	if _, own := ctx.(*Context); own {
 		return request
@@ -148,7 +153,8 @@ func carriedByAsk(ctx context.Context, request any) any {
 	return carried.On(request)
 }
 
-// Carried implements handle.Refs. Its callers take any context.Context, so an actor's Context may be on another goroutine.
+// Carried implements handle.Refs. It returns the trace and metadata of ctx. ctx may be an actor's
+// Context on another goroutine, so the actor's state is read only if the caller is running a turn.
 func (r runtimeOf) Carried(ctx context.Context) wire.Carried {
 	if _, isOwn := turnOf(ctx); isOwn && insideTurn() {
 		return r.sys.carriedBy(ctx)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// isNil reports whether v is nil, or a pointer or function that is.
+// isNil reports whether v is nil, or holds a nil pointer or a nil function.
 func isNil(v any) bool {
 	if v == nil {
 		return true
@@ -18,7 +18,7 @@ func isNil(v any) bool {
 	return false
 }
 
-// setting is a number of a config with its name, for error messages.
+// setting is a numeric configuration value with its name, for error messages.
 type setting struct {
 	name string
 	v    int64

@@ -6,11 +6,12 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// Wait blocks until l is open or ctx is done. In the latter case it returns the cause of
-// ctx, which is an [ErrTimeout] for a deadline. It waits through the system's executor,
-// so it may be called in a turn, in a shutdown task, in a function given to [Go], or
-// outside of the system. It also works after the system has stopped, so a caller whose latch
-// depends on an actor has to open that latch when [System.Stopped] opens.
+// Wait blocks until l is open or ctx is done. In the latter case it returns the cause of ctx, which
+// is an [ErrTimeout] for a deadline. It waits through the system's executor, so it may be called in
+// a turn, in a shutdown task, in a function given to [Go], or outside of the system.
+//
+// Wait doesn't return just because the system has stopped. If an actor is supposed to open l, also
+// open l when [System.Stopped] opens.
 func (s *System) Wait(ctx context.Context, l *Latch) error {
 	if l.IsOpen() {
 		return nil
@@ -36,9 +37,9 @@ func (s *System) Wait(ctx context.Context, l *Latch) error {
 	return contextError(ctx, 0)
 }
 
-// waitIn waits for l. If ctx ends first, it calls onDone, which must open l. In a turn,
-// ctx is the actor's own Context. Only its deadline can end it during the turn, and the
-// caller has a timer for that.
+// waitIn blocks until l is open. If ctx is done first, it calls onDone, which must open l. If ctx
+// is an actor's [Context], onDone is never called: only the deadline can expire during a turn, and
+// the caller must set its own timer for that.
 func (s *System) waitIn(ctx context.Context, l *Latch, onDone func()) {
 	if own, inTurn := turnOf(ctx); inTurn {
 		if w := own.cell.worker; w != nil && !l.IsOpen() {

@@ -11,15 +11,15 @@ import (
 // messages that the actor had sent before.
 type Terminated struct {
 	Ref PID
-	// Cause is the failure after which the watcher, as the actor's parent, stopped it. It
-	// is nil in all other cases.
+	// Cause is the failure for which supervision stopped the actor. It is set only if the watcher
+	// is the actor's parent, and is otherwise nil.
 	Cause error
 }
 
-// PoisonPill stops the actor that receives it. It is handled after all messages that were
-// in the mailbox before it and before all that arrive later, whatever the priorities of
-// the actor's [Mailbox]. A full mailbox accepts it. To an actor that has stopped it does
-// nothing, and is no dead letter; nor is a [Kill].
+// PoisonPill stops the actor that receives it. It is handled after all messages that were in the
+// mailbox before it and before all that arrive later, whatever the priorities of the actor's
+// [Mailbox]. A full mailbox accepts it. A PoisonPill or [Kill] for an actor that has already
+// stopped is ignored, and isn't reported as a dead letter.
 type PoisonPill struct{}
 
 // Kill makes the actor that receives it fail with [ErrKilled], at the point where a
@@ -27,35 +27,36 @@ type PoisonPill struct{}
 // can decide otherwise.
 type Kill struct{}
 
-// watching is what a watcher stores about a watched actor. It never changes.
+// watching is a watcher's record of one watch. It is immutable.
 type watching struct {
-	message any  // what to deliver instead of Terminated; nil: Terminated
-	noted   bool // the terminatedNote is in the mailbox
+	message any  // custom message given to WatchWith; nil to deliver Terminated
+	noted   bool // whether the watched actor's terminatedNote has been queued
 }
 
-// plainWatch is the watching of all actors that are watched without a message of the
-// watcher's own.
+// plainWatch is the record shared by all watches that have no custom message.
 var plainWatch = &watching{}
 
-// parentWatch says whether an actor's parent watches it. Parents watch many children, so this
-// takes less memory than an entry on either side, and wakes no child. Apart from the state it
-// has the parent's incarnation, because a restart ends the watches of the former one.
+// parentWatch records, in one atomic word of the child, whether its parent watches it. Parents
+// often watch many children, and this needs less memory than table entries on both sides, and
+// doesn't wake the child. The word also holds the parent's incarnation, because a restart of the
+// parent cancels these watches.
 type parentWatch struct{ word atomic.Uint32 }
 
-// The states. The child leaves the first two when it stops; the others belong to the
-// parent's turn.
+// These are the states of a parentWatch. A running child is unwatched or watched, and leaves those
+// states when it stops. After that, only the parent's turn changes the state.
 const (
 	unwatched = iota
 	watched
-	announced // it has stopped, and its signalTerminated is on its way to the parent
-	unwanted  // the same, but the parent has ended the watch since
-	gone      // it has stopped, and no signal is on its way
+	announced // the child has stopped, and has a signalTerminated pending at the parent
+	unwanted  // the child's signalTerminated is pending, but the parent has unwatched
+	gone      // the child has stopped, and no signal is pending
 	watchBits = 3
 	watchMask = 1<<watchBits - 1
 )
 
-// watch notes that the parent watches. It returns false if the parent has to send itself
-// the signalTerminated, because the child stopped before.
+// watch records that the given incarnation of the parent watches the child. It returns false if the
+// child has already stopped and no signal is pending, in which case the parent must send itself the
+// signalTerminated.
 func (m *parentWatch) watch(incarnation uint32) bool {
 	for {
 		now, next := m.word.Load(), uint32(watched)
@@ -83,7 +84,8 @@ func (m *parentWatch) isWatched() bool {
 	return now == watched || now == announced
 }
 
-// by is isWatched for one incarnation of the parent.
+// by reports whether the given incarnation of the parent watches the child, and hasn't received the
+// signalTerminated yet.
 func (m *parentWatch) by(incarnation uint32) bool {
 	return m.isWatched() && m.word.Load()>>watchBits == incarnation<<watchBits>>watchBits
 }
@@ -101,15 +103,15 @@ func (m *parentWatch) end() bool {
 	}
 }
 
-// told notes that the signalTerminated has arrived, and reports whether the parent's
-// incarnation still waits for it.
+// told records that the parent has received the child's signalTerminated. It reports whether the
+// given incarnation of the parent was still watching.
 func (m *parentWatch) told(incarnation uint32) bool {
 	waits := m.by(incarnation)
 	m.word.Store(gone)
 	return waits
 }
 
-// childAt returns the child of c behind p, or nil.
+// childAt returns the cell that p refers to if it is a child of c, and otherwise nil.
 func (c *cell) childAt(p *process) *cell {
 	if child, ok := p.t.(*cell); ok && child.parent == c {
 		return child
@@ -120,15 +122,18 @@ func (c *cell) childAt(p *process) *cell {
 // watcher is an actor that watches a cell, and the ref to the cell that it used.
 type watcher struct{ who, as *process }
 
-// terminatedNote stands for a Terminated in the watcher's mailbox, behind everything that
-// the watched actor had sent.
+// terminatedNote is the mailbox entry that becomes a [Terminated] when the watcher dequeues it.
+// Passing through the mailbox orders it after all messages from the watched actor.
 type terminatedNote struct {
-	p         *process
-	entry     *watching
-	unwatched bool // by the handler of the Terminated, which may still stash it
+	p     *process
+	entry *watching
+	// unwatched is set if the handler of this Terminated has called Unwatch. Stashing the message
+	// must then not restore the watch.
+	unwatched bool
 }
 
-// restore implements origin. The watch goes on while its Terminated is in the stash.
+// restore implements origin. It reinstates the watch while its Terminated is in the stash, so that
+// Unwatch can still cancel the message.
 func (n *terminatedNote) restore(c *cell) bool {
 	if !n.unwatched && c.watchOf(n.p) == nil {
 		c.keepWatch(n.p, n.entry)
@@ -183,7 +188,7 @@ func (c *cell) watches() (n int) {
 	return n
 }
 
-// watchOf returns what the cell knows about its watch of p, or nil if it doesn't watch p.
+// watchOf returns the record of the actor's watch on p, or nil if the actor doesn't watch p.
 func (c *cell) watchOf(p *process) *watching {
 	if c.x != nil && c.x.watching[p] != nil {
 		return c.x.watching[p]
@@ -252,8 +257,8 @@ func (c *cell) forgetChildren() {
 	}
 }
 
-// unwatchAll ends the watches of a cell that ends. Its children have ended before it, so
-// their watches need no end, unless an observer counts them.
+// unwatchAll cancels the watches of an actor that has stopped. Its children have already stopped,
+// so their watches are skipped unless an observer has to be told.
 func (c *cell) unwatchAll() {
 	if c.x == nil {
 		return
@@ -271,7 +276,8 @@ func (c *cell) unwatchAll() {
 	c.x.watching = nil
 }
 
-// watchedGone records that a watched actor has stopped.
+// watchedGone handles the signal that the watched actor p has stopped. If the watch is still
+// active, it queues one Terminated in the mailbox.
 func (c *cell) watchedGone(p *process) {
 	w := c.watchOf(p)
 	if child := c.childAt(p); child != nil && !child.parentWatch.told(c.incarnation) {

@@ -16,7 +16,7 @@ type nodeKey struct {
 	uid  uint64
 }
 
-// pair is a watcher here and a watched actor elsewhere, or the reverse.
+// pair is one watch across nodes: either the watcher or the watched actor is remote.
 type pair struct{ watcher, watched *process }
 
 // remoteWatches records which actors here watch actors on other nodes, and which are
@@ -67,11 +67,12 @@ func (r *remoteWatches) watched(addr string, uid uint64) bool {
 	return len(r.outbound[nodeKey{addr, uid}]) > 0 || len(r.outbound[nodeKey{addr, 0}]) > 0
 }
 
-// watchEndsPerSecond is the rate at which the watches of a node end, if there are many. Each end is a turn of an actor.
+// watchEndsPerSecond limits the rate at which actors are notified when a node with many watches is
+// gone. Each notification costs a turn.
 const watchEndsPerSecond = 200_000
 
-// gone sends a Terminated to the watchers here for every watched actor of the node, and
-// ends the watches that its actors had on actors here.
+// gone is called when the incarnation uid of the node at addr is gone. It sends Terminated to the
+// local watchers of that node's actors, and removes that node's watches on local actors.
 func (r *remoteWatches) gone(addr string, uid uint64) {
 	r.endAll(r.take(true, nodeKey{addr, uid}, nodeKey{addr, 0}), func(p pair) {
 		if !r.isRenewed(p) {
@@ -83,7 +84,8 @@ func (r *remoteWatches) gone(addr string, uid uint64) {
 	})
 }
 
-// isRenewed reports whether a watch has ended and begun again since take. The new watch may be of the node's next incarnation.
+// isRenewed reports whether the watch p was registered again after take removed it. The new watch
+// may refer to the node's next incarnation, so it must not receive the pending Terminated.
 func (r *remoteWatches) isRenewed(p pair) bool {
 	there := p.watched.t.location()
 	r.mu.Lock()
@@ -92,7 +94,8 @@ func (r *remoteWatches) isRenewed(p pair) bool {
 	return renewed
 }
 
-// take removes and returns the sets of watches of some nodes.
+// take removes and returns the watches that involve the nodes in keys. out selects the watches by
+// local actors on remote ones, rather than the reverse.
 func (r *remoteWatches) take(out bool, keys ...nodeKey) (sets []map[pair]struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,7 +149,8 @@ type numberedPair struct {
 	watcherID, watchedID uint64
 }
 
-// oldestFirst sorts watches by the age of the watchers. So the actors of the runtime tend to come before entities.
+// oldestFirst returns the watches in sets, sorted by the watcher's id, oldest first. The runtime's
+// actors therefore tend to be notified before entities.
 func oldestFirst(sets []map[pair]struct{}, count int) []numberedPair {
 	idOf := func(p *process) uint64 {
 		if c, ok := p.t.(*cell); ok {

@@ -2,14 +2,14 @@ package actor
 
 import "slices"
 
-// watchersIndexed is the number of watchers from which a watcherSet has an index.
+// watchersIndexed is the size at which a watcherSet builds an index, instead of searching linearly.
 const watchersIndexed = 32
 
 // watcherSet holds watchers in the order in which they were added. Adding and removing take
 // amortised constant time. The zero value is empty.
 type watcherSet struct {
-	all   []watcher       // with an index, a removed watcher leaves a zero value
-	index map[watcher]int // positions in all; nil while there are few
+	all   []watcher       // watchers, oldest first; if indexed, removed ones leave zero values
+	index map[watcher]int // position of each watcher in the slice all; nil for small sets
 }
 
 func (s *watcherSet) len() int {
@@ -56,7 +56,8 @@ func (s *watcherSet) remove(w watcher) {
 	}
 }
 
-// rebuild closes the gaps, and makes an index if there are many watchers.
+// rebuild compacts s.all by dropping the entries of removed watchers, and rebuilds the index if the
+// set is large enough.
 func (s *watcherSet) rebuild() {
 	s.all = slices.Clone(s.take())
 	if len(s.all) >= watchersIndexed {

@@ -6,9 +6,10 @@ import (
 	"github.com/troupe-go/troupe/internal/base/contract"
 )
 
-// IsWatchable reports whether a watch on the ref lasts until an actor stops. It is false for the
-// zero Ref, and for a virtual ref without an actor behind it, such as the ref of an entity: a
-// watch on such a ref ends at once, although messages to the ref still arrive.
+// IsWatchable reports whether watching r is meaningful, so that [Terminated] arrives only when an
+// actor stops. It is false for the zero Ref, and for a virtual ref that isn't tied to one actor,
+// such as the ref of an entity. Watching such a virtual ref delivers Terminated at once, although
+// the ref still accepts messages.
 func (r Ref[M]) IsWatchable() bool {
 	if r.p == nil {
 		return false
@@ -17,6 +18,7 @@ func (r Ref[M]) IsWatchable() bool {
 	return !virtual || t.watches != nil || t.behind() != nil
 }
 
+// watches holds the watchers of a virtual ref whose handler supports watching.
 type watches struct {
 	handler contract.Watchable
 
@@ -24,7 +26,8 @@ type watches struct {
 	all watcherSet
 }
 
-// signal adds or removes a watcher. It returns false if there is nothing to watch.
+// signal adds or removes a watcher, according to s. It returns false if the handler refuses the
+// watch, or if s is neither a watch nor an unwatch.
 func (w *watches) signal(s signal) bool {
 	who := watcher{s.from, s.as}
 	w.mu.Lock()
@@ -45,9 +48,9 @@ func (w *watches) signal(s signal) bool {
 	return s.kind == signalWatch || s.kind == signalUnwatch
 }
 
-// RefEnded tells the watchers of a ref made by [System.NewRef] that what it leads to has
-// stopped. It has an effect only if the ref's handler has a method Watched(yes bool) bool,
-// which learns whether the ref has watchers.
+// RefEnded sends [Terminated] to the watchers of ref, a virtual ref created by [System.NewRef]. It
+// has an effect only if the ref's handler supports watches by having a method Watched(yes bool)
+// bool, through which the handler is told whether the ref has watchers.
 //
 // RefEnded is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) RefEnded(ref PID) {

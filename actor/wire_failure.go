@@ -32,7 +32,7 @@ type RemoteError struct {
 	Text   string
 	causes []error
 
-	abandoned bool // see wire.FactAbandoned
+	abandoned bool // whether the other node failed the ask early because its handler failed
 }
 
 // Error returns the text of the original error.
@@ -41,8 +41,9 @@ func (e *RemoteError) Error() string { return e.Text }
 // Unwrap returns the errors that errors.Is and errors.As recognise.
 func (e *RemoteError) Unwrap() []error { return e.causes }
 
-// AppendWire appends the code of the error's first sentinel, its text, and further facts
-// about it.
+// AppendWire appends the wire form of the failure: the code of the first sentinel error that Err
+// matches, the error text, and tagged fields (facts) from which the receiver restores the other
+// matches for errors.Is and errors.As.
 func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	f.Err = f.cause()
 	var codes []uint64
@@ -78,13 +79,15 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 			b = wire.AppendFact(b, wire.FactNamed, []byte(name))
 		}
 	}
-	if outage.Database(f.Err) && !errors.Is(f.Err, outage.ErrDatabase) { // the errors of drivers don't travel
+	// Driver errors lose their type on the wire, so classify them here.
+	if outage.Database(f.Err) && !errors.Is(f.Err, outage.ErrDatabase) {
 		b = wire.AppendFact(b, wire.FactNamed, []byte(outage.DatabaseName))
 	}
 	return b, nil
 }
 
-// appendOutcome says whether an error that looks like a refusal is one.
+// appendOutcome appends to b whether the request was handled or really refused, if err looks like a
+// refusal. The asker needs this because a handler may have passed on the refusal of a nested ask.
 func appendOutcome(b []byte, err error, text string) []byte {
 	switch {
 	case !looksRefused(err):
@@ -97,8 +100,9 @@ func appendOutcome(b []byte, err error, text string) []byte {
 	return wire.AppendFact(b, wire.FactRefused, nil)
 }
 
-// isBareDeadLetter reports whether an error is the runtime's report of a dead letter. In all releases, an ask adds its
-// own words before the report, so the error hasn't been passed on from another ask.
+// isBareDeadLetter reports whether err, whose message is text, is a dead letter reported directly
+// by the runtime, rather than one that a handler passed on from a nested ask. In all releases an
+// ask prefixes its errors, so only a direct report begins with deadLetterPrefix.
 func isBareDeadLetter(err error, text string) bool {
 	_, dead := errors.AsType[*DeadLetterError](err)
 	return dead && strings.HasPrefix(text, deadLetterPrefix)
@@ -150,7 +154,7 @@ func (e *RemoteError) sentinel(code uint64) {
 	}
 }
 
-// fact adds what a fact says about the error. Unknown facts are skipped.
+// fact decodes one tagged field of an encoded [Failure] into e. It skips unknown kinds.
 func (e *RemoteError) fact(reg *codec.Registry, kind byte, value []byte) {
 	switch {
 	case kind == wire.FactSentinel:

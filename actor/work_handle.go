@@ -9,36 +9,43 @@ import (
 
 // WorkOptions are the options of [GoWith].
 type WorkOptions struct {
-	// FollowCaller cancels the work if the asker of the current request cancels its context, or reaches its deadline,
-	// before it has an answer. The asker may be on another node, or a client. Once the ask is answered, the work goes
-	// on regardless. By default work outlives its caller.
+	// FollowCaller cancels the work if the asker of the current request cancels its context, or
+	// reaches its deadline, before it has an answer. The asker may be on another node, or a client.
+	// Once the ask is answered, the asker no longer affects the work. By default the work continues
+	// after its asker has given up.
 	FollowCaller bool
 }
 
-// Work is the handle of work that [GoWith] has started. The zero Work stands for no work.
+// Work is a handle for cancelling work that [GoWith] has started. Cancelling the zero Work does
+// nothing.
 type Work struct{ ctx *ending.Context }
 
-// Cancel ends the context of the work with the cause [ErrCancelled]. The callback of the work still runs. If the actor
-// calls Cancel before that, the callback's error is always ErrCancelled, even if the work has just succeeded. Later calls
-// have no effect. Cancel is safe on every goroutine.
+// Cancel cancels the work's context with the cause [ErrCancelled]. The work's callback still runs.
+// If the actor calls Cancel before the callback has run, the callback always receives ErrCancelled,
+// even if the work has just succeeded. Later calls have no effect. Cancel may be called from any
+// goroutine.
 func (w Work) Cancel() {
 	if w.ctx != nil {
 		w.ctx.End(ErrCancelled)
 	}
 }
 
-// GoWith is [Go] for long work: it returns a handle with which the actor can cancel the work, and context.Cause tells the
-// work why its context has ended:
+// GoWith is like [Go], for long-running work. It returns a handle with which the actor can cancel
+// the work. When the work's context is cancelled, context.Cause returns the reason:
 //
-//   - [ErrCancelled]: by [Work.Cancel], or by the asker if the work follows its caller. then gets the cause as its error,
-//     together with the value that the work has returned.
-//   - [ErrMoved]: the entity or singleton goes to another node, and the work hasn't ended in time. then isn't called.
-//   - [ErrStopped]: the actor has stopped or restarted for another reason. then isn't called.
+//   - [ErrCancelled]: [Work.Cancel] was called, or opts.FollowCaller is set and the asker has given
+//     up. The callback then receives this cause as its error, together with the value that work has
+//     returned.
+//   - [ErrMoved]: the entity or singleton is moving to another node, and the work hasn't finished
+//     in time. The callback isn't called.
+//   - [ErrStopped]: the actor has stopped or restarted for another reason. The callback isn't
+//     called.
 //
-// All three causes also match context.Canceled. Unlike work of Go, the work keeps an entity from being idle, and delays its
-// move, even if PreStart or a recovery has started the work.
+// All three causes also match context.Canceled. Work started by GoWith keeps an entity from being
+// idle, and delays its move. Unlike with Go, that applies even if PreStart or a recovery started
+// the work.
 func GoWith[R any](ctx *Context, opts WorkOptions, work func(context.Context) (R, error), then func(R, error)) Work {
-	w, k, release := ctx.orderHandled(opts)
+	w, k, release := ctx.prepareCancellableWork(opts)
 	run(ctx.cell, w.ctx, k, work, func(r R, err error) {
 		defer release()
 		then(r, w.outcome(err))
@@ -46,7 +53,8 @@ func GoWith[R any](ctx *Context, opts WorkOptions, work func(context.Context) (R
 	return w
 }
 
-// outcome returns the error for the callback of the work.
+// outcome returns the error to pass to the work's callback: the cancellation cause if the work was
+// cancelled, and otherwise err.
 func (w Work) outcome(err error) error {
 	if w.ctx.Err() != nil {
 		return context.Cause(w.ctx)
@@ -54,9 +62,10 @@ func (w Work) outcome(err error) error {
 	return err
 }
 
-// orderHandled is order for GoWith. release ends the context of the work.
-func (ctx *Context) orderHandled(opts WorkOptions) (w Work, k *continuation, release func()) {
-	values, k := ctx.order(false)
+// prepareCancellableWork registers work for [GoWith], like prepareWork, and gives it a context of
+// its own. The caller must call release after the callback has run, to cancel that context.
+func (ctx *Context) prepareCancellableWork(opts WorkOptions) (w Work, k *continuation, release func()) {
+	values, k := ctx.prepareWork(false)
 	c := ctx.cell
 	if k.background && !c.refusesTimerWork() {
 		c.countWork(k)
@@ -76,13 +85,15 @@ func (ctx *Context) orderHandled(opts WorkOptions) (w Work, k *continuation, rel
 	}
 }
 
-// Causes of the end of work with a handle.
+// These errors are the cancellation causes of work started by [GoWith], when its actor stops or
+// restarts.
 var (
 	errWorkStopped   = fmt.Errorf("the actor has %w (%w)", ErrStopped, context.Canceled)
 	errWorkRestarted = fmt.Errorf("the actor has %w for a restart (%w)", ErrStopped, context.Canceled)
 )
 
-// endHandles cancels the work with handles, because the incarnation ends.
+// endHandles cancels all work that the actor has started with [GoWith]. It is called when the actor
+// stops or restarts.
 func (c *cell) endHandles() {
 	if c.x != nil && c.x.rare != nil && c.x.rare.handles != nil {
 		c.x.rare.handles.End(c.endCause())
@@ -90,7 +101,8 @@ func (c *cell) endHandles() {
 	}
 }
 
-// endCause returns why the current incarnation ends.
+// endCause returns the cancellation cause for work started by [GoWith], depending on whether the
+// actor restarts, moves or stops.
 func (c *cell) endCause() error {
 	if c.phase != stopped {
 		return errWorkRestarted
