@@ -11,28 +11,41 @@ import (
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// The pause before a survey begins at minSurvey after a change of the members, and doubles while surveys move nothing.
+// minSurvey and maxSurvey bound the interval between surveys, in which the instance's host asks the
+// other hosts for their load. The interval is reset to minSurvey when the membership changes, and
+// doubles after each survey that finds no better host.
 const minSurvey, maxSurvey = 3 * time.Second, 30 * time.Second
 
-// balancer moves the instance of a spread singleton to a host with less load; see package spread. The first host surveys
-// the other hosts, claims a place on the best host, and moves the instance if that host agrees. The balancer runs on the
-// turn of the manager. A nil balancer does nothing.
+// balancer moves the instance to a less loaded host. It is used only for singletons that are spread
+// over their hosts, such as projections; see package spread. The current host asks the other hosts
+// for their load (a survey), asks the best of them to accept the instance (a claim), and moves the
+// instance if that host agrees.
+//
+// The balancer runs during the manager's turn. A nil balancer does nothing.
 type balancer struct {
 	name     string
 	core     *core.Core
 	tally    *spread.Tally
 	wasReady *actor.Latch
 
-	first    bool      // the tally counts the instance
-	moving   bool      // the instance stops in order to move
-	dueAt    time.Time // of the next survey, or of the end of the current step
+	// first is set while this node is the host that should run the instance. The instance then
+	// counts towards this node's load.
+	first  bool
+	moving bool // the local instance is stopping in order to move
+	// dueAt is the time of the next survey of the hosts' load, or the deadline for the answers to
+	// the survey or claim in progress.
+	dueAt    time.Time
 	attempts int
 
-	offers  map[membership.Node]spread.Load // nil unless this node surveys the hosts
-	claimed membership.Node                 // zero unless this node waits for the answer to a claim
+	// offers holds the load that each host has reported in the current survey. It is nil if no
+	// survey is in progress.
+	offers map[membership.Node]spread.Load
+	// claimed is the host that was asked to accept the instance and hasn't answered yet, or zero.
+	claimed membership.Node
 }
 
-// receive takes a message of the manager, before the core's effects are carried out.
+// receive lets the balancer react to the manager's current message. The manager calls it for every
+// message, before it performs the core's effects.
 func (b *balancer) receive(ctx *actor.Context) {
 	if b == nil {
 		return
@@ -65,7 +78,7 @@ func (b *balancer) load(now time.Time) spread.Load {
 	return spread.Load{Instances: b.tally.Instances(now), WasReady: b.wasReady.IsOpen()}
 }
 
-// pause ends the current survey, and plans the next.
+// pause ends any survey or claim in progress, and schedules the next survey of the hosts' load.
 func (b *balancer) pause(now time.Time) {
 	b.offers, b.claimed = nil, membership.Node{}
 	b.tally.EndTurn(b.name)
@@ -91,6 +104,8 @@ func (b *balancer) survey(ctx *actor.Context) {
 		b.pause(now)
 		return
 	}
+	// Only one singleton of this node looks for another host at a time. Otherwise several would
+	// move on the basis of the same load figures, and overshoot.
 	if !b.tally.TakeTurn(now, b.name, 3*b.core.Retry) {
 		return
 	}
@@ -131,8 +146,10 @@ func (b *balancer) isSilent(host membership.Node) bool {
 	return !answered
 }
 
-// claim asks the host with the least load to take the instance. The instance can't pass a silent host, which may be of an
-// older release, or may not have started the singleton.
+// claim asks the least loaded host to accept the instance. It considers the hosts in the order of
+// succession, and stops at the first that hasn't answered the survey. A move needs the cooperation
+// of every host before the destination, and a silent host may run an older release or may not have
+// started the singleton.
 func (b *balancer) claim(ctx *actor.Context) {
 	now := ctx.Now()
 	own := b.load(now)

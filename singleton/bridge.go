@@ -9,22 +9,32 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// bridge is what a proxy needs to bridge the failure of the instance's host: it holds messages while that host is suspected,
-// and keeps read-only asks until they are answered. It belongs to the manager's turn.
+// bridge protects a proxy's messages against a failure of the instance's host. It holds messages
+// back while the host is suspected, and retains read-only asks until they are answered, so that
+// they can be sent again. It is used only during the manager's turn.
 type bridge struct {
 	sys     *actor.System
 	manager actor.PID
 	peers   *failover.Peers
 	kept    failover.Keeper[envelope]
 
-	peer     *failover.Peer     // the latest host; may be nil
-	replaced bool               // the host has changed since kept was last examined
-	portions []failover.Portion // of the messages that have been held since the buffer was last empty
-	full     bool               // later messages wait by the rules of BufferMax
-	settles  bool               // messages go to the host although it is suspected; see proxy.settle
+	peer *failover.Peer // most recent known host of the instance, or nil
+	// replaced is set if the instance's host has changed since the retained asks were last checked
+	// for resending.
+	replaced bool
+	// portions are the capacity reservations of the messages that were held back for a suspected
+	// host. They are released together when the buffer is empty.
+	portions []failover.Portion
+	// full is set when the capacity for holding back a suspected host's messages is used up.
+	// Further messages count towards Config.BufferMax.
+	full bool
+	// settles is set while proxy.settle sends the buffered messages to the host even though the
+	// host is suspected.
+	settles bool
 }
 
-// peerOf returns the peer of the current host, or nil for the zero node.
+// peerOf returns the failover state of host, which must be the instance's current host, and records
+// whether the host has changed. It returns nil if host is zero.
 func (b *bridge) peerOf(host membership.Node) *failover.Peer {
 	switch {
 	case host == membership.Node{}:
@@ -35,7 +45,9 @@ func (b *bridge) peerOf(host membership.Node) *failover.Peer {
 	return b.peer
 }
 
-// send sends a message to the manager of another node. Its results are those of a forward.Target.
+// send sends e to manager, which runs on the remote node host, and retains e if it is a read-only
+// ask. It returns forward.ErrHold if the host is suspected. If the connection is full, retry is a
+// latch that opens when the caller should try again.
 func (b *bridge) send(manager actor.PID, host *failover.Peer, e envelope) (retry *actor.Latch, err error) {
 	if host.IsHeld() && !b.settles {
 		return nil, forward.ErrHold
@@ -50,8 +62,9 @@ func (b *bridge) send(manager actor.PID, host *failover.Peer, e envelope) (retry
 	return kept.Sent(actor.TellOrRetry(manager, e.wrapped(asCarried), kept.Sender(), true))
 }
 
-// hold buffers a message within the allowance of a suspected host, and reports whether it has. Held messages count as
-// inherited, so that they are never evicted and make no sender wait. host may be nil.
+// hold appends e to buffer if host is suspected and the capacity reserved for that host isn't used
+// up, and reports whether it did. It adds e as an inherited message of the queue, because those are
+// never evicted and block no sender. host may be nil.
 func (b *bridge) hold(buffer *forward.Queue[envelope], host *failover.Peer, e envelope) bool {
 	if buffer.Len() == 0 {
 		b.release()
@@ -65,7 +78,9 @@ func (b *bridge) hold(buffer *forward.Queue[envelope], host *failover.Peer, e en
 		return false
 	}
 	b.portions = append(b.portions, portion)
-	if buffer.OwnLen() > 0 { // they have waited for the connection, and must stay ahead
+	// Inherited messages are placed ahead of ordinary ones. Convert the messages that are already
+	// buffered too, or e would overtake them.
+	if buffer.OwnLen() > 0 {
 		for _, earlier := range buffer.Remove(nil) {
 			buffer.Inherit(earlier)
 		}
@@ -74,7 +89,7 @@ func (b *bridge) hold(buffer *forward.Queue[envelope], host *failover.Peer, e en
 	return true
 }
 
-// release frees the allowance.
+// release frees the capacity that was reserved for the messages held back for a suspected host.
 func (b *bridge) release() {
 	for i := range b.portions {
 		b.portions[i].Release()
@@ -82,7 +97,9 @@ func (b *bridge) release() {
 	b.portions, b.full = nil, false
 }
 
-// makeWayForBacklog lets the backlog of a former host go ahead of the held messages, which are younger.
+// makeWayForBacklog turns the messages that were held back for a suspected host into ordinary
+// entries of buffer. The previous instance's unhandled messages, which are older, can then be
+// inserted ahead of them.
 func (b *bridge) makeWayForBacklog(buffer *forward.Queue[envelope]) {
 	if len(b.portions) > 0 {
 		buffer.Prepend()
@@ -90,7 +107,8 @@ func (b *bridge) makeWayForBacklog(buffer *forward.Queue[envelope]) {
 	}
 }
 
-// requeueDue puts the requests that have to be sent again ahead of the buffered messages, unless the host is suspected.
+// requeueDue puts the retained read-only asks that must be sent again at the front of buffer. It
+// does nothing while host is suspected.
 func (b *bridge) requeueDue(buffer *forward.Queue[envelope], host *failover.Peer) {
 	if host.IsHeld() {
 		return
@@ -107,8 +125,9 @@ func (b *bridge) requeueDue(buffer *forward.Queue[envelope], host *failover.Peer
 	}
 }
 
-// pass reports whether a message may leave the buffer. An ask that has timed out there is dropped, because its error says that
-// it was never sent.
+// pass reports whether the buffered message e may still be sent. If e is an ask that timed out in
+// the buffer, pass makes it a dead letter and returns false, because the asker has been told that
+// the request was never sent.
 func (b *bridge) pass(e envelope) bool {
 	passes := e.ticket.Pass()
 	if !passes {
@@ -117,7 +136,8 @@ func (b *bridge) pass(e envelope) bool {
 	return passes
 }
 
-// wrapped returns the message inside one for another node's manager, with its trace around both.
+// wrapped calls wrap to enclose the user's message in a protocol message for another node's
+// manager. Any trace context is moved from the user's message to the result.
 func (e envelope) wrapped(wrap func(msg any) any) any {
 	msg, inherited := wire.Split(e.msg)
 	return inherited.On(wrap(msg))

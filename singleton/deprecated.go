@@ -1,6 +1,7 @@
 package singleton
 
-// withFallbacks moves the value of the deprecated field into its replacement, unless that is set.
+// withFallbacks returns c with the deprecated NewFenced moved to NewWithEpoch. If both are set,
+// NewWithEpoch wins.
 func (c Config[M]) withFallbacks() Config[M] {
 	if c.NewWithEpoch == nil {
 		c.NewWithEpoch = c.NewFenced

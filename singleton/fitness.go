@@ -8,19 +8,28 @@ import (
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// unfitFor is how long the first host may be unable to write its lease before it asks the other hosts
-// to take over. A shorter failure of the store doesn't move the instance.
+// unfitFor is how long the instance's host may be unable to write its lease before it asks the
+// other hosts to take over. A shorter outage of the lease store doesn't move the instance.
 const unfitFor = 5 * time.Second
 
-// fitness is what a manager knows about its node's access to the store of leases.
+// fitness tracks whether this node is fit to run the instance, which means that it can write to the
+// lease store.
 type fitness struct {
 	precondition owner.Precondition
-	storeErr     error     // of the latest attempt to get the singleton's lease; nil if the store has worked
-	unfitSince   time.Time // zero: this node is fit, or isn't the first host
-	probing      bool      // this node tries the lease to answer another host
+	// storeErr is the lease store's error from the latest attempt to acquire the singleton's lease.
+	// It is nil if the store worked, even if another node holds the lease.
+	storeErr error
+	// unfitSince is when this node, which should run the instance, was first found unable to write
+	// its lease. It is zero if the node can write, or shouldn't run the instance.
+	unfitSince time.Time
+	// probing is set while this node acquires the lease as a test, because another host has asked
+	// whether it could take over.
+	probing bool
 }
 
-// review makes this node yield if it is the first host and can't write its lease, and reports whether it has.
+// review checks whether this node should run the instance but has been unable to write its lease
+// for unfitFor. If so, it has c look for a host that can take over. It reports whether this node
+// has given up the instance.
 func (f *fitness) review(now time.Time, c *core.Core) (yielded bool) {
 	switch {
 	case !c.Oldest() || f.storeErr == nil && f.precondition() == nil:
@@ -35,8 +44,9 @@ func (f *fitness) review(now time.Time, c *core.Core) (yielded bool) {
 	return false
 }
 
-// probe finds out whether this node could run the instance. Only a write proves access to the store,
-// so this node acquires the lease, if there is one, and releases it at once.
+// probe tests whether this node could run the instance, and calls answer with the result. Only a
+// write proves access to the store, so probe acquires the lease, if the singleton has one, and
+// releases it at once. If a probe is already in progress, the call is ignored.
 func (f *fitness) probe(ctx *actor.Context, lease *owner.Client, answer func(fit bool)) {
 	switch {
 	case lease == nil:

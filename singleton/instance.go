@@ -14,57 +14,71 @@ import (
 
 // envelope is a user's message on its way to the instance.
 type envelope struct {
-	msg      any
-	from     actor.PID
-	admitted bool             // it has waited in the proxy's buffer
-	ticket   *askstate.Ticket // of an ask in that buffer; may be nil
+	msg  any
+	from actor.PID
+	// admitted is set once the message has been buffered on this node. The node has then accepted
+	// it, so its overload limits must not refuse it later.
+	admitted bool
+	// ticket records that an ask is waiting unsent in the proxy's buffer, so that a timeout can
+	// withdraw it. It may be nil.
+	ticket *askstate.Ticket
 }
 
 // Parts implements forward.Message.
 func (e envelope) Parts() (any, actor.PID) { return e.msg, e.from }
 
-// incarnation is the user's actor, with what it passes on.
+// incarnation holds the user's actor, and describes the state and the messages that the actor can
+// pass to the next instance.
 type incarnation struct {
 	actor.Actor
 	state warm.State
-	// passes reports whether the next instance gets a message that this one hasn't handled. It is
-	// nil for an [owner.Disposable].
+	// passes reports whether the unhandled message msg should be passed to the next instance. It is
+	// nil for an [owner.Disposable] actor, which passes on no messages.
 	passes func(msg any) bool
 }
 
-// life is one start of the instance under an epoch, as the manager and the instance's actor share it.
+// life holds the state that the manager shares with the instance's actor. The manager creates one
+// each time that it spawns the instance with a new epoch.
 type life struct {
 	name string
 	sys  *actor.System
-	pid  actor.PID // owned by the manager's turn
+	pid  actor.PID // the instance's actor; used only during the manager's turn
 
-	// mu orders the manager's sends against the end of the actor, so no message meets a closed mailbox.
-	mu               sync.Mutex
-	started, stopped bool // PreStart has succeeded; PostStop has begun
+	// mu guards started and stopped. The manager holds it while it sends to the instance, so the
+	// instance's mailbox can't close between the check and the send.
+	mu sync.Mutex
+	// started is set when the instance's PreStart has succeeded, and stopped when its PostStop
+	// begins.
+	started, stopped bool
 
 	disposable atomic.Bool
-	moves      atomic.Bool // the manager stops the instance, which then starts elsewhere
+	// moves is set when the manager stops the instance so that it can start on another node.
+	moves atomic.Bool
 
-	// The instance's turn owns these until the manager has got its Terminated.
-	inherited []byte // the encoded state of the predecessor, until it is used
+	// The following fields may be used only during the instance's turn, until the manager has
+	// received Terminated for the instance.
+	inherited []byte // previous instance's encoded state; nil once decoded
 	state     warm.State
 	unhandled []envelope
 }
 
-// instanceStarted tells the manager that the instance takes messages.
+// instanceStarted notifies the manager that the instance's PreStart has succeeded, so buffered
+// messages can be delivered.
 type instanceStarted struct{}
 
-// set sets started or stopped.
+// set sets flag, which must point to l.started or l.stopped, while holding l.mu.
 func (l *life) set(flag *bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	*flag = true
 }
 
-// offer sends a message to the instance, unless it hasn't started yet or has stopped. l may be nil.
+// offer sends e to the instance and returns true. It returns false without sending if l is nil, or
+// the instance hasn't finished PreStart or has stopped.
 func (l *life) offer(e envelope) bool { return l != nil && l.send(e, false) }
 
-// offerEarly is offer for an instance that may still be in PreStart.
+// offerEarly is like offer, but also sends e if the instance is still in PreStart. l must not be
+// nil.
 func (l *life) offerEarly(e envelope) bool { return l.send(e, true) }
 
 func (l *life) send(e envelope, early bool) bool {
@@ -72,14 +86,15 @@ func (l *life) send(e envelope, early bool) bool {
 	defer l.mu.Unlock()
 	open := (l.started || early) && !l.stopped
 	if open && e.admitted {
-		_ = l.pid.Offer(overload.Admitted{Msg: e.msg}, e.from) // if dropped, it is already counted
+		_ = l.pid.Offer(overload.Admitted{Msg: e.msg}, e.from) // a dropped message is already counted
 	} else if open {
-		_ = l.pid.TellFrom(e.msg, e.from) // if dropped, it is already counted
+		_ = l.pid.TellFrom(e.msg, e.from) // a dropped message is already counted
 	}
 	return open
 }
 
-// wrap returns the actor around the user's. It runs on the instance's turn.
+// wrap restores the previous instance's state into the user's actor a, if there is such a state,
+// and returns the wrapper that the runtime runs. It is called during the instance's turn.
 func (l *life) wrap(a incarnation) actor.Actor {
 	inherited := l.inherited
 	l.inherited, l.state = nil, a.state
@@ -90,7 +105,8 @@ func (l *life) wrap(a incarnation) actor.Actor {
 	return &instance{incarnation: a, life: l}
 }
 
-// instance is the actor around the user's receiver.
+// instance wraps the user's actor. It reports the actor's start and stop to the manager, and
+// collects its unhandled messages.
 type instance struct {
 	lifecycle.BaseHost[actor.PID]
 	incarnation
@@ -99,11 +115,11 @@ type instance struct {
 
 var _ lifecycle.Host[actor.PID] = (*instance)(nil)
 
-// Wrapped makes actor.Inspect show the inner actor.
+// Wrapped returns the user's actor, so that actor.Inspect shows it instead of the wrapper.
 func (i *instance) Wrapped() actor.Actor { return i.Actor }
 
-// PreStart runs the user's PreStart, and then lets messages in. Until then they wait in the proxy,
-// so a failed start loses none.
+// PreStart runs the user's PreStart, and then allows the manager to deliver messages. Until then
+// messages wait in the proxy, so a failed start loses none.
 func (i *instance) PreStart(ctx *actor.Context) error {
 	if s, ok := i.Actor.(actor.PreStarter); ok {
 		if err := s.PreStart(ctx); err != nil {
@@ -121,18 +137,21 @@ func (i *instance) PreRestart(ctx *actor.Context, cause error) {
 	}
 }
 
-// PostStop keeps further messages out, and runs the user's PostStop.
+// PostStop stops the manager from delivering further messages, and then runs the user's PostStop.
 func (i *instance) PostStop(ctx *actor.Context) {
 	i.life.set(&i.life.stopped)
 	state := i.life.state
-	i.life.state = warm.State{} // a PostStop that panics passes no state on
+	// The state is put back only after the user's PostStop returns, so a panic there prevents it
+	// from being passed to the next instance.
+	i.life.state = warm.State{}
 	if s, ok := i.Actor.(actor.PostStopper); ok {
 		s.PostStop(ctx)
 	}
 	i.life.state = state
 }
 
-// TakeUnhandled keeps the messages that the instance hasn't handled for the next instance.
+// TakeUnhandled saves the stopped instance's unhandled messages, so that the manager can pass them
+// to the next instance.
 func (i *instance) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	for n, m := range end.Messages {
 		if msg, _ := wire.Untrace(m.Msg); i.passes != nil && i.passes(msg) {

@@ -8,9 +8,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Instance says where the instance of a singleton runs.
+// Instance describes where the instance of a singleton runs.
 type Instance struct {
-	// Name is the name of the singleton. That of a shard coordinator begins with "sharding-".
+	// Name is the name of the singleton. The names of shard coordinators begin with "sharding-".
 	Name string
 	// Role is the role of the nodes that may run the instance; "" means all nodes.
 	Role string
@@ -20,15 +20,16 @@ type Instance struct {
 	Epoch actor.Epoch
 }
 
-// Instances returns all singletons that were started on a system, sorted by name. If this
-// node doesn't know where an instance is, it asks the others, and blocks until they have
-// answered or ctx ends. Limit ctx: while an instance can't run anywhere, nobody answers.
+// Instances returns the locations of all singletons that were started on sys, sorted by name. If
+// this node doesn't know where an instance is, it asks the other nodes, and blocks until they
+// answer or ctx is done. Give ctx a deadline, because no node answers for an instance that isn't
+// running anywhere.
 func Instances(ctx context.Context, sys *actor.System) []Instance {
 	var all []Instance
 	var lookups []*lookup
 	for _, e := range started.All[entry](sys) {
 		l := &lookup{}
-		if e.manager.TryTell(l) != nil { // the node has ended
+		if e.manager.TryTell(l) != nil { // the manager has stopped, and won't answer
 			l.done.Open()
 		}
 		lookups, all = append(lookups, l), append(all, Instance{Name: e.config.Name, Role: e.config.Role})
@@ -42,8 +43,8 @@ func Instances(ctx context.Context, sys *actor.System) []Instance {
 	return all
 }
 
-// Configs returns the settings in force of all singletons that were started on a system, sorted by
-// name and without their functions and options. It doesn't block.
+// Configs returns the effective settings of all singletons that were started on sys, sorted by
+// name. The factories and spawn options are omitted. Configs doesn't block.
 func Configs(sys *actor.System) (all []Config[any]) {
 	for _, e := range started.All[entry](sys) {
 		all = append(all, e.config)

@@ -27,9 +27,10 @@ import (
 )
 
 const (
-	// tickEvery is how often a manager checks what is due.
+	// tickEvery is the interval at which a manager checks its timeouts and retries.
 	tickEvery = 200 * time.Millisecond
-	// vacantFor is how long no member may have the singleton's role before the log says so.
+	// vacantFor is how long the cluster may be without a member of the singleton's role before the
+	// manager logs a warning.
 	vacantFor = 10 * time.Second
 )
 
@@ -38,15 +39,18 @@ type (
 	tick       struct{}
 	restartDue struct{}
 	forceStop  struct{}
-	// leaseLost says that another node may get the lease soon.
+	// leaseLost notifies the manager that its lease is no longer valid, so another node may acquire
+	// it soon.
 	leaseLost struct{ why error }
-	// flushExpired says that a leaving node has waited long enough for the next instance.
+	// flushExpired is the timeout for a leaving node that waits to deliver its buffered messages to
+	// the next instance.
 	flushExpired struct{}
-	// vacant says that vacantFor is over.
+	// vacant is sent when no member has had the singleton's role for the duration vacantFor.
 	vacant struct{}
 )
 
-// claims is what this node reports to the audit.
+// claims returns the epoch of the instance on this node, or nil if none runs here. The cluster's
+// audit compares these reports to detect duplicate instances.
 func (s *setup) claims() []audit.Claim {
 	epoch := s.epoch.Load()
 	if epoch == nil {
@@ -55,33 +59,42 @@ func (s *setup) claims() []audit.Claim {
 	return []audit.Claim{{Shard: -1, Epoch: *epoch}}
 }
 
-// manager is the actor that every node has for a singleton. It drives the core, runs the instance
-// when it is this node's turn, and hosts the proxy.
+// manager is the actor that runs on every node for each singleton. It drives the protocol core,
+// runs the instance as its child when the core decides so, and routes messages through its proxy.
 type manager struct {
 	lifecycle.BaseHost[actor.PID]
 	*setup
-	check sendable.Check // nil outside tests
+	check sendable.Check // verifies that messages can be sent between nodes; nil outside tests
 	proxy proxy
 
 	fitness
 
-	leasing bool        // the lease is held or requested
-	hold    *owner.Hold // under which the instance runs
-	vacant  bool        // no member has the role
-	// obstacle is what has kept the instance from running here: its lease, or its failure.
+	leasing bool        // this node holds or has requested the singleton's lease
+	hold    *owner.Hold // most recently acquired lease of the singleton, or nil
+	vacant  bool        // no member has the singleton's role
+	// obstacle is the reason why the instance isn't running on this node: it is waiting for its
+	// lease, or it has failed. It is nil if there is no such reason.
 	obstacle error
 
-	predecessor *succession // for the first instance on this node
-	postponed   succession  // of an instance that has ended before all proxies had paused
-	forced      bool        // the instance was stopped before it had finished its work
+	// predecessor holds the state that the previous host sent for the first instance on this node,
+	// or nil.
+	predecessor *succession
+	// postponed holds the state of an instance that stopped early in a hand-over. It is sent to the
+	// next host when all proxies have paused.
+	postponed succession
+	forced    bool // the instance was stopped before it had finished its work
 
 	transfer
 
-	arrivals   backpressure.Progress // from the nodes of the proxies that haven't paused yet
+	// arrivals detects whether data is still arriving from the nodes whose proxies haven't
+	// confirmed the pause of a hand-over.
+	arrivals   backpressure.Progress
 	departures backpressure.Progress
-	pausedAt   time.Time // when the proxy last got Pause, which a hand-over repeats while its messages move
+	// pausedAt is when this node last received Pause. A host repeats Pause for as long as its
+	// hand-over makes progress.
+	pausedAt   time.Time
 	leaves     owner.Leaves
-	handedOver bool // this node leaves, and runs no instance any more
+	handedOver bool // this node is leaving and has completed its hand-over
 }
 
 var _ lifecycle.Host[actor.PID] = (*manager)(nil)
@@ -92,7 +105,9 @@ func newManager(s *setup) *manager {
 
 func (m *manager) PreStart(ctx *actor.Context) error {
 	m.proxy.buffer, m.unsent = newBuffer(ctx.System(), ctx.Self()), newUnsent(ctx)
-	if !m.core.Idle() { // the instance stopped together with the previous manager
+	// The manager has been restarted, which stopped its child, the instance. The core survived the
+	// restart and must be told.
+	if !m.core.Idle() {
 		m.leasing = m.lease != nil
 		m.core.Stopped(ctx.Now())
 		m.epoch.Store(nil)
@@ -108,7 +123,8 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop ends all waits.
+// PostStop turns the buffered messages into dead letters, and releases everyone who waits for the
+// manager: lookups, the node's shutdown and blocked senders.
 func (m *manager) PostStop(ctx *actor.Context) {
 	for _, e := range m.unsent.Remove(nil) {
 		refuse(ctx, m.name, e, errNodeEnded)
@@ -119,7 +135,8 @@ func (m *manager) PostStop(ctx *actor.Context) {
 	m.front.close()
 }
 
-// TakeUnhandled ends the waits whose requests are still in the mailbox.
+// TakeUnhandled completes the lookups and leave requests that were still in the mailbox when the
+// manager stopped, so that their callers don't keep waiting.
 func (m *manager) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	for i, left := range end.Messages {
 		switch msg := left.Msg.(type) {
@@ -135,10 +152,12 @@ func (m *manager) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	m.leaves.Complete()
 }
 
-// Receive handles the protocol, changes of the membership, and messages of users.
+// Receive handles protocol messages and membership changes, and routes user messages.
 func (m *manager) Receive(ctx *actor.Context) {
 	now, handled := ctx.Now(), 0
-	access.Turn(ctx).Release() // only the instance handles requests
+	// The manager only forwards requests, so an ask must not be recorded as having reached its
+	// handler here.
+	access.Turn(ctx).Release()
 	switch msg := ctx.Message().(type) {
 	case cluster.Change:
 		m.members(ctx, msg.View)
@@ -150,7 +169,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case tick:
 		m.tick(ctx, now)
 		if queued, _, _ := ctx.Self().Pending(); queued == 0 {
-			handled = math.MaxInt // also those that weren't for the instance
+			// The mailbox is empty, so reset the ref's count of queued messages. The count may
+			// include messages that weren't for the instance, which are never subtracted.
+			handled = math.MaxInt
 		}
 	case core.Pause:
 		m.pausedAt = now
@@ -206,7 +227,8 @@ func (m *manager) Receive(ctx *actor.Context) {
 	m.front.update(&m.proxy, handled)
 }
 
-// tick advances the protocol's timeouts, and reviews what keeps the instance from running.
+// tick handles the protocol's timeouts, and updates the diagnosis of why the instance isn't
+// running.
 func (m *manager) tick(ctx *actor.Context, now time.Time) {
 	m.noteTransit(ctx)
 	m.core.Tick(now)
@@ -231,17 +253,19 @@ func (m *manager) forceStop(ctx *actor.Context) {
 	}
 }
 
-// forceLeave stops the instance, or its wait for a lease, because the time for the hand-over is up.
+// forceLeave is called when the time for the hand-over has run out. It stops the instance
+// immediately, or abandons a start that is waiting for the lease.
 func (m *manager) forceLeave(ctx *actor.Context) {
 	m.leaves.Force()
 	m.stopHolding(ctx)
-	if !m.core.Idle() && !m.succeeding {
+	if !m.core.Idle() && !m.transferring {
 		m.stop(ctx, true)
 	}
 }
 
-// diagnose updates why messages wait. Askers on other nodes can't look that up, so their asks fail
-// with the cause just before they would time out.
+// diagnose updates the recorded reason why messages are waiting. Askers on other nodes can't read
+// that record, so diagnose fails their buffered asks with the reason just before they would time
+// out.
 func (m *manager) diagnose(ctx *actor.Context) {
 	m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 	if m.obstacle == nil || m.proxy.life != nil || m.proxy.buffer.Len() == 0 {
@@ -257,7 +281,8 @@ func (m *manager) diagnose(ctx *actor.Context) {
 func (m *manager) members(ctx *actor.Context, v membership.View) {
 	m.proxy.bridge.peers.Members(v)
 	m.core.Members(ctx.Now(), uint64(v.Created), v.Members())
-	ctx.After(m.core.Margin, tick{}) // then the hosts that have gone with this change are over
+	// Check again as soon as the removal margin has passed for the hosts that this change removed.
+	ctx.After(m.core.Margin, tick{})
 	roster := m.core.Roster
 	m.proxy.hostLeaves = slices.ContainsFunc(roster.Hosts(), func(h membership.Member) bool {
 		return h.Status == membership.Leaving || h.Status == membership.Exiting
@@ -276,8 +301,8 @@ func (m *manager) members(ctx *actor.Context, v membership.View) {
 	}
 }
 
-// carryOut carries out the core's effects in order, including those that result from them. Then
-// it releases what this node no longer needs.
+// carryOut performs the core's pending effects in order, including any effects that they cause. It
+// then releases the lease and completes the node's leave request, if their conditions are met.
 func (m *manager) carryOut(ctx *actor.Context) {
 	for effects := m.core.Take(); len(effects) > 0; effects = m.core.Take() {
 		for _, e := range effects {
@@ -285,7 +310,8 @@ func (m *manager) carryOut(ctx *actor.Context) {
 		}
 	}
 	m.proxy.answerFlushes(ctx.System())
-	if m.leasing && m.core.Idle() && !m.core.Oldest() { // the oldest starts the next instance under the same lease
+	// A node that remains the host keeps the lease for its next instance.
+	if m.leasing && m.core.Idle() && !m.core.Oldest() {
 		m.release(ctx)
 	}
 	if m.proxy.life == nil {
@@ -297,7 +323,9 @@ func (m *manager) carryOut(ctx *actor.Context) {
 	}
 }
 
-// endFlush ends the wait for the next instance, unless the buffer is on its way there.
+// endFlush lets a leaving node continue its shutdown although it may still have messages for the
+// next instance. If those messages are only waiting for a full connection, it extends the wait
+// instead.
 func (m *manager) endFlush(ctx *actor.Context) {
 	m.stopHolding(ctx)
 	if m.proxy.buffer.IsPaced() {
@@ -307,7 +335,8 @@ func (m *manager) endFlush(ctx *actor.Context) {
 	m.leaves.Complete()
 }
 
-// stopHolding leaves the held messages to the connection, because this node can't wait for their host any longer.
+// stopHolding passes the messages that were held back for a suspected host to the connection,
+// because this node is leaving and can't wait any longer.
 func (m *manager) stopHolding(ctx *actor.Context) {
 	wasHeld := m.proxy.peer().IsHeld()
 	m.proxy.bridge.peers.StopHolding()
@@ -316,12 +345,14 @@ func (m *manager) stopHolding(ctx *actor.Context) {
 	}
 }
 
-// awaitsSuccessor reports whether this node has buffered messages that the next instance can get.
+// awaitsSuccessor reports whether this node has buffered messages and another host is available to
+// run the next instance.
 func (m *manager) awaitsSuccessor() bool {
 	next, ok := m.core.Roster.Oldest()
 	return m.proxy.buffer.Len() > 0 && ok && next.Node != m.core.Self && !next.Status.Closing()
 }
 
+// carry performs one effect of the core.
 func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 	switch e := e.(type) {
 	case core.Send:
@@ -342,10 +373,11 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 	}
 }
 
-// checkFitness tells a host whether this node could run the instance.
+// checkFitness tests whether this node could run the instance, and sends the result to the host
+// asker.
 func (m *manager) checkFitness(ctx *actor.Context, asker membership.Node) {
 	if m.leasing {
-		return // a probe would end this node's own request
+		return // a probe would cancel this node's own lease request
 	}
 	m.probe(ctx, m.lease, func(fit bool) {
 		ctx.Tell(managerAt(ctx.System(), asker, m.name), core.Fitness{From: m.core.Self, Fit: fit})
@@ -359,13 +391,15 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 		return
 	}
 	self := ctx.Self()
-	m.probing = false // the request below ends a probe
+	m.probing = false // Acquire below cancels a probe in progress
 	m.leasing, m.obstacle = true, errors.New("the instance waits for its lease: the store hasn't answered yet")
 	m.lease.Acquire(ctx, owner.Request{
 		RetryEvery: m.core.Retry,
 		Lost:       func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {
 			m.storeErr = err
+			// Another node holds the lease, so the store itself works. That is no reason to give up
+			// the instance.
 			if errors.Is(err, lease.ErrHeld) {
 				m.storeErr = nil
 			}
@@ -381,8 +415,9 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 	})
 }
 
-// guard checks the singleton's lease before each message of the instance. After a pause of the process, the
-// instance's timers may be due before the manager has heard of the loss.
+// guard returns an interceptor that checks the lease hold before each message of the instance, and
+// stops the instance if the lease is lost. After a pause of the process, the instance's timers may
+// fire before the manager learns of the loss.
 func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 	return func(ctx *actor.Context, msg any, next func(any)) {
 		if hold.Valid() {
@@ -405,7 +440,8 @@ func (m *manager) release(ctx *actor.Context) {
 
 func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.SpawnOption) {
 	l := &life{name: m.name, sys: ctx.System()}
-	// Under a lease, another cluster may have run an instance in between.
+	// With a lease, use the predecessor's state only if the lease tokens are consecutive. Otherwise
+	// another cluster may have run an instance in between, and the state may be stale.
 	if s := m.predecessor; s != nil && (m.lease == nil || m.hold.Token() == s.Token+1) {
 		l.inherited = s.State
 	}
@@ -423,12 +459,15 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 	ctx.Watch(pid)
 }
 
-// stop stops the instance: now, or when it has finished the work that it has accepted.
+// stop stops the instance. If now is true, it does so immediately. Otherwise the instance first has
+// up to Config.StopTimeout to finish the work that it has accepted.
 func (m *manager) stop(ctx *actor.Context, now bool) {
 	switch l := m.proxy.life; {
 	case l == nil && !now && m.canHandOverBuffer():
 		m.handOverBuffer(ctx)
-	case l == nil: // it has failed, or waits for its lease or for the answer of its successor
+	// No instance runs: it has failed, or this node is waiting for the lease or for the next host's
+	// acknowledgement.
+	case l == nil:
 		m.endSuccession()
 		m.core.Stopped(ctx.Now())
 	case now:
@@ -447,7 +486,9 @@ func (m *manager) stop(ctx *actor.Context, now bool) {
 	}
 }
 
-// terminated passes on what the instance has left behind. failure is why it was stopped, or nil.
+// terminated handles the termination of the local instance. During a hand-over, the instance's
+// state and unhandled messages are sent to the next host. Otherwise the messages are buffered for
+// the next instance. failure is the error that stopped the instance, or nil.
 func (m *manager) terminated(ctx *actor.Context, failure error) {
 	l := m.proxy.life
 	m.proxy.life = nil
@@ -470,6 +511,8 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		return
 	}
 	s := succession{Token: m.hold.Token()}
+	// Pass the state on only if it is complete and current: the instance finished its work
+	// normally, still had its lease, and no other instance can run before the successor's.
 	if direct && failure == nil && !m.forced && (m.lease == nil || m.hold.Valid()) {
 		var err error
 		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
@@ -491,36 +534,41 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	m.sendUnhandled(ctx, l.unhandled, passOn{next, s})
 }
 
-// receiveSuccession handles the messages of both ends of a succession.
+// receiveSuccession handles the messages that transfer a stopped instance's state and unhandled
+// messages, on both the sending and the receiving host.
 func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
 		m.front.moved.Add(1)
 		m.proxy.inherit(ctx, envelope{msg: access.Turn(ctx).Carry(msg.Msg), from: asker.Peek(ctx)})
 	case succession:
-		if !m.core.HasRun() { // else the state is older than that of this node's instance
+		if !m.core.HasRun() { // if an instance has already run here, the received state is stale
 			m.predecessor = &msg
 		}
 		ctx.Reply(true)
 	case passOn:
 		m.passOn(ctx, msg)
 	case successionEnded:
-		m.succeeded(ctx, msg.err)
+		m.finishTransfer(ctx, msg.err)
 	case successionDue:
-		m.succeeded(ctx, actor.ErrTimeout)
+		m.finishTransfer(ctx, actor.ErrTimeout)
 	}
 }
 
-// canHandOverBuffer reports whether a host without an instance has something for its successor. If that successor hasn't
-// answered the pause, it may be dead, so the buffer waits for the next instance instead.
+// canHandOverBuffer reports whether this leaving host, which runs no instance, has buffered
+// messages or a state that it can send to the next host. It returns false if the next host hasn't
+// acknowledged Pause. That host may be dead, so the messages stay buffered until the next instance
+// is located.
 func (m *manager) canHandOverBuffer() bool {
 	next, _, ok := m.core.Successor()
 	return ok && !slices.Contains(m.core.Pausing(), next) && (m.proxy.buffer.Len() > 0 || m.postponed.State != nil)
 }
 
+// handOverBuffer sends the buffered messages, and any saved state, to the next host. It is used
+// when this node hands over while it runs no instance.
 func (m *manager) handOverBuffer(ctx *actor.Context) {
 	if m.leasing {
-		m.release(ctx) // a late grant must not start an instance
+		m.release(ctx) // a lease that is granted late must not start an instance
 	}
 	next, direct, _ := m.core.Successor()
 	if !direct {
@@ -530,9 +578,10 @@ func (m *manager) handOverBuffer(ctx *actor.Context) {
 	m.sendUnhandled(ctx, buffered, passOn{next, m.postponed})
 }
 
-// succeeded lets the successor start, whether it has confirmed the succession or not.
-func (m *manager) succeeded(ctx *actor.Context, err error) {
-	if !m.succeeding {
+// finishTransfer finishes the transfer to the next host, which allows that host to start its instance.
+// err is non-nil if the next host hasn't acknowledged the transfer; the error is only logged.
+func (m *manager) finishTransfer(ctx *actor.Context, err error) {
+	if !m.transferring {
 		return
 	}
 	if err != nil {
@@ -542,14 +591,19 @@ func (m *manager) succeeded(ctx *actor.Context, err error) {
 	m.core.Stopped(ctx.Now())
 }
 
-// noteTransit makes a hand-over wait longer while its messages move between nodes. It is called at each tick.
+// noteTransit extends the timeouts of a hand-over, and of the senders that it blocks, while
+// messages are still being transferred between nodes. It is called at each tick.
 func (m *manager) noteTransit(ctx *actor.Context) {
 	if !m.proxy.located() && ctx.Now().Sub(m.pausedAt) < m.maxStop {
-		m.front.moved.Add(1) // senders wait while the instance of another node finishes its work
+		// Report progress, so that senders stay blocked while the instance on another node finishes
+		// its work.
+		m.front.moved.Add(1)
 	}
 	pausing := m.core.Accepting() && len(m.core.Pausing()) > 0
 	if pausing {
-		m.leaves.Moved() // the core limits the wait for the proxies, and the instance has its full time afterwards
+		// The wait for the proxies has its own limit in the core, and must not use up the time that
+		// the instance has to stop.
+		m.leaves.Moved()
 	}
 	var arrivals uint64
 	for _, n := range m.core.Pausing() {

@@ -21,7 +21,8 @@ type lookup struct {
 	epoch actor.Epoch
 }
 
-// maxLookups is how many lookups wait for an answer. When there are more, the oldest gets none.
+// maxLookups limits the pending requests for the instance's location. Beyond the limit, the oldest
+// request is completed without a location.
 const maxLookups = 100
 
 // proxy routes messages to the instance, and buffers them while its location is unknown. It runs
@@ -32,16 +33,20 @@ type proxy struct {
 	bufferMax int
 	bridge    bridge
 
-	life    *life                    // nil unless the instance is on this node
-	buffer  *forward.Queue[envelope] // inherited messages come from the former host
+	life *life // the instance on this node, or nil if none runs here
+	// buffer holds the messages that can't be delivered yet. The previous instance's unhandled
+	// messages are inserted ahead of the others.
+	buffer  *forward.Queue[envelope]
 	lookups []*lookup
-	flushes []actor.PID // the senders of flush that have no answer yet
-	// hostLeaves says that a host is leaving. Senders of other zones can't wait for the hand-over, so the buffer grows instead.
+	flushes []actor.PID // senders of flush requests that haven't been answered yet
+	// hostLeaves is set while any host of the singleton is leaving. The buffer's limit is raised
+	// during that time, because senders in other zones can't be blocked until the hand-over is
+	// complete.
 	hostLeaves bool
 }
 
-// newBuffer returns the buffer of a manager's proxy. It drops the oldest message first, because that message's sender
-// is the first to have given up.
+// newBuffer returns the message buffer for the proxy of manager. When full, the buffer drops its
+// oldest message, because that message's sender is the most likely to have given up.
 func newBuffer(sys *actor.System, manager actor.PID) *forward.Queue[envelope] {
 	return forward.New(forward.Config[envelope]{
 		System: sys, Evict: true,
@@ -53,20 +58,25 @@ func newBuffer(sys *actor.System, manager actor.PID) *forward.Queue[envelope] {
 	})
 }
 
-// resume tells a manager that its messages have moved, unless the manager has stopped meanwhile.
+// resume sends msg to manager, unless the manager has stopped. Queues use it to notify the manager
+// that it can continue.
 func resume(manager actor.PID, msg any) {
 	if _, _, runs := manager.Pending(); runs {
 		manager.Tell(msg)
 	}
 }
 
-// connectionFree tells the manager that the connection to the instance's node has room.
+// connectionFree notifies the manager that the connection to the instance's node has free capacity
+// again.
 type connectionFree struct{}
 
-// maxStartBuffer is how many messages may wait for an instance on this node that is still in
-// PreStart, for a full connection, or for a hand-over, if BufferMax is lower.
+// maxStartBuffer replaces a lower Config.BufferMax as the limit of the proxy's buffer in three
+// cases: the local instance is still in PreStart, the connection to the host is full, or a host is
+// leaving.
 const maxStartBuffer = 100_000
 
+// deliver sends e towards the instance. It buffers e if e can't be sent yet, or if it would
+// overtake buffered messages.
 func (p *proxy) deliver(ctx *actor.Context, e envelope) {
 	if p.buffer.Len() > 0 {
 		p.enqueue(ctx, e, p.buffer.IsPaced())
@@ -81,16 +91,19 @@ func (p *proxy) deliver(ctx *actor.Context, e envelope) {
 	}
 }
 
-// enqueue buffers a message. paced says that the message waits only for room on a connection.
+// enqueue buffers e. paced indicates that e is waiting only because the connection to the host is
+// full.
 func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 	if p.core.Roster.SelfEnded() {
 		refuse(ctx, p.name, e, errNodeEnded)
 		return
 	}
 	if host := p.peer(); host.IsHeld() {
+		// Hold a copy. A connection would have encoded the message at once, so the sender may reuse
+		// its slices and maps.
 		var encodable bool
 		e.msg, encodable = failover.Copy(ctx.System(), e.msg)
-		if !encodable { // the connection refuses the message with the cause
+		if !encodable { // let the connection refuse it and report the encoding error
 			_ = managerAt(ctx.System(), host.Node, p.name).TellFrom(e.wrapped(asCarried), e.from)
 			return
 		}
@@ -105,12 +118,13 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
 		limit = max(limit, maxStartBuffer)
 	}
 	p.buffer.SetMax(limit)
-	if _, err := p.buffer.Push(e, false); err == nil { // a drop is counted
+	if _, err := p.buffer.Push(e, false); err == nil { // a dropped message is already counted
 		p.core.Want(ctx.Now(), true)
 	}
 }
 
-// requeue buffers messages that an instance on this node hasn't handled. They are older than all messages in the buffer.
+// requeue puts the unhandled messages of a stopped local instance at the front of the buffer,
+// because they are older than all buffered messages.
 func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
 	for i := range unhandled {
 		unhandled[i].admitted = true
@@ -121,8 +135,9 @@ func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
 	}
 }
 
-// inherit takes a message that the former instance hasn't handled. Once the next instance has been
-// found, that message would come out of order.
+// inherit buffers e, an unhandled message of the instance on the previous host, ahead of this
+// node's own messages. If the next instance has already been located, inherit refuses e, because it
+// would be delivered out of order.
 func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 	if host, _ := p.core.Location(); host != (membership.Node{}) {
 		refuse(ctx, p.name, e, errHandedOver)
@@ -134,7 +149,8 @@ func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 	p.wantInstance(ctx)
 }
 
-// wantInstance looks for the instance on behalf of the buffer, or empties the buffer of a node that has ended.
+// wantInstance has the core locate the instance, because messages are buffered. If this node is no
+// longer in the cluster, the messages become dead letters instead.
 func (p *proxy) wantInstance(ctx *actor.Context) {
 	p.core.Want(ctx.Now(), true)
 	if p.core.Roster.SelfEnded() {
@@ -154,36 +170,43 @@ var (
 	errHandedOver = errors.New("the instance has left this node")
 )
 
-// refuse drops a message that no instance will get from this node, and tells an asker the cause.
+// refuse makes e a dead letter, because this node can't deliver it to the singleton called name. If
+// e is an ask, the ask fails with cause.
 func refuse(ctx *actor.Context, name string, e envelope, cause error) {
 	err := &actor.DeadLetterError{Reason: actor.DropStopped, Cause: fmt.Errorf("singleton %q: %w: %w", name, actor.ErrStopped, cause)}
 	asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, err)
 }
 
-// accept takes a message that the proxy of another node has sent to the instance.
+// accept handles a user message that the proxy of another node has sent to this node for the
+// instance.
 func (p *proxy) accept(ctx *actor.Context, e envelope) {
 	switch {
 	case p.life != nil && p.core.Accepting():
-		if p.buffer.Len() > 0 { // the method value allocates
+		if p.buffer.Len() > 0 { // avoids allocating the method value for every message
 			p.flushTo(p.life.offer)
 		}
 		if p.buffer.Len() > 0 || !p.life.offer(e) {
 			p.enqueue(ctx, e, false)
 		}
-	case p.core.Oldest(), p.core.Accepting(): // the next instance is about to start, or the hand-over takes the buffer along
+	// The next instance is about to start here, or the hand-over will transfer the buffer to the
+	// next host.
+	case p.core.Oldest(), p.core.Accepting():
 		p.deliver(ctx, e)
 	default:
 		refuse(ctx, p.name, e, errHandedOver)
 	}
 }
 
-// located reports whether the node of the instance is known, and has spawned it if it is this node.
+// located reports whether the instance's node is known. If that is this node, the instance must
+// also have been spawned.
 func (p *proxy) located() bool {
 	host, _ := p.core.Location()
 	return host != (membership.Node{}) && (host != p.core.Self || p.life != nil)
 }
 
-// send sends a message towards the instance. Its results are those of a forward.Target.
+// send sends e to the local instance or to the host's manager. It returns forward.ErrHold if e must
+// stay buffered. If the connection is full, retry is a latch that opens when the caller should try
+// again.
 func (p *proxy) send(ctx *actor.Context, e envelope) (retry *actor.Latch, err error) {
 	switch host, _ := p.core.Location(); host {
 	case membership.Node{}:
@@ -195,7 +218,7 @@ func (p *proxy) send(ctx *actor.Context, e envelope) (retry *actor.Latch, err er
 	}
 }
 
-// peer returns the host of the instance, or nil if that is unknown.
+// peer returns the failover state of the instance's host, or nil if the host is unknown.
 func (p *proxy) peer() *failover.Peer {
 	host, _ := p.core.Location()
 	return p.bridge.peerOf(host)
@@ -208,7 +231,8 @@ func holdUnless(taken bool) error {
 	return forward.ErrHold
 }
 
-// flush sends the buffered messages, as far as the instance takes them.
+// flush sends as many buffered messages as the instance or the connection accepts. It sends nothing
+// while the instance's location is unknown.
 func (p *proxy) flush(ctx *actor.Context) {
 	if !p.located() {
 		p.buffer.Hold()
@@ -226,7 +250,8 @@ func (p *proxy) flush(ctx *actor.Context) {
 	p.core.Want(ctx.Now(), p.buffer.Len() > 0)
 }
 
-// reviewHost updates the peers, and holds or releases the buffered messages if the update has affected the instance's host.
+// reviewHost calls update, which may change the set of suspected peers. If that changes whether the
+// instance's host is suspected, reviewHost starts or stops holding back the buffered messages.
 func (p *proxy) reviewHost(ctx *actor.Context, update func()) {
 	wasHeld := p.peer().IsHeld()
 	update()
@@ -235,8 +260,10 @@ func (p *proxy) reviewHost(ctx *actor.Context, update func()) {
 	}
 }
 
-// settle sends a suspected host its held messages, ahead of the answer to its pause, if no successor may get them: this node
-// stops, or knows no other host that stays.
+// settle is called before this node acknowledges a Pause from the host pausing. Messages that were
+// held back because that host is suspected normally wait for the next instance. If this node is
+// shutting down, or knows no other host that is staying, they would never reach it, so settle sends
+// them to the suspected host.
 func (p *proxy) settle(ctx *actor.Context, pausing membership.Node) {
 	host := p.peer()
 	if !host.IsHeld() || host.Node != pausing {
@@ -256,7 +283,8 @@ func (p *proxy) flushTo(take func(envelope) bool) {
 	p.buffer.Open(p.unlessWithdrawn(func(e envelope) (*actor.Latch, error) { return nil, holdUnless(take(e)) }))
 }
 
-// unlessWithdrawn returns the target that passes the buffered messages to send, except the asks that have timed out.
+// unlessWithdrawn returns a queue target that passes each buffered message to send, but drops asks
+// that timed out in the buffer.
 func (p *proxy) unlessWithdrawn(send func(envelope) (*actor.Latch, error)) forward.Target[envelope] {
 	return func(e envelope, _ bool) (*actor.Latch, error) {
 		if !p.bridge.pass(e) {
@@ -270,7 +298,8 @@ func (p *proxy) unlessWithdrawn(send func(envelope) (*actor.Latch, error)) forwa
 	}
 }
 
-// close ends all waits, because this node has ended.
+// close turns the buffered messages into dead letters, and answers all pending lookups and flush
+// requests. It is called when this node is no longer in the cluster.
 func (p *proxy) close(ctx *actor.Context) {
 	for _, e := range p.buffer.Remove(nil) {
 		refuse(ctx, p.name, e, errNodeEnded)
@@ -303,7 +332,8 @@ func (p *proxy) answerLookups() {
 	p.lookups = nil
 }
 
-// answerFlushes answers the proxies of other zones, once their earlier messages have reached the node of the instance.
+// answerFlushes answers the pending flush requests from proxies in other zones, once the messages
+// that preceded the requests have reached the instance's node.
 func (p *proxy) answerFlushes(sys *actor.System) {
 	if len(p.flushes) == 0 || p.buffer.Len() > 0 {
 		return
@@ -313,7 +343,8 @@ func (p *proxy) answerFlushes(sys *actor.System) {
 		next = managerAt(sys, host, p.name)
 	}
 	for _, asker := range p.flushes {
-		forward.AfterReceipt(sys, next, func() { _ = asker.TellFrom(true, actor.PID{}) }) // a drop is counted
+		// A dropped message is already counted.
+		forward.AfterReceipt(sys, next, func() { _ = asker.TellFrom(true, actor.PID{}) })
 	}
 	p.flushes = nil
 }

@@ -9,33 +9,44 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// front is the ref to a singleton. It passes all messages to the manager, and makes Tell wait while
-// the proxy's buffer is full. It is safe for concurrent use.
+// front implements the ref that [Start] returns. It passes all messages to the manager, and blocks
+// Tell while the proxy's buffer is full. It is safe for concurrent use.
 type front struct {
 	*diagnosis
-	manager actor.PID // set before the ref is used
-	limit   int       // of admitted and buffered together; 0: nobody waits
+	manager actor.PID // the singleton's local manager; set before the ref is used
+	// limit is the number of messages, in the manager's mailbox and the proxy's buffer together, at
+	// which senders block. If it is 0, senders never block.
+	limit   int
 	timeout backpressure.After
-	// overflowTimeout replaces timeout while more is held for a suspected host than its connection would take.
+	// overflowTimeout limits how long a sender blocks when the capacity for holding back a
+	// suspected host's messages is used up. In all other cases, timeout applies.
 	overflowTimeout backpressure.After
-	moved           atomic.Uint64 // changes while the buffer moves, or waits for a connection, which has a timeout of its own
+	// moved is a progress counter: blocked senders don't time out while it keeps changing. It is
+	// incremented when the buffer shrinks, and while the buffer waits for a hand-over or a full
+	// connection, which have their own timeouts.
+	moved atomic.Uint64
 
-	mu        sync.Mutex
-	admitted  int       // messages of patient senders in the manager's mailbox
-	buffered  int       // in the proxy
-	paced     bool      // the buffered messages wait for the connection
-	overflows bool      // see overflowTimeout
-	instance  actor.PID // zero unless it runs on this node
+	mu sync.Mutex
+	// admitted counts the messages in the manager's mailbox that came from senders that may block.
+	admitted int
+	buffered int  // number of messages in the proxy's buffer
+	paced    bool // the buffered messages are waiting for a full connection
+	// overflows is set while the host is suspected and the capacity for holding back its messages
+	// is used up.
+	overflows bool
+	instance  actor.PID // the instance if it runs on this node, otherwise zero
 	senders   backpressure.Waiters
 }
 
-// Actor makes watches, and other nodes, use the manager.
+// Actor returns the manager, which represents the singleton when the ref is watched or sent to
+// another node.
 func (f *front) Actor() actor.PID { return f.manager }
 
 // Traits makes actor.System.Info and Pending describe the manager.
 func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true, Locator: f} }
 
-// Send passes a message to the manager. A patient sender waits while the buffer is full.
+// Send passes e to the manager. If the buffer is full and the sender may block, Send instead
+// returns actor.ErrBackpressure and a latch that opens when the sender should retry.
 func (f *front) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	if e.MayBlock {
 		retry = f.admit()
@@ -46,8 +57,9 @@ func (f *front) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	return nil, f.manager.TellFrom(e.Msg, e.From)
 }
 
-// admit counts the message of a patient sender, or returns the latch for which the sender waits. The manager's mailbox
-// lies between the senders and the buffer, so the buffer can't make senders wait itself.
+// admit is called for each message of a sender that may block. It returns nil if the message may be
+// sent, or a latch on which the sender must wait. The buffer can't block senders itself, because
+// messages reach it through the manager's mailbox.
 func (f *front) admit() *actor.Latch {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -62,15 +74,17 @@ func (f *front) admit() *actor.Latch {
 	return nil
 }
 
-// LocalActor lets package actor find cycles of asks.
+// LocalActor returns the instance if it runs on this node, or the zero PID. Package actor uses it
+// to detect cycles of asks.
 func (f *front) LocalActor(any) actor.PID {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.instance
 }
 
-// update takes the state of the proxy after a turn of the manager. handled is how many admitted messages have left
-// the mailbox at most.
+// update copies the state of p's buffer after the manager has handled a message, and wakes blocked
+// senders if there is enough free capacity. handled is the number to subtract from the count of
+// messages in the manager's mailbox; the count doesn't drop below zero.
 func (f *front) update(p *proxy, handled int) {
 	var waiting *actor.Latch
 	buffered, paced := 0, false
@@ -88,14 +102,16 @@ func (f *front) update(p *proxy, handled int) {
 	if p.life != nil {
 		f.instance = p.life.pid
 	}
-	if timeoutChanges || f.admitted+f.buffered <= f.limit/2 && !f.paced { // so that senders wake for many messages
+	// Wait until half of the capacity is free, so that senders aren't woken for every single
+	// message.
+	if timeoutChanges || f.admitted+f.buffered <= f.limit/2 && !f.paced {
 		waiting = f.senders.Release()
 	}
 	f.mu.Unlock()
 	backpressure.Open(waiting)
 }
 
-// close ends all waits, because the manager has stopped.
+// close wakes all blocked senders and disables blocking. It is called when the manager stops.
 func (f *front) close() {
 	f.mu.Lock()
 	f.limit = 0

@@ -12,19 +12,23 @@ import (
 
 // setup is the part of a manager that outlives a restart of its actor.
 type setup struct {
-	name       string
-	core       *core.Core // a restarted manager must continue to count its instances
+	name string
+	// core is the protocol state. It survives restarts of the manager, because epochs are derived
+	// from its count of started instances.
+	core       *core.Core
 	bufferMax  int
-	connection remote.Config // in force
+	connection remote.Config // effective settings of the node's connections
 	maxStop    time.Duration
-	silence    time.Duration // how long a hand-over waits at least for a node that doesn't answer
-	lease      *owner.Client // nil: no lease needed
+	silence    time.Duration // minimum time that a hand-over waits for an unresponsive node
+	lease      *owner.Client // client for the singleton's lease; nil without Config.Lease
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
 	diagnosis diagnosis
 	front     front
 	absence   absence
-	balancer  *balancer // nil: the instance stays on the oldest host
+	// balancer moves the instance to less loaded hosts. It is nil for ordinary singletons, which
+	// stay on the oldest host.
+	balancer  *balancer
 	factory   func(epoch actor.Epoch) incarnation
 	options   []actor.SpawnOption
 	subscribe func(self actor.PID)

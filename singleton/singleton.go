@@ -33,20 +33,20 @@ import (
 type Config[M any] struct {
 	// Name is the name of the singleton: 1 to 80 letters, digits, - and _.
 	Name string
-	// Role is the role of the nodes that may run the instance; "" means all nodes. The
-	// oldest of them runs the instance, and all of them must start the singleton. A node without
-	// the role only sends.
+	// Role is the role of the nodes that may run the instance; "" means all nodes. The oldest of
+	// them runs the instance, and all of them must start the singleton. A node without the role can
+	// only send messages to the instance.
 	Role string
-	// New makes the instance.
+	// New creates the instance's actor.
 	New func() actor.Receiver[M]
-	// NewWithEpoch makes an instance and tells it its epoch: the fencing token that it
-	// should attach to everything it writes to shared storage. Every instance has a newer
-	// epoch than all before it.
+	// NewWithEpoch is an alternative to New that also receives the instance's epoch. The epoch is a
+	// fencing token that the instance should attach to everything it writes to shared storage.
+	// Every instance has a newer epoch than all its predecessors.
 	NewWithEpoch func(epoch actor.Epoch) actor.Receiver[M]
-	// Options are the spawn options of the instance, such as [actor.Bounded]. An
-	// [actor.Supervise] among them decides about failures; without one, an instance that
-	// fails is stopped, and another is started after Backoff. A Supervise that sets nothing but
-	// MinBackoffForAsks keeps that default, and applies to Backoff.
+	// Options are the spawn options of the instance, such as [actor.Bounded]. Include an
+	// [actor.Supervise] to decide how failures are handled. Without one, an instance that fails is
+	// stopped, and another is started after Backoff. A Supervise that sets only MinBackoffForAsks
+	// keeps this behaviour, and its flag applies to the Backoff of this Config.
 	Options []actor.SpawnOption
 
 	// BufferMax is how many messages wait on this node while the location of the instance
@@ -62,10 +62,10 @@ type Config[M any] struct {
 	// the process ends. [Start] fails if StopTimeout doesn't fit into the timeout of
 	// [actor.PhaseClusterExiting].
 	StopTimeout time.Duration
-	// Backoff is the pause before an instance that has stopped by itself is replaced. It
-	// doubles each time. An answered ask resets the default for panics in asks.
-	// Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask.
-	// A Max below 200 ms also lowers the default Min.
+	// Backoff is the delay before an instance that has stopped by itself is replaced. The delay
+	// doubles with each consecutive failure. Default 200 ms to 10 s, but 10 ms to at most 1 s after
+	// a panic in the handling of an ask. That shorter delay is reset when the instance answers an
+	// ask. A Max below 200 ms also lowers the default Min.
 	Backoff actor.Backoff
 	// RemovalMargin is the minimum delay between declaring a node dead and starting the instance
 	// on another node. By then, a node that was wrongly declared dead has stopped its instance. Default
@@ -75,13 +75,13 @@ type Config[M any] struct {
 	// moment beside the successor, whose epoch is newer. A negative value means no margin, which
 	// suits instances that may run twice. With a Lease, the default is no margin.
 	RemovalMargin time.Duration
-	// Lease is a store of leases. With it, the instance starts only when its node has got
-	// the singleton's lease, and stops when the lease is lost. The lease is checked before
-	// each message. So if all nodes use the same store, an instance begins no message after its
-	// successor has started, even if the old process was paused longer than RemovalMargin. A
-	// handler or an [actor.Go] that the pause interrupted resumes despite the lease; only the epoch
-	// fences its writes. The instance moves off a node that can't write to the store, and
-	// doesn't run while no node can.
+	// Lease is an optional lease store; if it is set, the instance runs only while its node holds
+	// the singleton's lease. The lease is checked before each message. So if all nodes use the same
+	// store, an instance doesn't begin to handle a message after its successor has started, even if
+	// the old process was paused for longer than RemovalMargin. A handler or an [actor.Go] that the
+	// pause interrupted resumes despite the lease; only the epoch fences its writes. The instance
+	// moves away from a node that can't write to the store, and doesn't run at all while no node
+	// can.
 	Lease lease.Store
 	// RetryEvery is the retry interval for unanswered protocol messages.
 	// Default 1 s.
@@ -95,7 +95,8 @@ type Config[M any] struct {
 
 const nameMax = 80
 
-// Validate reports which field is out of range, and what it should be.
+// Validate returns an error that lists each invalid field and its allowed values, or nil if c is
+// valid.
 func (c Config[M]) Validate() error {
 	c = c.withFallbacks()
 	var errs []error
@@ -121,14 +122,14 @@ func (c Config[M]) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Start makes this node take part in the singleton: the node runs the instance if it has
-// the role and is the oldest, and can in any case send to it through the returned ref.
-// Start doesn't block; messages wait until the instance is found. A second call with the
-// same config returns the same ref.
+// Start starts the singleton's manager on this node, and returns a ref that routes messages to the
+// instance. This node runs the instance while it is the oldest member with cfg.Role. Start doesn't
+// block; messages are buffered until the instance is located. A second call with the same config
+// returns the same ref.
 //
-// Start fails if the config is out of range, or if a singleton of this name has been
-// started with another config; nothing is left running then. The singleton ends with the
-// system, after handing over.
+// Start fails, and leaves nothing running, if cfg is invalid or a singleton of this name has been
+// started with a different config. When the actor system stops, the node hands the instance over to
+// another host.
 func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	fail := func(err error) (actor.Ref[M], error) {
 		return actor.Ref[M]{}, fmt.Errorf("start singleton %q: %w", cfg.Name, err)
@@ -140,7 +141,7 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	sys := cl.System()
 	if t := reflect.TypeFor[M](); t.Kind() != reflect.Interface {
 		if _, err := sys.Registry().OfType(t); err != nil {
-			return fail(err) // else it would fail only when a second node joins
+			return fail(err) // otherwise the error would appear only when a second node joins
 		}
 	}
 	if err := Register(sys.Registry()); err != nil {
@@ -157,7 +158,8 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	return actor.Narrow[M](e.ref), nil
 }
 
-// start spawns the manager, and returns the settings in force. If it fails, nothing is left running.
+// start spawns the manager, and returns the singleton's ref and effective settings. If it fails,
+// nothing is left running.
 func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	fail := func(err error) (entry, error) { return entry{}, err }
 	sys := cl.System()
@@ -190,7 +192,9 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 			return fail(err)
 		}
 	}
-	manager := sys.RefAt("", "/system/"+managerName(c.Name)) // by path, because the task needs it before the actor exists
+	// The ref is built from the path, because the shutdown task is registered before the manager is
+	// spawned.
+	manager := sys.RefAt("", "/system/"+managerName(c.Name))
 	handOver := owner.HandOver{Phase: actor.PhaseClusterExiting, What: "singleton " + c.Name, Owner: manager, Stuck: s.describeStuck}
 	cancel, err := transit.AddStopTask(sys, handOver.Phase, "hand over singleton "+c.Name, func(context.Context) error {
 		return handOver.Run(sys)
@@ -220,7 +224,8 @@ func (s *setup) describeStuck() string {
 	return fmt.Sprintf("the instance of singleton %q doesn't return from Receive", s.name)
 }
 
-// inForce returns the settings with what setup has filled in. New and Options are left out.
+// inForce returns the effective settings: c with the defaults that were resolved in s. The
+// factories and Options are omitted.
 func (c Config[M]) inForce(s *setup) Config[any] {
 	return Config[any]{
 		Name: c.Name, Role: c.Role, BufferMax: s.bufferMax, StopTimeout: s.maxStop, Backoff: s.core.Backoff,
@@ -228,8 +233,8 @@ func (c Config[M]) inForce(s *setup) Config[any] {
 	}
 }
 
-// declare makes the nodes compare how they have started the singleton. The singleton of a
-// shard coordinator is left out: package sharding declares its own settings.
+// declare publishes the singleton's settings to the cluster, so that differences between nodes are
+// detected. It skips shard coordinators, because package sharding declares its own settings.
 func (c Config[M]) declare(cl *cluster.Cluster, s *setup) error {
 	if strings.HasPrefix(c.Name, "sharding-") {
 		return nil
@@ -237,7 +242,8 @@ func (c Config[M]) declare(cl *cluster.Cluster, s *setup) error {
 	return cl.Declare(c.declaration(s.core.Margin))
 }
 
-// declaration returns what nodes compare. Its texts are a wire format.
+// declaration returns the settings that nodes compare with each other. Its strings are sent to
+// other nodes, so they must not change.
 func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
 	return cluster.Declaration{
 		Kind: "singleton", Name: c.Name, Role: c.Role, Everywhere: true,
@@ -280,12 +286,13 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 
 // entry is a singleton that was started on a system.
 type entry struct {
-	config  Config[any] // in force
+	config  Config[any] // effective settings, with defaults filled in
 	manager actor.PID
-	ref     actor.PID // in front of the manager
+	ref     actor.PID // the ref that Start returns, which forwards to the manager
 }
 
-// settingsOf returns what two starts of the same singleton must agree on.
+// settingsOf returns the settings that must be equal when Start is called twice for the same
+// singleton.
 func settingsOf[M any](cfg Config[M]) started.Settings {
 	cfg.New, cfg.NewWithEpoch, cfg.Options = nil, nil, nil // functions can't be compared
 	lease := cfg.Lease
@@ -293,7 +300,7 @@ func settingsOf[M any](cfg Config[M]) started.Settings {
 	return started.Settings{Messages: reflect.TypeFor[M](), Config: fmt.Sprintf("%+v, Lease %T", cfg, lease)}
 }
 
-// incarnate makes an instance.
+// incarnate calls the user's factory to create the instance for epoch.
 func (c Config[M]) incarnate(epoch actor.Epoch) incarnation {
 	var r actor.Receiver[M]
 	if c.NewWithEpoch != nil {
@@ -305,7 +312,7 @@ func (c Config[M]) incarnate(epoch actor.Epoch) incarnation {
 	if !owner.IsDisposable(r) {
 		a.passes = func(msg any) bool {
 			_, own := msg.(M)
-			_, event := msg.(cluster.Change) // the next instance subscribes anew
+			_, event := msg.(cluster.Change) // the next instance makes its own subscription
 			_, private := msg.(interface{ EndsWithInstance() })
 			return own && !event && !private
 		}

@@ -10,33 +10,40 @@ import (
 	"github.com/troupe-go/troupe/internal/warm"
 )
 
-// transfer sends what an instance has left behind to the next host. It runs on the turn of the manager.
+// transfer sends a stopped instance's unhandled messages and state to the next host. It is used
+// only during the manager's turn.
 type transfer struct {
-	of         *setup
-	succeeding bool // the instance has stopped, and the successor hasn't answered yet
+	of *setup
+	// transferring is set from the start of the transfer to the next host until that host
+	// acknowledges it or the wait is abandoned.
+	transferring bool
 
 	unsent *forward.Queue[envelope] // unhandled messages that wait for the connection to the successor
 
-	confirmation   *actor.Promise // takes the successor's answer; nil: none is expected
-	successionRead *actor.Latch   // opens when the successor's node has the succession; nil: none is on its way
-
+	confirmation *actor.Promise // receives the next host's acknowledgement; nil if none is expected
+	// successionRead opens when the final message of the transfer has arrived at the next host's
+	// node. It is nil if that message hasn't been sent.
+	successionRead *actor.Latch
 }
 
-// passOn makes the manager send the succession, because the unhandled messages of its instance have left.
+// passOn notifies the manager that all unhandled messages have been sent to the next host, so it
+// can send the final message, last.
 type passOn struct {
 	successor membership.Node
 	last      succession
 }
 
-// Messages about the answer to a succession.
+// Messages that the manager sends to itself to end its wait for the next host's acknowledgement.
 type (
 	successionEnded struct{ err error }
-	// successionDue says that the answer hasn't come, and nothing has moved lately.
+	// successionDue is the timeout for the next host's acknowledgement of a transfer. It is
+	// postponed while data is still being sent.
 	successionDue struct{}
 )
 
-// newUnsent returns the queue for the messages that an instance leaves behind. Nothing bounds the queue: the messages
-// only move there from the instance's mailbox.
+// newUnsent returns the queue in which a stopped instance's unhandled messages wait to be sent to
+// the next host. The queue needs no limit, because the messages were already in memory, in the
+// instance's mailbox.
 func newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
 	sys, self := ctx.System(), ctx.Self()
 	return forward.New(forward.Config[envelope]{
@@ -48,12 +55,13 @@ func newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
 	})
 }
 
-// sendUnhandled sends messages to the successor as fast as the connection takes them, and then the succession.
+// sendUnhandled sends messages to the next host as fast as the connection accepts them, followed by
+// then.last, which carries the instance's state.
 func (t *transfer) sendUnhandled(ctx *actor.Context, messages []envelope, then passOn) {
-	t.succeeding = true
+	t.transferring = true
 	self, to := ctx.Self(), managerAt(ctx.System(), then.successor, t.of.name)
 	for _, e := range messages {
-		_, _ = t.unsent.Push(e, false) // there is always room
+		_, _ = t.unsent.Push(e, false) // can't fail: the queue is unbounded
 	}
 	t.unsent.Open(func(e envelope, _ bool) (*actor.Latch, error) {
 		return actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{carried{msg}} }), e.from, true)
@@ -65,7 +73,8 @@ func (t *transfer) sendUnhandled(ctx *actor.Context, messages []envelope, then p
 	}
 }
 
-// passOn sends the succession, and waits for the answer.
+// passOn sends the final message of the transfer to the next host, and starts the timeout for its
+// acknowledgement.
 func (t *transfer) passOn(ctx *actor.Context, p passOn) {
 	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, t.of.name)
 	sys := ctx.System()
@@ -82,15 +91,16 @@ func (t *transfer) passOn(ctx *actor.Context, p passOn) {
 	t.awaitConfirmation(ctx)
 }
 
-// awaitConfirmation starts the time for the successor's answer anew.
+// awaitConfirmation starts or restarts the timeout for the next host's acknowledgement.
 func (t *transfer) awaitConfirmation(ctx *actor.Context) {
 	ctx.AfterKey(successionDue{}, max(warm.Timeout, t.of.silence), successionDue{})
 }
 
-// endSuccession stops waiting for the successor, and closes the request.
+// endSuccession stops waiting for the next host's acknowledgement, and fails the promise that was
+// to receive it.
 func (t *transfer) endSuccession() {
 	if t.confirmation != nil {
 		t.confirmation.Fail(actor.ErrStopped)
 	}
-	t.succeeding, t.confirmation, t.successionRead = false, nil, nil
+	t.transferring, t.confirmation, t.successionRead = false, nil, nil
 }

@@ -13,23 +13,26 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// diagnosis says why messages to a singleton wait on this node. The manager's turn updates it; asks
-// that have timed out read it.
+// diagnosis records why messages to a singleton are waiting on this node. The manager updates it,
+// and asks that time out read it to explain their error.
 type diagnosis struct{ current atomic.Pointer[waitCause] }
 
-// waitCause is the cause of a wait, or else the ref to which the proxy passes its messages.
+// waitCause holds either the reason why the proxy is buffering messages (cause), or the ref to
+// which it is forwarding them (next).
 type waitCause struct {
 	next  actor.PID
 	cause error
 }
 
-// Explain returns why messages wait on this node, or else the ref to which the proxy passes them.
+// Explain returns the reason why messages are waiting on this node or, if they aren't, the ref to
+// which the proxy forwards them.
 func (d *diagnosis) Explain(any) ref.Explanation {
 	w := cmp.Or(d.current.Load(), &waitCause{})
 	return ref.Explained(w.next, w.cause)
 }
 
-// update finds the cause. obstacle is what keeps the instance from starting on this node, or nil.
+// update records why p is buffering messages, or where it forwards them. obstacle is the error that
+// prevents the instance from starting on this node, or nil.
 func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
 	if !p.located() && p.buffer.Len() == 0 {
 		d.current.Store(nil)
@@ -48,7 +51,9 @@ func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
 		w.cause = whyMissing(p, obstacle)
 	}
 	if w.cause != nil {
-		w.cause = fmt.Errorf("singleton %q: %v", p.name, w.cause) // as text: it isn't the outcome of the request
+		// The cause isn't wrapped: it only explains the delay, and errors.Is must not mistake it
+		// for the outcome of the request.
+		w.cause = fmt.Errorf("singleton %q: %v", p.name, w.cause)
 	}
 	d.current.Store(&w)
 }
@@ -71,13 +76,16 @@ func whyMissing(p *proxy, obstacle error) error {
 // default settings, a hand-over takes less.
 const missingFor = 10 * time.Second
 
-// absence tells the doctor about an instance that the proxy can't find. It belongs to the manager.
+// absence reports to the doctor when the proxy has been unable to locate the instance for
+// missingFor. It is used only during the manager's turn.
 type absence struct {
-	since    time.Time // zero: the proxy isn't looking
+	since    time.Time // when the proxy began to look for the instance; zero if it isn't looking
 	reported bool
 }
 
-// update is called at each tick. A role that no member has is left to another rule of the doctor.
+// update reports the instance as missing, or withdraws the report. It is called at each tick. It
+// reports nothing if no member has the singleton's role, because the doctor has a separate rule for
+// that.
 func (a *absence) update(ctx *actor.Context, p *proxy, obstacle error) {
 	_, found := p.core.Roster.Oldest()
 	switch {

@@ -13,20 +13,25 @@ import (
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// carried is a user message on its way from a proxy to the instance.
+// carried wraps a user message that a proxy sends to the manager on the instance's node.
 type carried struct{ Msg any }
 
-// flush asks a manager to answer true when it has passed on the messages before the flush.
+// flush asks a manager to reply true once it has forwarded all messages that it received before the
+// flush.
 type flush struct{}
 
-// Messages from a leaving node to its successor, before it promises never to run the instance
-// again. Older releases don't know them; they are sent only if there is something to pass on.
+// Messages that a leaving host sends to the next host, before it promises never to run the instance
+// again. Older releases don't know these types. They are sent only if there is a state or an
+// unhandled message to transfer.
 type (
-	// unhandled is a user message that the instance hasn't handled. The former host has accepted the message, so the
-	// limit for all mailboxes must not refuse it. With no field of type any, it counts as one of Troupe's own messages.
+	// unhandled wraps a user message that the stopped instance didn't handle. The previous host has
+	// already accepted the message, so the receiving node's limit for all mailboxes must not refuse
+	// it. Because it embeds carried instead of declaring a field of type any, it is classified as
+	// one of Troupe's own messages, which are exempt from that limit.
 	unhandled struct{ carried }
-	// succession follows all unhandled messages, and is answered with true. The former host sends the request only once, so
-	// a node that is short of memory must accept it.
+	// succession carries the stopped instance's state to the next host, which replies true. It is
+	// sent after all unhandled messages. It is never resent, so the receiver must accept it even
+	// when low on memory.
 	succession struct {
 		// Token is the token of the instance's lease; 0 if it has none.
 		Token lease.Token
@@ -35,11 +40,11 @@ type (
 	}
 )
 
-// Register registers the protocol with a codec registry. [Start] calls it. Call it before
-// the node joins a cluster to avoid a warning about messages of an unknown protocol.
-// Urgent messages travel on the control connection, where they overtake user messages.
-// paused must not do that, because it says that no more messages follow.
+// Register registers the singleton protocol's messages with reg. [Start] calls it. Call it yourself
+// before the node joins a cluster to avoid a warning about messages of an unknown protocol.
 func Register(reg *codec.Registry) error {
+	// Messages with codec.Control use the control connection, and so overtake user messages. Paused
+	// must not do that, because it confirms that the proxy's last user message has arrived.
 	for _, err := range []error{
 		codec.Register[core.HandOverToMe](reg, "troupe.singleton.HandOverToMe.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.HandOverDone](reg, "troupe.singleton.HandOverDone.v1", codec.PermissionMember, codec.Control),

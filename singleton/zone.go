@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// ProxyConfig says which singleton of another zone to reach. Name is required.
+// ProxyConfig identifies a singleton in another zone. Name is required.
 type ProxyConfig struct {
 	// Zone is the zone in which the singleton runs.
 	Zone string
@@ -22,14 +22,15 @@ type ProxyConfig struct {
 	Name, Role string
 }
 
-// Proxy returns a ref to the singleton of another zone. Every zone runs its own instance; the
-// ref that [Start] returns leads to the one of this zone.
+// Proxy returns a ref to the singleton of another zone. Every zone runs its own instance, and the
+// ref that [Start] returns leads to the instance of the local zone.
 //
-// Messages go to the oldest node of the role in that zone, which passes them on. They become
-// dead letters while this node doesn't know the zone, and after some seconds if the zone is
-// cut off. If only the link to that node is broken, another node relays the messages, which stay
-// in order. When that node leaves or becomes unreachable, later messages wait until that node has passed on
-// the earlier messages, or is downed.
+// Messages are sent to the entrance, the oldest node of the role in the other zone, which forwards
+// them. They become dead letters at once if this node doesn't know the zone, and after some seconds
+// if the zone is cut off. If only the link to the entrance is broken, another node relays the
+// messages, in order. When the entrance leaves or becomes unreachable, later messages wait until it
+// has forwarded the earlier ones or is downed.
+//
 // The ref works on this node only.
 func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 	if cfg.Name == "" {
@@ -50,13 +51,14 @@ type zoneProxy struct {
 	self    actor.PID
 
 	mu      sync.Mutex
-	current *entrance // nil before the first message
+	current *entrance // entrance to the other zone; nil before the first message
 }
 
-// entrance is the manager through which messages enter the zone.
+// entrance identifies the manager in another zone that forwards this node's messages to that zone's
+// instance.
 type entrance struct {
 	crossing.Target
-	sending atomic.Int64 // calls that have chosen this entrance, and haven't returned yet
+	sending atomic.Int64 // number of Send calls in progress that use this entrance
 }
 
 func (p *zoneProxy) Traits() ref.Traits { return ref.Traits{Isolated: true} }
@@ -69,13 +71,15 @@ func (p *zoneProxy) Explain(any) ref.Explanation {
 	return ref.Explanation{}
 }
 
-// oldest returns the node that takes the messages for the other zone.
+// oldest returns the member of the other zone that should serve as the entrance, and false if none
+// is known.
 func (p *zoneProxy) oldest() (membership.Node, bool) {
 	v, _ := p.cluster.State().InZone(p.cfg.Zone)
 	return v.Entrance(p.cfg.Role, 0)
 }
 
-// enter returns the entrance for one message, or nil. The caller decrements sending after it has sent the message.
+// enter returns the entrance through which to send one message, or nil if none is known. It
+// increments the entrance's sending counter, which the caller must decrement after sending.
 func (p *zoneProxy) enter() *entrance {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,7 +100,7 @@ func (p *zoneProxy) enter() *entrance {
 func (p *zoneProxy) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	if entrance := p.enter(); entrance != nil {
 		defer entrance.sending.Add(-1)
-		e.AtOnce = false // a channel never blocks
+		e.AtOnce = false // the channel to another zone never blocks
 		return ref.Pass(crossing.Ref(p.cluster.System(), entrance.Target), e)
 	}
 	err = fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)

@@ -13,21 +13,25 @@ import (
 
 // Settings are the parameters of a core.
 type Settings struct {
-	Self          membership.Node
-	Role          string
-	Margin        time.Duration // between the end of a host and the start of its replacement
-	Retry         time.Duration // between repeats of unanswered messages
+	Self membership.Node
+	Role string
+	// Margin is the removal margin: the delay between declaring a host dead and starting the
+	// instance on another host.
+	Margin        time.Duration
+	Retry         time.Duration // interval at which unanswered messages are resent
 	PauseMax      time.Duration // how long a hand-over waits for proxies to pause
-	Backoff       actor.Backoff // before the next instance after a failure
-	BackoffChosen bool          // by the program
-	// MinBackoffForAsks is taken from the actor.Supervise among the program's options.
+	Backoff       actor.Backoff // delay before a failed instance is replaced
+	BackoffChosen bool          // the application has set Backoff, so it isn't the default
+	// MinBackoffForAsks is a copy of actor.Supervise.MinBackoffForAsks from the instance's spawn
+	// options.
 	MinBackoffForAsks bool
-	// PauseLimit is how long a hand-over waits at most for proxies whose messages still arrive, if that is
-	// longer than pauseExtensions times PauseMax.
+	// PauseLimit is the longest time that a hand-over waits for proxies whose messages are still
+	// arriving. The effective limit is at least pauseExtensions times PauseMax.
 	PauseLimit time.Duration
 }
 
-// maxPromises is how many promises are kept before outdated ones are dropped.
+// maxPromises is the number of recorded HandOverDone promises at which those of long-removed nodes
+// are discarded.
 const maxPromises = 1024
 
 // running is the state of the instance on this node.
@@ -40,18 +44,20 @@ const (
 	isStopping // the instance has been told to stop
 )
 
-// Core is the manager and the proxy of one node as a value: inputs go into its methods,
-// effects come out, in order. It reads no clock and sends nothing.
+// Core is the singleton protocol's state machine for one node. Its methods accept events and queue
+// effects, which the caller collects with [Core.Take] and performs in order. It reads no clock and
+// sends nothing.
 //
-// The safety argument: a node starts the instance only when every older host is cleared.
-// A host is cleared when it has promised never to run the instance again (HandOverDone,
-// which only a node sends that is leaving and runs nothing), or when it has been out of
-// the membership for the margin. Ages are the same on all nodes, and a new node never
-// counts as older than an existing one. So of any two nodes, the younger always waits for
-// the older, however else their views differ. The promise also says which members its
-// sender had seen, and the next instance waits until its own node has seen them too: it
-// knows every node that the last instance has dealt with. A host that has yielded counts as
-// younger than it is; see [Rank].
+// Two instances never run at once, because a node starts the instance only when every older host is
+// cleared. A host is cleared when it has been out of the membership for the removal margin, or when
+// it has sent HandOverDone. That message is a promise never to run the instance again, and a node
+// sends it only when it is leaving and runs no instance. All nodes agree on the members' ages, and
+// a new node never counts as older than an existing one. So of any two nodes, the younger always
+// waits for the older, however else their views differ.
+//
+// HandOverDone also carries the largest up-number that its sender has seen. The next host waits
+// until it has seen that number too, so it knows every node that the previous instance has dealt
+// with. A host that has yielded the instance counts as younger than it is; see [Rank].
 type Core struct {
 	Settings
 	Roster  *roster.Roster
@@ -62,21 +68,23 @@ type Core struct {
 	running running
 	epoch   actor.Epoch
 	leaving bool // the node's shutdown has reached the hand-over
+	// cleared contains the hosts that have promised, with HandOverDone, never to run the instance
+	// again.
 	cleared map[membership.Node]bool
-	upTo    uint64 // largest up-number seen by the nodes that have sent a promise
+	upTo    uint64 // largest up-number in the HandOverDone messages received
 
 	failures  restart.Streak
 	restartAt time.Time
 	startedAt time.Time
 	askAt     time.Time
 
-	waiting    map[membership.Node]bool // proxies waiting for an instance here
-	clients    map[membership.Node]bool // proxies that know that the instance runs here
+	waiting    map[membership.Node]bool // nodes to notify when an instance starts on this node
+	clients    map[membership.Node]bool // nodes that were told that the instance runs on this node
 	pausing    map[membership.Node]bool
-	pauseLimit time.Time // of pauseBy
+	pauseLimit time.Time // latest time to which the wait for proxies to pause can be extended
 	pauseBy    time.Time
-	paused     []membership.Node // the proxies that were asked to pause
-	remindAt   time.Time         // when they may be asked again
+	paused     []membership.Node // nodes whose proxies were asked to pause for the hand-over
+	remindAt   time.Time         // earliest time at which Pause may be sent to the proxies again
 
 	succession
 	proxy location
@@ -84,15 +92,17 @@ type Core struct {
 	effects []Effect
 }
 
-// location is what a node knows about the location of the instance.
+// location holds a node's knowledge of where the instance runs, and the state of its search for the
+// instance.
 type location struct {
-	host    membership.Node // zero: unknown
-	epoch   actor.Epoch     // newest epoch heard of
-	wanted  bool            // messages are waiting
+	host membership.Node // node that runs the instance; zero if unknown
+	// epoch is the newest known epoch. Announcements of instances with an older epoch are ignored.
+	epoch   actor.Epoch
+	wanted  bool // messages are waiting, so the instance must be located
 	whereAt time.Time
 }
 
-// Effect is something that the manager actor has to carry out.
+// Effect is an action that the core asks the manager actor to perform.
 type Effect interface{ isEffect() }
 
 type (
@@ -101,16 +111,18 @@ type (
 		To  membership.Node
 		Msg any
 	}
-	// StartInstance starts the instance with the epoch.
+	// StartInstance asks the manager to start the instance with the given epoch.
 	StartInstance struct{ Epoch actor.Epoch }
-	// StopInstance stops the instance; Now means without handling the messages in its
-	// mailbox. The manager answers with [Core.Stopped], also if there is no instance.
+	// StopInstance asks the manager to stop the instance. If Now is set, the instance doesn't
+	// handle the messages in its mailbox first. The manager must then call [Core.Stopped], even if
+	// no instance was running.
 	StopInstance struct{ Now bool }
-	// Route says where messages go from now on; with a zero host they wait.
+	// Route directs the proxy to send messages to Host, or to buffer them if Host is zero.
 	Route struct{ Host membership.Node }
-	// LeaveDone says that this node has nothing left to hand over.
+	// LeaveDone reports that this node has nothing left to hand over.
 	LeaveDone struct{}
-	// CheckFitness asks the manager to send [Fitness] to a host.
+	// CheckFitness asks the manager to test whether this node could run the instance, and to send
+	// the result to the host For in a [Fitness] message.
 	CheckFitness struct{ For membership.Node }
 	// PhaseChanged reports a change of phase, for the log.
 	PhaseChanged struct{ From, To phase }
@@ -136,11 +148,12 @@ func New(s Settings) *Core {
 // hostable reports whether this node may run the instance.
 func (c *Core) hostable() bool { return c.Roster.Self().HasRole(c.Role) }
 
-// Location returns the node of the instance, which is zero if it is unknown, and the newest epoch
-// that this node has heard of.
+// Location returns the node that runs the instance, or zero if it is unknown, and the newest epoch
+// that this node knows.
 func (c *Core) Location() (membership.Node, actor.Epoch) { return c.proxy.host, c.proxy.epoch }
 
-// Oldest reports whether the next instance starts on this node.
+// Oldest reports whether this node is the host that should run the instance. It remains true while
+// the node waits to restart a failed instance.
 func (c *Core) Oldest() bool { return c.phase == phaseOldest }
 
 // Idle reports whether this node neither runs an instance nor is about to.
@@ -149,8 +162,9 @@ func (c *Core) Idle() bool { return c.running == notRunning }
 // HasRun reports whether this node has ever begun to start an instance.
 func (c *Core) HasRun() bool { return c.starts > 0 }
 
-// Successor returns the host that runs the next instance if this node is handing over. direct says
-// that no other host can run an instance in between.
+// Successor returns the host that will run the next instance. ok is false if this node isn't
+// handing over, or no host can take over. direct is true if no other host can run an instance
+// between this node's and the successor's.
 func (c *Core) Successor() (next membership.Node, direct, ok bool) {
 	if c.phase != phaseHandingOver {
 		return next, false, false
@@ -158,20 +172,22 @@ func (c *Core) Successor() (next membership.Node, direct, ok bool) {
 	direct = true
 	for _, m := range c.order() {
 		switch {
-		case m.Node == c.Self || c.cleared[m.Node] || m.Status == membership.Exiting: // it knows that it leaves
+		// An Exiting host knows that it must not start an instance.
+		case m.Node == c.Self || c.cleared[m.Node] || m.Status == membership.Exiting:
 		case m.Status.IsUp():
 			return m.Node, direct, !m.Status.Closing()
-		default: // it may not know yet that it is leaving or down
+		default: // this host may not know yet that it is leaving or down
 			direct = false
 		}
 	}
 	return next, false, false
 }
 
-// Accepting reports whether the instance on this node takes messages from proxies.
+// Accepting reports whether the instance on this node accepts messages from proxies. It still does
+// while a hand-over waits for the proxies to pause.
 func (c *Core) Accepting() bool { return c.running == isRunning || c.running == isPausing }
 
-// Take returns the effects since the last call.
+// Take removes and returns the effects that were queued since the previous call.
 func (c *Core) Take() []Effect {
 	e := c.effects
 	c.effects = nil
@@ -186,7 +202,8 @@ func (c *Core) send(to membership.Node, msg any) {
 	}
 }
 
-// Members takes the current members.
+// Members updates the core with the cluster's current members. created is the cluster's stamp,
+// which becomes the first part of each epoch.
 func (c *Core) Members(now time.Time, created uint64, members []membership.Member) {
 	c.created = created
 	c.Roster.Update(now, members)
@@ -206,7 +223,8 @@ func (c *Core) Members(now time.Time, created uint64, members []membership.Membe
 
 func isGone(s membership.Status) bool { return s == membership.Removed || s == membership.Down }
 
-// Tick repeats unanswered messages and starts what is due.
+// Tick resends unanswered messages, handles expired timeouts, and starts the instance if its start
+// is due.
 func (c *Core) Tick(now time.Time) {
 	c.advance(now)
 	if c.phase == phaseBecomingOldest && !now.Before(c.askAt) {
@@ -216,7 +234,8 @@ func (c *Core) Tick(now time.Time) {
 	c.locate(now)
 }
 
-// Leave says that the node's shutdown has reached the hand-over.
+// Leave notifies the core that the node's shutdown has reached the phase in which the instance is
+// handed over. The core emits [LeaveDone] when the hand-over is complete.
 func (c *Core) Leave(now time.Time) {
 	c.leaving = true
 	if c.phase == phaseEnded {
@@ -226,12 +245,14 @@ func (c *Core) Leave(now time.Time) {
 	c.advance(now)
 }
 
-// Stopped says that the instance on this node has stopped.
+// Stopped notifies the core that the instance on this node has stopped.
 func (c *Core) Stopped(now time.Time) { c.StoppedBy(now, restart.Panic{}) }
 
-// StoppedBy is [Core.Stopped] for an instance that may have panicked. The next instance starts at the first tick after the delay.
+// StoppedBy is like [Core.Stopped], where p describes the panic that stopped the instance, if any.
+// It returns the backoff delay, which is zero if the core requested the stop. The next instance
+// starts at the first tick after the delay.
 func (c *Core) StoppedBy(now time.Time, p restart.Panic) (delay time.Duration) {
-	if c.running == isRunning { // without being told to
+	if c.running == isRunning { // the core didn't request this stop, so it counts as a failure
 		if now.Sub(c.startedAt) > c.Backoff.Max {
 			c.failures = restart.Streak{}
 		}
@@ -248,7 +269,8 @@ func (c *Core) StoppedBy(now time.Time, p restart.Panic) (delay time.Duration) {
 	return delay
 }
 
-// advance updates the phase from everything that is known, and acts on the change.
+// advance recomputes the phase from the core's current state, and emits the effects of entering the
+// new phase.
 func (c *Core) advance(now time.Time) {
 	if c.running == isPausing && (len(c.pausing) == 0 || !now.Before(c.pauseBy)) {
 		c.running = isStopping
@@ -257,7 +279,9 @@ func (c *Core) advance(now time.Time) {
 	c.yieldIfStopped(now)
 	next := c.nextPhase(now)
 	withoutInstance := next == phaseEnded && c.servesProxies()
-	if withoutInstance { // their messages need a hand-over, as if an instance ran
+	// No instance runs, but proxies still send to this node. Their messages must be handed over as
+	// if an instance were running.
+	if withoutInstance {
 		next, c.running = phaseHandingOver, isRunning
 	}
 	if next == c.phase {
@@ -274,7 +298,9 @@ func (c *Core) advance(now time.Time) {
 		c.startIfDue(now)
 	case phaseHandingOver:
 		if successor, _, ok := c.Successor(); ok && withoutInstance {
-			c.clients[successor] = true // its answer to the pause shows that it can take the messages
+			// Pause the successor too: its acknowledgement shows that it is alive and can receive
+			// the messages.
+			c.clients[successor] = true
 		}
 		c.pauseProxies(now)
 	case phaseReverted:
@@ -290,12 +316,14 @@ func (c *Core) advance(now time.Time) {
 	}
 }
 
-// servesProxies reports whether proxies still send to this node, which they also do between two instances.
+// servesProxies reports whether proxies on other nodes still send messages to this node. They keep
+// doing so while a failed instance waits for its restart.
 func (c *Core) servesProxies() bool {
 	return len(c.clients) > 0 && (c.phase == phaseOldest || c.phase == phaseWasOldest) && !c.Roster.SelfEnded()
 }
 
-// nextPhase returns the phase that follows from everything that is known.
+// nextPhase computes the phase that this node should be in, from the membership, the promises of
+// other hosts and the state of the local instance.
 func (c *Core) nextPhase(now time.Time) phase {
 	self := c.Roster.Self()
 	if c.phase == phaseEnded {
@@ -326,7 +354,7 @@ func (c *Core) nextPhase(now time.Time) phase {
 	older, up := c.olderHosts(now)
 	switch {
 	case self.Status.Closing() && c.running == notRunning && c.phase != phaseOldest:
-		return phaseYounger // the whole cluster is about to end: nothing moves any more
+		return phaseYounger // the whole cluster is shutting down, so the instance isn't moved
 	case c.running != notRunning && (older || c.phase == phaseReverted || c.yieldTo != Rank{}):
 		return phaseReverted
 	case c.running != notRunning || !older:
@@ -337,8 +365,9 @@ func (c *Core) nextPhase(now time.Time) phase {
 	return phaseBecomingOldest
 }
 
-// olderHosts reports whether an older host may still run the instance, perhaps one that
-// had gone before this node joined, and whether such a host is Up.
+// olderHosts checks the hosts that precede this node in the order of succession. older is true if
+// one of them may still be running the instance, including a host that was removed before this node
+// joined. up is true if such a host is Up.
 func (c *Core) olderHosts(now time.Time) (older, up bool) {
 	self := c.Roster.Self()
 	older = !c.Roster.Knows(now, c.Margin) || c.running == notRunning && c.Roster.UpTo() < c.upTo
@@ -380,8 +409,9 @@ func (c *Core) startIfDue(now time.Time) {
 	}
 }
 
-// pauseProxies asks the proxies to hold their messages back. What they have sent before is
-// handled before the instance stops; the rest goes to the next instance.
+// pauseProxies asks all proxies that send to this node to buffer further messages. The messages
+// that they have already sent are handled before the instance stops, and the buffered ones go to
+// the next instance.
 func (c *Core) pauseProxies(now time.Time) {
 	if c.running != isRunning {
 		return
@@ -400,14 +430,17 @@ func (c *Core) pauseProxies(now time.Time) {
 	c.advance(now)
 }
 
-// pauseExtensions is how many times PauseMax a hand-over may always wait for proxies whose messages still arrive.
+// pauseExtensions limits how long a hand-over waits for proxies whose messages are still arriving,
+// as a multiple of Settings.PauseMax. Settings.PauseLimit can raise the limit.
 const pauseExtensions = 5
 
-// Pausing returns the nodes whose proxies a hand-over waits for.
+// Pausing returns the nodes whose proxies haven't yet acknowledged the Pause of a hand-over.
 func (c *Core) Pausing() []membership.Node { return sorted(c.pausing) }
 
-// Progress says that messages of a hand-over are moving between nodes. The proxies get Pause again, so that their
-// senders keep waiting. arriving says that data has come from a node in Pausing, whose answer may be behind that data.
+// Progress notifies the core that a hand-over is still transferring messages. The core periodically
+// resends Pause, so that the senders on other nodes keep waiting. arriving indicates that data has
+// arrived from a node that hasn't acknowledged Pause yet. The acknowledgement may be queued behind
+// that data, so its deadline is extended.
 func (c *Core) Progress(now time.Time, arriving bool) {
 	if (c.running == isPausing || c.running == isStopping) && !now.Before(c.remindAt) {
 		c.remindAt = now.Add(c.Retry)
@@ -426,8 +459,9 @@ func (c *Core) Progress(now time.Time, arriving bool) {
 	}
 }
 
-// end promises the other hosts never to run the instance again. A node that was declared
-// dead doesn't: no node listens to it, and the others wait for the margin instead.
+// end sends the other hosts this node's promise never to run the instance again. A node that was
+// declared dead sends nothing, because the others ignore it and wait for the removal margin
+// instead.
 func (c *Core) end() {
 	if !c.Roster.SelfEnded() && c.hostable() {
 		for _, m := range c.Roster.Hosts() {
@@ -458,8 +492,8 @@ func (c *Core) ask(now time.Time) {
 func (c *Core) Message(now time.Time, msg any) {
 	switch m := msg.(type) {
 	case HandOverToMe:
-		// The promise is the only answer. Until this node can give it, the other one
-		// keeps asking.
+		// The only answer is HandOverDone. The other node repeats its request until this node can
+		// make that promise.
 		if c.phase == phaseEnded && !c.Roster.SelfEnded() {
 			c.send(m.From, HandOverDone{From: c.Self, UpTo: c.Roster.UpTo()})
 		}
@@ -496,8 +530,8 @@ func (c *Core) Message(now time.Time, msg any) {
 	}
 }
 
-// prunePromises drops the promises of nodes that are neither hosts nor recently gone, which
-// limits the table to the size of the cluster.
+// prunePromises limits the number of recorded HandOverDone promises. Once there are maxPromises, it
+// keeps only those of current hosts and of hosts whose removal margin hasn't passed.
 func (c *Core) prunePromises(now time.Time) {
 	if len(c.cleared) < maxPromises {
 		return
@@ -524,14 +558,16 @@ func (c *Core) answerWhere(m Where) {
 	case c.phase != phaseEnded && c.phase != phaseStopping && c.hostable():
 		if (c.running == isPausing || c.running == isStopping) && !slices.Contains(c.paused, m.From) {
 			c.paused = append(c.paused, m.From)
-			c.send(m.From, Pause{From: c.Self, Epoch: c.epoch}) // its senders wait for the hand-over too
+			// Makes that node's senders wait for the hand-over too.
+			c.send(m.From, Pause{From: c.Self, Epoch: c.epoch})
 		}
 		c.waiting[m.From] = true
 		c.redirect(m)
 	}
 }
 
-// found takes the location of an instance, unless a newer instance is known.
+// found records that the instance with the given epoch runs on host. It ignores a remote host if a
+// newer instance is known, or if the host is Down or removed.
 func (c *Core) found(host membership.Node, epoch actor.Epoch) {
 	if host != c.Self && (epoch.Older(c.proxy.epoch) || isGone(c.Roster.Status(host))) {
 		return
@@ -556,13 +592,15 @@ func (c *Core) forgetLocation(now time.Time) {
 	c.locate(now)
 }
 
-// Want says whether messages wait for the instance.
+// Want sets whether messages are waiting for the instance. The core searches for an unknown
+// instance only while wanted is true.
 func (c *Core) Want(now time.Time, wanted bool) {
 	c.proxy.wanted = wanted
 	c.locate(now)
 }
 
-// locate asks the nodes that may run the instance, if messages wait.
+// locate sends Where to the nodes that may run the instance, if the location is unknown and
+// messages are waiting. It does so at most once per Settings.Retry.
 func (c *Core) locate(now time.Time) {
 	if c.proxy.host != (membership.Node{}) || !c.proxy.wanted || now.Before(c.proxy.whereAt) || c.Roster.SelfEnded() {
 		return

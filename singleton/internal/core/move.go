@@ -7,23 +7,27 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// An instance moves to a chosen host by a series of yields. The first host yields behind the chosen host, and names that
-// host in [Yielded]. Each host that is first thereafter yields in the same way before it starts an instance. So a move
-// adds nothing to the safety argument: only a first host yields, and only while it runs no instance. If an announcement
-// is late, or the chosen host has gone, the instance starts on a host in between.
+// An instance moves to a chosen host by a series of yields (see [Rank]). The current host moves
+// itself behind the chosen host in the order of succession, and names the chosen host in [Yielded].
+// Each host that then becomes first does the same instead of starting an instance, until the chosen
+// host is first. A move is therefore as safe as any yield: only the first host yields, and only
+// while it runs no instance. If an announcement is late, or the chosen host has left, the instance
+// starts on one of the hosts in between.
 
-// moveWithin is how long a host takes part in a move that it has heard of, in units of Settings.Retry.
+// moveWithin is how long an announced move of the instance stays valid, as a multiple of
+// Settings.Retry. After that, a host starts the instance itself instead of passing it towards the
+// destination.
 const moveWithin = 10
 
-// move is a move that another host has begun.
+// move records another host's announcement that the instance is moving to a chosen destination.
 type move struct {
 	to     membership.Node
-	behind Rank // a rank behind that host
+	behind Rank // a rank that sorts after the destination of the move
 	until  time.Time
 }
 
-// Destinations returns the hosts to which the instance could move from this node, in the order of succession. It returns
-// none unless this node is the first host and all hosts are Up.
+// Destinations returns the hosts to which the instance could move from this node, in the order of
+// succession. It returns nil unless this node is the instance's host and all hosts are Up.
 func (c *Core) Destinations() (hosts []membership.Node) {
 	order := c.order()
 	if c.phase != phaseOldest || slices.ContainsFunc(order, func(m membership.Member) bool { return m.Status != membership.Up }) {
@@ -37,11 +41,12 @@ func (c *Core) Destinations() (hosts []membership.Node) {
 	return hosts
 }
 
-// Standby reports whether this node is a host that could take the instance.
+// Standby reports whether this node is a host that doesn't run the instance but could take it over.
 func (c *Core) Standby() bool { return c.phase == phaseYounger }
 
-// MoveTo moves the instance to one of the [Core.Destinations], and reports whether the move has begun. That host, and all
-// destinations before it, must have answered a survey: other hosts may not know how to yield.
+// MoveTo starts moving the instance to the given host. It returns false if that host isn't one of
+// the [Core.Destinations]. The caller must have received an [Offer] from that host and from all
+// destinations before it, because a host that hasn't answered may not support moves.
 func (c *Core) MoveTo(now time.Time, to membership.Node) (begun bool) {
 	if !slices.Contains(c.Destinations(), to) {
 		return false
@@ -52,7 +57,9 @@ func (c *Core) MoveTo(now time.Time, to membership.Node) (begun bool) {
 	return true
 }
 
-// passOn yields instead of starting the instance, if the instance is on its way to another host.
+// passOn is called before this node starts the instance. If a move to another host has been
+// announced, this node steps behind that host in the order of succession instead, and passOn
+// returns true.
 func (c *Core) passOn(now time.Time) (yielded bool) {
 	m := c.passing
 	c.passing = move{}
@@ -60,7 +67,7 @@ func (c *Core) passOn(now time.Time) (yielded bool) {
 	if !known || m.to == c.Self || host.Status != membership.Up || c.cleared[m.to] || !now.Before(m.until) {
 		return false
 	}
-	if c.rankOf(c.Roster.Self()).compare(m.behind) >= 0 { // ranks only grow
+	if c.rankOf(c.Roster.Self()).compare(m.behind) >= 0 { // a host's rank must never decrease
 		return false
 	}
 	c.yieldTo, c.yieldFor = m.behind, m.to

@@ -32,7 +32,8 @@ const (
 	phaseEnded
 )
 
-// transitions is the table above. A test checks random histories against it.
+// transitions lists the phases that may follow each phase. A test checks random histories against
+// it.
 var transitions = map[phase][]phase{
 	phaseStart:          {phaseYounger, phaseBecomingOldest, phaseOldest, phaseEnded},
 	phaseYounger:        {phaseBecomingOldest, phaseOldest, phaseEnded},

@@ -11,21 +11,24 @@ import (
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
-// Rank is a host's position in the order of succession: the host with the lowest rank runs the
-// instance. A host begins with its up-number and round 0, so the oldest host is first.
+// Rank is a host's position in the order of succession. The host with the lowest rank, called the
+// first host, runs the instance. A host's initial rank is its up-number with round 0, so the oldest
+// host is first.
 //
-// A first host that can't run the instance yields: it stops its instance, raises its rank behind a
-// host that can run one, and announces that rank. Ranks only grow, and never while their host runs
-// an instance. So a rank that another host knows is a lower bound, and lost or late announcements
-// only delay a start. Epochs follow ranks, so they also grow when a host that has yielded is first again.
+// If the first host can't run the instance, it yields: it stops its instance, raises its rank above
+// that of a host that can, and announces the new rank. A rank never decreases, and never changes
+// while its host runs an instance. So the rank that another host knows is a lower bound, and lost
+// or late announcements only delay a start. Epochs are derived from ranks, so they keep growing
+// even if a host that has yielded becomes first again.
 //
-// A host only yields to hosts that have answered [Unfit] or a survey. Hosts of release 0.3 don't answer, so
-// their position relative to all other hosts stays that of their age.
+// A host yields only to hosts that have answered [Unfit] or a load survey. Hosts of release 0.3
+// don't answer, so their position relative to all other hosts is always determined by age.
 type Rank struct {
-	// Behind is the up-number behind which the host stands.
+	// Behind is the primary sort key of a rank. It is initially the host's own up-number. A host
+	// that yields the instance copies the value of the host to which it yields.
 	Behind uint64
-	// Round orders the hosts that stand behind one up-number. It is larger than all rounds that the
-	// host knew when it yielded.
+	// Round orders ranks with the same Behind. It is initially 0. A host that yields the instance
+	// chooses a round that is larger than all rounds it knows.
 	Round uint64
 }
 
@@ -34,27 +37,39 @@ func (r Rank) compare(o Rank) int {
 }
 
 const (
-	// roundShift leaves each round 2³² counts, for its instances and for the grants of a shard coordinator.
+	// roundShift is the bit position of Rank.Round in an epoch's Count. It leaves 2³² values per
+	// round for numbering the instances and the grants of a shard coordinator.
 	roundShift = 32
-	// announceAfter is the time between repeats of a rank, in units of Settings.Retry.
+	// announceAfter is the interval at which a host that has yielded repeats its new rank to other
+	// hosts, as a multiple of Settings.Retry.
 	announceAfter = 4
-	// broadcasts is how often a new rank goes to all hosts that may be ahead. Later repeats go to the first host, and to
-	// one other host in turn, so that an idle node's messages don't grow with the cluster.
+	// broadcasts is the number of times that a host announces its new rank to all hosts that may
+	// precede it. Later announcements go only to the first host and to one other host in rotation,
+	// so that an idle node's traffic doesn't grow with the cluster.
 	broadcasts = 3
 )
 
-// succession is what a core knows about ranks. The zero value is the order of age.
+// succession holds the core's state for changing the order in which hosts take over the instance;
+// see [Rank]. With the zero value, hosts are ordered by age.
 type succession struct {
-	ranks      map[membership.Node]Rank // of the hosts that have yielded
+	ranks      map[membership.Node]Rank // current rank of each host that has yielded the instance
 	announceAt time.Time
-	announced  int // how often this node has announced its current rank
+	announced  int // number of times this node has announced its current rank
 
-	answers   map[membership.Node]bool // to Unfit; nil unless this node is asking
+	// answers records, for each host that has answered Unfit, whether it could run the instance. It
+	// is nil unless this node is looking for a replacement.
+	answers   map[membership.Node]bool
 	inquireAt time.Time
-	volunteer Rank            // of the host that could take over at the previous inquiry; zero: none
-	yieldTo   Rank            // this node stops its instance, and then moves behind this rank; zero: it doesn't
-	yieldFor  membership.Node // the destination of the move for which this node yields, or has yielded last; may be zero
-	passing   move
+	// volunteer is the rank of the host that was able to take over the instance at the previous
+	// check, or zero if no host was.
+	volunteer Rank
+	// yieldTo is the rank behind which this node will place itself once its instance has stopped.
+	// It is zero unless this node is giving up the instance.
+	yieldTo Rank
+	// yieldFor is the host to which this node is moving, or last moved, the instance to balance the
+	// load. It may be zero.
+	yieldFor membership.Node
+	passing  move
 }
 
 func (c *Core) rankOf(m membership.Member) Rank {
@@ -79,12 +94,14 @@ func (c *Core) nextEpoch() actor.Epoch {
 	return actor.Epoch{Cluster: c.created, Node: own.Behind, Count: own.Round<<roundShift + c.starts}
 }
 
-// Fit says that this node can run the instance, or needn't.
+// Fit cancels the search for a replacement host that [Core.Unfit] began. The manager calls it when
+// this node can run the instance, or doesn't have to.
 func (c *Core) Fit() { c.answers, c.volunteer = nil, Rank{} }
 
-// Unfit says that this node still can't run the instance. If it is the first host, it asks the others.
-// It yields at the second inquiry in a row that finds a fit host: when a store recovers for all hosts,
-// the instance then stays here.
+// Unfit notifies the core that this node still can't run the instance. If this node should run it,
+// the core asks the other hosts whether they could, at most once per Settings.Retry. It gives up
+// the instance only after two consecutive checks have found such a host, so that the instance stays
+// here when the lease store recovers for all hosts at once.
 func (c *Core) Unfit(now time.Time) {
 	if c.phase != phaseOldest || now.Before(c.inquireAt) {
 		return
@@ -108,8 +125,9 @@ func (c *Core) Unfit(now time.Time) {
 	}
 }
 
-// firstFit returns the rank of the first host that can run the instance, or zero. All hosts before
-// that host must have answered, because a silent host may never start the singleton.
+// firstFit returns the rank of the earliest host in the order of succession that has reported that
+// it can run the instance. It returns zero if there is none, or if an earlier host hasn't answered,
+// because a silent host may never start the singleton.
 func (c *Core) firstFit() Rank {
 	for _, m := range c.order() {
 		fit, answered := c.answers[m.Node]
@@ -124,7 +142,8 @@ func (c *Core) firstFit() Rank {
 	return Rank{}
 }
 
-// yieldIfStopped raises this node's rank once its instance has stopped.
+// yieldIfStopped completes a pending yield once the local instance has stopped: it moves this node
+// back in the order of succession, and announces the new rank.
 func (c *Core) yieldIfStopped(now time.Time) {
 	if c.yieldTo == (Rank{}) || c.running != notRunning {
 		return
@@ -139,7 +158,8 @@ func (c *Core) yieldIfStopped(now time.Time) {
 	c.announce(now)
 }
 
-// announce tells this node's rank to the hosts that may be ahead of it, if that is due.
+// announce sends this node's rank to the hosts that may precede it, if this node has yielded the
+// instance and an announcement is due.
 func (c *Core) announce(now time.Time) {
 	own, yielded := c.ranks[c.Self]
 	if !yielded || now.Before(c.announceAt) || c.phase == phaseEnded {
@@ -157,7 +177,8 @@ func (c *Core) announce(now time.Time) {
 	c.announced++
 }
 
-// learnRank takes the rank of a host that has yielded.
+// learnRank records the new rank that another host has announced in m, unless the announcement is
+// outdated.
 func (c *Core) learnRank(now time.Time, m Yielded) {
 	if host, ok := c.Roster.Host(m.From); ok && m.From != c.Self && m.Rank.compare(c.rankOf(host)) > 0 {
 		c.ranks[m.From] = m.Rank
@@ -168,8 +189,9 @@ func (c *Core) learnRank(now time.Time, m Yielded) {
 	}
 }
 
-// redirect passes the question for the instance to the first host, if this node has yielded: proxies
-// only ask the oldest hosts. The rank goes first, so that the question doesn't come back.
+// redirect forwards a proxy's query m to the first host in the order of succession, if this node
+// has yielded the instance. This is needed because proxies query only the oldest hosts. redirect
+// sends this node's rank before the query, so that the receiver doesn't forward the query back.
 func (c *Core) redirect(m Where) {
 	own, yielded := c.ranks[c.Self]
 	if !yielded {
@@ -183,7 +205,7 @@ func (c *Core) redirect(m Where) {
 	}
 }
 
-// forgetRanks drops the ranks of hosts for which no node waits any more.
+// forgetRanks deletes the ranks of removed hosts whose removal margin has passed.
 func (c *Core) forgetRanks(now time.Time) {
 	maps.DeleteFunc(c.ranks, func(n membership.Node, _ Rank) bool {
 		return n != c.Self && c.Roster.Status(n) == membership.Removed &&

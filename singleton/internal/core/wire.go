@@ -20,7 +20,7 @@ type (
 	}
 	// Where asks whether the instance runs on the receiving node.
 	Where struct{ From membership.Node }
-	// Here says that the instance runs on the sending node.
+	// Here announces that the instance runs on the sending node.
 	Here struct {
 		From  membership.Node
 		Epoch actor.Epoch
@@ -30,26 +30,31 @@ type (
 		From  membership.Node
 		Epoch actor.Epoch
 	}
-	// Paused answers pause. It travels behind everything that the proxy has sent before.
+	// Paused acknowledges [Pause]. It arrives after all user messages that the proxy sent earlier.
 	Paused struct {
 		From  membership.Node
 		Epoch actor.Epoch
 	}
 )
 
-// Messages with which a host yields; see [Rank]. Release 0.3 drops them as unknown.
+// Messages with which a host gives up the instance without leaving the cluster; see [Rank]. Release
+// 0.3 drops them as unknown.
 type (
-	// Unfit says that the first host can't run the instance, and asks whether the receiver can.
+	// Unfit reports that the sender should run the instance but can't, and asks whether the
+	// receiver could.
 	Unfit struct{ From membership.Node }
-	// Fitness answers Unfit, or is a survey.
+	// Fitness answers [Unfit]: Fit reports whether the sender could run the instance. If Survey is
+	// set, the message is instead a request for the receiver's load.
 	Fitness struct {
 		From membership.Node
 		Fit  bool
-		// Survey asks the receiver for an [Offer]. Release 0.4 ignores a Fitness that it hasn't asked for, whereas
-		// its doctor would report a message of an unknown type.
+		// Survey asks the receiver to report its load in an [Offer]. It is a flag instead of a
+		// message type because release 0.4 ignores an unexpected Fitness, whereas its doctor would
+		// report a message of an unknown type.
 		Survey bool
 	}
-	// Yielded promises that the sender will never run the instance with a lower rank.
+	// Yielded announces that the sender has moved back to Rank in the order of succession, and
+	// promises that it will never run the instance with a lower rank.
 	Yielded struct {
 		From membership.Node
 		Rank Rank
@@ -58,14 +63,16 @@ type (
 	}
 )
 
-// Messages with which the first host of a spread singleton finds a host with less load. No node of release 0.4 gets them.
+// Messages with which the host of a load-balanced singleton finds a less loaded host. They are
+// never sent to nodes of release 0.4.
 type (
-	// Claim asks a host to take the instance.
+	// Claim asks a host to take over the instance. Load is the sender's load.
 	Claim struct {
 		From membership.Node
 		Load spread.Load
 	}
-	// Offer answers a survey or a Claim. Agreed says that the sender expects the instance.
+	// Offer reports the sender's load, in answer to a survey (see [Fitness]) or a [Claim]. Agreed
+	// is set if the sender accepts the Claim and expects the instance.
 	Offer struct {
 		From   membership.Node
 		Load   spread.Load
@@ -99,8 +106,8 @@ func decodeAt(b []byte) (membership.Node, actor.Epoch, error) {
 	return n, e, r.Err()
 }
 
-// The wire form of each message is the node as address
-// and incarnation, then the epoch. New fields go to the end.
+// The encoding of each message begins with the sender's address and incarnation, followed by the
+// other fields. New fields must be added at the end.
 
 // AppendWire appends the wire form.
 func (m HandOverToMe) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
@@ -187,7 +194,7 @@ func (m Fitness) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Fitness) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.Fit = readNode(r), r.Bool()
-	m.Survey = r.Len() > 0 && r.Bool() // release 0.4 sends no more
+	m.Survey = r.Len() > 0 && r.Bool() // release 0.4 doesn't send this field
 	return r.Err()
 }
 
@@ -201,7 +208,7 @@ func (m Yielded) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.Rank = readNode(r), Rank{Behind: r.Uvarint(), Round: r.Uvarint()}
-	if r.Len() > 0 { // release 0.4 sends no more
+	if r.Len() > 0 { // release 0.4 doesn't send this field
 		m.For = readNode(r)
 	}
 	return r.Err()
