@@ -12,46 +12,54 @@ import (
 
 // CoordinatorSettings are the parameters of a coordinator.
 type CoordinatorSettings struct {
-	Self   Node
-	Term   actor.Epoch // epoch of the singleton instance
-	Shards uint32      // as configured on its own node; the regions with shards may overrule it
-	// Margin is the time between the end of a host and the new homes of its shards. It
-	// doesn't count for a host with a lease.
+	Self Node
+	Term actor.Epoch // identifies this coordinator: the epoch of its singleton instance
+	// Shards is the number of shards that is configured on the coordinator's node. If the regions
+	// that already host shards use another number, the coordinator adopts theirs.
+	Shards uint32
+	// Margin is the removal margin: the delay between a host's removal and the reassignment of its
+	// shards. It doesn't apply to a host with a lease.
 	Margin time.Duration
-	// Leased says that the coordinator reads the leases. Without Failover, all regions have leases.
+	// Leased is set if the coordinator's node reads the regions' leases. Unless Failover is also
+	// set, every region must then hold a lease to be granted shards.
 	Leased bool
-	// Failover says that the end of a lease frees the shards of a region that agrees, and that other regions may have no
-	// lease. It needs Leased.
+	// Failover allows the coordinator to reassign a region's shards as soon as the region's lease
+	// expires, if that region has enabled failover too. It also permits regions without leases. It
+	// requires Leased.
 	Failover bool
-	// Retry is the time between repeats of unanswered messages.
+	// Retry is the interval at which unanswered messages are resent.
 	Retry time.Duration
-	// RebalanceEvery is the time between two checks of the balance. After a new host has
-	// registered, the next check comes within Retry.
+	// RebalanceEvery is the interval at which the coordinator checks whether shards should move.
+	// After a new host has registered, the next check happens within Retry.
 	RebalanceEvery time.Duration
 	// Settle is how long a new coordinator waits for proxies to register before it moves
 	// any shards.
 	Settle time.Duration
-	// HoldMax is how long a hand-off waits for regions to hold back messages.
+	// HoldMax is how long a hand-off waits for all regions to confirm that they are buffering the
+	// messages for the moving shards.
 	HoldMax time.Duration
-	// HandOffsMin is the minimum number of shards of a leaving region that move at the
-	// same time. If an eighth of its shards is more, that many move.
+	// HandOffsMin is the number of shards that a leaving region normally hands off concurrently. If
+	// an eighth of the region's shards is more, that number applies instead.
 	HandOffsMin int
-	Strategy    Strategy // nil: LeastShards
-	// Gentle makes the batches of a rebalance small while the entities that move have to recover, or are very many.
+	Strategy    Strategy // placement strategy; nil means LeastShards
+	// Gentle makes a rebalance move only a few shards at a time while the moved entities are slow
+	// to recover, or are very numerous.
 	Gentle bool
-	// Others may be nil.
+	// Others provides the shard counts of other entity types, so that the totals per host can be
+	// balanced too. It may be nil.
 	Others Others
 	// PlaceAll gives every shard a host, even if no region asks for it.
 	PlaceAll bool
-	// Count is the last count that this node has used in a grant.
+	// Count is the Count part of the epoch of this node's latest grant. Each new grant increments
+	// it.
 	Count uint64
 }
 
-// Coordinator decides where shards are. Make a new one with [NewCoordinator] for every
-// term. It is not safe for concurrent use.
+// Coordinator is the state machine that assigns shards to regions. Each instance of the coordinator
+// singleton creates its own with [NewCoordinator]. It is not safe for concurrent use.
 //
-// The cost of a message doesn't depend on the total number of shards: it only touches the
-// shards in the message, and [Coordinator.Tick] only those with something due.
+// The cost of handling a message doesn't depend on the total number of shards: a message touches
+// only the shards that it names, and [Coordinator.Tick] only those with pending work.
 type Coordinator struct {
 	CoordinatorSettings
 	roster      *roster.Roster
@@ -59,62 +67,75 @@ type Coordinator struct {
 
 	seq     uint64
 	active  bool
-	retired bool // another node has a newer term
+	retired bool // a newer coordinator has replaced this one
 
 	shards       []shard
 	owned        int             // number of shards with an owner
-	peers        map[Node]*peer  // regions that registered in this term, or still own shards
-	order        []*peer         // the same, sorted by node
-	retiredNodes map[Node]bool   // nodes that promised to host nothing any more
-	absent       map[Node]string // nodes that host nothing, and why
+	peers        map[Node]*peer  // regions that are registered with this coordinator, or still own shards
+	order        []*peer         // all known regions, sorted by node for deterministic iteration
+	retiredNodes map[Node]bool   // nodes that have promised never to host a shard again
+	absent       map[Node]string // nodes without a usable region, each with the reason
 
-	owners      map[Node]bool // of leases
-	holders     map[Node]bool // see Holders
-	leasesAt    time.Time     // when the last reading of all leases began
-	retellUntil time.Time     // see retellFor
+	owners   map[Node]bool // nodes that held a lease when the leases were last read
+	holders  map[Node]bool // nodes that are known to hold a lease or to have held one
+	leasesAt time.Time     // when the latest read of all leases from the store began
+	// retellUntil is the time until which every registration is answered with the homes of all
+	// shards, because a region has lost its lease; see retellFor.
+	retellUntil time.Time
 
-	hosts      []Host  // hosts that may be given shards
-	hostPeers  []*peer // their peers, in the same order
+	hosts      []Host  // cached list of the hosts that may be granted shards
+	hostPeers  []*peer // hostPeers[i] is the region of the candidate host hosts[i]
 	hostsStale bool
-	used       uint32 // see UseOnly; 0: all
-	coldStart  bool   // no shard had a host when this coordinator became active, a moment ago
-	// hasOlderHosts says that some host doesn't know remnants.
+	// used limits balancing to the shards with lower numbers, because the others have no entities.
+	// If it is 0, all shards count.
+	used uint32
+	// coldStart is set for a short time after the coordinator becomes active, if no shard had a
+	// host. Hosts that haven't been ready yet are then granted shards like the others.
+	coldStart bool
+	// hasOlderHosts is set if any host runs an older release that doesn't support linger groups.
 	hasOlderHosts bool
 
-	versions     map[Node]string // of the hosts that are Up
-	incoming     string          // the version of the youngest candidate
+	versions map[Node]string // application version of each host that is Up
+	// incoming is the application version that a rolling update is assumed to install: that of the
+	// youngest host that may be granted shards.
+	incoming     string
 	rolloutUntil time.Time
 
-	plan     []move  // of LeastLoad
-	budget   float64 // of its moves
+	plan []move // shard moves that LeastLoad has planned but not started
+	// budget is the number of shards that LeastLoad may move now. It is a token bucket that refills
+	// at the rate LeastLoad.Churn.
+	budget   float64
 	budgetAt time.Time
 
-	handOffs    []*handOff // sorted by ID
-	handOffID   uint64
-	unplaced    []uint32     // shards that wait for a host
-	grants      []pending    // perhaps not confirmed yet, sorted by time
-	staleClaims []staleClaim // claims that lost against a newer one
+	handOffs  []*handOff // hand-offs in progress, sorted by id
+	handOffID uint64
+	unplaced  []uint32  // shards that wait for a host
+	grants    []pending // grants that may be unconfirmed, sorted by their resend time
+	// staleClaims lists the shards that regions still host under a superseded grant, and must stop.
+	staleClaims []staleClaim
 	stuck       map[uint32]stuck
 	round       map[uint32]bool // shards that have moved in this round of rebalancing
 	inRound     bool
-	chosen      map[uint32]chosen // by operators
+	chosen      map[uint32]chosen // host that an operator has chosen for a shard, by shard number
 
-	toNotify    []*peer  // regions that are sent homes at the end of the step
-	unannounced []uint32 // shards whose homes all regions are sent at the next tick
+	toNotify    []*peer  // regions for which shard homes are queued until the next flush
+	unannounced []uint32 // shards whose new homes are broadcast at the next tick
 
-	mayMove       bool // see proxiesKnown
+	// mayMove is set once all members have had the chance to register their regions, so that
+	// hand-offs may begin.
+	mayMove       bool
 	activeAt      time.Time
 	queryAt       time.Time
 	rebalanceAt   time.Time
-	unregistered  []Node // hosts at the last check of the balance
+	unregistered  []Node // hosts that hadn't registered at the previous rebalance check
 	staleClaimsAt time.Time
 	warnAt        time.Time
 
 	effects []Effect
 }
 
-// NewCoordinator returns a coordinator that doesn't know any regions yet. retired are the
-// nodes that have promised to host nothing any more.
+// NewCoordinator returns a coordinator that doesn't know any regions yet. retired lists the nodes
+// that have promised never to host a shard again.
 func NewCoordinator(now time.Time, s CoordinatorSettings, members *roster.Roster, retired []Node) *Coordinator {
 	if s.Strategy == nil {
 		s.Strategy = LeastShards{}
@@ -132,7 +153,7 @@ func NewCoordinator(now time.Time, s CoordinatorSettings, members *roster.Roster
 	return c
 }
 
-// Take returns the effects since the last call.
+// Take removes and returns the effects that were queued since the previous call.
 func (c *Coordinator) Take() []Effect {
 	e := c.effects
 	c.effects = nil
@@ -153,14 +174,15 @@ func (c *Coordinator) head() Head {
 // Active reports whether every host has answered, so that shards can be granted.
 func (c *Coordinator) Active() bool { return c.active }
 
-// LastCount returns the count of the last grant.
+// LastCount returns the Count part of the epoch of the latest grant.
 func (c *Coordinator) LastCount() uint64 { return c.Count }
 
-// ended reports whether this coordinator must do nothing more.
+// ended reports whether this coordinator must stop acting, because it has been replaced or its node
+// is no longer in the cluster.
 func (c *Coordinator) ended() bool { return c.retired || c.roster.SelfEnded() }
 
-// Members takes the current members and the unreachable nodes. The coordinator doesn't
-// change the roster.
+// Members updates the coordinator with the current members and the unreachable nodes. It retains
+// members, but doesn't modify it.
 func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable []Node) {
 	c.roster, c.hostsStale = members, true
 	c.plan = nil
@@ -195,10 +217,11 @@ func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable
 	c.Tick(now)
 }
 
-// maxRetired is how many promises are kept before outdated ones are dropped.
+// maxRetired is the number of recorded [Retired] promises above which those of removed nodes are
+// discarded.
 const maxRetired = 1024
 
-// Retire records a node's promise to host nothing any more.
+// Retire records that node n hosts no shards and has promised never to host any again.
 func (c *Coordinator) Retire(now time.Time, n Node) {
 	c.retiredNodes[n] = true
 	if p := c.peers[n]; p != nil {
@@ -207,8 +230,8 @@ func (c *Coordinator) Retire(now time.Time, n Node) {
 	c.Tick(now)
 }
 
-// Absent says that a node has no region. If one starts there later, it registers first,
-// and refuses grants made before that.
+// Absent records that node n has no region, so the coordinator needn't wait for it. That is safe
+// even if a region starts there later, because a region accepts no grant before it has registered.
 func (c *Coordinator) Absent(now time.Time, n Node) {
 	if p := c.peers[n]; p != nil && p.registered || c.ended() {
 		return
@@ -216,7 +239,7 @@ func (c *Coordinator) Absent(now time.Time, n Node) {
 	if _, host := c.roster.Host(n); host || c.roster.Status(n) != membership.Up {
 		c.setAbsent(n, "it has not started sharding of this name")
 	} else {
-		c.absent[n] = "it lacks the role" // as a lighthouse does, which is no reason to warn
+		c.absent[n] = "it lacks the role" // normal for a lighthouse, so no warning is logged
 	}
 	c.Tick(now)
 }
@@ -228,7 +251,8 @@ func (c *Coordinator) setAbsent(n Node, why string) {
 	}
 }
 
-// Tick repeats unanswered messages and does what is due.
+// Tick resends unanswered messages, handles expired timeouts, and starts the placements and moves
+// that are due.
 func (c *Coordinator) Tick(now time.Time) {
 	if c.ended() {
 		return
@@ -254,12 +278,12 @@ func (c *Coordinator) Tick(now time.Time) {
 	c.flush()
 }
 
-// missing returns the hosts that must answer, or be over, before the coordinator grants
-// anything.
+// missing returns the nodes that may be running shards unknown to the coordinator. A new
+// coordinator grants nothing until each of them has registered, or is known to run no shards.
 func (c *Coordinator) missing(now time.Time) (nodes []Node) {
 	for _, m := range c.roster.Hosts() {
 		if dead(m.Status) && c.isLeased(m.Node) {
-			continue // only its lease counts
+			continue // foreignOwners reports it for as long as it holds its lease
 		}
 		if p := c.peers[m.Node]; (p == nil || !p.registered) && !c.retiredNodes[m.Node] && c.absent[m.Node] == "" {
 			nodes = append(nodes, m.Node)
@@ -267,8 +291,8 @@ func (c *Coordinator) missing(now time.Time) (nodes []Node) {
 	}
 	nodes = append(nodes, c.foreignOwners()...)
 	for _, g := range c.roster.Gone(now, c.Margin) {
-		// If a host answered in this term before it went, its shards are known, and
-		// reallocate deals with them.
+		// If a host registered with this coordinator before it was removed, its shards are known,
+		// and reallocate reassigns them.
 		if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] && !c.isLeased(g.Node) {
 			nodes = append(nodes, g.Node)
 		}
@@ -302,7 +326,8 @@ func (c *Coordinator) recover(now time.Time) {
 	}
 }
 
-// knowsFormerHosts reports whether this node knows every host that has gone but may still host shards.
+// knowsFormerHosts reports whether this node knows of every removed host that may still be running
+// shards.
 func (c *Coordinator) knowsFormerHosts(now time.Time) bool {
 	switch {
 	case c.Leased && c.leasesAt.IsZero():
@@ -321,16 +346,17 @@ func (c *Coordinator) query(nodes []Node) {
 	}
 }
 
-// Found says that a node has a region. The coordinator asks it what it hosts.
+// Found reports the result of a [Probe]: node n has a region. The coordinator asks that region to
+// register, unless it already has.
 func (c *Coordinator) Found(n Node) {
 	if p := c.peers[n]; (p == nil || !p.registered) && !c.ended() && !dead(c.roster.Status(n)) {
 		c.do(Send{To: n, Msg: Query{c.head()}})
 	}
 }
 
-// proxiesKnown reports whether shards may move. Proxies also remember the homes of shards. So
-// before the first shard moves, the coordinator asks every member whether it has a
-// region, and gives it time to answer.
+// proxiesKnown reports whether hand-offs may begin. Proxies also cache the homes of shards, and so
+// must take part in hand-offs. A new coordinator therefore first asks every member whether it has a
+// region, and waits up to Settle for the answers.
 func (c *Coordinator) proxiesKnown(now time.Time) bool {
 	if c.mayMove || now.Sub(c.activeAt) >= c.Settle {
 		c.mayMove = true
@@ -382,7 +408,7 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 		c.retired = true
 		c.note(true, h.From, -1, "shard coordinator %v was replaced by %v", c.Term, h.Term)
 		return
-	case order < 0: // the region hasn't heard of this term yet
+	case order < 0: // the region doesn't know this coordinator yet
 		if !dead(c.roster.Status(h.From)) {
 			c.do(Send{To: h.From, Msg: Query{c.head()}})
 		}
@@ -443,7 +469,9 @@ func (c *Coordinator) handle(now time.Time, p *peer, msg any) {
 			return
 		}
 		if s := &c.shards[m.Grant.Shard]; s.owner == p && s.epoch == m.Grant.Epoch {
-			p.warming = p.warming || p.byEntity && !s.started // until its next registration
+			// Assume that the region is warming up the new shard, until its next registration
+			// reports its actual state.
+			p.warming = p.warming || p.byEntity && !s.started
 			c.confirm(m.Grant.Shard)
 		}
 	case Stopped:

@@ -3,26 +3,32 @@ package core
 import "time"
 
 const (
-	// entitiesPerBatch is about how many entities of a populous region stop at the same time.
+	// entitiesPerBatch is the approximate number of entities that stop concurrently when a region
+	// with very many entities hands off all its shards.
 	entitiesPerBatch = 8192
-	// timePerEntity is the schedule of small batches. It is a few times the processor time of an entity's stop.
+	// timePerEntity is the time allowed per entity when a region hands off its shards in small
+	// batches. It is a few times the CPU time needed to stop an entity.
 	timePerEntity = 20 * time.Microsecond
-	// scheduleSlack is how far small batches may fall behind their schedule, as during a garbage collection.
+	// scheduleSlack is how far a hand-off in small batches may fall behind its schedule, for
+	// example during a garbage collection, before it switches to normal batches.
 	scheduleSlack = 500 * time.Millisecond
 )
 
-// evacuation sizes the batches in which a region gives up all its shards. The messages of a batch wait until its entities have
-// stopped, so a populous region hands off few shards at a time. That costs little while the stops only need processors. If they
-// wait for work, a store or the network, the batches fall behind their schedule, and the remaining batches have the usual size.
+// evacuation chooses the batch size with which a region hands off all its shards. Messages for a
+// batch wait until its entities have stopped, so a region with very many entities hands off only a
+// few shards at a time. That adds little to the total time if stopping is CPU-bound. If the
+// entities instead wait for their work, a store or the network, the batches fall behind schedule,
+// and the remaining batches use the normal size.
 type evacuation struct {
 	reason   Reason
 	began    time.Time
-	shards   int           // at the beginning
-	batch    int           // shards at a time; 0: as usual
-	perShard time.Duration // in the schedule
+	shards   int           // number of shards that the region had at the start
+	batch    int           // shards per batch; 0 means the normal batch size
+	perShard time.Duration // time that the schedule allows for handing off one shard
 }
 
-// newEvacuation plans an evacuation whose schedule is no longer than within. entities is 0 unless the region is populous.
+// newEvacuation plans the hand-off of a region with the given numbers of shards and entities, on a
+// schedule that lasts at most within. If entities is 0, the normal batch size is used.
 func newEvacuation(now time.Time, shards int, entities uint32, within time.Duration) evacuation {
 	e := evacuation{began: now, shards: shards}
 	if shards > 0 && entities > 0 {
@@ -32,7 +38,9 @@ func newEvacuation(now time.Time, shards int, entities uint32, within time.Durat
 	return e
 }
 
-// limit returns how many shards may be in hand-offs, given how many the region still has.
+// limit returns how many shards may be handed off concurrently. remaining is the number of shards
+// that the region still owns, and usual is the normal batch size, which applies once the evacuation
+// is behind schedule.
 func (e *evacuation) limit(now time.Time, remaining, usual int) int {
 	if now.Sub(e.began) > time.Duration(e.shards-remaining)*e.perShard+scheduleSlack {
 		e.batch = 0

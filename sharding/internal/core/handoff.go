@@ -7,34 +7,46 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// handOff moves some shards of one owner. First, all regions hold back messages for the
-// shards, and confirm it with a marker after the last message they have sent. Then the
-// owner stops the shards, and each gets a new home as soon as it has stopped.
+// handOff tracks the move of some shards away from one owner. First, every region starts to buffer
+// the messages for the shards, and confirms this by sending the owner a marker ([LastSent]) after
+// its last message. Then the owner stops the shards, and each is granted to a new host as soon as
+// it has stopped.
 type handOff struct {
-	id       uint64
-	owner    *peer
-	shards   []uint32
-	reason   Reason
-	left     int  // number of shards that have not stopped yet
-	must     bool // the owner leaves: carry on even if some regions don't hold back messages
-	stopping bool // all regions hold back messages, or are no longer waited for
-	slow     bool // takes long, so it no longer counts towards the limit on simultaneous moves
+	id     uint64
+	owner  *peer
+	shards []uint32
+	reason Reason
+	left   int // number of shards that have not stopped yet
+	// must is set if the owner is leaving. The hand-off then proceeds even if some regions don't
+	// confirm that they are buffering.
+	must bool
+	// stopping is set once the wait for the regions' confirmations is over and the owner has been
+	// told to stop the shards.
+	stopping bool
+	// slow is set once the hand-off has lasted for slowAfter. It then no longer counts towards the
+	// limit on concurrent moves.
+	slow bool
 
-	holding  map[*peer]bool // regions that have not confirmed yet
-	begun    time.Time
-	movedAt  time.Time // when data of such a region last reached the owner; zero: never
+	holding map[*peer]bool // regions that haven't yet confirmed that they are buffering
+	begun   time.Time
+	// movedAt is when the owner last reported data arriving from a region that hasn't confirmed the
+	// hand-off yet. It is zero if that never happened.
+	movedAt  time.Time
 	resendAt time.Time
 }
 
 // slowAfter is how long a hand-off counts towards the limit on simultaneous moves.
 const slowAfter = time.Second
 
-// stillArriving is a value of Held.HandOff that no hand-off has.
+// stillArriving is a reserved value of Held.HandOff. It marks the message as a report that data
+// from a region is still arriving, instead of a confirmation. Real hand-off ids start at 1.
 const stillArriving = 0
 
-// begin starts to hand over shards of an owner.
+// begin starts a hand-off of shards, which must all belong to owner.
 func (c *Coordinator) begin(now time.Time, owner *peer, shards []uint32, why Reason) {
-	c.flush() // send pending homes first, or they would undo the hold
+	// Send the queued homes first. If they arrived after BeginHandOff, the regions would stop
+	// buffering again.
+	c.flush()
 	c.handOffID++
 	h := &handOff{id: c.handOffID, owner: owner, shards: shards, left: len(shards), reason: why, must: why == HostLeft, begun: now, holding: map[*peer]bool{}}
 	for _, id := range shards {
@@ -50,8 +62,9 @@ func (c *Coordinator) begin(now time.Time, owner *peer, shards []uint32, why Rea
 	c.push(now, h)
 }
 
-// resume continues with shards that are already stopping for a hand-off of the previous
-// coordinator. No region sends messages to them any more.
+// resume creates a hand-off for the shards that region p is already stopping at the request of the
+// previous coordinator. It skips the buffering stage, because no region sends to those shards any
+// more.
 func (c *Coordinator) resume(now time.Time, p *peer) {
 	var shards []uint32
 	for _, id := range p.shards {
@@ -91,7 +104,8 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 	h.resendAt = now.Add(c.Retry)
 	shards := c.current(h)
 	if h.stopping {
-		byEntity := c.movesByEntity() && len(c.candidates()) > 0 // only a next host collects a remnant
+		// Entities may linger only if there is a next host to take them over.
+		byEntity := c.movesByEntity() && len(c.candidates()) > 0
 		for _, id := range shards {
 			g := Grant{Shard: id, Epoch: c.shards[id].epoch}
 			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.head(), Grant: g, Must: h.must, ByEntity: byEntity}})
@@ -105,7 +119,8 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 	}
 }
 
-// held records that a region holds back its messages, as reported by the owner.
+// held handles the report m from the owner p, which confirms that a region is buffering its
+// messages for a hand-off. After the last confirmation, it tells the owner to stop the shards.
 func (c *Coordinator) held(now time.Time, p *peer, m Held) {
 	if m.HandOff == stillArriving {
 		c.arriving(now, p, c.peers[m.Region])
@@ -131,8 +146,10 @@ func (c *Coordinator) held(now time.Time, p *peer, m Held) {
 	}
 }
 
-// arriving makes the hand-offs of a leaving owner wait longer for a region whose marker is behind other data. All
-// regions get BeginHandOff again: the owner then stays longer, and the senders of the others keep waiting.
+// arriving extends the deadline of a leaving owner's hand-offs while the owner is still receiving
+// data from another region (from), whose LastSent may be queued behind that data. It also resends
+// BeginHandOff to all regions, which extends the owner's shutdown and keeps blocked senders on
+// other nodes waiting.
 func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
 	for _, h := range c.handOffs {
 		if h.owner != owner || !h.must || h.stopping || !h.holding[from] || now.Sub(h.movedAt) < arrivingEvery/2 {
@@ -147,8 +164,8 @@ func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
 	}
 }
 
-// kept ends the hand-off of a shard that its owner can't stop. The shard stays, and isn't
-// moved again for balance for some time. A leaving region can't keep a shard.
+// kept cancels the hand-off of the shard in g, which its owner p couldn't stop. The shard stays,
+// and rebalancing skips it for some time. The hand-off of a leaving region isn't cancelled.
 func (c *Coordinator) kept(now time.Time, p *peer, g Grant) {
 	if g.Shard >= c.Shards {
 		return
@@ -164,14 +181,14 @@ func (c *Coordinator) kept(now time.Time, p *peer, g Grant) {
 		c.endHandOff(g.Shard)
 	}
 	if c.active && s.stays() {
-		c.tell(p, g.Shard) // the owner waits for the answer
+		c.tell(p, g.Shard) // the owner buffers until its home is confirmed
 		c.publishHome(g.Shard)
-		c.announce() // all regions hold back messages for the shard
+		c.announce() // don't wait for the next tick: all regions are buffering
 	}
 }
 
-// stuck says how long a shard that could not be stopped is left alone. Every attempt to
-// move it interrupts its other entities.
+// stuck holds the backoff for moving a shard that couldn't be stopped. The backoff is needed
+// because every attempt interrupts the shard's other entities.
 type stuck struct {
 	until time.Time
 	times int
@@ -182,7 +199,8 @@ func (s stuck) again(now time.Time) stuck {
 	return stuck{until: now.Add(pause), times: s.times + 1}
 }
 
-// endHandOff takes a shard out of its hand-off, if it has one.
+// endHandOff removes shard id from its hand-off, if it is in one, and deletes the hand-off when no
+// shard remains.
 func (c *Coordinator) endHandOff(id uint32) {
 	s := &c.shards[id]
 	h := s.handOff
@@ -199,8 +217,8 @@ func (c *Coordinator) endHandOff(id uint32) {
 	}
 }
 
-// advance moves on hand-offs that have waited for too long, and repeats unanswered
-// messages.
+// advance handles the timeouts of all hand-offs, by either continuing or cancelling them, and
+// resends unanswered messages.
 func (c *Coordinator) advance(now time.Time) {
 	for _, h := range slices.Clone(c.handOffs) {
 		if !h.slow && now.Sub(h.begun) >= slowAfter {
@@ -229,8 +247,7 @@ func (c *Coordinator) advance(now time.Time) {
 				c.push(now, h)
 				continue
 			case late || !h.must && c.missesRegion(h):
-				// Some region doesn't answer. The shards stay for now; a later check of
-				// the balance tries again.
+				// A region hasn't confirmed, so cancel the hand-off. A later rebalance tries again.
 				for _, id := range c.current(h) {
 					c.endHandOff(id)
 					c.publishHome(id)
@@ -244,7 +261,8 @@ func (c *Coordinator) advance(now time.Time) {
 	}
 }
 
-// missesRegion reports whether a hand-off waits for the confirmation of a region that is unreachable.
+// missesRegion reports whether the owner of h, or a region whose confirmation h is waiting for, is
+// unreachable.
 func (c *Coordinator) missesRegion(h *handOff) bool {
 	for n := range c.unreachable { //det:ok any one decides
 		if p := c.peers[n]; p == h.owner || h.holding[p] {
@@ -254,7 +272,8 @@ func (c *Coordinator) missesRegion(h *handOff) bool {
 	return false
 }
 
-// whyEvacuate returns why a region has to give up all its shards now.
+// whyEvacuate reports in due whether region p must hand off all its shards now, and if so returns
+// the reason.
 func (c *Coordinator) whyEvacuate(now time.Time, p *peer) (_ Reason, due bool) {
 	switch {
 	case !p.registered:
@@ -268,22 +287,26 @@ func (c *Coordinator) whyEvacuate(now time.Time, p *peer) (_ Reason, due bool) {
 	return HostUnfit, c.isUnfit(now, p) && c.reachesAll()
 }
 
-// evacuateSoon continues an evacuation without waiting for the next tick.
+// evacuateSoon starts the next batch of hand-offs if region p must give up all its shards, without
+// waiting for the next tick.
 func (c *Coordinator) evacuateSoon(now time.Time, p *peer) {
 	if c.mayMove {
 		c.evacuate(now, p)
 	}
 }
 
-// evacuate hands over the shards of a region that leaves, drains or is unfit, some at a time. Slow
-// hand-offs don't hold up the others. A leaving region without shards is released.
+// evacuate starts the next batch of hand-offs if region p must give up all its shards, because it
+// is leaving, is draining, or has never been ready. Slow hand-offs don't delay the next batch. When
+// a leaving region has no shards left, evacuate sends it [Released].
 func (c *Coordinator) evacuate(now time.Time, p *peer) {
 	why, due := c.whyEvacuate(now, p)
 	if !due {
 		p.evacuation = evacuation{}
 		return
 	}
-	if p.evacuation.began.IsZero() || p.evacuation.reason != why { // a leave may have less time than the drain before it
+	// Plan again if the reason changes: a region that starts to leave may have less time than it
+	// had for draining.
+	if p.evacuation.began.IsZero() || p.evacuation.reason != why {
 		p.evacuation = newEvacuation(now, len(p.shards), p.entities, 2*c.HoldMax)
 		p.evacuation.reason = why
 	}
@@ -308,5 +331,5 @@ func (c *Coordinator) evacuate(now time.Time, p *peer) {
 		return
 	}
 	p.releaseAt = now.Add(c.Retry)
-	c.do(Send{To: p.node, Msg: Released{c.head()}}) // the region leaves once it holds no more messages
+	c.do(Send{To: p.node, Msg: Released{c.head()}}) // the region leaves once its buffers are empty
 }

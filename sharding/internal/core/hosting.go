@@ -7,19 +7,22 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// hosting is a shard that a region hosts.
+// hosting is a region's record of one shard that it hosts.
 type hosting struct {
 	epoch    actor.Epoch
 	stopping bool
-	must     bool       // must be given up even if its entities don't stop
-	kept     bool       // could not be stopped, and the coordinator hasn't confirmed that it knows
-	next     *HostShard // grant to host the shard under once it has stopped
-	urgency  Urgency    // of its stop
-	awaits   []Home     // remnants
-	load     measured
+	must     bool // the hand-off can't be cancelled, even if entities don't stop
+	// kept is set if the shard couldn't be stopped and the coordinator hasn't yet acknowledged that
+	// it stays here.
+	kept    bool
+	next    *HostShard // newer grant under which the shard restarts once it has stopped
+	urgency Urgency    // how quickly the shard's entities must stop
+	awaits  []Home     // linger groups that still run some of this shard's entities
+	load    measured
 }
 
-// stop stops a shard as a whole.
+// stop stops all entities of a hosted shard, without permitting any to linger. If urgency is Forced
+// or Void, they don't handle their mailboxes first.
 func (r *Region) stop(shard uint32, urgency Urgency) {
 	h, now := r.hosted[shard], urgency >= Forced
 	h.urgency = max(h.urgency, urgency)
@@ -29,7 +32,8 @@ func (r *Region) stop(shard uint32, urgency Urgency) {
 	}
 }
 
-// ShardStopped says that all entities of a shard have stopped.
+// ShardStopped notifies the region that all entities of shard have stopped. The region gives up the
+// grant, and informs the coordinator.
 func (r *Region) ShardStopped(now time.Time, shard uint32) {
 	h := r.hosted[shard]
 	if h == nil {
@@ -37,7 +41,7 @@ func (r *Region) ShardStopped(now time.Time, shard uint32) {
 	}
 	delete(r.hosted, shard)
 	if home, open := r.Home(shard); open && home == r.Self {
-		r.hold(shard, unknown) // it stopped without being told to
+		r.hold(shard, unknown) // the shard stopped unexpectedly
 	}
 	if r.ended {
 		return
@@ -55,14 +59,18 @@ func (r *Region) refuse(g Grant) {
 	r.giveUp(g, r.hosted[g.Shard] == nil && r.revoked[g.Shard].Older(g.Epoch))
 }
 
-// giveUp is refuse for a grant that the region may have used.
+// giveUp records that grant g must never be used again, and reports [Stopped] to the coordinator.
+// unused is true if the region never hosted the shard under g.
 func (r *Region) giveUp(g Grant, unused bool) {
 	if r.revoked[g.Shard].Older(g.Epoch) {
 		r.revoked[g.Shard] = g.Epoch
 	}
 	lingers := r.hasLingerGroup(g)
 	if lingers && !r.byEntity {
-		return // the coordinator would take the shard for stopped; it learns of the remnant from the registrations
+		// A coordinator without support for linger groups would assume that all entities have
+		// stopped. It sees the group in the registrations instead, as a shard that is still
+		// stopping.
+		return
 	}
 	r.answer(Stopped{Head: r.head(), Grant: g, Unused: unused, Lingers: lingers})
 }
@@ -78,13 +86,15 @@ func (r *Region) granted(now time.Time, m HostShard) {
 	case h == nil || r.leaving || r.draining || r.proxy():
 		r.host(now, m)
 	default:
-		// The entities know their epoch, so they must be restarted.
+		// This is a newer grant for a shard that runs here. Entities receive their epoch when they
+		// start, so they must be restarted.
 		h.next, h.must = &m, true
 		r.hold(g.Shard, held)
 		r.stop(g.Shard, Soon)
 	}
 }
 
+// host starts the shard that m grants, unless the region must refuse or postpone the grant.
 func (r *Region) host(now time.Time, m HostShard) {
 	g := m.Grant
 	if r.roster.Self().UpNumber == 0 || !r.registered {
@@ -107,7 +117,8 @@ func (r *Region) host(now time.Time, m HostShard) {
 	r.open(g.Shard, r.Self)
 }
 
-// beginHandOff has the messages of the shards held (buffered) during a hand-off, and tells their owner that the last message was sent.
+// beginHandOff starts to buffer the messages for the shards in m, and notifies their owner that
+// this region has sent its last message.
 func (r *Region) beginHandOff(m BeginHandOff) {
 	for _, s := range m.Shards {
 		if r.valid(s) {
@@ -135,7 +146,9 @@ func (r *Region) handOff(m HandOff) {
 		return
 	}
 	if len(h.awaits) > 0 && !r.byEntity {
-		return // this coordinator wouldn't name the remnants to the next host, and repeats its order
+		// This coordinator wouldn't tell the next host about the shard's linger groups. Ignore the
+		// request, which is repeated, until they have finished.
+		return
 	}
 	h.must, h.kept = h.must || must, false
 	r.hold(g.Shard, held)
@@ -145,8 +158,9 @@ func (r *Region) handOff(m HandOff) {
 	}
 }
 
-// ShardStuck says that some entities of a shard don't stop. The region continues to host
-// the shard if it may.
+// ShardStuck notifies the region that some entities of the shard in g haven't stopped in time. The
+// region cancels the stop and keeps hosting the shard, unless the hand-off is mandatory, for
+// example because the node is leaving.
 func (r *Region) ShardStuck(g Grant) {
 	h := r.hosted[g.Shard]
 	if h == nil || h.epoch != g.Epoch || !h.stopping || h.must || r.leaving || r.ended {
@@ -157,19 +171,21 @@ func (r *Region) ShardStuck(g Grant) {
 	r.answer(Kept{Head: r.head(), Grant: g})
 }
 
-// ShardBusy says that some entities of a shard that should stop still have work. The region continues to host the
-// shard, unless it has to give up all its shards.
+// ShardBusy notifies the region that some entities of the stopping shard in g are still working.
+// The region cancels the stop as [Region.ShardStuck] does, unless it is draining.
 func (r *Region) ShardBusy(g Grant) {
 	if !r.draining {
 		r.ShardStuck(g)
 	}
 }
 
-// arrivingEvery is how often a leaving region reports the nodes whose data still arrives.
+// arrivingEvery is the interval at which a leaving region reports to the coordinator from which
+// nodes it is still receiving data.
 const arrivingEvery = time.Second
 
-// AwaitsMarkers reports whether the region leaves, and has waited for the markers of a hand-off long enough to call
-// Arriving. It is called at each tick.
+// AwaitsMarkers reports whether the caller should check now for incoming data, and report it with
+// [Region.Arriving]. It returns true once per arrivingEvery while the region is leaving and waits
+// for the [LastSent] markers of other regions. It must be called at each tick.
 func (r *Region) AwaitsMarkers(now time.Time) bool {
 	if !r.leaving {
 		return false
@@ -187,7 +203,8 @@ func (r *Region) AwaitsMarkers(now time.Time) bool {
 	return due
 }
 
-// Arriving tells the coordinator that data from a node has arrived lately, so its marker may be behind that data.
+// Arriving reports to the coordinator that data has recently arrived from the given node. That
+// node's [LastSent] may be queued behind the data, so the hand-off should wait longer.
 func (r *Region) Arriving(from Node) {
 	r.answer(Held{Head: r.head(), HandOff: stillArriving, Region: from})
 }

@@ -7,30 +7,39 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// This file decides which regions may get shards, and which of those are preferred.
+// This file decides which regions may be granted shards, and which of them are preferred.
 
 const (
-	// rolloutPause is how long the versions have to stand still before the coordinator ignores them.
+	// rolloutPause is how long after its last observed step a rolling update is considered to be
+	// over. Placement then ignores the hosts' application versions.
 	rolloutPause = 2 * time.Minute
-	// During a rollout, a host of the incoming version is preferred up to maxPreference times its share, and shards
-	// move for balance only if a host has more than maxExcess times its share.
+	// During a rolling update, a host with the new version is preferred until it has maxPreference
+	// times its fair share of the shards. Rebalancing is suspended unless a host has more than
+	// maxExcess times its share.
 	maxPreference = 1.25
 	maxExcess     = 1.5
-	// unfitAfter is how long a host that has never been ready keeps its shards beside hosts that have.
+	// unfitAfter is how long a host that has never been ready keeps its shards, once at least half
+	// of the hosts have been ready.
 	unfitAfter = 10 * time.Second
 )
 
-// Others tells a coordinator about the shards of the other types of entities.
+// Others gives a coordinator the shard counts of the other entity types, so that it can balance the
+// total per host.
 type Others interface {
 	// Shards returns how many shards of other types each host has.
 	Shards(hosts []Host) []int
-	// TakeTurn reports whether this coordinator may move a shard for the sake of the sum. The coordinators take turns,
-	// or all would correct the same difference.
+	// TakeTurn reports whether this coordinator may now move a shard to balance the totals of all
+	// types. The coordinators take turns, because otherwise all of them would correct the same
+	// imbalance.
 	TakeTurn(now time.Time) bool
 }
 
-// candidates returns the hosts that may be given shards. Unreachable hosts are only included if no host is
-// reachable, and unproven hosts only if no other host is proven.
+// candidates returns the hosts that may be granted shards, sorted by node. It includes unreachable
+// hosts only if no host is reachable. It includes hosts that have never been ready only if no other
+// host has been, or during a cold start.
+//
+// The result is cached. Recomputing it also updates c.hostPeers, c.hasOlderHosts and each peer's
+// host and passedOver, so some callers need only that side effect.
 func (c *Coordinator) candidates() []Host {
 	if !c.hostsStale {
 		return c.hosts
@@ -69,8 +78,9 @@ func (c *Coordinator) candidates() []Host {
 	return c.hosts
 }
 
-// compareJournals marks the regions on which entities would lack their events. Of the hosts that report a journal, the
-// oldest with shards has the right journal; if none has shards, the oldest.
+// compareJournals marks the regions that use the wrong journal, where entities wouldn't find their
+// events. Among the hosts that report a journal, the reference is the oldest that has shards, or
+// the oldest if none has shards.
 func (c *Coordinator) compareJournals() {
 	var reporting []*peer // oldest first
 	for _, m := range c.roster.Hosts() {
@@ -101,12 +111,14 @@ func preferring(all []*peer, match func(*peer) bool) []*peer {
 	return some
 }
 
-// acceptsShards reports whether a region wants shards, and may have some.
+// acceptsShards reports whether region p is eligible for new shards: it isn't a proxy, leaving or
+// draining, uses the right journal, and holds a lease if it needs one.
 func (c *Coordinator) acceptsShards(p *peer) bool {
 	return !p.proxy && !p.leaving && !p.draining && !p.otherJournal && (p.session != 0 || !c.Leased || c.Failover && !p.leased)
 }
 
-// UseOnly says that only the first n shards have entities, so the others don't count for the balance.
+// UseOnly declares that only the first n shards have entities, so that balancing ignores the
+// others. If n is 0, all shards count.
 func (c *Coordinator) UseOnly(n uint32) {
 	if c.used != n {
 		c.used, c.hostsStale = n, true
@@ -127,11 +139,14 @@ func (c *Coordinator) countOf(p *peer) (n int) {
 	return n
 }
 
-// Hosts returns the hosts that may be given shards, until the next call of any method.
+// Hosts returns the hosts that may be granted shards. The slice is valid only until the next call
+// of any method of c.
 func (c *Coordinator) Hosts() []Host { return c.candidates() }
 
-// checkFitness ends the trust of a cold start, and times the hosts that are passed over. In a cold start, all hosts
-// become ready a moment after they have registered, and the first of them must not get all shards.
+// checkFitness tracks how long each host has been skipped for never having been ready. It also ends
+// the cold start, the short period after activation in which readiness is ignored. When a whole
+// cluster starts, all hosts become ready shortly after they register, and without that period the
+// first of them would receive all shards.
 func (c *Coordinator) checkFitness(now time.Time) {
 	if c.coldStart && now.Sub(c.activeAt) >= c.Retry {
 		c.coldStart, c.hostsStale = false, true
@@ -144,13 +159,15 @@ func (c *Coordinator) checkFitness(now time.Time) {
 	}
 }
 
-// isUnfit reports whether a host has to give up the shards that it has got while no host was ready.
+// isUnfit reports whether region p must give up its shards because it has never been ready, while
+// at least half of the hosts have been for unfitAfter.
 func (c *Coordinator) isUnfit(now time.Time, p *peer) bool {
 	return p.passedOver && now.Sub(p.fitAt) >= unfitAfter
 }
 
-// noteVersions finds out whether a rollout proceeds: a new version has appeared, or a host has gone while the
-// hosts have several versions.
+// noteVersions records the hosts' application versions. If a new version has appeared or a host is
+// no longer Up, it assumes that a rolling update is in progress for the next rolloutPause. That
+// affects placement only while the hosts' versions differ.
 func (c *Coordinator) noteVersions(now time.Time) {
 	before, versions := c.versions, map[Node]string{}
 	known := map[string]bool{}
@@ -174,8 +191,9 @@ func (c *Coordinator) noteVersions(now time.Time) {
 	}
 }
 
-// withVersions returns the candidates, with those marked as outdated that a rollout is about to replace. The incoming
-// version is that of the youngest host, so the mark is right in a rollback too, and for versions without an order.
+// withVersions returns the candidate hosts, with Outdated set for those that a rolling update is
+// about to replace. The target version is taken from the youngest host instead of being the
+// highest, so this also works for rollbacks and for versions that can't be ordered.
 func (c *Coordinator) withVersions(now time.Time) []Host {
 	hosts := c.candidates()
 	isOutdated := func(p *peer) bool {
@@ -191,8 +209,9 @@ func (c *Coordinator) withVersions(now time.Time) []Host {
 	return hosts
 }
 
-// forAllocation returns the hosts for a shard without an owner. They have no marks once the hosts of the incoming
-// version have enough shards.
+// forAllocation returns the candidate hosts for a shard without an owner. During a rolling update,
+// hosts with the old version are marked Outdated, unless all hosts with the new version already
+// have maxPreference times their share.
 func (c *Coordinator) forAllocation(now time.Time) []Host {
 	hosts := c.withVersions(now)
 	share := shareOf(hosts, 1)
@@ -202,7 +221,9 @@ func (c *Coordinator) forAllocation(now time.Time) []Host {
 	return c.hosts
 }
 
-// forRebalance returns the hosts for a check of the balance. They have no marks if a host has too many shards.
+// forRebalance returns the candidate hosts for a rebalance. During a rolling update, hosts with the
+// old version are marked Outdated, which suspends rebalancing, unless some host has more than
+// maxExcess times its share.
 func (c *Coordinator) forRebalance(now time.Time) []Host {
 	hosts := c.withVersions(now)
 	share := shareOf(hosts, 0)
@@ -212,7 +233,8 @@ func (c *Coordinator) forRebalance(now time.Time) []Host {
 	return hosts
 }
 
-// shareOf returns the fair number of shards for a weight of 1, if there were so many more shards.
+// shareOf returns the fair number of shards per unit of weight: the hosts' shards plus more,
+// divided by the hosts' total weight.
 func shareOf(hosts []Host, more int) float64 {
 	shards, weight := more, 0
 	for _, h := range hosts {
@@ -222,7 +244,8 @@ func shareOf(hosts []Host, more int) float64 {
 	return float64(shards) / float64(max(1, weight))
 }
 
-// othersOn returns the shards of other types on each host, or nil if they are unknown.
+// othersOn returns the number of shards of other entity types on each of hosts, or nil if the
+// numbers are unknown.
 func (c *Coordinator) othersOn(hosts []Host) []int {
 	if c.Others == nil {
 		return nil

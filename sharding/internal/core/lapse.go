@@ -5,32 +5,40 @@ import (
 	"time"
 )
 
-// With failover, the end of a region's lease frees its shards while its node is still a member. The session of such a
-// region has lapsed. These rules keep one owner:
+// With lease failover, a region's shards are reassigned when its lease expires, even though its
+// node is still a member. A session is one uninterrupted period in which a region holds its lease,
+// and it has lapsed when the coordinator finds the lease expired. These rules ensure that a shard
+// still has only one owner:
 //
-//   - A session lapses only if both the region and the coordinator have declared failover.
-//   - The region had its lease before the coordinator heard of the session. So if a reading that began later doesn't
-//     find the lease, the lease has ended, and the region has stopped relying on it before.
-//   - All that the coordinator has granted to the region counts for that session or an earlier one. The region may
-//     have a new session by now, but hosts nothing in it.
+//   - A session lapses only if both the region and the coordinator have enabled failover.
+//   - The region acquired its lease before the coordinator learned of the session. So if a read of
+//     the store that began later doesn't find the lease, the lease has expired, and the region
+//     stopped relying on it before then.
+//   - Every grant that the coordinator has sent to the region is valid only for that session or an
+//     earlier one. The region may have begun a new session since, but hosts nothing in it.
 //
-// The setting changes node by node, so a coordinator with failover also serves regions without leases. It waits for
-// the margin of every host that it doesn't know to have held a lease.
+// Failover can be enabled node by node, so a coordinator with failover also serves regions without
+// leases. It applies the removal margin to every host that it doesn't know to have held a lease.
 
-// retellFor is how long after the end of a session every registration is answered with all homes. No hand-off has made
-// the regions forget the former home, so a region that has missed the new one would never ask.
+// retellFor is how long, after a region has lost its lease, the coordinator answers every
+// registration with the homes of all shards. That region's shards move without a hand-off, so a
+// region that misses the announcement would keep using the old home and never ask.
 const retellFor = 30 * time.Second
 
-// tenancy is what a coordinator knows about the lease of a region.
-type tenancy struct {
-	session   uint64    // 0: the region has no lease now
-	sessionAt time.Time // when the coordinator has learned of that session, or of its absence
-	lapsed    uint64    // the latest session that has lapsed
-	leased    bool      // the region hosts only under a lease
+// leaseState holds a coordinator's knowledge of one region's lease.
+type leaseState struct {
+	// session identifies the current period in which the region holds its lease. It is 0 if the
+	// region has no lease.
+	session uint64
+	// sessionAt is when the coordinator learned of the region's current lease, or that it has none.
+	sessionAt time.Time
+	lapsed    uint64 // number of the latest lease session that was found expired
+	leased    bool   // the region hosts shards only while it holds a lease
 	failover  bool
 }
 
-// Holders takes the nodes that are known to hold a lease, or to have held one.
+// Holders replaces the set of nodes that are known to hold a lease, or to have held one. Each
+// element of holders is the String of a node.
 func (c *Coordinator) Holders(holders []string) {
 	clear(c.holders)
 	for _, h := range holders {
@@ -38,7 +46,8 @@ func (c *Coordinator) Holders(holders []string) {
 	}
 }
 
-// isLeased reports whether a node's lease, and not the margin, says when its shards have stopped.
+// isLeased reports whether the shards of node n count as stopped when its lease expires, instead of
+// after the removal margin.
 func (c *Coordinator) isLeased(n Node) bool {
 	if !c.Failover {
 		return c.Leased
@@ -47,8 +56,10 @@ func (c *Coordinator) isLeased(n Node) bool {
 	return c.holders[n] || p != nil && p.leased
 }
 
-// noteSession takes the session of a registration. It returns the registration without what a lapse has made void: a
-// region that wakes from a pause may register before it notices the loss of its lease.
+// noteSession records the lease session that region p reports in m, and returns m. If that session
+// is known to have expired, the session, shards and linger groups are removed from the result. This
+// happens when a region wakes from a pause and registers before it notices that it has lost its
+// lease.
 func (c *Coordinator) noteSession(now time.Time, p *peer, m Register) Register {
 	if m.Session != 0 && m.Session <= p.lapsed {
 		m.Session, m.Hosted, m.Loads, m.LingerGroups = 0, nil, nil, nil
@@ -64,16 +75,18 @@ func (c *Coordinator) noteSession(now time.Time, p *peer, m Register) Register {
 	return m
 }
 
-// hasLapsed reports whether the latest reading shows that a registered region can't run any of its shards.
+// hasLapsed reports whether lease failover applies to the registered region p, and the latest read
+// of the store shows that p holds no lease and so can't be running any shards.
 func (c *Coordinator) hasLapsed(p *peer) bool {
 	return c.Failover && p.failover && p.registered && c.leasesAt.After(p.sessionAt) && !c.owners[p.node]
 }
 
-// endLapsed gives new homes to the shards of the regions whose sessions have lapsed. Those regions stay registered,
-// because their nodes may still send messages.
+// endLapsed reassigns the shards of the regions whose leases have expired under lease failover.
+// Those regions stay registered, because their nodes may still send messages to entities.
 func (c *Coordinator) endLapsed(now time.Time) {
 	lapsed := slices.DeleteFunc(slices.Clone(c.order), func(p *peer) bool { return !c.hasLapsed(p) })
-	for _, p := range lapsed { // first, so that none of them gets the shards of another
+	// Mark all expired regions first, so that none of them is granted the shards of another.
+	for _, p := range lapsed {
 		if p.session != 0 {
 			p.lapsed, p.session, c.hostsStale = p.session, 0, true
 		}
@@ -85,23 +98,29 @@ func (c *Coordinator) endLapsed(now time.Time) {
 		c.note(true, p.node, -1, "the lease of the region has run out, so its %d shards get new homes", len(p.shards))
 		c.retellUntil = now.Add(retellFor)
 		for _, id := range p.shards {
-			c.shards[id].asking = slices.Clone(c.order) // their messages wait, but they believe that they know the home
+			// Send the new home to all regions at once. Their messages are waiting, but they
+			// believe that they know the home.
+			c.shards[id].asking = slices.Clone(c.order)
 		}
 		c.replace(now, p)
 	}
 }
 
-// lacksLease reports whether the region has failover, and no lease now. It then registers as draining and refuses grants,
-// because a coordinator without leases ignores sessions.
+// lacksLease reports whether the region uses lease failover and currently has no lease. It then
+// registers as draining and refuses grants, because a coordinator that doesn't use leases wouldn't
+// notice that the lease is missing.
 func (r *Region) lacksLease() bool { return r.Failover && r.session == 0 }
 
-// grantedInSession takes a grant if it is for the current session.
+// grantedInSession handles the grant m. If the region uses a lease, it accepts only a grant that
+// was made during its current lease session.
 func (r *Region) grantedInSession(now time.Time, m HostShard) {
 	switch {
 	case !r.Leased || r.session != 0 && r.session == m.Session:
 		r.granted(now, m)
 	case r.lacksLease() && r.hosted[m.Grant.Shard] == nil:
-		r.answer(r.registration()) // or the shard would come back at once
+		// Report the missing lease first, or the coordinator would grant the refused shard to this
+		// region again.
+		r.answer(r.registration())
 		r.refuse(m.Grant)
 	}
 }

@@ -12,33 +12,32 @@ import (
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
-// With leases, every region has one that protects all its shards, in place of the margin.
-// The leases of a type of entities are numbered from 0 without gaps; a region takes the first
-// that is free. This keeps two regions from hosting the same shard, even if their nodes are in
-// different clusters:
+// When leases are configured, each region holds one lease that protects all its shards, and
+// replaces the removal margin. The leases of an entity type are numbered from 0 without gaps, and a
+// region acquires the first free one. These rules prevent two regions from hosting the same shard,
+// even if their nodes are in different clusters:
 //
-//   - A region hosts shards only while it has a lease. When that is lost, it stops them all.
-//     Each time that it gets one is a new session, and a grant counts for one session only.
+//   - A region hosts shards only while it holds a lease, and stops them all when it loses the
+//     lease. Each acquisition begins a new session, and a grant is valid for only one session.
 //   - A coordinator acts only during one session of its own node. Before it grants anything, it
-//     reads all leases, and waits until their only owners are regions that have told it what
-//     they host.
-//   - So of two coordinators that don't know each other, the one whose node got its lease later
-//     finds the other's, and waits.
+//     reads all leases, and waits until every lease holder has reported its shards.
+//   - So if two coordinators don't know of each other, the one whose node acquired its lease later
+//     finds the other's lease, and waits.
 
-// Leases is what a node knows about the leases of all regions from reading them again and
-// again. The zero value has read none. It is not safe for concurrent use.
+// Leases detects expired leases by comparing successive reads of all regions' leases. The zero
+// value is ready to use. It is not safe for concurrent use.
 type Leases struct{ seen []seen }
 
 // seen is a lease as it was last read.
 type seen struct {
 	lease.Record
-	since  time.Time // when it was first read like this
-	holder string    // its latest owner, also if it is free now
+	since  time.Time // when the lease was first read with its current record
+	holder string    // latest holder of the lease, even if the lease is free now
 }
 
-// Read takes all leases as they were just read. It returns the indexes of those that have run
-// out: for a whole TTL, nobody has renewed them. The caller takes them from their owners, which
-// fails if one was renewed after all.
+// Read records found, the result of reading all leases. It returns the indexes of the expired
+// leases: those whose record hasn't changed for a whole TTL. The caller should free them with a
+// compare-and-swap, which fails if a lease has been renewed in the meantime.
 func (l *Leases) Read(now time.Time, found []lease.Record) (over []int) {
 	l.seen = append(l.seen, make([]seen, max(0, len(found)-len(l.seen)))...)
 	for i, r := range found {
@@ -62,7 +61,8 @@ func (l *Leases) Holders() (holders []string) {
 	return holders
 }
 
-// NextEnd returns the first time after now at which a lease runs out, unless it is renewed; zero if there is none.
+// NextEnd returns the earliest time after now at which a lease will expire unless it is renewed, or
+// zero if there is no such lease.
 func (l *Leases) NextEnd(now time.Time) (end time.Time) {
 	for _, s := range l.seen {
 		if at := s.since.Add(s.TTL); s.Owner != "" && at.After(now) && (end.IsZero() || at.Before(end)) {
@@ -72,8 +72,8 @@ func (l *Leases) NextEnd(now time.Time) (end time.Time) {
 	return end
 }
 
-// ownerOf returns the node whose String is owner. If there can't be one, the address says who
-// it is.
+// ownerOf parses the owner of a lease, which is normally the String of a node. If owner has another
+// format, the result has the whole string as its address.
 func ownerOf(owner string) Node {
 	i := strings.LastIndexByte(owner, '#')
 	if uid, err := strconv.ParseUint(owner[i+1:], 16, 64); i > 0 && err == nil {
@@ -82,7 +82,8 @@ func ownerOf(owner string) Node {
 	return Node{Addr: owner}
 }
 
-// Owners takes the owners of all leases, as read from the store since begun.
+// Owners updates the coordinator with the current holders of all leases. begun is the time at which
+// the read of the store began.
 func (c *Coordinator) Owners(now, begun time.Time, owners []string) {
 	c.leasesAt = begun
 	clear(c.owners)
@@ -92,8 +93,9 @@ func (c *Coordinator) Owners(now, begun time.Time, owners []string) {
 	c.Tick(now)
 }
 
-// hasReleased reports whether a dead region can't host anything any more: its node has been out of the
-// membership for the margin or, with leases, its own has run out. A process that has ended needs neither wait.
+// hasReleased reports whether the dead region p has certainly stopped its shards: its lease has
+// expired or, if it has no lease, the removal margin has passed. With proof that its process has
+// exited, neither wait is needed.
 func (c *Coordinator) hasReleased(now time.Time, p *peer) bool {
 	if c.isLeased(p.node) {
 		expired := c.leasesAt.After(p.deadAt) && !c.owners[p.node]
@@ -102,7 +104,8 @@ func (c *Coordinator) hasReleased(now time.Time, p *peer) bool {
 	return c.pastMargin(now, p.node)
 }
 
-// foreignOwners returns the owners of leases that haven't told this coordinator what they host.
+// foreignOwners returns the nodes that hold a lease but haven't reported their shards to this
+// coordinator.
 func (c *Coordinator) foreignOwners() (nodes []Node) {
 	for n := range c.owners { //det:ok sorted below
 		if c.peers[n] == nil && !c.retiredNodes[n] && c.absent[n] == "" && !roster.HasEnded(c.roster, n) {
@@ -113,13 +116,14 @@ func (c *Coordinator) foreignOwners() (nodes []Node) {
 	return nodes
 }
 
-// Lease says that the region has got a lease, which begins a session with a number of its own,
-// or with 0 that it has none any more. Then it stops its shards at once.
+// Lease notifies the region that it has acquired or lost its lease. session is a new number for
+// each acquisition, or 0 if the lease is lost. After a loss, the region stops its shards
+// immediately.
 func (r *Region) Lease(now time.Time, session uint64) {
 	r.session = session
 	if session == 0 {
 		for _, s := range slices.Sorted(maps.Keys(r.hosted)) {
-			r.hosted[s].next, r.hosted[s].must = nil, true // all grants of the session are void
+			r.hosted[s].next, r.hosted[s].must = nil, true // grants don't outlive the lease
 			r.hold(s, unknown)
 			r.stop(s, Void)
 		}

@@ -5,29 +5,34 @@ import (
 	"time"
 )
 
-// A host may give up a shard while some of its entities still work. Those entities are a remnant, which has the
-// name of the former grant. Three rules keep their ids from running twice:
+// A host may give up a shard while some of its entities are still busy. Those entities form a
+// linger group, which is identified by the former grant. Three rules prevent them from also
+// starting on the new host:
 //
-//   - A region reports a remnant in the same message as the end of its grant, and in every registration. So a
-//     coordinator that knows that the shard is free also knows the remnant.
-//   - A grant names all remnants of its shard. The new host starts no entity before each remnant has named its ids,
-//     and starts one of those ids only when the remnant has released it.
-//   - The coordinator declares a remnant over when its region says so, or when that region's shards could get
-//     new hosts: after the margin, or at the end of its lease.
+//   - A region reports a linger group in the same message in which it gives up the grant, and in
+//     every registration. So a coordinator that knows that the shard is free also knows of the
+//     group.
+//   - A grant lists all linger groups of its shard. The new host starts no entity until each group
+//     has reported its entity ids, and starts a reported entity only after the group has released
+//     it.
+//   - The coordinator declares a group finished when its region reports that, or when that region's
+//     shards could be reassigned: after the removal margin, or when its lease expires.
 //
-// Only the remnant knows its ids, so no list has to survive a crash. This file has the coordinator's part, and
-// lingering.go the region's.
+// Only the group itself knows its entity ids, so no list has to survive a crash. This file contains
+// the coordinator's part, and lingering.go the region's.
 
-// maxLingerGroups is the number of remnants from which a shard moves only if it has to.
+// maxLingerGroups is the number of linger groups at which rebalancing stops moving a shard.
 const maxLingerGroups = 3
 
-// movesByEntity reports whether every region that could get a shard, or run a coordinator, knows remnants.
+// movesByEntity reports whether hand-offs may leave lingering entities behind. That requires
+// support for linger groups on every node that could host a shard or run the coordinator.
 func (c *Coordinator) movesByEntity() bool {
 	c.candidates()
 	return !c.hasOlderHosts
 }
 
-// setLingerGroups takes all remnants of a region.
+// setLingerGroups replaces the recorded linger groups of region p with grants. Groups that are no
+// longer listed are declared finished.
 func (c *Coordinator) setLingerGroups(p *peer, grants []Grant) {
 	for _, g := range slices.Clone(p.lingerGroups) {
 		if !slices.Contains(grants, g) {
@@ -57,7 +62,8 @@ func (c *Coordinator) endLingerGroup(p *peer, g Grant) {
 	}
 }
 
-// declareOver tells a region which of the remnants that it awaits no longer exist.
+// declareOver sends region p those of the linger groups in awaited that no longer exist, so that p
+// can start their entities.
 func (c *Coordinator) declareOver(p *peer, awaited []Home) {
 	over := slices.DeleteFunc(slices.Clone(awaited), func(h Home) bool {
 		return h.Shard >= c.Shards || slices.Contains(c.shards[h.Shard].lingerGroups, h)
@@ -67,7 +73,8 @@ func (c *Coordinator) declareOver(p *peer, awaited []Home) {
 	}
 }
 
-// placeOrphans gives a host to the shards that have remnants but no owner. Only a host collects their messages.
+// placeOrphans assigns a host to each shard that has a linger group on region p but no owner.
+// Without a host, nobody would collect the lingering entities' messages.
 func (c *Coordinator) placeOrphans(now time.Time, p *peer) {
 	for _, g := range p.lingerGroups {
 		if c.shards[g.Shard].owner == nil {
@@ -76,7 +83,8 @@ func (c *Coordinator) placeOrphans(now time.Time, p *peer) {
 	}
 }
 
-// awareHost returns the index of the host with the fewest shards among those that know remnants, or -1.
+// awareHost returns the index in c.hosts of the host with the fewest shards for its weight, among
+// those that support linger groups. It returns -1 if none does.
 func (c *Coordinator) awareHost() int {
 	best := -1
 	for i, p := range c.hostPeers {

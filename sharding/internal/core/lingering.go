@@ -10,23 +10,27 @@ import (
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
-// Urgency says how soon the entities of a remnant have to stop.
+// Urgency specifies how soon the entities of a linger group or a stopping shard must stop.
 type Urgency uint8
 
 // The urgencies, in rising order.
 const (
-	// MayBlock lets the entities finish long work, because nothing forces the move.
+	// MayBlock is the lowest urgency: the move is voluntary, so the entities may finish
+	// long-running work.
 	MayBlock Urgency = iota
-	// Soon gives the entities the time of a hand-off.
+	// Soon gives the entities the hand-off timeout to finish their work.
 	Soon
-	// Forced stops the entities now. Their messages still follow them.
+	// Forced stops the entities immediately. Their unhandled messages are still forwarded to the
+	// next host.
 	Forced
-	// Void stops the entities now and drops their messages, because they may soon start elsewhere.
+	// Void stops the entities immediately and drops their messages, because the grant is no longer
+	// valid and the entities may soon start elsewhere.
 	Void
 )
 
-// ShardLingers says that a stopping shard takes no more messages and starts no more entities, but some of its
-// entities still run. The region gives up the shard, and keeps those entities as a remnant.
+// ShardLingers notifies the region that the stopping shard in g no longer accepts messages or
+// starts entities, but some of its entities are still running. The region gives up the shard, and
+// keeps those entities as a linger group.
 func (r *Region) ShardLingers(now time.Time, g Grant) {
 	h := r.hosted[g.Shard]
 	if h == nil || h.epoch != g.Epoch {
@@ -40,21 +44,23 @@ func (r *Region) ShardLingers(now time.Time, g Grant) {
 	r.ShardStopped(now, g.Shard)
 }
 
-// LingerGroupStopped says that no entity of a remnant runs any more, and that no message waits for those entities.
+// LingerGroupStopped notifies the region that all entities of the local linger group g have
+// stopped, and that no messages are waiting for them.
 func (r *Region) LingerGroupStopped(now time.Time, g Grant) {
 	delete(r.lingerGroups, g)
 	r.registerAt = now
 	r.Tick(now)
 }
 
-// LingerGroupCollected says that a remnant has released all its ids to the shard on this node.
+// LingerGroupCollected notifies the region that lingerGroup has released all its entities to the
+// shard on this node, so the shard no longer waits for it.
 func (r *Region) LingerGroupCollected(lingerGroup Home) {
 	if h := r.hosted[lingerGroup.Shard]; h != nil {
 		h.awaits = slices.DeleteFunc(h.awaits, func(other Home) bool { return other == lingerGroup })
 	}
 }
 
-// LingerGroups returns the remnants on this node, sorted.
+// LingerGroups returns the linger groups on this node, sorted by shard and epoch.
 func (r *Region) LingerGroups() []Grant {
 	return slices.SortedFunc(maps.Keys(r.lingerGroups), func(a, b Grant) int {
 		return cmp.Or(cmp.Compare(a.Shard, b.Shard), a.Epoch.Compare(b.Epoch))
@@ -66,6 +72,7 @@ func (r *Region) hasLingerGroup(g Grant) bool {
 	return has
 }
 
+// hurry raises the urgency with which the local linger group g must stop. It never lowers it.
 func (r *Region) hurry(g Grant, to Urgency) {
 	if r.lingerGroups[g] < to {
 		r.lingerGroups[g] = to
@@ -79,8 +86,8 @@ func (r *Region) hurryAll(to Urgency) {
 	}
 }
 
-// lingerGroupsOf returns the remnants that a shard has to await: those that its grant names, and those on this node. The
-// coordinator may not have known the latter yet.
+// lingerGroupsOf returns the linger groups that the shard granted by m must wait for: those listed
+// in m, and those on this node, which the coordinator may not have known yet.
 func (r *Region) lingerGroupsOf(m HostShard) []Home {
 	all := slices.Clone(m.LingerGroups)
 	for _, g := range r.LingerGroups() {
@@ -91,7 +98,8 @@ func (r *Region) lingerGroupsOf(m HostShard) []Home {
 	return all
 }
 
-// awaited returns the remnants that the hosted shards await, by shard.
+// awaited returns the linger groups that this region's shards are waiting for, sorted by shard and
+// epoch.
 func (r *Region) awaited() (all []Home) {
 	for _, h := range r.hosted { //det:ok sorted below
 		all = append(all, h.awaits...)
@@ -100,12 +108,14 @@ func (r *Region) awaited() (all []Home) {
 	return all
 }
 
-// awaitsTheDead reports whether only the coordinator can end some wait for a remnant.
-func (r *Region) awaitsTheDead() bool {
+// awaitsDeadHost reports whether a hosted shard is waiting for a linger group on a node that is
+// Exiting, Down or removed. Only the coordinator can end such a wait.
+func (r *Region) awaitsDeadHost() bool {
 	return slices.ContainsFunc(r.awaited(), func(h Home) bool { return !serving(r.roster.Status(h.Node)) })
 }
 
-// lingerGroupOver frees the ids of a remnant.
+// lingerGroupOver stops waiting for a linger group that has finished, and allows the hosted shard
+// to start that group's entities.
 func (r *Region) lingerGroupOver(over Home) {
 	h := r.hosted[over.Shard]
 	if h == nil || !slices.Contains(h.awaits, over) || over.Node == r.Self && r.hasLingerGroup(Grant{over.Shard, over.Epoch}) {
@@ -115,7 +125,9 @@ func (r *Region) lingerGroupOver(over Home) {
 	r.do(ReleaseLingerGroup{LingerGroup: over})
 }
 
-// expireLingerGroups stands in for a coordinator of release 0.4, which declares no remnant over.
+// expireLingerGroups applies only under a coordinator of release 0.4, which doesn't know linger
+// groups. It limits the time of the local groups, and stops waiting for groups on removed nodes
+// once the removal margin has passed.
 func (r *Region) expireLingerGroups(now time.Time) {
 	if !r.registered || r.byEntity {
 		return

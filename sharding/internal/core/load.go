@@ -7,16 +7,19 @@ import (
 	"time"
 )
 
-// LeastLoad moves shards by their measured load, until no host has much more or much less load for its weight than
-// the others. It is for types whose entities differ widely, so that equal numbers of shards aren't equal work. While
-// there is hardly any load, or a host doesn't measure its load, the numbers of shards decide as with [LeastShards].
-// Set it on all hosts. The zero value is ready to use.
+// LeastLoad moves shards by their measured load, until no host has much more or much less load than
+// the others, relative to its weight. Use it if entities differ widely, so that equal numbers of
+// shards don't mean equal work. While there is hardly any load, or a host doesn't measure its load,
+// it balances the numbers of shards as [LeastShards] does. Set it on all hosts. The zero value is
+// ready to use.
 type LeastLoad struct {
-	// Memory makes the load of a shard the number of its running entities, which stands for their memory. By default
-	// the load is the time that the entities spend in Receive, which costs two readings of the clock for each message.
+	// Memory makes the load of a shard the number of its running entities, as an estimate of their
+	// memory use. By default the load is the time that the entities spend in Receive, which costs
+	// two clock reads per message.
 	Memory bool
-	// Churn is the fraction of all shards that may move for their load in a minute, above 0 and up to 1. Default 0.25.
-	// With a higher value, the hosts follow a change of the load sooner, but more entities have to recover.
+	// Churn is the fraction of all shards that may be moved per minute to balance the load, above 0
+	// and up to 1. Default 0.25. With a higher value, placement adapts to a change of the load
+	// sooner, but more entities have to recover.
 	Churn float64
 }
 
@@ -28,20 +31,24 @@ func (LeastLoad) Rebalance(owners []int, hosts []Host) []int {
 	return LeastShards{}.Rebalance(owners, hosts)
 }
 
-// The limits below are multiples of the mean load. Their distance, and the least gain of a plan, make the shards
-// come to rest although the measurements vary.
+// Thresholds for balancing by load. The first five are multiples of the mean load. The gaps between
+// them, and the minimum improvement minGain, keep noisy measurements from moving shards back and
+// forth.
 const (
-	excessiveLoad = 1.15 // of a host for which a plan is made
-	settledLoad   = 1.1  // that a plan aims at
-	deficientLoad = 0.75 // of a host that gets shards although no load is excessive
-	filledLoad    = 0.9  // that such a host is brought to
+	excessiveLoad = 1.15 // a host above this multiple of the mean load gives up shards
+	settledLoad   = 1.1  // multiple of the mean to which a host's load is reduced
+	deficientLoad = 0.75 // a host below this multiple of the mean load receives shards
+	filledLoad    = 0.9  // multiple of the mean to which a host's load is raised
 	minGain       = 0.03
 
-	// A load is in microseconds of work a second, or in entities. Below these means per host, the load says nothing.
+	// minBusy and minEntities are the lowest mean loads per host at which shards are balanced by
+	// load. minBusy is in microseconds of work per second; minEntities applies with
+	// LeastLoad.Memory.
 	minBusy     = 10_000
 	minEntities = 100
 
-	// A load is the mean of about loadSamples measurements, and is reported from minLoadSamples measurements on.
+	// A shard's load is a moving average of about loadSamples measurements. It is reported only
+	// after minLoadSamples measurements.
 	loadSamples    = 15
 	minLoadSamples = 5
 )
@@ -52,7 +59,8 @@ type measured struct {
 	samples int
 }
 
-// Measure takes a measurement of a hosted shard's load. The actor calls it at equal intervals.
+// Measure adds the measurement load to the moving average of a hosted shard. It must be called at
+// regular intervals.
 func (r *Region) Measure(shard uint32, load float64) {
 	if h := r.hosted[shard]; h != nil {
 		h.load.samples = min(h.load.samples+1, loadSamples)
@@ -60,7 +68,8 @@ func (r *Region) Measure(shard uint32, load float64) {
 	}
 }
 
-// loads returns Register.Loads.
+// loads returns the value for Register.Loads: the load of each shard in hosted plus 1, or 0 for a
+// shard with too few measurements.
 func (r *Region) loads(hosted []Hosted) (all []uint32) {
 	if !r.Measures {
 		return nil
@@ -75,7 +84,8 @@ func (r *Region) loads(hosted []Hosted) (all []uint32) {
 	return all
 }
 
-// takeLoads notes the loads in a registration. A shard that has just moved keeps its former load.
+// takeLoads records the shard loads that region p reports in m. A shard that has just moved, and
+// has no measurement yet, keeps its previous load.
 func (c *Coordinator) takeLoads(p *peer, m Register) {
 	p.unmeasured = len(m.Loads) != len(m.Hosted)
 	if p.unmeasured {
@@ -106,7 +116,8 @@ func (c *Coordinator) knowsLoads(s LeastLoad) bool {
 	return c.totalLoad() >= float64(least*len(c.hostPeers)) && !slices.ContainsFunc(c.hostPeers, func(p *peer) bool { return p.unmeasured })
 }
 
-// allocateByLoad returns the host that a plan has chosen for a shard, or else the host with the least load.
+// allocateByLoad returns the index in hosts of the planned destination of shard id or, if there is
+// none, of the host that would have the least load with the shard.
 func (c *Coordinator) allocateByLoad(id uint32, hosts []Host) int {
 	planned := c.shards[id].planned
 	best, least := -1, math.Inf(1)
@@ -121,13 +132,14 @@ func (c *Coordinator) allocateByLoad(id uint32, hosts []Host) int {
 	return best
 }
 
-// move is a step of a plan.
+// move is one planned move of a shard to balance the load.
 type move struct {
 	shard    uint32
 	from, to Node
 }
 
-// movesByLoad returns the next steps of the plan, as far as the budget permits. It makes a plan if there is none.
+// movesByLoad returns the next batch of shards to move for load balancing, within the rate limit
+// s.Churn. At the start of a round, it computes a new plan if no planned move remains.
 func (c *Coordinator) movesByLoad(now time.Time, s LeastLoad, owners []int, hosts []Host) (ids []int) {
 	if slices.ContainsFunc(hosts, isOutdated) {
 		return nil
@@ -151,7 +163,7 @@ func (c *Coordinator) movesByLoad(now time.Time, s LeastLoad, owners []int, host
 }
 
 func (c *Coordinator) newPlan(owners []int, hosts []Host) (plan []move) {
-	b := board{owners: slices.Clone(owners)}
+	b := loadModel{owners: slices.Clone(owners)}
 	for id := range c.shards {
 		b.shards = append(b.shards, c.shards[id].load)
 	}

@@ -18,106 +18,121 @@ type Grant struct {
 	Epoch actor.Epoch
 }
 
-// Hosted is a grant in use.
+// Hosted describes a shard that a region currently hosts.
 type Hosted struct {
 	Grant
-	// Stopping says that the entities are stopping for a hand-off.
+	// Stopping is set if the shard's entities are stopping for a hand-off.
 	Stopping bool
 }
 
-// Home says which region hosts a shard, and under which epoch.
+// Home identifies the node that hosts a shard, and the epoch of its grant. A linger group is
+// identified by the shard's former Home.
 type Home struct {
 	Shard uint32
 	Node  Node
 	Epoch actor.Epoch
 }
 
-// Head is the first part of every message between a region and a coordinator.
+// Head is the header of every message between a region and a coordinator.
 type Head struct {
 	From Node
-	// Term is the coordinator's term. In messages of a region it is the newest term that
-	// the region knows.
+	// Term identifies the coordinator by the epoch of its singleton instance. A region sends the
+	// newest term that it knows.
 	Term actor.Epoch
-	// Seq grows with every message of a sender; for a coordinator, within its term.
-	// Messages that arrive out of order are dropped, so the protocol only has to deal
-	// with loss.
+	// Seq increases with every message of a sender; each new coordinator starts again at 1.
+	// Messages that arrive out of order are dropped, so the protocol only has to deal with loss.
 	Seq uint64
 }
 
 // Messages from a region to the coordinator.
 type (
-	// Register says what the region is and what it hosts. It is repeated, and sent at
-	// once when a coordinator asks.
+	// Register reports a region's settings, state and hosted shards to the coordinator. It is sent
+	// periodically, and at once when a coordinator asks for it.
 	Register struct {
 		Head
-		// Shards is the region's number of shards, which must be the same for all.
+		// Shards is the configured total number of shards, which must be the same on all regions.
 		Shards uint32
-		// Proxy says that the region never hosts anything.
+		// Proxy is set if the region only routes messages, and never hosts shards.
 		Proxy bool
-		// Leaving says that the region's shards must be handed over.
+		// Leaving is set if the region's node is leaving, so its shards must be handed off.
 		Leaving bool
 		Hosted  []Hosted
-		// Draining says that the region gives up its shards if others can take them,
-		// while its node stays.
+		// Draining is set if the region wants to hand off its shards, as far as other hosts can
+		// accept them, while its node stays in the cluster.
 		Draining bool
-		// Session numbers the leases that the region has had; 0 means that it has none now.
+		// Session increases each time that the region acquires a lease. It is 0 while the region
+		// has none.
 		Session uint64
-		// Weight is the region's relative capacity; 0 stands for 1.
+		// Weight is the region's capacity relative to other regions; 0 means 1.
 		Weight uint32
 
-		// ByEntity says that the region knows remnants. Release 0.4 neither sends nor reads this field and the following.
+		// ByEntity is set if the region supports linger groups. Release 0.4 neither sends nor reads
+		// this field and those after it.
 		ByEntity bool
-		// NeverReady says that the region's node has never been ready.
+		// NeverReady is set if the region's node has never passed its readiness checks.
 		NeverReady bool
-		// Warming says that the entities of the region's newest shards wait for their recoveries, and Recovers that such
-		// recoveries take time, or that the region has so many entities that stopping them does.
+		// Warming is set while the entities of the region's newest shards are still waiting to
+		// recover. Recovers is set if moves are expensive for the region, because recoveries are
+		// slow or it has very many entities to stop.
 		Warming, Recovers bool
-		// LingerGroups are the region's own remnants. Release 0.4 reads them as shards that are stopping.
+		// LingerGroups are the linger groups that run on the region's node. Release 0.4 decodes
+		// them as shards that are stopping.
 		LingerGroups []Grant
-		// Awaits are the remnants for which the region's shards wait.
+		// Awaits are the linger groups that the region's shards are waiting for.
 		Awaits []Home
-		// Loads has the load of each of Hosted plus 1, or 0 if that is unknown. It is nil if the region measures nothing.
+		// Loads[i] is the load of the shard Hosted[i] plus 1, or 0 if that load is unknown. Loads
+		// is nil if the region doesn't measure loads.
 		Loads []uint32
-		// Entities is about how many entities the region runs, if stopping them takes time and the region has that time; otherwise 0.
+		// Entities is the approximate number of the region's running entities, if the region wants
+		// to hand off its shards in small batches. It is 0 if the region has too few entities, or
+		// too little time, for that.
 		Entities uint32
 		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5 neither sends nor reads the field.
 		Journal string
-		// Busy are the shards whose entities have long work. Releases before 0.6 neither send nor read the field.
+		// Busy lists the shards whose entities have long-running work. Releases before 0.6 neither
+		// send nor read the field.
 		Busy []uint32
-		// Failover says that the region's shards may get new homes as soon as its lease has ended. Releases before 0.6 neither send nor read the field.
+		// Failover is set if the region's shards may be reassigned as soon as its lease expires.
+		// Releases before 0.6 neither send nor read the field.
 		Failover bool
 	}
-	// GetHomes asks where shards are, because messages wait for them.
+	// GetHomes asks the coordinator for the homes of shards for which the region has buffered
+	// messages.
 	GetHomes struct {
 		Head
 		Shards []uint32
 	}
-	// Started says that the region hosts the shard under the grant.
+	// Started confirms that the region hosts the shard under Grant.
 	Started struct {
 		Head
 		Grant Grant
 	}
-	// Stopped says that the region doesn't, or no longer, host the shard under the grant.
+	// Stopped reports that the region has stopped hosting the shard under Grant, or refuses that
+	// grant.
 	Stopped struct {
 		Head
 		Grant Grant
-		// Warm says that the region has states of the shard's entities for the next host.
+		// Warm is set if the region has saved states of the shard's entities, which the next host
+		// can fetch.
 		Warm bool
-		// Unused says that the region has never hosted the shard under the grant. Release 0.3 neither sends nor reads the field.
+		// Unused is set if the region never hosted the shard under the grant. Release 0.3 neither
+		// sends nor reads the field.
 		Unused bool
-		// Lingers says that the region has a remnant of the grant. Only coordinators that know remnants get it.
+		// Lingers is set if some of the shard's entities keep running on the region as a linger
+		// group. It is sent only to coordinators that support linger groups.
 		Lingers bool
 	}
-	// Held comes from the owner of the shards of a hand-off. It says that everything has
-	// arrived that Region had sent to these shards before it began to hold messages back.
-	// If HandOff is stillArriving, it only says that data from Region still arrives; release 0.3 ignores that.
+	// Held is sent by the owner of the shards in a hand-off. It confirms that Region is buffering,
+	// and that all of Region's earlier messages for the shards have arrived. If HandOff is
+	// stillArriving, it only reports that data from Region is still arriving; release 0.3 ignores
+	// that form.
 	Held struct {
 		Head
 		HandOff uint64
 		Region  Node
 	}
-	// Kept says that entities of the shard could not be stopped, so the region still
-	// hosts it, under the same grant.
+	// Kept reports that some entities of the shard couldn't be stopped, so the region continues to
+	// host it under the same grant.
 	Kept struct {
 		Head
 		Grant Grant
@@ -131,7 +146,8 @@ type (
 	// Registered answers a Register.
 	Registered struct {
 		Head
-		// ByEntity says that the coordinator knows remnants. Release 0.4 neither sends nor reads the field.
+		// ByEntity is set if the coordinator supports linger groups. Release 0.4 neither sends nor
+		// reads the field.
 		ByEntity bool
 	}
 	// Refused answers the Register of a region whose number of shards differs from that
@@ -140,7 +156,7 @@ type (
 		Head
 		Shards uint32
 	}
-	// Homes says where shards are.
+	// Homes informs a region of the current hosts of some shards.
 	Homes struct {
 		Head
 		Homes []Home
@@ -149,15 +165,19 @@ type (
 	HostShard struct {
 		Head
 		Grant Grant
-		// Session is the region's session for which the grant counts.
+		// Session is the region's lease session, from Register.Session. The grant is invalid if the
+		// region has lost that lease since.
 		Session uint64
-		// Former is the grant directly before this one, if its region has states of the entities.
+		// Former is the shard's previous home, if that region has entity states for the new host to
+		// fetch. Otherwise it is zero.
 		Former Home
-		// LingerGroups are those of the shard. Only regions that know remnants get any.
+		// LingerGroups lists the former hosts that still run entities of the shard. It is empty for
+		// regions that don't support linger groups.
 		LingerGroups []Home
 	}
-	// BeginHandOff asks a region to hold back messages for some shards of one owner. ID
-	// identifies the hand-off; it grows within a term.
+	// BeginHandOff asks a region to buffer its messages for Shards, and to send [LastSent] to their
+	// Owner. ID identifies the hand-off; each coordinator numbers its hand-offs in increasing
+	// order.
 	BeginHandOff struct {
 		Head
 		ID     uint64
@@ -168,13 +188,14 @@ type (
 	HandOff struct {
 		Head
 		Grant Grant
-		// Must says that the owner may not keep the shard, even if its entities don't
+		// Must is set if the owner may not cancel the hand-off, even if the shard's entities don't
 		// stop.
 		Must bool
-		// ByEntity says that the owner may give up the shard before all its entities have stopped.
+		// ByEntity allows the owner to give up the shard while busy entities keep running as a
+		// linger group.
 		ByEntity bool
 	}
-	// LingerGroupsOver says that no entity of these remnants runs any more.
+	// LingerGroupsOver reports that the listed linger groups no longer run any entities.
 	LingerGroupsOver struct {
 		Head
 		LingerGroups []Home
@@ -195,8 +216,8 @@ type (
 	Retired struct{ From Node }
 )
 
-// Effect is something that the actor around the core has to carry out. Effects are
-// carried out in order.
+// Effect is an action that a [Region] or [Coordinator] asks its actor to perform. Effects must be
+// performed in order.
 type Effect interface{ isEffect() }
 
 type (
@@ -206,44 +227,51 @@ type (
 		To  Node
 		Msg any
 	}
-	// Probe finds out whether a node has a region at all. The actor answers by calling
-	// Found or Absent.
+	// Probe asks the actor to find out whether Node has a region for this entity type, and then to
+	// call [Coordinator.Found] or [Coordinator.Absent].
 	Probe struct{ Node Node }
-	// Hold holds back messages for the shard that come from this node's actors.
+	// Hold asks the actor to buffer the messages that this node's senders address to Shard.
 	Hold struct{ Shard uint32 }
-	// Open sends the held messages to the node, in order. Later messages follow directly.
+	// Open asks the actor to send the buffered messages for Shard to Node, in order, and to route
+	// later messages there directly.
 	Open struct {
 		Shard uint32
 		Node  Node
 	}
-	// Close drops the held messages for the shard and all later ones: this node has
-	// ended, or it leaves and no other node can take the shard.
+	// Close asks the actor to drop the buffered messages for Shard and all later ones. This node is
+	// no longer in the cluster, or it is leaving and no other node can host the shard.
 	Close struct{ Shard uint32 }
-	// StartShard starts to host the shard, at once. The entities of the remnants don't start.
+	// StartShard asks the actor to start hosting a shard immediately. Entities that still run in
+	// one of LingerGroups must not be started.
 	StartShard struct {
 		Grant        Grant
 		LingerGroups []Home
 	}
-	// StopShard stops the entities of the shard. The actor answers by calling
-	// ShardStopped. Now means without handling the messages in their mailboxes. With
-	// ByEntity, the actor may answer by calling ShardLingers.
+	// StopShard asks the actor to stop the entities of Shard, and then to call
+	// [Region.ShardStopped]. If Now is set, the entities don't handle their mailboxes first. If
+	// ByEntity is set, the actor may leave busy entities running and call [Region.ShardLingers]
+	// instead.
 	StopShard struct {
 		Shard         uint32
 		Now, ByEntity bool
 	}
-	// HurryLingerGroup shortens the time of a remnant on this node. At the remnant's end, the actor calls LingerGroupStopped.
+	// HurryLingerGroup asks the actor to stop a linger group on this node sooner, as Urgency
+	// specifies. The actor calls [Region.LingerGroupStopped] when the group has stopped.
 	HurryLingerGroup struct {
 		Grant   Grant
 		Urgency Urgency
 	}
-	// ReleaseLingerGroup lets the hosted shard start the entities of a remnant that is over.
+	// ReleaseLingerGroup allows the hosted shard to start the entities of a linger group that has
+	// finished.
 	ReleaseLingerGroup struct{ LingerGroup Home }
-	// ResumeShard continues to host a shard some of whose entities didn't stop.
+	// ResumeShard asks the actor to cancel the stop of a shard, because some of its entities didn't
+	// stop.
 	ResumeShard struct{ Shard uint32 }
-	// ShardCountMismatch says that the region takes no part, because the others have another number
-	// of shards, which is Shards; 0 means that it takes part again.
+	// ShardCountMismatch reports that the region is excluded from sharding, because the other
+	// regions are configured with a different number of shards. Shards is their number, or 0 if the
+	// exclusion is lifted.
 	ShardCountMismatch struct{ Shards uint32 }
-	// LeaveDone says that the region has nothing left to hand over.
+	// LeaveDone reports that the leaving region has nothing left to hand off.
 	LeaveDone struct{}
 	// Note is an event for the log.
 	Note struct {

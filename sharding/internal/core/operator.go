@@ -17,11 +17,12 @@ type chosen struct {
 // keep it. After that, the strategy decides again.
 const chosenFor = time.Hour
 
-// errNotReady is the answer to operators while shards may not move.
+// errNotReady is returned by [Coordinator.Move] while the coordinator can't start hand-offs yet.
 var errNotReady = errors.New("the coordinator has just started, and is still finding out where the shards are; try again in a few seconds")
 
-// Move begins to move a shard to a host that an operator has chosen. It fails if the shard or the
-// host can't take part now.
+// Move starts moving shard id to the given host, at an operator's request. It fails if the
+// coordinator isn't ready, the shard doesn't exist or is already moving, or the host can't accept
+// shards.
 func (c *Coordinator) Move(now time.Time, id uint32, to Node) error {
 	if c.ended() || !c.active || !c.proxiesKnown(now) {
 		return errNotReady
@@ -51,8 +52,8 @@ func (c *Coordinator) Move(now time.Time, id uint32, to Node) error {
 	return nil
 }
 
-// choice returns the index of the host that an operator has chosen for a shard, or -1 if there is
-// none, or it can't take the shard.
+// choice returns the index in hosts of the host that an operator has chosen for shard id. It
+// returns -1 if no choice is in effect, or the chosen host isn't in hosts.
 func (c *Coordinator) choice(now time.Time, id uint32, hosts []Host) int {
 	wanted, ok := c.chosen[id]
 	if !ok {

@@ -8,11 +8,13 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// peer is a region as the coordinator sees it.
+// peer is the coordinator's record of one region.
 type peer struct {
-	tenancy
-	node       Node
-	registered bool // in this term; false: it is dead, and its shards have no new homes yet
+	leaseState
+	node Node
+	// registered is set once the region has registered with this coordinator. It is cleared when
+	// the node is declared dead; the record remains until its shards are reassigned.
+	registered bool
 	seq        uint64
 	proxy      bool
 	leaving    bool
@@ -28,23 +30,29 @@ type peer struct {
 	version    string
 	journal    string
 
-	otherJournal bool // its journal isn't the journal of the entities
+	otherJournal bool // the region uses the wrong journal, and is granted no shards
 
-	passedOver   bool      // it is unproven, and at least half of the hosts are proven
-	fitAt        time.Time // when it was last not passed over
+	// passedOver is set if placement skips the region because it has never been ready, while at
+	// least half of the reachable hosts have.
+	passedOver bool
+	// fitAt is the last time at which the region wasn't being skipped for never having been ready.
+	fitAt        time.Time
 	lingerGroups []Grant
-	load         float64 // of its shards
+	load         float64 // total measured load of the region's shards
 
-	host       int // its index in Coordinator.hosts, or -1
-	shards     []uint32
-	moving     int // number of shards being handed over, without those in slow hand-offs
+	host   int // index in Coordinator.hosts, or -1 if not a candidate for shards
+	shards []uint32
+	// moving is the number of the region's shards in hand-offs, excluding hand-offs that have
+	// lasted longer than slowAfter.
+	moving     int
 	evacuation evacuation
-	busy       []uint32 // see Register.Busy
+	busy       []uint32 // shards whose entities have long-running work
 	releaseAt  time.Time
 	tell       []Home
 }
 
-// staleClaim is a claim to a shard that lost against a newer grant.
+// staleClaim records that a node still hosts a shard under a grant that a newer grant has
+// superseded.
 type staleClaim struct {
 	node  Node
 	grant Grant
@@ -75,7 +83,8 @@ func (c *Coordinator) forgetIfEmpty(p *peer) {
 	}
 }
 
-// register takes a region's own report of what it is and hosts as the truth.
+// register handles a region's registration m. The region's report of its state and shards is
+// authoritative, so the coordinator corrects its own records to match.
 func (c *Coordinator) register(now time.Time, m Register) {
 	if m.Shards != c.Shards && !c.acceptsShardCount(m) {
 		c.do(Send{To: m.From, Msg: Refused{Head: c.head(), Shards: c.Shards}})
@@ -88,7 +97,9 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	changed := p.update(m) || p.session != session
 	c.hostsStale = c.hostsStale || changed
 	c.do(Send{To: m.From, Msg: Registered{Head: c.head(), ByEntity: true}})
-	c.setLingerGroups(p, m.LingerGroups) // before the shards that have left them get new hosts
+	// Record the linger groups first: the code below may grant their shards to new hosts, and those
+	// grants must list the groups.
+	c.setLingerGroups(p, m.LingerGroups)
 	claimed := make(map[uint32]actor.Epoch, len(m.Hosted))
 	for _, h := range m.Hosted {
 		if h.Shard < c.Shards {
@@ -121,7 +132,8 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	c.evacuateSoon(now, p)
 }
 
-// update takes what a region says about itself, and reports whether that matters for the placement.
+// update copies the region's state from its registration m, and reports whether anything that
+// affects placement has changed.
 func (p *peer) update(m Register) (changed bool) {
 	changed = !p.registered || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining ||
 		p.weight != m.Weight || p.neverReady != m.NeverReady
@@ -132,9 +144,10 @@ func (p *peer) update(m Register) (changed bool) {
 	return changed
 }
 
-// acceptsShardCount reports whether a region with a different number of shards takes part. The regions
-// that host shards decide which number is right, so that a coordinator on a misconfigured
-// node can still serve the others. When none is left, the next region that can host decides.
+// acceptsShardCount handles a registration m whose number of shards differs from the coordinator's.
+// It either adopts that number and returns true, or returns false to refuse the region. The regions
+// that host shards determine the right number, so that a coordinator on a misconfigured node can
+// still serve them. If no hosts are left, the next region that can host shards determines it.
 func (c *Coordinator) acceptsShardCount(m Register) bool {
 	empty, vacant := len(m.Hosted) == 0, c.vacant()
 	switch {
@@ -153,14 +166,14 @@ func (c *Coordinator) acceptsShardCount(m Register) bool {
 	return true
 }
 
-// vacant reports whether an active coordinator has no region that hosts shards or could.
+// vacant reports whether the coordinator is active and no region hosts shards or is able to.
 func (c *Coordinator) vacant() bool {
 	return c.active && c.owned == 0 && len(c.staleClaims) == 0 &&
 		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy || len(p.lingerGroups) > 0 })
 }
 
-// renumber starts over with another number of shards, and refuses the regions that don't
-// have it. No shard has an owner.
+// renumber resets the coordinator to a different number of shards, and refuses all regions that
+// registered with the old number. It may be called only while no shard has an owner.
 func (c *Coordinator) renumber(shards uint32) {
 	c.Shards, c.shards, c.hostsStale = shards, make([]shard, shards), true
 	c.unplaced, c.unannounced, c.grants, c.handOffs, c.toNotify = nil, nil, nil, nil, nil
@@ -181,9 +194,11 @@ func (c *Coordinator) renumber(shards uint32) {
 	}
 }
 
-// claimed handles one shard of a registration.
+// claimed reconciles the coordinator's records with one shard that region p reports to host. If two
+// regions claim the shard, the newer grant wins.
 func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 	e := hosted.Epoch
+	// New grants will differ from this epoch only in Count, so they must continue above it.
 	if e.Cluster == c.Term.Cluster && e.Node == c.Term.Node {
 		c.Count = max(c.Count, e.Count)
 	}
@@ -203,31 +218,33 @@ func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 	case s.owner == p && s.epoch == e:
 		c.confirm(id)
 	case s.owner == p && e.Older(s.epoch):
-		c.lost(now, p.node, hosted.Grant)
+		c.addStaleClaim(now, p.node, hosted.Grant)
 	case s.epoch.Older(e):
 		// Of two claims, the one with the newer grant wins.
 		c.note(true, s.owner.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", p.node, e)
 		if s.owner != p {
-			c.lost(now, s.owner.node, Grant{Shard: id, Epoch: s.epoch})
+			c.addStaleClaim(now, s.owner.node, Grant{Shard: id, Epoch: s.epoch})
 		}
 		take()
 	default:
 		c.note(true, p.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", s.owner.node, s.epoch)
-		c.lost(now, p.node, hosted.Grant)
+		c.addStaleClaim(now, p.node, hosted.Grant)
 	}
 }
 
-// lost remembers a claim that must end. The region is told at the next tick.
-func (c *Coordinator) lost(now time.Time, n Node, g Grant) {
-	c.won(n, g.Shard)
+// addStaleClaim records that node n hosts a shard under the superseded grant g. The next tick tells
+// the node to stop the shard.
+func (c *Coordinator) addStaleClaim(now time.Time, n Node, g Grant) {
+	c.removeStaleClaim(n, g.Shard)
 	c.staleClaims, c.staleClaimsAt = append(c.staleClaims, staleClaim{n, g}), now
 }
 
-func (c *Coordinator) won(n Node, shard uint32) {
+func (c *Coordinator) removeStaleClaim(n Node, shard uint32) {
 	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return l.node == n && l.grant.Shard == shard })
 }
 
-// stopped handles the news that a region doesn't host a shard under a grant.
+// stopped handles the report that region p doesn't host the shard under grant g. If g is the
+// current grant, the shard is freed, and granted again if it is in use.
 func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	if g.Shard >= c.Shards {
 		return
@@ -261,7 +278,8 @@ func (c *Coordinator) leaves(p *peer) bool {
 	return s == membership.Leaving || s == membership.Exiting
 }
 
-// pastMargin reports whether a host has been out of the membership for the margin.
+// pastMargin reports whether node n has been removed from the cluster and its removal margin has
+// passed.
 func (c *Coordinator) pastMargin(now time.Time, n Node) bool {
 	if c.roster.Status(n) != membership.Removed {
 		return false
@@ -274,7 +292,7 @@ func (c *Coordinator) pastMargin(now time.Time, n Node) bool {
 	return true
 }
 
-// reallocate gives new homes to the shards of regions that are gone.
+// reallocate reassigns the shards of dead regions, once those regions have certainly stopped them.
 func (c *Coordinator) reallocate(now time.Time) {
 	for _, p := range slices.Clone(c.order) {
 		if p.registered || !c.hasReleased(now, p) && (!c.retiredNodes[p.node] || c.roster.Status(p.node) != membership.Removed) {
@@ -284,7 +302,8 @@ func (c *Coordinator) reallocate(now time.Time) {
 	}
 }
 
-// replace gives new homes to the shards of a region that runs nothing any more, and ends its remnants.
+// replace reassigns all shards of region p, and declares its linger groups finished. The caller
+// must be sure that p no longer runs any entities.
 func (c *Coordinator) replace(now time.Time, p *peer) {
 	shards := slices.Clone(p.shards)
 	for _, id := range shards {

@@ -271,7 +271,7 @@ func TestSkewedLoadEvensOutAndComesToRest(t *testing.T) {
 }
 
 func TestThePlannerMakesRoomForAHeavyShard(t *testing.T) {
-	b := board{hosts: []float64{14, 8, 8}, weights: []float64{1, 1, 1}, shards: []float64{7, 7}, owners: []int{0, 0}}
+	b := loadModel{hosts: []float64{14, 8, 8}, weights: []float64{1, 1, 1}, shards: []float64{7, 7}, owners: []int{0, 0}}
 	for i := range 16 {
 		b.shards, b.owners = append(b.shards, 1), append(b.owners, 1+i%2)
 	}
@@ -303,8 +303,8 @@ func TestFewShardsOfAPopulousHostMoveAtATime(t *testing.T) {
 		require.Equal(t, []int{64, 64}, s.shares())
 		return largest
 	}
-	require.Equal(t, serviceShards/10, largestBatch(minPopulous-1))
-	require.Equal(t, serviceShards/gentleBatches, largestBatch(minPopulous))
+	require.Equal(t, serviceShards/10, largestBatch(manyEntities-1))
+	require.Equal(t, serviceShards/gentleBatches, largestBatch(manyEntities))
 }
 
 // drainWith drains a host of half the shards, each of which has so many entities and takes so long to stop. It returns the most
@@ -331,7 +331,7 @@ func drainWith(t *testing.T, perShard int, stopTime time.Duration) (most int, to
 }
 
 func TestAPopulousHostDrainsInSmallBatches(t *testing.T) {
-	for perShard, want := range map[int]int{minPopulous/64 - 1: 16, 2000: 4, 4000: 2, 16_000: 1} {
+	for perShard, want := range map[int]int{manyEntities/64 - 1: 16, 2000: 4, 4000: 2, 16_000: 1} {
 		most, _ := drainWith(t, perShard, 50*time.Millisecond)
 		require.Equal(t, want, most, "%d entities in each shard", perShard)
 	}

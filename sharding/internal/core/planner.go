@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// board is a distribution of load on which the planner tries moves. A shard moves at most once.
-type board struct {
+// loadModel models the load of all hosts and shards, so that the planner of [LeastLoad] can try out
+// moves. A plan moves each shard at most once.
+type loadModel struct {
 	hosts, weights []float64
 	shards         []float64
-	owners         []int // -1 if the shard can't move
+	owners         []int // index of each shard's host, or -1 if the shard can't move
 	mean           float64
 	meanShard      float64
 	steps          []step
@@ -18,12 +19,13 @@ type board struct {
 
 type step struct{ shard, to int }
 
-// maxPlanSteps bounds the work for one plan. The next plan continues.
+// maxPlanSteps limits the number of moves in one plan, and so the cost of computing it. Any
+// remaining imbalance is left to the next plan.
 const maxPlanSteps = 256
 
-// plan returns moves that relieve the hosts with an excessive load, the busiest host first, and then moves that fill the hosts
-// with far too little load.
-func (b *board) plan() []step {
+// plan returns the moves that balance the load. It first moves shards off overloaded hosts,
+// starting with the busiest, and then moves shards to hosts with far too little load.
+func (b *loadModel) plan() []step {
 	b.mean, b.meanShard = sum(b.hosts)/sum(b.weights), sum(b.hosts)/float64(len(b.shards))
 	busiestFirst := make([]int, len(b.hosts))
 	for i := range busiestFirst {
@@ -38,7 +40,7 @@ func (b *board) plan() []step {
 		trial := b.clone()
 		trial.relieve(host)
 		if trial.level(host) > excessiveLoad {
-			trial.makeRoom(host)
+			trial.freeCapacity(host)
 		}
 		if trial.level(host) <= before-minGain || len(trial.steps) == maxPlanSteps {
 			*b = trial
@@ -48,8 +50,9 @@ func (b *board) plan() []step {
 	return b.steps
 }
 
-// fill moves shards to the hosts with a deficient load. Among many hosts, an empty host makes no other load excessive.
-func (b *board) fill() {
+// fill moves shards to the hosts whose load is below deficientLoad. This step is needed in large
+// clusters, where one empty host doesn't push any other host over excessiveLoad.
+func (b *loadModel) fill() {
 	for to := range b.hosts {
 		if b.level(to) >= deficientLoad {
 			continue
@@ -64,9 +67,10 @@ func (b *board) fill() {
 	}
 }
 
-// spare returns the heaviest shard of the busiest host that can give one to the host to, or -1. The receiver must stay clearly
-// below the former load of that host, or varying measurements would move the shard back.
-func (b *board) spare(to int) int {
+// spare chooses a shard to move to the underloaded host to: the heaviest suitable shard of the
+// busiest host that has one. It returns -1 if there is none. After the move, the receiver's load
+// must be clearly below the donor's previous load, or noisy measurements would move the shard back.
+func (b *loadModel) spare(to int) int {
 	best := -1
 	for shard, owner := range b.owners {
 		if owner < 0 || b.isNegligible(shard) {
@@ -83,14 +87,15 @@ func (b *board) spare(to int) int {
 	return best
 }
 
-// isNegligible reports whether a shard that may move is too light to be worth it, both for its host and beside the other shards.
-func (b *board) isNegligible(shard int) bool {
+// isNegligible reports whether a movable shard has too little load to be worth moving, compared
+// both with its host's fair load and with the average shard.
+func (b *loadModel) isNegligible(shard int) bool {
 	load := b.shards[shard]
 	return b.levelOf(load, b.owners[shard]) < minGain/10 && load < b.meanShard/4
 }
 
 // relieve moves shards from a host to the least loaded host, while that lowers the higher of their two loads.
-func (b *board) relieve(host int) {
+func (b *loadModel) relieve(host int) {
 	for b.level(host) > settledLoad && len(b.steps) < maxPlanSteps {
 		to := b.leastLoaded()
 		best, least, heaviest := -1, b.level(host), b.heaviest(host)
@@ -99,7 +104,7 @@ func (b *board) relieve(host int) {
 				continue
 			}
 			if shard == heaviest && b.levelOf(b.shards[shard], to) > settledLoad && b.weights[to] <= b.weights[host] {
-				continue // it is too heavy anywhere, so the other shards make way
+				continue // it would overload any host, so move the other shards instead
 			}
 			higher := max(b.level(host)-b.levelOf(b.shards[shard], host), b.level(to)+b.levelOf(b.shards[shard], to))
 			if higher < least {
@@ -113,9 +118,10 @@ func (b *board) relieve(host int) {
 	}
 }
 
-// makeRoom helps a host whose shards are too heavy for every other host as it is. It moves the lightest of those shards
-// to the host with the lightest shards, which passes some of its own shards on.
-func (b *board) makeRoom(host int) {
+// freeCapacity handles an overloaded host whose shards are all too heavy to fit on another host. It
+// moves the lightest significant shard to the host with the lightest shards, and frees capacity
+// there by moving some of that host's shards elsewhere.
+func (b *loadModel) freeCapacity(host int) {
 	shard, heaviest := -1, make([]float64, len(b.hosts))
 	for s, owner := range b.owners {
 		if owner < 0 {
@@ -140,24 +146,25 @@ func (b *board) makeRoom(host int) {
 		}
 	}
 	first := len(b.steps)
-	trial.steps = slices.Concat(trial.steps[:first], trial.steps[first+1:], trial.steps[first:first+1]) // the room comes first
+	// Reorder the moves, so that the capacity is freed before the heavy shard arrives.
+	trial.steps = slices.Concat(trial.steps[:first], trial.steps[first+1:], trial.steps[first:first+1])
 	*b = trial
 }
 
-func (b *board) move(shard, to int) {
+func (b *loadModel) move(shard, to int) {
 	b.hosts[b.owners[shard]] -= b.shards[shard]
 	b.hosts[to] += b.shards[shard]
 	b.owners[shard] = -1
 	b.steps = append(b.steps, step{shard, to})
 }
 
-// level returns the load of a host for its weight, as a multiple of the mean.
-func (b *board) level(host int) float64 { return b.levelOf(b.hosts[host], host) }
+// level returns the load of host per unit of weight, as a multiple of the mean.
+func (b *loadModel) level(host int) float64 { return b.levelOf(b.hosts[host], host) }
 
-func (b *board) levelOf(load float64, host int) float64 { return load / b.weights[host] / b.mean }
+func (b *loadModel) levelOf(load float64, host int) float64 { return load / b.weights[host] / b.mean }
 
-// heaviest returns the heaviest shard that may leave a host, or -1.
-func (b *board) heaviest(host int) int {
+// heaviest returns the movable shard with the highest load on host, or -1 if there is none.
+func (b *loadModel) heaviest(host int) int {
 	found := -1
 	for shard, owner := range b.owners {
 		if owner == host && (found < 0 || b.shards[shard] > b.shards[found]) {
@@ -167,7 +174,7 @@ func (b *board) heaviest(host int) int {
 	return found
 }
 
-func (b *board) leastLoaded() (least int) {
+func (b *loadModel) leastLoaded() (least int) {
 	for host := range b.hosts {
 		if b.level(host) < b.level(least) {
 			least = host
@@ -176,7 +183,7 @@ func (b *board) leastLoaded() (least int) {
 	return least
 }
 
-func (b *board) clone() board {
+func (b *loadModel) clone() loadModel {
 	c := *b
 	c.hosts, c.owners, c.steps = slices.Clone(b.hosts), slices.Clone(b.owners), slices.Clone(b.steps)
 	return c

@@ -13,10 +13,10 @@ func TestPlansFillAnEmptyHostUnderEvenLoadAndThenEnd(t *testing.T) {
 		for shard := range owners {
 			owners[shard] = shard % size.hosts
 		}
-		var b board
+		var b loadModel
 		for plans := 0; plans == 0 || len(b.steps) > 0; plans++ {
 			require.Less(t, plans, 10, "%+v", size)
-			b = board{
+			b = loadModel{
 				hosts: make([]float64, size.hosts+1), weights: slices.Repeat([]float64{1}, size.hosts+1),
 				shards: slices.Repeat([]float64{1}, size.shards), owners: slices.Clone(owners),
 			}

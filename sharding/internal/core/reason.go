@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// Reason says why a shard has come to its host. The numbers are part of the wire format.
+// Reason records why a shard was placed on its current host. The numbers are part of the wire
+// format.
 type Reason uint8
 
-// The reasons.
+// The reasons for placing a shard; [Reason.String] describes each.
 const (
-	Found Reason = iota // the coordinator found the shard there
+	Found Reason = iota // the shard was already hosted when the coordinator started
 	FirstUse
 	HostDied
 	HostLeft
@@ -50,10 +51,11 @@ func (r Reason) String() string {
 	return "placed before this coordinator started"
 }
 
-// Obstacle says why a shard doesn't move although the balance may call for that. The numbers are part of the wire format.
+// Obstacle is the reason why rebalancing doesn't move a shard. The numbers are part of the wire
+// format.
 type Obstacle uint8
 
-// The obstacles.
+// The obstacles to moving a shard; [Obstacle.String] describes each.
 const (
 	NoObstacle Obstacle = iota
 	Stuck
@@ -80,18 +82,19 @@ func (o Obstacle) String() string {
 	return ""
 }
 
-// Account explains the place of a shard.
+// Account explains to operators why a shard is on its host, and what prevents it from moving.
 type Account struct {
 	Shard    uint32
 	Reason   Reason
 	Obstacle Obstacle
 	// LingerGroups is the number of former hosts on which entities of the shard still work.
 	LingerGroups uint32
-	// Load is the shard's part of the measured load of all shards, in millionths; 0 without [LeastLoad].
+	// Load is the shard's fraction of the measured load of all shards, in millionths. It is 0
+	// without [LeastLoad].
 	Load uint32
 }
 
-// String returns the account in words.
+// String returns the explanation as text for operators.
 func (a Account) String() string {
 	parts := []string{a.Reason.String()}
 	if a.LingerGroups > 0 {
@@ -106,7 +109,8 @@ func (a Account) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// Accounts explains all shards that have a host, sorted by number.
+// Accounts returns an explanation of the placement of each shard that has a host, sorted by shard
+// number.
 func (c *Coordinator) Accounts(now time.Time) (all []Account) {
 	hosts, total := c.candidates(), c.totalLoad()
 	heavy := settledLoad * total / float64(max(1, len(hosts)))

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// gentleBatches is the number of batches in which all shards would move while their recoveries take time.
+// gentleBatches limits a rebalance to 1/gentleBatches of all shards per batch, while moved entities
+// are slow to recover.
 const gentleBatches = 40
 
-// rebalance moves shards that nothing forces to move, in batches. A round ends when no further shard is chosen. No
-// shard moves twice in a round.
+// rebalance starts the next batch of voluntary moves, if one is due. Consecutive batches form a
+// round, which ends when the strategy chooses no more shards. No shard moves twice in a round.
 func (c *Coordinator) rebalance(now time.Time) {
-	if !c.inRound && now.Before(c.rebalanceAt) || c.isAbsorbing() {
+	if !c.inRound && now.Before(c.rebalanceAt) || c.isBatchInProgress() {
 		return
 	}
 	first := !c.inRound
@@ -46,10 +47,11 @@ func (c *Coordinator) rebalance(now time.Time) {
 	}
 }
 
-// chooseMoves returns the shards of the next batch.
+// chooseMoves returns the shards to move in the next batch, and the reason. owners holds the index
+// of each shard's host, or -1 if the shard can't move.
 func (c *Coordinator) chooseMoves(now time.Time, owners []int) ([]int, Reason) {
-	if calledOff := c.calledOff(now, owners); len(calledOff) > 0 {
-		return calledOff, ByOperator
+	if operatorMoves := c.operatorMoves(now, owners); len(operatorMoves) > 0 {
+		return operatorMoves, ByOperator
 	}
 	hosts := c.forRebalance(now)
 	switch s := c.Strategy.(type) {
@@ -66,7 +68,8 @@ func (c *Coordinator) chooseMoves(now time.Time, owners []int) ([]int, Reason) {
 	return c.Strategy.Rebalance(slices.Clone(owners), hosts), ForBalance
 }
 
-// busyShards returns the shards whose move would leave entities behind.
+// busyShards returns the shards whose entities have long-running work, and would linger if the
+// shard moved.
 func (c *Coordinator) busyShards() map[int]bool {
 	busy := map[int]bool{}
 	for _, p := range c.hostPeers {
@@ -77,8 +80,8 @@ func (c *Coordinator) busyShards() map[int]bool {
 	return busy
 }
 
-// calledOff returns the shards that aren't on the host that an operator has chosen.
-func (c *Coordinator) calledOff(now time.Time, owners []int) (ids []int) {
+// operatorMoves returns the shards that aren't on the host that an operator has chosen.
+func (c *Coordinator) operatorMoves(now time.Time, owners []int) (ids []int) {
 	for _, id := range slices.Sorted(maps.Keys(c.chosen)) {
 		if id < c.Shards && owners[id] >= 0 && c.choice(now, id, c.hosts) >= 0 {
 			ids = append(ids, int(id))
@@ -87,8 +90,9 @@ func (c *Coordinator) calledOff(now time.Time, owners []int) (ids []int) {
 	return ids
 }
 
-// evenOut returns an odd shard of a host that has clearly more shards of all types than another host. Its move leaves
-// the shares of this type as even as they are.
+// evenOut balances the hosts' total shard counts over all entity types. It returns at most one
+// shard, from a host that has clearly more shards in total than another host, and exactly one more
+// of this type. Moving that shard leaves this type as balanced as before.
 func (c *Coordinator) evenOut(now time.Time, owners []int, hosts []Host) []int {
 	others := c.othersOn(hosts)
 	if len(others) == 0 || !equalWeights(hosts) || slices.ContainsFunc(hosts, isOutdated) {
@@ -108,8 +112,9 @@ func (c *Coordinator) evenOut(now time.Time, owners []int, hosts []Host) []int {
 	return []int{shards[at]}
 }
 
-// isAbsorbing reports whether the last batch is still on its way, or its entities still wait for their recoveries.
-func (c *Coordinator) isAbsorbing() bool {
+// isBatchInProgress reports whether the next batch of moves must wait, because the previous shards are
+// still moving or their entities are still recovering.
+func (c *Coordinator) isBatchInProgress() bool {
 	isOpen := func(g pending) bool {
 		s := &c.shards[g.grant.Shard]
 		return s.owner != nil && s.owner.registered && !s.started
@@ -119,8 +124,8 @@ func (c *Coordinator) isAbsorbing() bool {
 		slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && p.warming })
 }
 
-// stable reports whether shards may be moved for balance: all regions are reachable, all hosts are registered, and
-// the cluster isn't about to end.
+// stable reports whether rebalancing is allowed: all regions are reachable, all hosts are Up and
+// registered, and the cluster isn't shutting down.
 func (c *Coordinator) stable() bool {
 	for _, m := range c.roster.Hosts() {
 		p := c.peers[m.Node]
@@ -131,7 +136,7 @@ func (c *Coordinator) stable() bool {
 	return c.reachesAll()
 }
 
-// reachesAll reports whether every region could confirm that it holds back its messages.
+// reachesAll reports whether all registered regions are reachable, and so could confirm a hand-off.
 func (c *Coordinator) reachesAll() bool {
 	for n := range c.unreachable { //det:ok any one decides
 		if p := c.peers[n]; p != nil && p.registered {
@@ -141,7 +146,8 @@ func (c *Coordinator) reachesAll() bool {
 	return true
 }
 
-// movable returns the host of every shard that may move, and -1 for all others.
+// movable returns, for each shard, the index of its host in c.hosts, or -1 if rebalancing may not
+// move the shard now.
 func (c *Coordinator) movable(now time.Time) []int {
 	owners := make([]int, len(c.shards))
 	for id := range c.Shards {
@@ -153,7 +159,7 @@ func (c *Coordinator) movable(now time.Time) []int {
 	return owners
 }
 
-// obstacle returns what keeps a shard on its host, whatever the balance.
+// obstacle returns the reason why rebalancing must not move shard id, or NoObstacle.
 func (c *Coordinator) obstacle(now time.Time, id uint32) Obstacle {
 	s := &c.shards[id]
 	switch {
@@ -167,8 +173,9 @@ func (c *Coordinator) obstacle(now time.Time, id uint32) Obstacle {
 	return NoObstacle
 }
 
-// probeUnregistered finds out whether the hosts that haven't registered for two checks of the balance
-// have a region at all. A member without one, such as a lighthouse, must not hold up rebalancing.
+// probeUnregistered probes the hosts that were unregistered at two consecutive rebalance checks, to
+// find out whether they have a region at all. A member without one, such as a lighthouse, must not
+// block rebalancing.
 func (c *Coordinator) probeUnregistered(now time.Time) {
 	before := c.unregistered
 	c.unregistered = c.missing(now)

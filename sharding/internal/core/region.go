@@ -15,87 +15,100 @@ import (
 type RegionSettings struct {
 	Self   Node
 	Shards uint32
-	// Proxy says that this node hosts nothing, whatever its roles.
+	// Proxy prevents this node from hosting shards, whatever its roles.
 	Proxy bool
 	// Weight is the relative capacity of this node, up to WeightMax.
 	Weight uint32
-	// Retry is the time between repeats of unanswered messages.
+	// Retry is the interval at which unanswered messages are resent.
 	Retry time.Duration
-	// Refresh is the time between registrations without a reason.
+	// Refresh is the interval at which the region repeats its registration when nothing has
+	// changed.
 	Refresh time.Duration
-	// Leased says that the region hosts shards only while it has a lease.
+	// Leased is set if the region may host shards only while it holds a lease.
 	Leased bool
-	// Failover says that the end of the lease frees the region's shards. It needs Leased.
+	// Failover allows the coordinator to reassign the region's shards as soon as its lease expires.
+	// It requires Leased.
 	Failover bool
-	// Margin is that of the coordinator.
+	// Margin is the removal margin, which should equal the coordinator's.
 	Margin time.Duration
-	// NeverReady says that the node has never been ready; see [Region.MarkReady].
+	// NeverReady is set until the node has been ready once; see [Region.MarkReady].
 	NeverReady bool
-	// Measures says that the actor calls [Region.Measure].
+	// Measures is set if the region's actor reports shard loads with [Region.Measure].
 	Measures bool
 	// Journal is the id of the journal of the entities; empty if it is unknown.
 	Journal string
 }
 
-// mode says what a region does with its own node's messages for a shard.
+// mode specifies how a region routes the messages that local senders address to a shard.
 type mode uint8
 
 const (
-	unknown mode = iota // holds them: the region doesn't know where the shard is
-	held                // holds them: the shard is being handed over
+	unknown mode = iota // buffer messages: the shard's home is unknown
+	held                // buffer messages: the shard is being handed off
 	open
-	closed // drops them permanently
+	closed // drop all messages for the shard from now on
 )
 
-// place is what a region knows about a shard. It is small because there may be very many.
+// place is a region's routing entry for one shard. It is kept small because there may be very many
+// shards.
 type place struct {
 	mode   mode
-	wanted bool   // messages are waiting
-	home   uint32 // index in Region.nodes of the shard's home, if open
+	wanted bool   // messages are buffered until the shard's home is known
+	home   uint32 // index in Region.nodes of the shard's last known home
 }
 
-// Region is a node's part in the protocol. Make one with [NewRegion]. It outlives its
-// actor, so that it never forgets the newest term. It is not safe for concurrent use.
+// Region is the state machine for one node's part in the sharding protocol: it tracks the homes of
+// all shards, and the shards that the node hosts. Create one with [NewRegion]. It must survive
+// restarts of its actor, so that it never obeys a coordinator that it knew to be replaced. It is
+// not safe for concurrent use.
 type Region struct {
 	RegionSettings
 	roster *roster.Roster
 
 	seq         uint64
-	term        actor.Epoch // newest heard of
-	termSeq     uint64      // sequence number of the last message in that term
-	coordinator Node        // zero: unknown
+	term        actor.Epoch // epoch of the newest coordinator that the region knows
+	termSeq     uint64      // sequence number of the current coordinator's last message
+	coordinator Node        // node that runs the coordinator; zero if unknown
 	registered  bool
-	byEntity    bool // the coordinator of this term has said that it knows remnants
+	byEntity    bool // the current coordinator supports linger groups
 
 	places []place
-	wanted int             // number of places with waiting messages
-	nodes  []Node          // homes of the open places
-	index  map[Node]uint32 // of each node in nodes
+	wanted int             // number of shards whose messages are waiting for a home
+	nodes  []Node          // distinct homes of shards, indexed by place.home
+	index  map[Node]uint32 // position of each node in Region.nodes
 	hosted map[uint32]*hosting
-	// revoked has the newest grant of each shard that this region has given up or refused.
-	// If such a grant arrives again, the region must not host the shard: there could be a
-	// second instance.
-	revoked           map[uint32]actor.Epoch
-	lingerGroups      map[Grant]Urgency
-	warmUp            warmUp
-	entities          uint32   // that it runs; 0 if they are fewer than minPopulous
-	leavesAtFullSpeed bool     // see LimitLeave
-	busy              []uint32 // see SetBusy
+	// revoked holds, for each shard, the epoch of the newest grant that this region has given up or
+	// refused. If such a grant arrives again, the region must refuse it, because the shard may be
+	// running elsewhere.
+	revoked      map[uint32]actor.Epoch
+	lingerGroups map[Grant]Urgency
+	warmUp       warmUp
+	entities     uint32 // number of running entities, or 0 if below manyEntities
+	// leavesAtFullSpeed is set if the node's shutdown has too little time to hand off the shards in
+	// small batches.
+	leavesAtFullSpeed bool
+	busy              []uint32 // hosted shards whose entities have long-running work
 
-	session uint64 // number of the current lease; 0: none
+	// session identifies the current period in which the region holds its lease. It is 0 if the
+	// region has no lease.
+	session uint64
 
-	mismatch             bool // the other regions have another number of shards
-	draining             bool // gives up its shards while its node stays
+	mismatch             bool // the region was refused because its number of shards differs
+	draining             bool // the region hands off its shards, but its node stays a member
 	leaving, left, ended bool
 	saidProxy            bool // value of Proxy in the last registration
-	released             bool // the coordinator has said that this region owns nothing any more
-	withdrawn            bool // has stopped its shards without a coordinator, because no other host can take them
+	released             bool // the coordinator has confirmed that this region owns no shards
+	// withdrawn is set if the leaving region stops its shards without a hand-off, because no other
+	// host can accept them.
+	withdrawn bool
 
 	registerAt time.Time
-	unanswered int // registrations since the coordinator was last heard
+	unanswered int // number of unanswered registrations, for the retry backoff
 	askAt      time.Time
 	warnAt     time.Time
-	arrivingAt time.Time // see AwaitsMarkers
+	// arrivingAt is when a leaving region next checks which nodes are still sending data to it; see
+	// AwaitsMarkers.
+	arrivingAt time.Time
 
 	effects []Effect
 }
@@ -112,7 +125,7 @@ func NewRegion(s RegionSettings) *Region {
 // minRegister is how long a region waits before it repeats its first registration.
 const minRegister = 100 * time.Millisecond
 
-// Take returns the effects since the last call.
+// Take removes and returns the effects that were queued since the previous call.
 func (r *Region) Take() []Effect {
 	e := r.effects
 	r.effects = nil
@@ -130,7 +143,7 @@ func (r *Region) head() Head {
 // this region.
 func (r *Region) Coordinator() (Node, bool) { return r.coordinator, r.registered }
 
-// Term returns the newest term that the region has heard of.
+// Term returns the epoch of the newest coordinator that the region knows.
 func (r *Region) Term() actor.Epoch { return r.term }
 
 // Home returns the node that hosts a shard; false if the region doesn't know it.
@@ -141,8 +154,8 @@ func (r *Region) Home(shard uint32) (Node, bool) {
 	return Node{}, false
 }
 
-// HandsOff reports whether the region holds back the messages for a shard because of a hand-off, and the
-// shard's last home may still host it.
+// HandsOff reports whether the region is buffering the messages for shard because of a hand-off,
+// and home, the shard's last known host, may still be running it.
 func (r *Region) HandsOff(shard uint32, home Node) bool {
 	return r.places[shard].mode == held && serving(r.roster.Status(home))
 }
@@ -163,8 +176,8 @@ func (r *Region) nodeIndex(n Node) uint32 {
 	return i
 }
 
-// forgetHomes makes messages wait if the home of their shard is a node that can no longer
-// host it.
+// forgetHomes discards the cached homes on nodes that are Exiting, Down or removed, so that
+// messages for those shards are buffered.
 func (r *Region) forgetHomes() {
 	gone := make([]bool, len(r.nodes))
 	some := false
@@ -198,7 +211,7 @@ func (r *Region) Hosted() []Hosted {
 	return all
 }
 
-// Members takes the current members. The region doesn't change the roster.
+// Members updates the region with the current members. It retains members, but doesn't modify it.
 func (r *Region) Members(now time.Time, members *roster.Roster) {
 	r.roster = members
 	if r.ended {
@@ -209,8 +222,9 @@ func (r *Region) Members(now time.Time, members *roster.Roster) {
 		return
 	}
 	r.forgetHomes()
-	// A coordinator on a leaving node stays until it says otherwise. It may be on any host, because
-	// older hosts may have yielded.
+	// Forget the coordinator only if its node is dead. It keeps working on a leaving node, and
+	// needn't be on the oldest host, because a host that can't write its lease gives up the
+	// coordinator.
 	if r.coordinator != (Node{}) && dead(members.Status(r.coordinator)) {
 		r.coordinator, r.registered = Node{}, false
 	}
@@ -218,9 +232,9 @@ func (r *Region) Members(now time.Time, members *roster.Roster) {
 		r.unanswered, r.registerAt = 0, now
 	}
 	if r.registered && r.saidProxy != r.proxy() {
-		r.registerAt = now // it registered before it knew its own roles
+		r.registerAt = now // the region registered before it knew its node's roles
 	}
-	if r.awaitsTheDead() {
+	if r.awaitsDeadHost() {
 		r.registerAt = now
 	}
 	r.Tick(now)
@@ -253,7 +267,8 @@ func (r *Region) close() {
 	}
 }
 
-// Want says that messages for a shard are waiting.
+// Want notifies the region that messages for shard are buffered. The region asks the coordinator
+// for the shard's home until it is known.
 func (r *Region) Want(now time.Time, shard uint32) {
 	p := &r.places[shard]
 	if p.mode == open || p.mode == closed || p.wanted {
@@ -269,13 +284,15 @@ func (r *Region) Want(now time.Time, shard uint32) {
 	}
 }
 
+// maxAsk is the maximum number of shards in one [GetHomes] message.
 const maxAsk = 10_000
 
 func (r *Region) ask(shards []uint32) {
 	r.do(Send{To: r.coordinator, Msg: GetHomes{Head: r.head(), Shards: shards}})
 }
 
-// Tick repeats unanswered messages and does what is due.
+// Tick repeats the registration and unanswered requests for homes when they are due, and continues
+// leaving if the node is leaving.
 func (r *Region) Tick(now time.Time) {
 	if r.ended {
 		return
@@ -313,7 +330,7 @@ func (r *Region) register(now time.Time) {
 		again := actor.Backoff{Min: min(minRegister, r.Retry), Max: r.Retry}
 		r.registerAt = now.Add(again.Delay(r.unanswered, nil))
 		r.unanswered++
-	case r.leaving && !r.left, r.awaitsTheDead():
+	case r.leaving && !r.left, r.awaitsDeadHost():
 		r.registerAt = now.Add(r.Retry)
 	default:
 		r.registerAt = now.Add(r.Refresh)
@@ -334,8 +351,9 @@ func (r *Region) register(now time.Time) {
 	}
 }
 
-// seekSuccessor registers with the nodes that may have taken over from the coordinator. A region that
-// has left still forwards messages, but a new coordinator doesn't ask it.
+// seekSuccessor sends the registration to the nodes that may run a new coordinator. A region that
+// has handed off its shards still needs homes for its buffered messages, but a new coordinator
+// doesn't contact it.
 func (r *Region) seekSuccessor() {
 	for _, n := range r.roster.Candidates() {
 		if n != r.coordinator {
@@ -373,7 +391,8 @@ func (r *Region) Leave(now time.Time) {
 	r.Tick(now)
 }
 
-// Drain starts or ends giving up all shards. The region can still send to entities.
+// Drain starts handing off all shards if on is true, and makes the region accept shards again if on
+// is false. A draining region still routes messages to entities.
 func (r *Region) Drain(now time.Time, on bool) {
 	if on {
 		r.hurryAll(Soon)
@@ -397,8 +416,8 @@ func (r *Region) Force() {
 	r.hurryAll(Forced)
 }
 
-// withdraw stops the shards without a coordinator if no other host could take them, or if
-// the whole cluster is about to be shut down, when moving them would be pointless.
+// withdraw stops a leaving region's shards without a hand-off if no other host could accept them,
+// or if the whole cluster is shutting down, which makes moving them pointless.
 func (r *Region) withdraw() {
 	for _, m := range r.roster.Hosts() {
 		if m.Node != r.Self && m.Status.IsUp() && !m.Status.Closing() {
@@ -406,8 +425,8 @@ func (r *Region) withdraw() {
 		}
 	}
 	if !r.withdrawn {
-		// If a new host does appear, messages held here could arrive there after newer
-		// messages from other nodes. So drop them, which also reports them.
+		// If a new host does appear, messages buffered here could arrive there after newer messages
+		// from other nodes. So make them dead letters.
 		r.withdrawn = true
 		r.close()
 	}
@@ -416,8 +435,8 @@ func (r *Region) withdraw() {
 	}
 }
 
-// leaveIfEmpty ends the leave if no shard is hosted and no message is held. Held messages
-// don't count if no other node can take them.
+// leaveIfEmpty emits [LeaveDone] once a leaving region hosts no shards and has no buffered
+// messages. It doesn't wait for buffered messages that no other node can accept.
 func (r *Region) leaveIfEmpty() {
 	if r.left || !r.withdrawn && !r.released && !r.mismatch || !r.isEmpty() {
 		return
@@ -434,6 +453,7 @@ func (r *Region) leaveIfEmpty() {
 	r.do(LeaveDone{})
 }
 
+// answer sends msg to the coordinator, or drops it if no coordinator is known.
 func (r *Region) answer(msg any) {
 	if r.coordinator != (Node{}) {
 		r.do(Send{To: r.coordinator, Msg: msg})
@@ -463,7 +483,9 @@ func (r *Region) open(shard uint32, at Node) {
 	r.do(Open{Shard: shard, Node: at})
 }
 
-// admit checks the term and sequence number of a message from a coordinator.
+// admit reports whether the coordinator's message with header h should be handled. It rejects
+// messages from a replaced coordinator, and those that arrive out of order. If h is from a newer
+// coordinator, the region switches to it and registers again.
 func (r *Region) admit(h Head) bool {
 	switch c := h.Term.Compare(r.term); {
 	case r.ended || c < 0:
@@ -535,7 +557,7 @@ func (r *Region) Receive(now time.Time, msg any) {
 	}
 }
 
-// acknowledged takes the coordinator's answer to a registration.
+// acknowledged handles the coordinator's answer to a registration.
 func (r *Region) acknowledged(now time.Time, m Registered) {
 	r.byEntity = m.ByEntity
 	if r.registered {
@@ -554,7 +576,7 @@ func (r *Region) acknowledged(now time.Time, m Registered) {
 // when they register, but input from the wire is checked anyway.
 func (r *Region) valid(shard uint32) bool { return shard < r.Shards }
 
-// learn takes the home of a shard.
+// learn updates the route to a shard with the home that the coordinator has announced.
 func (r *Region) learn(home Home) {
 	if !r.valid(home.Shard) {
 		return
@@ -571,7 +593,7 @@ func (r *Region) learn(home Home) {
 			r.open(home.Shard, r.Self)
 		}
 	case h != nil:
-		// Another region has the shard under a newer grant, so this one is void.
+		// If the other region's grant is newer, the local grant is no longer valid.
 		if h.epoch.Older(home.Epoch) {
 			h.next, h.must = nil, true
 			r.hold(home.Shard, unknown)
@@ -582,7 +604,8 @@ func (r *Region) learn(home Home) {
 	}
 }
 
-// refused handles the news that this region has another number of shards than the others.
+// refused handles the coordinator's refusal of this region, whose configured number of shards
+// differs from the others'.
 func (r *Region) refused(m Refused) {
 	if r.mismatch {
 		return

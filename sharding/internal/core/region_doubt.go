@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Doubt says that messages wait for the next homes of shards whose hosts are in trouble. The coordinator places a shard when
-// somebody asks for it, and may free a shard while its host is still a member. So the region asks although it knows a home.
+// Doubt asks the coordinator for the homes of shards whose hosts are suspected or have failed, even
+// if the region has a home cached. This is needed because the coordinator may free a shard while
+// its host is still a member, and places a free shard when a region asks for it.
 func (r *Region) Doubt(now time.Time, shards []uint32) {
 	var known []uint32
 	for _, s := range shards {

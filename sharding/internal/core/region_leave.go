@@ -6,8 +6,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// CoordinatesHandOffs reports whether the coordinator runs on this node, and a shard of another node is handing off. The
-// next coordinator wouldn't learn that the former host has states and a backlog for that shard's next host.
+// CoordinatesHandOffs reports whether the coordinator runs on this node while another node is
+// handing off a shard. This node should then delay leaving, because the next coordinator wouldn't
+// learn that the former host has entity states and unhandled messages for the shard's next host.
 func (r *Region) CoordinatesHandOffs() bool {
 	if at, _ := r.Coordinator(); at != r.Self {
 		return false

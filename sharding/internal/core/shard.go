@@ -8,28 +8,30 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// shard is a shard as the coordinator sees it.
+// shard is the coordinator's record of one shard.
 type shard struct {
-	owner    *peer // nil: the shard has no home
-	index    int   // in owner.shards
+	owner    *peer // region to which the shard is granted, or nil
+	index    int   // position of this shard in its owner's list of shards
 	epoch    actor.Epoch
 	started  bool     // the owner has confirmed the grant
-	stopping bool     // for a hand-off begun by the previous coordinator
-	handOff  *handOff // nil: the shard isn't moving
+	stopping bool     // the shard is stopping for a hand-off of the previous coordinator
+	handOff  *handOff // hand-off that is moving the shard, or nil
 	asking   []*peer  // regions that wait for the shard's home
-	// warm is the latest grant, if it has ended and its region has states of the entities. The next
-	// grant has it as former, and passes it on only if that grant is never used.
+	// warm and former identify a previous home that has entity states for the next host to fetch.
+	// warm is set while the shard has no owner, and becomes former when the shard is granted. If
+	// that grant is never used, former becomes warm again.
 	warm, former Home
-	waits        bool // listed in Coordinator.unplaced
-	unannounced  bool // listed in Coordinator.unannounced
+	waits        bool // the shard is in Coordinator.unplaced, waiting for a host
+	unannounced  bool // the shard's new home is queued for broadcast to all regions
 
 	lingerGroups []Home
-	reason       Reason  // for its latest move
-	load         float64 // as last measured, on any host
-	planned      Node    // the host that a plan has chosen for its next grant
+	reason       Reason  // why the shard was last placed or moved
+	load         float64 // last measured load of the shard, possibly on an earlier host
+	planned      Node    // next host of the shard as planned by LeastLoad, or zero
 }
 
-// stays reports whether regions may send messages to the owner.
+// stays reports whether the shard is running on a live owner and isn't being handed off, so that
+// regions may send messages to the owner.
 func (s *shard) stays() bool {
 	return s.owner != nil && s.owner.registered && s.started && !s.stopping && s.handOff == nil
 }
@@ -37,12 +39,13 @@ func (s *shard) stays() bool {
 // pending is a grant that has been sent but may not have been confirmed.
 type pending struct {
 	grant Grant
-	at    time.Time // when to send it again
+	at    time.Time // when to resend the grant if it is still unconfirmed
 }
 
+// maxHomes is the maximum number of homes in one [Homes] message.
 const maxHomes = 500
 
-// give makes a region the owner of a shard that has none.
+// give records region p as the owner of shard id, which must have no owner. It sends nothing.
 func (c *Coordinator) give(id uint32, p *peer, epoch actor.Epoch) {
 	s := &c.shards[id]
 	s.owner, s.epoch, s.index = p, epoch, len(p.shards)
@@ -56,7 +59,7 @@ func (c *Coordinator) give(id uint32, p *peer, epoch actor.Epoch) {
 	}
 }
 
-// free takes a shard from its owner, if it has one.
+// free records that shard id has no owner, and removes it from any hand-off.
 func (c *Coordinator) free(id uint32) {
 	s := &c.shards[id]
 	p := s.owner
@@ -77,7 +80,8 @@ func (c *Coordinator) free(id uint32) {
 	}
 }
 
-// allocate returns the index of the candidate for a shard without an owner. The shard waits if there is no such candidate.
+// allocate chooses a host for the unowned shard id, and returns its index in c.hosts. An index that
+// is out of range means that the shard has to wait.
 func (c *Coordinator) allocate(now time.Time, id uint32) int {
 	s, hosts := &c.shards[id], c.candidates()
 	if len(hosts) == 0 {
@@ -96,7 +100,9 @@ func (c *Coordinator) allocate(now time.Time, id uint32) int {
 	return i
 }
 
-// askStrategy gives Troupe's own strategies what [Strategy] has no place for.
+// askStrategy returns the index of the host that the strategy chooses for shard id. The built-in
+// strategies also use data that the [Strategy] interface doesn't pass: measured loads and the shard
+// counts of other entity types.
 func (c *Coordinator) askStrategy(id uint32, hosts []Host) int {
 	switch s := c.Strategy.(type) {
 	case LeastShards:
@@ -133,7 +139,8 @@ func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
 }
 
-// offered notes which region has states of the entities, if a region reports the end of the current grant.
+// offered records where the next host of a shard can fetch the entities' states, when the owner p
+// reports in m that it has given up the shard.
 func (c *Coordinator) offered(p *peer, m Stopped) {
 	id := m.Grant.Shard
 	if id >= c.Shards || c.shards[id].owner != p || c.shards[id].epoch != m.Grant.Epoch {
@@ -198,7 +205,8 @@ func (c *Coordinator) confirm(id uint32) {
 	}
 }
 
-// asked answers a region that looks for a shard, at once or as soon as the home is known.
+// asked handles region p's request for the home of shard id. It answers at once or as soon as the
+// home is known, and places the shard if it has no owner.
 func (c *Coordinator) asked(now time.Time, p *peer, id uint32) {
 	s := &c.shards[id]
 	if c.active && s.stays() {
@@ -238,6 +246,7 @@ func (c *Coordinator) home(id uint32) Home {
 	return Home{Shard: id, Node: s.owner.node, Epoch: s.epoch}
 }
 
+// tell queues the home of shard id for region p. The next flush sends it.
 func (c *Coordinator) tell(p *peer, id uint32) {
 	if !p.registered {
 		return
@@ -248,7 +257,8 @@ func (c *Coordinator) tell(p *peer, id uint32) {
 	p.tell = append(p.tell, c.home(id))
 }
 
-// flush sends the homes collected in this step, after the grants.
+// flush sends each region the homes that tell has queued for it. The homes therefore follow any
+// grants that were made while handling the same event.
 func (c *Coordinator) flush() {
 	for _, p := range c.toNotify {
 		c.tellAll(p, p.tell)

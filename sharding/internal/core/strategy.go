@@ -15,19 +15,20 @@ import (
 type Host struct {
 	Node   membership.Node
 	Shards int
-	// Outdated says that a rolling update or a rollback is about to replace the host: it has another version of the
-	// application than the youngest host. No host is outdated once the versions have stood still for two minutes, or
-	// if the preference would give a host much more than its share.
+	// Outdated is set if a rolling update or a rollback is about to replace the host, which is
+	// assumed if its application version differs from the youngest host's. No host is marked if the
+	// update has made no progress for two minutes, or if avoiding the outdated hosts would give
+	// another host much more than its share.
 	Outdated bool
-	// Weight is its capacity relative to the other hosts, at least 1. The strategies of this
-	// package take 0 for 1.
+	// Weight is the host's capacity relative to the other hosts, at least 1. The built-in
+	// strategies treat 0 as 1.
 	Weight int
 }
 
 func (h Host) weight() int { return max(1, h.Weight) }
 
-// compareLoad compares the loads of two hosts, each with one more shard than a and b say. A load
-// is (shards - 1/2) / weight, as in the Sainte-Laguë method of apportionment, which favours neither
+// compareLoad compares the loads that hosts a and b would have with one more shard each. A load is
+// (shards - 1/2) / weight, as in the Sainte-Laguë method of apportionment, which favours neither
 // large nor small hosts.
 func compareLoad(a, b Host) int {
 	return cmp.Compare(int64(2*a.Shards+1)*int64(b.weight()), int64(2*b.Shards+1)*int64(a.weight()))
@@ -37,9 +38,9 @@ func equalWeights(hosts []Host) bool {
 	return !slices.ContainsFunc(hosts, func(h Host) bool { return h.weight() != hosts[0].weight() })
 }
 
-// Strategy decides which hosts have which shards. Its methods must be pure and must not
-// block: the result depends only on the arguments, which they don't change. Hosts are
-// sorted by node.
+// Strategy decides which host each shard is placed on. Its methods must not block, and must be
+// pure: the result depends only on the arguments, which they don't modify. The hosts passed to them
+// are sorted by node.
 type Strategy interface {
 	// Allocate returns the index of the host for a shard that has none. If the index is
 	// out of range, the shard waits, and Allocate is soon called again.
@@ -51,12 +52,13 @@ type Strategy interface {
 	Rebalance(owners []int, hosts []Host) []int
 }
 
-// LeastShards gives a shard to the host with the fewest shards for its weight, and moves shards until
-// the hosts' shares are in proportion to their weights.
-// Among hosts with equal shares it prefers the host with the fewest shards of other types, so the sums are even too.
-// When hosts have come or gone, it moves the shards whose entities have long work last.
-// While some hosts are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
-// The zero value is ready to use.
+// LeastShards assigns a shard to the host with the fewest shards relative to its weight, and moves
+// shards until the hosts' shares are proportional to their weights. The zero value is ready to use.
+//
+// Among hosts with equal shares, it prefers the host with the fewest shards of other entity types,
+// so that the totals are balanced too. After hosts have joined or left, shards whose entities have
+// long-running work are the last to be moved. While a rolling update is about to replace some
+// hosts, unassigned shards go to the other hosts, and assigned shards don't move.
 type LeastShards struct {
 	// Absolute is the maximum number of shards that move at a time. 0 means that only
 	// Relative applies.
@@ -82,8 +84,9 @@ func (LeastShards) Allocate(_ int, hosts []Host) int { return leastLoaded(hosts,
 
 func isOutdated(h Host) bool { return h.Outdated }
 
-// leastLoaded returns the host that should get the next shard, or -1. others has the shards of other types on each
-// host, which break ties. It may be nil.
+// leastLoaded returns the index of the host that should receive the next shard, or -1 if there is
+// none. others holds the number of shards of other entity types on each host, which breaks ties. It
+// may be nil.
 func leastLoaded(hosts []Host, others []int) int {
 	best := -1
 	for i, h := range hosts {
@@ -127,7 +130,7 @@ func (s LeastShards) rebalance(owners []int, hosts []Host, others []int, busy ma
 	total := 0
 	for _, h := range hosts {
 		if h.Outdated {
-			return nil // what moves now would move again when that node is replaced
+			return nil // shards that move now could move again when this host is replaced
 		}
 		total += h.Shards
 	}
@@ -148,7 +151,7 @@ func (s LeastShards) rebalance(owners []int, hosts []Host, others []int, busy ma
 	return moves
 }
 
-// idleFirst returns all shards, with the busy shards at the end.
+// idleFirst returns the numbers from 0 to shards-1, ordered so that the shards in busy are last.
 func idleFirst(shards int, busy map[int]bool) []int {
 	var idle, others []int
 	for shard := range shards {

@@ -5,47 +5,52 @@ import (
 	"time"
 )
 
-// Starts is what a node has observed of its entities' starts since the last observation. A start includes the
-// entity's recovery.
+// Starts holds statistics about the entity starts on a node since the previous observation. A start
+// includes the entity's recovery.
 type Starts struct {
-	// Pending is the number of starts that haven't ended.
+	// Pending is the number of entity starts that are still in progress.
 	Pending int
-	// Ended is the number of starts that have ended. Quickest and Total are about their durations.
+	// Ended is the number of entity starts that have finished. Quickest is the shortest of their
+	// durations, and Total is the sum.
 	Ended           int
 	Quickest, Total time.Duration
-	// Running is the number of entities that run.
+	// Running is the number of running entities.
 	Running int
 }
 
 const (
-	// A region watches the starts for at least minWarmUp after it has got a shard, or for warmUpCostly if the starts
-	// take time. After maxWarmUp it no longer holds up other moves.
+	// After it receives a shard, a region reports that it is warming up, which delays further
+	// rebalancing. The warm-up lasts at least minWarmUp, or warmUpCostly if entities are slow to
+	// start, and at most maxWarmUp.
 	minWarmUp    = 200 * time.Millisecond
 	warmUpCostly = time.Second
 	maxWarmUp    = 30 * time.Second
-	// minQueue is how long starts have to wait in a queue before the queue counts.
+	// minQueue is the margin by which an entity start must exceed twice the fastest start ever seen
+	// before recoveries are considered to be queueing.
 	minQueue = 100 * time.Millisecond
-	// minPopulous is the number of entities from which a region's shards take so long to stop that few should move at a time.
-	minPopulous = 100_000
+	// manyEntities is the number of running entities from which a region's shards take so long to
+	// stop that only a few should move at a time.
+	manyEntities = 100_000
 )
 
-// warmUp decides whether a region has absorbed the shards that it has got lately. It has not while recoveries
-// queue up. That is so if even the quickest recent start has taken much longer than the quickest start ever, which
-// tells a queue from starts that are merely slow.
+// warmUp decides whether a region is still busy starting the entities of its new shards. The
+// warm-up continues while recoveries are queueing. Queueing is assumed if even the fastest recent
+// start took much longer than the fastest start ever, which distinguishes a queue from starts that
+// are always slow.
 type warmUp struct {
 	warming bool
-	costly  bool // the starts of the latest warm-up have taken time
+	costly  bool // entity starts took significant time in the latest warm-up
 	since   time.Time
-	busy    time.Duration // of the starts that have ended since then
+	busy    time.Duration // total duration of the entity starts finished in this warm-up
 
 	measured bool
 	quickest time.Duration
-	movedAt  time.Time // when a start has last ended, or none was pending
+	movedAt  time.Time // last time that an entity start finished, or none was pending
 }
 
 func (w *warmUp) begin(now time.Time) { w.warming, w.since, w.busy = true, now, 0 }
 
-// step takes an observation, and reports whether the warm-up has just ended.
+// step updates the warm-up with the statistics s, and reports whether the warm-up has just ended.
 func (w *warmUp) step(now time.Time, s Starts) (ended bool) {
 	queued := w.isQueued(now, s)
 	if !w.warming {
@@ -69,20 +74,22 @@ func (w *warmUp) isQueued(now time.Time, s Starts) bool {
 	return s.Pending > 0 && wait > 2*w.quickest+minQueue
 }
 
-// Observe takes the starts of this node's entities. The actor calls it at each tick.
+// Observe updates the region with the statistics of this node's entity starts. It must be called at
+// each tick.
 func (r *Region) Observe(now time.Time, s Starts) {
-	populous, wasPopulous := s.Running >= minPopulous, r.entities > 0
+	hasMany, hadMany := s.Running >= manyEntities, r.entities > 0
 	r.entities = 0
-	if populous {
+	if hasMany {
 		r.entities = uint32(s.Running)
 	}
 	warmedUp := r.warmUp.step(now, s)
-	if (warmedUp || populous != wasPopulous) && r.registered && r.byEntity {
+	if (warmedUp || hasMany != hadMany) && r.registered && r.byEntity {
 		r.registerAt = now
 	}
 }
 
-// SetBusy names the shards whose entities have long work, in ascending order. A rebalance moves those shards last.
+// SetBusy records the shards whose entities have long-running work. shards must be in ascending
+// order. A rebalance moves those shards last.
 func (r *Region) SetBusy(now time.Time, shards []uint32) {
 	if r.registered && !slices.Equal(shards, r.busy) {
 		r.registerAt = now
@@ -90,12 +97,14 @@ func (r *Region) SetBusy(now time.Time, shards []uint32) {
 	r.busy = shards
 }
 
-// LimitLeave says how much time a leave can spend on small batches. If their schedule doesn't fit, the region doesn't ask for them.
+// LimitLeave sets the time, spare, that the leaving region can spend on handing off its shards in
+// small batches. If that isn't enough, the region lets the coordinator use the normal batch size.
 func (r *Region) LimitLeave(spare time.Duration) {
 	r.leavesAtFullSpeed = time.Duration(r.entities)*timePerEntity+scheduleSlack > spare
 }
 
-// entitiesToPace returns Register.Entities.
+// entitiesToPace returns the entity count from which the coordinator sizes small hand-off batches,
+// or 0 to request normal batches.
 func (r *Region) entitiesToPace() uint32 {
 	if r.leavesAtFullSpeed {
 		return 0
@@ -103,7 +112,8 @@ func (r *Region) entitiesToPace() uint32 {
 	return r.entities
 }
 
-// MarkReady says that this node has been ready.
+// MarkReady records that this node has been ready, and schedules a registration to inform the
+// coordinator.
 func (r *Region) MarkReady(now time.Time) {
 	if r.NeverReady {
 		r.NeverReady, r.registerAt = false, now

@@ -9,9 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// RegisterTypes registers the protocol with a codec registry. The messages travel on the
-// control connection, except for the marker LastSent, which must stay behind the user's
-// messages.
+// RegisterTypes registers the protocol's messages with reg. They use the control connection, except
+// for [LastSent], which must not overtake user messages.
 func RegisterTypes(reg *codec.Registry) error {
 	for _, err := range []error{
 		codec.Register[Register](reg, "troupe.sharding.Register.v1", codec.PermissionMember, codec.Control),
@@ -81,11 +80,12 @@ func (h *Head) read(r *wire.Reader) {
 	*h = Head{From: readNode(r), Term: readEpoch(r), Seq: r.Uvarint()}
 }
 
-// The wire form of a message is its head, followed by its fields in order. New fields go
-// to the end; nodes that don't know them skip them.
+// A message is encoded as its Head, followed by its fields in order. New fields must be added at
+// the end, where older nodes ignore them.
 
-// AppendWire appends the head, the number of shards, two flags, the remnants as stopping shards, the hosted shards, the
-// third flag, the session, and the weight. If ByEntity is set, a 1 and the remaining fields follow.
+// AppendWire appends Head, Shards, Proxy, Leaving, one list with LingerGroups (encoded as stopping
+// shards) and Hosted, and then Draining, Session and Weight. If ByEntity is set, a 1 and the
+// remaining fields follow.
 func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(wire.AppendBool(appendShard(m.Head.append(b), m.Shards), m.Proxy), m.Leaving)
 	b = wire.AppendUvarint(b, uint64(len(m.LingerGroups)+len(m.Hosted)))
@@ -160,7 +160,8 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// appendFlag appends a 1 if a flag at the end of a message is set.
+// appendFlag encodes an optional flag at the end of a message: it appends a 1 if set is true, and
+// otherwise nothing.
 func appendFlag(b []byte, set bool) []byte {
 	if !set {
 		return b
@@ -168,7 +169,8 @@ func appendFlag(b []byte, set bool) []byte {
 	return append(b, 1)
 }
 
-// readOptional reads a number at the end of a message, or 0: older versions don't send it.
+// readOptional reads a number that older releases don't send. It returns 0 if the message has no
+// more bytes.
 func readOptional(r *wire.Reader) uint64 {
 	if r.Len() == 0 {
 		return 0
@@ -242,7 +244,7 @@ func (m *Homes) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the head and the remnants.
+// AppendWire appends the head and the linger groups.
 func (m LingerGroupsOver) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendHomes(m.Head.append(b), m.LingerGroups), nil
 }
@@ -296,8 +298,9 @@ func (m Kept) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Kept) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, the session, a 1 with the former grant or else a 0, and a 1 with
-// the remnants. Absent fields at the end are left out.
+// AppendWire appends Head, Grant and Session, followed by the optional Former and LingerGroups. An
+// optional field is preceded by a 1. If absent, it is encoded as a 0, or omitted at the end of the
+// message.
 func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(appendGrant(m.Head.append(b), m.Grant), m.Session)
 	if m.Former != (Home{}) {

@@ -2,45 +2,51 @@ package move
 
 import "slices"
 
-// Service says which messages a moving entity may get. Each value includes the lower values.
+// Service specifies which messages an entity may receive while it is waiting to move. Each level
+// includes the messages of the lower levels.
 type Service uint8
 
 // The levels of service.
 const (
-	// ServeNone lets all messages wait for the next host.
+	// ServeNone delivers no messages; they all wait for the next host.
 	ServeNone Service = iota
-	// ServeDependents admits the asks of entities in forced moves, which couldn't finish without the answers.
+	// ServeDependents delivers only asks from dependents: entities that must stop by a deadline
+	// themselves, and can't finish without the answers.
 	ServeDependents
-	// ServeReads also admits read-only requests.
+	// ServeReads delivers read-only requests, in addition to the asks of [ServeDependents].
 	ServeReads
-	// ServeAll admits every message.
+	// ServeAll delivers every message.
 	ServeAll
 )
 
-// Source stands for the node from which a message was sent. Several nodes may have the same Source, and zero stands for any
-// node. Most messages don't name their sender, so all messages of one Source count as those of one sender.
+// Source is a small hash of the node from which a message was sent. Several nodes may have the same
+// Source, and zero matches any node. Most messages don't identify their sender, so all messages of
+// one Source are kept in order as if they had one sender.
 type Source uint8
 
 // SourceMax is the highest Source.
 const SourceMax = 127
 
-// SourceOf returns the Source of the node with a random id.
+// SourceOf returns the Source of the node whose incarnation has the random id uid.
 func SourceOf(uid uint64) Source { return Source(1 + uid%SourceMax) }
 
-// MayEqual reports whether two messages may have the same sender.
+// MayEqual reports whether messages from s and from other may have the same sender.
 func (s Source) MayEqual(other Source) bool { return s == other || s == 0 || other == 0 }
 
-// Request describes a waiting message.
+// Request describes a buffered message for [Service.Admit].
 type Request struct {
 	Source Source
-	// Needs is the lowest Service that admits the message.
+	// Needs is the lowest level of Service at which the message is delivered.
 	Needs Service
-	// Outside says that the sender is no actor, and so no dependent.
+	// Outside is set if the sender isn't an actor, and so can't be an entity that is being handed
+	// off.
 	Outside bool
 }
 
-// Admit reports for each of the waiting messages whether the entity gets it now. The ask of a dependent brings its sender's
-// earlier messages along, whereas a read-only request waits behind them.
+// Admit reports, for each message in waiting, whether it is delivered to the entity now. It
+// preserves each sender's order in two ways. An ask that needs only [ServeDependents] is delivered
+// together with all earlier messages that may have the same sender. A read-only request instead
+// stays buffered if such an earlier message does.
 func (s Service) Admit(waiting []Request) []bool {
 	admitted := make([]bool, len(waiting))
 	if s == ServeNone {
@@ -66,7 +72,7 @@ func (s Service) Admit(waiting []Request) []bool {
 	return admitted
 }
 
-// sources is a set, which has at most one element for each node.
+// sources is a set of Source values. It has at most one element per node.
 type sources []Source
 
 func (all sources) mayHave(s Source) bool { return slices.ContainsFunc(all, s.MayEqual) }

@@ -1,20 +1,36 @@
-// Package move decides when one entity follows its shard to the next host, and which messages the entity gets until then.
-// [Entity] is a pure value: package host passes it inputs, and performs its effects.
+// Package move decides when one entity follows its shard to the next host, and which messages the
+// entity receives until then. [Entity] is a state machine without I/O, clock or locks: package host
+// passes it inputs, and performs its effects.
+//
+// A move is either voluntary, as in a rebalance, or forced, as when the host leaves. Only a forced
+// move has a deadline.
 //
 // # Guarantees
 //
-//   - A voluntary move stops an entity only at rest: without work, a stash or a message to itself. The exception is a
-//     backlog from outside that has outlasted HandOffTimeout, which follows between two messages while no work runs.
-//   - A voluntary move becomes forced only by [Force], or at a limit that the program has set; see [Limits].
-//   - In a forced move an entity has one HandOffTimeout. It gets only read-only requests, the asks of other entities
-//     in forced moves, and the asks with which an actor calls back while it handles an ask from the entity's node.
-//     No message overtakes an earlier message of its sender.
+//   - A voluntary move stops an entity only at an idle moment, when it has no background work, no
+//     stash and no message to itself. The exception is an entity whose backlog of messages from
+//     other senders lasts longer than HandOffTimeout. It is stopped between two messages while no
+//     work runs, and the backlog moves with it.
+//   - A voluntary move becomes forced only through the input [Force], or at a configured limit; see
+//     [Limits].
+//   - In a forced move, an entity has one HandOffTimeout to finish. It receives only read-only
+//     requests, asks from other entities in forced moves, and callbacks: asks from an actor that is
+//     itself handling an ask from the entity's node. No message overtakes an earlier message of the
+//     same sender.
 //
 // # The marker
 //
-// A mailbox doesn't say which messages an entity has sent to itself. So the host puts a marker into the mailbox, and holds new
-// messages until the entity has reached the marker. Whatever is behind the marker then hasn't come through the host. If there
-// is no such message, no work and no stash, the entity is at rest.
+// A mailbox doesn't record which messages an entity has sent to itself. So the host appends a
+// marker to the mailbox, and buffers new messages until the entity has reached the marker. Any
+// message behind the marker then didn't come through the host. If there is no such message, no work
+// and no stash, the entity is idle.
 package move
 
-// Reading order: limits.go, input.go, entity.go, admit.go.
+// Design
+//
+// A busy entity alternates between two states. In Checking, new messages are buffered while the
+// marker tests whether the entity is idle. In Working, the entity receives messages again, because
+// its work or stash may depend on them. Service.Admit selects the buffered messages that can be
+// delivered without reordering. The host serialises all calls with the lock of the shard's route.
+//
+// Start reading with input.go, then entity.go.

@@ -6,58 +6,65 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
-// State is the state of an entity's move.
+// State is the state of an entity's move. The marker is a message that the host appends to the
+// entity's mailbox to test whether the entity is idle.
 //
-//	Unmarked → Checking             it has started
-//	Checking → Checking             at the marker, it has messages to itself
-//	Checking → Working              at the marker, it has work or a stash
-//	Checking → Stopping             at the marker, it is at rest; or its backlog follows it
-//	Working  → Checking             its work has ended, and its stash is empty
-//	Checking | Working → Stopping   the move is forced, no work runs, and its time or that of its stash is over
-//	any      → Cancelled            the move is forced, and its time is over
+//	Unmarked → Checking            the entity has started
+//	Checking → Checking            at the marker, the entity has messages to itself
+//	Checking → Working             at the marker, the entity has work or a stash
+//	Checking → Stopping            the entity is idle at the marker, or its backlog can move
+//	Working  → Checking            the work has finished, and the stash is empty
+//	Checking | Working → Stopping  forced move: no work runs, and the deadline or stashWait is over
+//	any      → Cancelled           forced move: the entity hasn't stopped by the deadline
 type State uint8
 
 // The states.
 const (
-	// Unmarked is an entity that is starting, or that was being passivated when the move began. Its messages wait.
+	// Unmarked means that the entity is starting, or was being passivated when the move began. New
+	// messages are buffered.
 	Unmarked State = iota
-	// Checking is an entity that has the marker in its mailbox. Its messages wait.
+	// Checking means that the entity's mailbox contains the marker that tests whether it is idle.
+	// New messages are buffered.
 	Checking
-	// Working is an entity that has work or a stash, and gets messages.
+	// Working means that the entity has background work or a stash, and keeps receiving messages.
 	Working
-	// Stopping is an entity that stops without losing anything.
+	// Stopping means that the entity is stopping gracefully, without losing work or messages.
 	Stopping
-	// Cancelled is an entity that has been stopped by force.
+	// Cancelled means that the entity was stopped by force, and its work was cancelled.
 	Cancelled
 )
 
-// sight says how much the host knows of an entity's activity.
-type sight uint8
+// observation indicates whether the host is receiving reports about an entity's activity.
+type observation uint8
 
 const (
-	unobserved sight = iota
-	inspecting       // an Inspect hasn't been answered
-	observed         // the entity reports after each message
+	unobserved observation = iota
+	inspecting             // a report was requested with Inspect, and hasn't arrived
+	observed               // the entity reports its activity after each message
 )
 
-// Entity is the move of one entity.
+// Entity is the state machine for the move of one entity. Create one with [Begin].
 type Entity struct {
-	limits     *Limits
-	state      State
-	sight      sight
-	announced  bool
-	tickRounds int                // see maxTickRounds
-	activity   lifecycle.Activity // as last observed
+	limits      *Limits
+	state       State
+	observation observation
+	announced   bool
+	tickRounds  int                // consecutive idle checks that found only timer messages
+	activity    lifecycle.Activity // the entity's work, stash and backlog as last reported
 
-	began     time.Time
-	usedAt    time.Time // of its last message
-	workBegan time.Time // of its newest work, or when it last awaited a result
-	scanAt    time.Time // from then on, the messages before the marker are a backlog that may follow
-	forcedAt  time.Time // zero while the move is voluntary
-	deadline  time.Time // of a forced move
+	began  time.Time
+	usedAt time.Time // when the entity's latest message arrived
+	// workBegan is when the entity's newest background work began, or when it was last seen waiting
+	// for a result.
+	workBegan time.Time
+	// scanAt is the earliest time to check whether the entity can be stopped with messages in its
+	// mailbox, which then move with it.
+	scanAt   time.Time
+	forcedAt time.Time // when the move became forced; zero while it is voluntary
+	deadline time.Time // time by which the entity must stop in a forced move
 }
 
-// Begin returns a voluntary move in the state Unmarked or Checking.
+// Begin returns a voluntary move that starts at now. state must be Unmarked or Checking.
 func Begin(now time.Time, limits *Limits, state State) Entity {
 	return Entity{limits: limits, state: state, began: now, usedAt: now, scanAt: now.Add(limits.HandOff)}
 }
@@ -68,29 +75,31 @@ func (e *Entity) State() State { return e.state }
 // IsForced reports whether the move has a deadline.
 func (e *Entity) IsForced() bool { return !e.forcedAt.IsZero() }
 
-// IsAnnounced reports whether the next host should forward the entity's messages.
+// IsAnnounced reports whether [Announce] has been emitted, which asks the shard's next host to
+// forward the entity's messages to this node.
 func (e *Entity) IsAnnounced() bool { return e.announced }
 
-// IsRunning reports whether the entity goes on until the move stops it.
+// IsRunning reports whether the entity has started and the move hasn't stopped it yet.
 func (e *Entity) IsRunning() bool { return e.state == Checking || e.state == Working }
 
-// AwaitsTimerWork reports whether work that a timer begins keeps the entity from rest.
+// AwaitsTimerWork reports whether the move waits for background work that the entity's timers
+// start. Forced moves and the moves of a daemon's workers don't.
 func (e *Entity) AwaitsTimerWork() bool { return !e.IsForced() && !e.limits.Loops }
 
-// Service returns which messages the entity may get.
+// Service returns which messages the entity may currently receive.
 func (e *Entity) Service() Service {
 	switch {
 	case !e.IsRunning():
 		return ServeNone
 	case !e.IsForced():
 		return ServeAll
-	case e.activity.WorksOnlyForReads: // further reads would keep the entity from ever resting
+	case e.activity.WorksOnlyForReads: // further reads could keep the entity from ever becoming idle
 		return ServeDependents
 	}
 	return ServeReads
 }
 
-// Step takes an input, and returns what the host has to do.
+// Step applies input to the move, and returns the effects that the host must perform.
 func (e *Entity) Step(now time.Time, input Input) Effects {
 	if e.state == Cancelled {
 		return 0
@@ -123,7 +132,7 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 
 func (e *Entity) observe(now time.Time, in Observed) Effects {
 	unstashed := in.Stashed < e.activity.Stashed
-	e.sight, e.activity = observed, in.Activity
+	e.observation, e.activity = observed, in.Activity
 	e.noteWork(now)
 	works := in.Works || in.Awaits
 	busy := works || in.Stashed > 0
@@ -142,7 +151,9 @@ func (e *Entity) observe(now time.Time, in Observed) Effects {
 		return e.announce() | Serve
 	case in.AtMarker:
 		return e.announce() | Serve | e.check(now)
-	case e.state == Working && !works && unstashed && e.IsForced() && in.HasNextHost: // the next host begins those requests
+	// Try to stop before the entity handles the unstashed requests, so that the next host starts
+	// their work.
+	case e.state == Working && !works && unstashed && e.IsForced() && in.HasNextHost:
 		return e.check(now) | Scan
 	case e.state == Working && !busy:
 		return e.check(now)
@@ -163,20 +174,25 @@ func (e *Entity) countRound(onlyTicks bool) {
 	}
 }
 
-// isOutOfTime reports whether a forced move no longer waits for an entity without work.
+// isOutOfTime reports whether a forced move should stop the entity as soon as no work is running:
+// the deadline has passed, or only a stash remains and stashWait has passed.
 func (e *Entity) isOutOfTime(now time.Time) bool {
 	onlyStash := e.activity.Stashed > 0 && !e.activity.HasBacklog
 	return e.IsForced() && (!now.Before(e.deadline) || onlyStash && now.Sub(e.forcedAt) >= stashWait)
 }
 
-// isLastCall reports whether the entity has begun its latest work during a forced move, and twice that work wouldn't fit any more.
+// isLastCall reports whether the entity should stop now instead of starting more work. That is so
+// if its latest work began during the forced move, and the time until the deadline is at most
+// lastCall and at most twice that work's duration.
 func (e *Entity) isLastCall(now time.Time) bool {
 	return e.IsForced() && e.workBegan.After(e.forcedAt) && e.deadline.Sub(now) <= min(lastCall, 2*now.Sub(e.workBegan))
 }
 
 func (e *Entity) tick(now time.Time) Effects {
 	if e.limits.Linger > 0 && now.Sub(e.began) >= e.limits.Linger {
-		e.force(now, e.workBegan) // short work that has just begun isn't why the entity has stayed
+		// Count the deadline from the start of the newest work, so that short work that has just
+		// begun can finish.
+		e.force(now, e.workBegan)
 	}
 	if e.limits.Idle > 0 && now.Sub(e.usedAt) >= e.limits.Idle {
 		e.force(now, now)
@@ -185,8 +201,8 @@ func (e *Entity) tick(now time.Time) Effects {
 	switch {
 	case overdue && (e.activity.Works || now.Sub(e.deadline) >= messageGrace):
 		return e.cut()
-	case e.IsRunning() && (e.sight == unobserved || e.sight == observed && e.isOutOfTime(now)):
-		e.sight = inspecting
+	case e.IsRunning() && (e.observation == unobserved || e.observation == observed && e.isOutOfTime(now)):
+		e.observation = inspecting
 		return Inspect
 	}
 	return 0
@@ -201,7 +217,8 @@ func (e *Entity) noteWork(now time.Time) {
 	}
 }
 
-// force gives a voluntary move the time of a hand-off, counted from a time that may be past.
+// force turns a voluntary move into a forced one. The deadline is Limits.HandOff after from, which
+// may be in the past, but is no earlier than now.
 func (e *Entity) force(now, from time.Time) {
 	if e.IsForced() {
 		return
@@ -210,8 +227,10 @@ func (e *Entity) force(now, from time.Time) {
 	if e.deadline.Before(now) {
 		e.deadline = now
 	}
-	if e.sight == observed { // the entity has to learn that its timers begin no more work for which the move waits
-		e.sight = unobserved
+	// Inspect the entity again, so that it learns that work started by its timers no longer delays
+	// the move.
+	if e.observation == observed {
+		e.observation = unobserved
 	}
 }
 

@@ -2,32 +2,39 @@ package move
 
 import "github.com/troupe-go/troupe/internal/base/lifecycle"
 
-// Input is what [Entity.Step] takes.
+// Input is an event for [Entity.Step].
 type Input interface{ isInput() }
 
-// The inputs. Observed and Scanned come on the entity's turn.
+// The inputs of [Entity.Step]. Observed and Scanned are produced during the entity's turn.
 type (
-	// Started says that an [Unmarked] entity has started, and has got the messages that waited for it.
+	// Started reports that an [Unmarked] entity has started, and has been sent the messages that
+	// were buffered for it.
 	Started struct{}
-	// Observed describes the entity after a message, after a result of work, or because of [Inspect].
+	// Observed reports the entity's activity after it has handled a message or a result of
+	// background work, or in answer to [Inspect].
 	Observed struct {
 		lifecycle.Activity
-		// AtMarker says that the entity has just taken the marker from its mailbox.
+		// AtMarker is set if the entity has just reached the marker that the host put in its
+		// mailbox to test whether it is idle.
 		AtMarker bool
-		// OnlyTicks says that all messages behind that marker come from timers and watches.
+		// OnlyTicks is set if, when the entity reaches the marker, all messages left in its mailbox
+		// are from timers and watches.
 		OnlyTicks bool
-		// HasNextHost says that a host is known to collect the entity's messages.
+		// HasNextHost is set if the shard's next host is known, and will take over the entity's
+		// messages.
 		HasNextHost bool
 	}
-	// Scanned answers [Scan]. Portable says that all messages in the mailbox come from outside, and can go to another node.
+	// Scanned answers [Scan]. Portable is set if all messages in the mailbox are from other
+	// senders, and can be sent to another node.
 	Scanned struct{ Portable bool }
-	// Used says that a message for the entity has arrived.
+	// Used reports that a message for the entity has arrived.
 	Used struct{}
-	// Tick says that time has passed.
+	// Tick makes the move check its timeouts.
 	Tick struct{}
-	// Force makes the move forced: the host leaves or drains, or the entity would have to stop even without a move.
+	// Force gives the move a deadline, because the host is leaving or draining, or the entity would
+	// have to stop even without a move.
 	Force struct{}
-	// Abort says that the host has no time left.
+	// Abort stops the entity immediately, because the host has no time left.
 	Abort struct{}
 )
 
@@ -44,21 +51,26 @@ type Effects uint8
 
 // The effects.
 const (
-	// Announce asks the next host to forward the entity's messages.
+	// Announce asks the shard's next host to forward the entity's messages to this node.
 	Announce Effects = 1 << iota
-	// Serve passes the waiting messages that [Entity.Service] permits to the mailbox.
+	// Serve delivers the buffered messages that [Entity.Service] permits to the entity's mailbox.
 	Serve
-	// Mark appends the marker to the mailbox.
+	// Mark appends a marker to the entity's mailbox. When the entity reaches it, the host checks
+	// whether the entity is idle.
 	Mark
-	// Scan asks for a [Scanned] on the same turn.
+	// Scan asks the host to check whether the messages in the mailbox can move to another node, and
+	// to answer with [Scanned] during the same turn.
 	Scan
-	// ScanAll is a Scan for which the entity's messages to itself may be portable too.
+	// ScanAll is like [Scan], but also allows the entity's messages to itself to move to the next
+	// host.
 	ScanAll
-	// Inspect asks for an [Observed], ahead of the mailbox.
+	// Inspect requests an [Observed] report from the entity, ahead of the messages in its mailbox.
 	Inspect
-	// Stop stops the entity before its next message. Its state, its stash and its mailbox follow it.
+	// Stop stops the entity before its next message. Its state, stash and mailbox are transferred
+	// to the next host.
 	Stop
-	// Cut stops the entity, and cancels its work. Its stash and its mailbox follow it.
+	// Cut stops the entity and cancels its work. Its stash and mailbox are transferred to the next
+	// host, but its state isn't.
 	Cut
 )
 

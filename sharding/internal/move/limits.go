@@ -4,27 +4,36 @@ import "time"
 
 // Limits are the settings that limit a move.
 type Limits struct {
-	// HandOff is the time of a forced move, and the age at which a backlog follows its entity.
+	// HandOff is how long an entity has to finish in a forced move. It is also how long a voluntary
+	// move waits for a mailbox backlog before moving the backlog with the entity.
 	HandOff time.Duration
-	// Linger is the time after which a voluntary move becomes forced; 0: never.
+	// Linger is how long a voluntary move waits for a busy entity before it sets a deadline. 0
+	// means no limit.
 	Linger time.Duration
-	// Idle is the time without messages after which the entity would be passivated despite its work; 0: never.
+	// Idle is the time without messages after which the entity would be passivated despite its
+	// background work. The move then sets a deadline. 0 means no limit.
 	Idle time.Duration
-	// Loops says that the entities are the workers of a daemon, whose successors begin their own loops. Their messages to
-	// themselves count as ticks.
+	// Loops is set for the workers of a daemon, which may loop by sending messages to themselves.
+	// Those messages are treated like timer messages and can't prevent a move, because the worker's
+	// successor starts its own loop.
 	Loops bool
 }
 
 const (
-	// stashWait is how long a stash alone delays a forced move. A timer or a reply may empty the stash, but a message from
-	// outside comes only on the next host.
+	// stashWait is how long a forced move waits for an entity that has only a stash left. The wait
+	// is short: a timer or a reply may empty the stash, but a new message that would do so is
+	// delivered only on the next host.
 	stashWait = 2 * time.Second
-	// lastCall is how long before the deadline an entity that keeps beginning work may stop between two pieces of that work.
+	// lastCall is the period before a forced move's deadline in which an entity that keeps starting
+	// background work may be stopped between two pieces of work.
 	lastCall = time.Second
-	// messageGrace is how long the current message may still take at the deadline, so that its write isn't left in doubt.
+	// messageGrace is the extra time after a forced move's deadline for the entity to finish its
+	// current message, so that a write isn't left in doubt.
 	messageGrace = 500 * time.Millisecond
-	// maxTickRounds is how often in a row the marker goes behind nothing but ticks. A periodic timer must not prevent a move.
+	// maxTickRounds is how many consecutive idle checks may find only timer messages before the
+	// entity is stopped anyway. Without it, a periodic timer could prevent a move forever.
 	maxTickRounds = 16
-	// scanEvery limits how often a backlog that can't follow is examined again.
+	// scanEvery is the minimum interval between checks of whether an entity's mailbox backlog can
+	// move to another node.
 	scanEvery = time.Second
 )
