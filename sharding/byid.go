@@ -11,9 +11,9 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// ByID returns a ref that forwards every message to the entity whose id extract finds in
-// it. The sender stays the same, so answers go directly to it. A message with an invalid
-// id, or on which extract panics, becomes a dead letter. The ref works on this node only.
+// ByID returns a ref that calls extract on each message, and forwards the message to the entity
+// with the resulting id. The original sender is preserved, so replies go directly to it. A message
+// becomes a dead letter if its id is invalid or extract panics. The ref works on this node only.
 func (s *Sharding[M]) ByID(extract func(msg M) (id string)) actor.Ref[M] {
 	return actor.Narrow[M](s.engine.byID(isMessage[M], func(msg any) string { return extract(msg.(M)) }))
 }
@@ -22,11 +22,12 @@ func (e *engine) byID(accepts func(msg any) bool, id func(msg any) string) actor
 	return ref.New(e.sys, "/sharding-by-id/"+e.name, &extractor{e, accepts, id})
 }
 
-// extractor forwards messages to the entities whose ids are in them.
+// extractor implements the ref that [Sharding.ByID] returns. It forwards each message to the entity
+// whose id the message contains.
 type extractor struct {
 	*engine
 	accepts func(msg any) bool
-	id      func(msg any) string // of a message that is accepted
+	id      func(msg any) string // returns the entity id in msg; call only if accepts(msg)
 }
 
 func (x *extractor) Send(e ref.Envelope) (*actor.Latch, error) {
@@ -35,7 +36,8 @@ func (x *extractor) Send(e ref.Envelope) (*actor.Latch, error) {
 
 func (x *extractor) Traits() ref.Traits { return ref.Traits{Locator: x, ByMessage: true} }
 
-// LocalActor lets package actor find cycles of asks, and count the askers of each entity.
+// LocalActor returns the ref of the entity to which msg is addressed, or zero. Package actor uses
+// it to detect cycles of asks, and to count the askers of each entity.
 func (x *extractor) LocalActor(msg any) actor.PID {
 	if x.accepts(msg) {
 		if id, err := x.extract(msg); err == nil {
@@ -65,7 +67,8 @@ func (x *extractor) extract(msg any) (_ string, err error) {
 	return x.id(msg), nil
 }
 
-// Explain returns what may delay all entities, and the entity of the message.
+// Explain helps to diagnose an ask that timed out. It returns the entity to which msg is addressed,
+// and any problem that affects all entities: a missing coordinator or a failing store.
 func (x *extractor) Explain(msg any) ref.Explanation {
 	return ref.Explained(x.LocalActor(msg), cmp.Or(x.registration.load().missing(x.name), x.host.StoreErr()))
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
-// Strategy decides which hosts have which shards. To write your own, implement its two
-// pure functions.
+// Strategy decides which host each shard is placed on. To write your own, implement its two methods
+// as pure functions.
 type Strategy = core.Strategy
 
 // Host is a node that may host shards, as a [Strategy] sees it.
@@ -25,7 +25,7 @@ type Host = core.Host
 
 // The available strategies.
 type (
-	// LeastShards gives a shard to the host with the fewest, and keeps the hosts' shares
+	// LeastShards assigns a shard to the host with the fewest shards, and keeps the hosts' shares
 	// in proportion to their weights. It is the default.
 	LeastShards = core.LeastShards
 	// ConsistentHashing puts shards with the same number on the same node, across all
@@ -33,40 +33,42 @@ type (
 	ConsistentHashing = core.ConsistentHashing
 	// LeastLoad moves shards by their measured load.
 	LeastLoad = core.LeastLoad
-	// External puts shards where your own function says.
+	// External places each shard on the node that a function of yours returns.
 	External = core.External
 )
 
-// Config says what is sharded and how. Name and New (or ProxyOnly) are required; all
-// nodes must have the same Name, Role and Shards.
+// Config describes a type of entities and how they are sharded. Name and New (or ProxyOnly) are
+// required; all nodes must have the same Name, Role and Shards.
 type Config[M any] struct {
 	// Name is the type of the entities, such as "account": 1 to 64 letters, digits, - and
 	// _. It is part of the addresses of the entities.
 	Name string
-	// Role is the role of the nodes that host entities; "" means all nodes. A node
-	// without the role only sends. Start sharding under this name on every node of the role:
-	// a node that omits this call hosts no shards, and no entity runs while that node is the oldest.
+	// Role is the role of the nodes that host entities; "" means all nodes. A node without the role
+	// can only send messages to entities. Call [Start] for this entity type on every node of the
+	// role: a node that omits the call hosts no shards, and no entity runs while that node is the
+	// oldest.
 	Role string
 	// Shards is the number of shards that the entities are divided into. Default 128. Ten
 	// times the largest number of hosts is a good value: with fewer, hosts get unequal
 	// shares; with many more, the coordinator has more to do. Shards can't change while
 	// any node of the cluster is running; remembered entities survive a change between runs.
 	Shards int
-	// New makes an entity. It is called when a message arrives for an entity that isn't
-	// running, and when a remembered entity starts.
+	// New creates the actor of an entity. It is called when a message arrives for an entity that
+	// isn't running, and when a remembered entity starts.
 	New func(e *Entity) actor.Receiver[M]
 	// ProxyOnly makes this node send to entities without hosting any, whatever its roles.
 	ProxyOnly bool
 
-	// PassivateAfter is how long an entity may be idle before it is stopped; the stop may
-	// come up to 50 % later. Default 2 minutes; negative means never. A higher
-	// value keeps more entities in memory; with a lower one, entities are started more
-	// often. Unless the value is negative, idle persistent entities also stop when three quarters of the
-	// memory are in use.
+	// PassivateAfter is how long an entity may be idle before it is stopped; the stop may happen up
+	// to 50 % later. Default 2 minutes; negative means never. A higher value keeps more entities in
+	// memory; with a lower one, entities are started more often. Unless the value is negative, idle
+	// persistent entities also stop when three quarters of the memory limit are in use.
 	PassivateAfter time.Duration
-	// WorkMax is how long after its last message running work keeps an entity from being idle: calls of actor.Go, actor.GoWith
-	// and actor.AskThen that its messages have caused. After that time the work has HandOffTimeout to end. Default 1 hour.
-	// A higher value suits longer jobs, but an entity with an endless loop stays for as long.
+	// WorkMax is how long background work can prevent an entity's passivation, counted from the
+	// entity's last message. Background work means the calls of actor.Go, actor.GoWith and
+	// actor.AskThen that the entity's messages have caused. After WorkMax, the work has
+	// HandOffTimeout to finish. Default 1 hour. A higher value suits longer jobs, but also keeps an
+	// entity with an endless loop in memory for longer.
 	WorkMax time.Duration
 	// EntitiesMax is how many entities may run on this node. Default 0: any number. At the
 	// limit, the node stops an entity, chosen by Passivation, before it starts another entity. The
@@ -81,46 +83,52 @@ type Config[M any] struct {
 	// together, or to follow the partitions of another system. [Start] calls ShardOf on sample ids,
 	// to compare the results across nodes; ShardOf may reject those ids with -1 or a panic.
 	ShardOf func(id string) int
-	// BufferMax is how many messages may wait on this node, in total, for a shard's host
-	// to be known or an entity to start. Default 100 000. A single entity gets at most half of the
-	// buffer, and a single shard without a known host at most three quarters. The excess becomes dead
-	// letters with the reason "buffer full". Unhandled messages that move with their shard don't count.
-	// A higher value bridges longer outages, but takes more memory.
+	// BufferMax is how many messages may wait on this node, in total, for a shard's host to be
+	// known or an entity to start. Default 100 000. A single entity may use at most half of the
+	// buffer, and a single shard without a known host at most three quarters. Further messages
+	// become dead letters with the reason "buffer full". Unhandled messages that move with their
+	// shard don't count. A higher value covers longer outages, but uses more memory.
 	BufferMax int
-	// HandOffTimeout is how long the entities of a host that leaves or drains may take to finish
-	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also
-	// limits those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
-	// less. After the timeout an entity is stopped, and its remaining messages follow it.
-	// If an entity still doesn't return from Receive, it starts nowhere
-	// else, and a node that is leaving stays in the cluster until the entity has returned or the
-	// process has ended. [Start] fails if a hand-off doesn't fit into the timeout of
-	// [actor.PhaseClusterShardingRegion].
+	// HandOffTimeout is how long entities may take to finish their work when their host leaves or
+	// drains. The work includes their mailboxes, their stashes and their calls of actor.Go and
+	// actor.AskThen. The timeout also limits those calls when an entity is passivated. Default 8 s,
+	// or less if the node's shutdown allows less.
+	//
+	// After the timeout an entity is stopped, and its remaining messages are sent to its next host.
+	// If an entity still doesn't return from Receive, it isn't started elsewhere, and a leaving
+	// node stays in the cluster until the entity returns or the process exits. [Start] fails if a
+	// hand-off doesn't fit into the timeout of [actor.PhaseClusterShardingRegion].
 	HandOffTimeout time.Duration
-	// LingerTimeout is how long a busy entity may go on at its former host, when its shard has moved for balance or by
-	// [Sharding.Move]. Its work is then cancelled, as soon as its newest work has had HandOffTimeout. Default 0: no limit,
-	// so the entity stays until it is at rest. A lower value relieves a busy host sooner, but interrupts more work; a value below
-	// HandOffTimeout counts as HandOffTimeout.
+	// LingerTimeout is how long a busy entity may keep running on its former host after a rebalance
+	// or [Sharding.Move] has moved its shard. After that time its work is cancelled, but not before
+	// its most recently started work has run for HandOffTimeout. Default 0: no limit, so the entity
+	// stays until it is idle. A lower value relieves a busy host sooner, but interrupts more work;
+	// a value below HandOffTimeout counts as HandOffTimeout.
 	LingerTimeout time.Duration
-	// WholeShards makes a shard move only when all its entities have stopped, so that they never run on two nodes. Use it
-	// if entities share state or a fence by shard. Idle entities then wait for their busy neighbours, and a rebalance
-	// leaves a shard where it is if the shard hasn't stopped within 30 % of HandOffTimeout. LeasePerShard implies WholeShards.
+	// WholeShards makes a shard move only when all its entities have stopped, so that they are
+	// never split between two nodes. Use it if the entities of a shard share state, or if a store
+	// checks epochs per shard instead of per entity. Idle entities then wait for the busy entities
+	// of their shard, and a rebalance leaves a shard where it is if the shard hasn't stopped within
+	// 30 % of HandOffTimeout. LeasePerShard implies WholeShards.
 	WholeShards bool
-	// SplitShards lets busy entities stay behind when their shard moves, even if the entities have called [Entity.Shard] and know
-	// their epoch. Set it if they share neither state nor a fence by shard. WholeShards and LeasePerShard take precedence.
+	// SplitShards lets busy entities stay behind when their shard moves, even if they have read
+	// both [Entity.Shard] and their epoch. Without it, Troupe assumes that such entities fence
+	// their writes per shard, and moves their shards as with WholeShards. Set it if the entities
+	// neither share state nor fence per shard. WholeShards and LeasePerShard take precedence.
 	SplitShards bool
-	// Backoff is how long an entity stays stopped after a failure; its messages wait,
-	// including those that were in its mailbox and stash. The pause
-	// doubles with every failure. An answered ask resets the default for panics in asks.
+	// Backoff is how long an entity stays stopped after a failure. Its messages wait, including
+	// those that were in its mailbox and stash. The delay doubles with each consecutive failure.
 	// Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask.
-	// A Max below 200 ms also lowers the default Min.
+	// That shorter delay is reset when the entity answers an ask. A Max below 200 ms also lowers
+	// the default Min.
 	Backoff actor.Backoff
-	// Options are the spawn options of entities, such as [actor.Bounded]. Of an
-	// [actor.Supervise] among them, only MinBackoffForAsks applies: an entity that fails is stopped,
-	// and the next message after Backoff starts it again.
+	// Options are the spawn options of entities, such as [actor.Bounded]. If they include an
+	// [actor.Supervise], only its MinBackoffForAsks applies: an entity that fails is always
+	// stopped, and the next message after Backoff starts it again.
 	Options []actor.SpawnOption
 
-	// Placement decides which hosts have which shards. Default [LeastShards]. It should
-	// be the same on all nodes, because the coordinator uses its own node's Placement.
+	// Placement is the strategy that assigns shards to hosts. Default [LeastShards]. It should be
+	// the same on all nodes, because the coordinator uses its own node's Placement.
 	Placement Strategy
 	// Weight is the capacity of this node relative to the other hosts, 1 to 1 048 576, such as
 	// its number of processors. Default 1. A node with twice the weight of another gets twice as
@@ -138,28 +146,30 @@ type Config[M any] struct {
 	// its successor, whose epoch is newer. With Leases, the margin applies only if
 	// LeasePerShard is set.
 	RemovalMargin time.Duration
-	// Remember is a store that knows which entities run. Use it for entities that work
-	// without being sent messages. Remembered entities start by themselves when their
-	// node has crashed, their shard has moved, the whole cluster was restarted, or they
-	// have stopped without calling [Passivate]. Each node starts at most 50,000 a second,
-	// fewer if they start slowly. A new entity starts only after the store has
-	// recorded it, and idle entities aren't stopped.
+	// Remember is a store that records which entities are running. Use it for entities that work
+	// without being sent messages. Remembered entities are restarted automatically when their node
+	// has crashed, their shard has moved, the whole cluster was restarted, or they have stopped
+	// without calling [Passivate]. Each node starts at most 50,000 a second, fewer if they start
+	// slowly. A new entity starts only after the store has recorded it, and idle entities aren't
+	// stopped.
 	Remember EntityStore
-	// Leases is a store of leases, one for each node. A node hosts shards only while it has
-	// its lease, and the shards of a dead node start elsewhere when its lease has run out,
-	// instead of after RemovalMargin. The lease is checked before each message. So if all nodes
-	// use the same store, an entity begins no message after its successor has started, even if
-	// the old process was paused for long or has formed its own cluster. The
-	// price is that sharding depends on the store: a node stops its shards if its
-	// lease expires while the store is unreachable. Set Leases on all nodes or on none, unless
-	// LeaseFailover is set with it.
+	// Leases is an optional lease store; if it is set, a node hosts shards only while it holds a
+	// lease. The shards of a dead node then start elsewhere when its lease expires, instead of
+	// after RemovalMargin. The lease is checked before each message. So if all nodes use the same
+	// store, an entity doesn't begin to handle a message after its successor has started, even if
+	// the old process was paused for a long time or has formed its own cluster. The drawback is
+	// that sharding depends on the store: a node stops its shards if its lease expires while the
+	// store is unreachable. Set Leases on all nodes or on none, unless LeaseFailover is also set.
 	Leases lease.Store
-	// LeaseFailover gives the shards of a silent host new homes as soon as its lease has run out, without
-	// waiting for downing: after 3.3 s, unless the host runs the coordinator. Use it for persistent entities.
-	// It needs Leases, whose TTL is then 3 s unless lease.WithTTL sets another; package troupe gives persistent
-	// entities and sagas the leases of their journal's database. The price is that a pause of a process or an outage
-	// of the store of about 2.5 s restarts the entities, and loses the messages on their way to them. It may be turned
-	// on and off node by node, and takes effect for a host when the coordinator's node has it too. Default false.
+	// LeaseFailover reassigns the shards of an unresponsive host as soon as its lease expires,
+	// without waiting for downing. Failover then takes 3.3 s, unless the host runs the coordinator.
+	// Use it for persistent entities. It requires Leases, whose TTL is then 3 s unless
+	// lease.WithTTL sets another; for persistent entities and sagas, package troupe uses the
+	// journal's database as the lease store.
+	//
+	// The drawback is that a process pause or a store outage of about 2.5 s restarts the entities,
+	// and loses the messages in flight to them. The setting may be changed node by node, and takes
+	// effect for a host when the coordinator's node has it too. Default false.
 	LeaseFailover bool
 	// LeasePerShard gives each shard a lease of its own, in place of one for each node. Use
 	// it if two clusters share the store, and each is to host the shards that the other
@@ -171,14 +181,15 @@ type Config[M any] struct {
 	// Default 2 s. A lower value recovers from lost messages sooner.
 	RetryEvery time.Duration
 
-	// Rebalance is the strategy if it isn't zero and Placement is nil. Here, an Absolute of 0
-	// means 10.
+	// Rebalance is used as the placement strategy if it is non-zero and Placement is nil. In this
+	// field, an Absolute of 0 means 10.
 	//
 	// Deprecated: Use Placement.
 	Rebalance LeastShards `setting:"-"`
 }
 
-// Validate reports which field is out of range, and what it should be.
+// Validate returns an error that lists each invalid field and its allowed values, or nil if c is
+// valid.
 func (c Config[M]) Validate() error { return c.settings().validate(c.New != nil) }
 
 // settings returns all fields except New.
@@ -194,8 +205,8 @@ func (c Config[M]) settings() *settings {
 	}
 }
 
-// settings is a [Config] without its factory. Its methods are compiled once, and those of Config
-// for each type of messages.
+// settings is a [Config] without its factory New. It isn't generic, so its methods are compiled
+// once instead of once per message type.
 type settings Config[any]
 
 func (c settings) shards() int              { return cmp.Or(c.Shards, 128) }
@@ -212,8 +223,8 @@ func (c settings) passivate() time.Duration {
 	return cmp.Or(c.PassivateAfter, 2*time.Minute)
 }
 
-// handOff returns how long the entities of a shard may take to stop, given the time that
-// the node's shutdown has for all hand-offs.
+// handOff returns the effective HandOffTimeout. phase is the time that the node's shutdown allows
+// for all hand-offs; a configured timeout that doesn't fit is an error.
 func (c settings) handOff(phase time.Duration) (time.Duration, error) {
 	timeout, over := owner.StopTimeout(c.HandOffTimeout, phase)
 	if over != nil {
@@ -243,7 +254,8 @@ func (c settings) lingerTimeout() time.Duration {
 	return max(c.LingerTimeout, c.HandOffTimeout)
 }
 
-// inForce fills in the defaults of a config whose times have been checked against the cluster's.
+// inForce returns the effective settings, with the defaults filled in. HandOffTimeout and
+// RemovalMargin must already have been resolved.
 func (c settings) inForce() Config[any] {
 	placement := c.Placement
 	if placement == nil {
@@ -270,7 +282,7 @@ const (
 	maxShards = 1 << 16
 )
 
-// validate is [Config.Validate].
+// validate implements [Config.Validate]. hasFactory is true if Config.New was set.
 func (c settings) validate(hasFactory bool) error {
 	var errs []error
 	if c.Name == "" || len(c.Name) > nameMax || strings.ContainsFunc(c.Name, func(r rune) bool {

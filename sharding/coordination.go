@@ -10,27 +10,31 @@ import (
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
-// view is the membership at one moment. Its roster is never changed.
+// view is an immutable snapshot of the membership.
 type view struct {
 	roster      *roster.Roster
 	unreachable []membership.Node
 }
 
-// coordination is what the region of a node shares with the coordinators that run on the node, one
-// after the other. It is safe for concurrent use.
+// coordination holds the state that a node's region shares with the successive coordinators on that
+// node. It is safe for concurrent use.
 type coordination struct {
 	view        atomic.Pointer[view]
-	coordinator atomic.Pointer[actor.PID] // the coordinator on this node
-	lastGrant   atomic.Uint64             // count of the last grant made by this node
+	coordinator atomic.Pointer[actor.PID] // the coordinator if it runs on this node, otherwise nil
+	// lastGrant is the Count of the epoch of this node's latest grant. The next coordinator on this
+	// node continues from it, so that epochs keep increasing.
+	lastGrant atomic.Uint64
 
 	retiredMu sync.Mutex
 	retired   []membership.Node
 }
 
-// maxRetired limits how many retired regions are remembered.
+// maxRetired limits the list of regions that have promised never to host a shard again. The oldest
+// entry is dropped first.
 const maxRetired = 1024
 
-// retire remembers that a region has promised to host nothing any more.
+// retire records that the region on node n has promised never to host a shard again, so that later
+// coordinators on this node don't wait for it.
 func (c *coordination) retire(n membership.Node) {
 	c.retiredMu.Lock()
 	defer c.retiredMu.Unlock()

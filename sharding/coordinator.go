@@ -10,32 +10,36 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
-// handOffsMin is how many shards of a leaving region move at the same time, if it has so
-// many.
+// handOffsMin is the number of shards that a leaving region normally hands off concurrently. A
+// region with very many shards uses larger batches.
 const handOffsMin = 16
 
-// coordinator is the actor that drives the coordinator's core. It is the instance of a
-// singleton on the oldest host, and the instance's epoch is its term.
+// coordinator is the actor that drives a [core.Coordinator]. It is the instance of a singleton,
+// normally on the oldest host. The instance's epoch serves as the coordinator's term, by which
+// regions recognise the newest coordinator.
 type coordinator struct {
 	owner.Disposable
 	*node
 	*coordination
-	leases  *leases  // nil: none needed
-	workers *workers // nil unless the entities are the workers of a daemon
+	leases  *leases  // this node's lease; nil unless nodes need leases to host shards
+	workers *workers // the daemon's state on this node; nil for ordinary entities
 	tally   *tallyEntry
 	term    actor.Epoch
 	state   *core.Coordinator
-	session uint64 // of the node's lease: it acts in no other; 0: it hasn't read the leases yet
+	// session identifies the acquisition of the node's lease under which this coordinator acts. The
+	// coordinator stops if that lease is lost. It is 0 until the leases have been read.
+	session uint64
 }
 
-// PreStart begins a term.
+// PreStart creates the coordinator's state machine, which begins by asking the regions for their
+// shards.
 func (c *coordinator) PreStart(ctx *actor.Context) error {
 	// The region stores a view before it checks for a coordinator, so a view that is
 	// newer than the one read here arrives as a message.
 	self := ctx.Self()
 	c.coordinator.Store(&self)
 	v := c.view.Load()
-	if v == nil { // the singleton knows the membership before the region does
+	if v == nil { // the singleton can start before the region has seen the membership
 		v = &view{roster: roster.New(c.config.Role, c.self)}
 	}
 	c.tally = newTallyEntry(c.sys, c.workers != nil, c.config.LeaseFailover)
@@ -43,18 +47,24 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
 		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
 		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Gentle: c.movesGently(), Others: c.tally, Failover: c.config.LeaseFailover,
-		Count: max(c.lastGrant.Load(), c.term.Count-1), // a node that has yielded shares the term's Node with earlier coordinators
+		// Start at the term's Count or above. If this node has yielded the singleton before, its
+		// epochs have the same Node part as those of earlier coordinators, so only Count makes them
+		// newer.
+		Count: max(c.lastGrant.Load(), c.term.Count-1),
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
 	if c.leases != nil && c.cluster.Config().ProofOfDeath {
-		c.region.Tell(readLeasesNow{}) // the first reading would be most of the gap
+		// With proof of death, waiting for the next periodic read of the leases would make up most
+		// of the failover time.
+		c.region.Tell(readLeasesNow{})
 	}
 	ctx.Every(tickEvery, tick{})
 	c.carryOut(ctx)
 	return nil
 }
 
-// PostStop ends the term.
+// PostStop removes this coordinator's shards from the totals of all entity types, and stops the
+// region from forwarding messages to it.
 func (c *coordinator) PostStop(ctx *actor.Context) {
 	if c.tally != nil {
 		c.tally.set(nil)
@@ -64,7 +74,7 @@ func (c *coordinator) PostStop(ctx *actor.Context) {
 	}
 }
 
-// Receive handles the protocol, changes of the membership, and questions.
+// Receive handles protocol messages, membership changes and operators' requests.
 func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 	if !c.mayAct() {
 		ctx.Log().Warn().Str("sharding", c.name).Msg("the shard coordinator stops, since its node has lost its lease; another one starts")
@@ -82,7 +92,9 @@ func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 		}
 	case *view:
 		c.state.Members(now, m.roster, m.unreachable)
-		ctx.After(c.config.RemovalMargin, tick{}) // then the hosts that have gone with this change are over
+		// Check again as soon as the removal margin has passed for the hosts that this change
+		// removed.
+		ctx.After(c.config.RemovalMargin, tick{})
 	case tick:
 		c.state.Tick(now)
 	case core.Retired:
@@ -97,7 +109,8 @@ func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 	c.carryOut(ctx)
 }
 
-// countWorkers makes only the shards count that have a worker of the daemon.
+// countWorkers restricts the balancing of a daemon to the shards that contain a worker. It does
+// nothing for ordinary entities.
 func (c *coordinator) countWorkers() {
 	if c.workers == nil {
 		return
@@ -107,14 +120,16 @@ func (c *coordinator) countWorkers() {
 	}
 }
 
-// mayAct reports whether this node still has the lease that it had when this coordinator first
-// read the leases of all nodes.
+// mayAct reports whether this node still holds the lease under which this coordinator began to
+// work. It is also true if no leases are used, or they haven't been read yet.
 func (c *coordinator) mayAct() bool {
 	return c.session == 0 || c.leases.holds(c.session)
 }
 
 func (c *coordinator) carryOut(ctx *actor.Context) {
-	c.lastGrant.Store(c.state.LastCount()) // before any node hears of a grant
+	// Save the count before any grant is sent, so that the next coordinator on this node can't
+	// reuse an epoch.
+	c.lastGrant.Store(c.state.LastCount())
 	c.tally.set(c.state.Hosts())
 	for _, e := range c.state.Take() {
 		switch e := e.(type) {
@@ -128,8 +143,8 @@ func (c *coordinator) carryOut(ctx *actor.Context) {
 	}
 }
 
-// probe asks a node whether it has a region of this name. If not, the node says so, and
-// the coordinator doesn't wait for it.
+// probe asks node n whether it has a region for this entity type, and passes the answer to the
+// core. The coordinator doesn't wait for nodes without a region.
 func (c *coordinator) probe(ctx *actor.Context, n membership.Node) {
 	actor.AskAsThen(ctx, c.regionAt(n), any(actor.Identify{}), func(_ actor.ActorIdentity, err error) {
 		switch {

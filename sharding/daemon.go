@@ -15,18 +15,18 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// DaemonConfig says which workers run all the time, and how many. Name, Count and New are
-// required; all nodes must agree on them.
+// DaemonConfig describes a sharded daemon: a number of workers that the cluster keeps running.
+// Name, Count and New are required; all nodes must agree on them.
 type DaemonConfig[M any] struct {
-	// Name is the name of the workers, like [Config].Name for entities.
+	// Name is the name of the daemon, with the same rules as [Config].Name.
 	Name string
 	// Role is the role of the nodes that run workers; "" means all nodes.
 	Role string
-	// Count is the number of workers, 1 to 1024, until [Daemon.Rescale] changes it. If a
-	// release changes Count, the workers are replaced as soon as the oldest node of the role runs
-	// that release.
+	// Count is the number of workers, 1 to 1024, until [Daemon.Rescale] changes it. If a new
+	// version of your program changes Count, the workers are replaced as soon as the oldest node of
+	// the role runs that version.
 	Count int
-	// New makes a worker.
+	// New creates the actor of a worker.
 	New func(w Worker) actor.Receiver[M]
 	// KeepAliveEvery is the time between two checks that all workers run. Default 10 s. A
 	// worker that fails or stops is restarted after a backoff, and a worker whose node has gone
@@ -34,20 +34,22 @@ type DaemonConfig[M any] struct {
 	KeepAliveEvery time.Duration
 }
 
-// Worker tells the factory of a worker which worker to make.
+// Worker identifies the worker that [DaemonConfig].New is to create.
 type Worker struct {
-	// Index is the number of the worker, from 0 to Count-1.
+	// Index is the number of this worker, from 0 to Count-1. Count is the total number of workers.
 	Index, Count int
 	// Epoch is the worker's fencing token; see [Entity.Epoch].
 	Epoch actor.Epoch
 }
 
-// Daemon is a number of workers that run all the time, spread over the nodes, each
-// exactly once: for instance one for each range of a table. Make one with
+// Daemon is a set of numbered workers that the cluster keeps running and spreads over its nodes,
+// with one instance of each: for example, one worker for each range of a table. Create one with
 // [StartDaemon]. All methods are safe for concurrent use.
 type Daemon[M any] struct{ daemon daemonOperations }
 
-// daemonOperations hides the generic containers of a daemon from the packages that name a [Daemon].
+// daemonOperations is the interface through which [Daemon] calls its implementation. It hides the
+// implementation's generic field types, so that they aren't compiled again in each package that
+// uses Daemon.
 type daemonOperations interface {
 	count() int
 	ref(index int) actor.PID
@@ -59,11 +61,12 @@ type daemon struct {
 	workers *workers
 	keeper  actor.Ref[any]
 	accepts func(msg any) bool
-	refs    sync.Map // of workers, by index
+	refs    sync.Map // cache of the workers' refs, from index to actor.PID
 }
 
-// StartDaemon makes this node take part in running the workers. It doesn't block, and
-// fails for the same reasons as [Start].
+// StartDaemon starts a sharded daemon on this node. The node can then send to all workers, and runs
+// some of them if it has cfg.Role. StartDaemon doesn't block, and fails for the same reasons as
+// [Start].
 func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], error) {
 	fail := func(err error) (*Daemon[M], error) {
 		return nil, fmt.Errorf("start daemon %q: %w", cfg.Name, err)
@@ -106,8 +109,8 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	return &Daemon[M]{daemon: d}, nil
 }
 
-// Count returns the number of workers as far as this node knows; 0 until it knows. During a change
-// it is the new number.
+// Count returns the number of workers, or 0 if this node doesn't know it yet. During a rescale, it
+// returns the new number.
 func (d *Daemon[M]) Count() int { return d.daemon.count() }
 
 func (d *daemon) count() int {
@@ -117,13 +120,15 @@ func (d *daemon) count() int {
 	return 0
 }
 
-// Ref returns the ref to the worker with the index. If Rescale replaces the worker, the
-// ref leads to the new one. Up to 10 000 messages wait while this node doesn't know the number of
-// workers, or the number changes. Like the ref of an entity, it can be sent to nodes that have started
-// the daemon, and its subscriptions to topics belong to the cluster.
+// Ref returns the ref to the worker with the given index. If Rescale replaces the worker, the ref
+// leads to the new one. Up to 10 000 messages are buffered while this node doesn't know the number
+// of workers, or during a rescale. Like the ref of an entity, the ref can be sent to nodes that
+// have started the daemon, and its topic subscriptions are cluster-wide instead of being tied to
+// this node.
 func (d *Daemon[M]) Ref(index int) actor.Ref[M] { return actor.Narrow[M](d.daemon.ref(index)) }
 
-// ref returns the same ref for each call with a possible index.
+// ref returns the ref to the worker with the given index. Refs for indexes from 0 to maxWorkers-1
+// are cached, so that repeated calls return equal refs.
 func (d *daemon) ref(index int) actor.PID {
 	if known, ok := d.refs.Load(index); ok {
 		return known.(actor.PID)
@@ -142,12 +147,13 @@ func isMessage[M any](msg any) bool {
 	return ok
 }
 
-// Rescale changes the number of workers. All workers stop before the new ones start, so
-// workers with different Counts never run at the same time. Rescale blocks until the new
-// workers have been told to start. A change that has begun is completed even if ctx ends or a
-// node fails, and Rescale can be repeated after an error. The nodes remember the new number but
-// don't store it: the number in the config applies again once all nodes have stopped, or a
-// release has changed it.
+// Rescale changes the number of workers to count. All workers stop before the new ones start, so
+// workers with different Counts never run at the same time. Rescale blocks until the new workers
+// have been told to start. A change that has begun is completed even if ctx is cancelled or a node
+// fails, and Rescale can be repeated after an error.
+//
+// The new number is kept only in memory. [DaemonConfig].Count applies again after all nodes have
+// stopped, or when a new version of your program changes it.
 func (d *Daemon[M]) Rescale(ctx context.Context, count int) error {
 	return d.daemon.rescale(ctx, count)
 }
@@ -157,7 +163,9 @@ func (d *daemon) rescale(ctx context.Context, count int) error {
 		return fmt.Errorf("rescale daemon %q to %d workers: want 1 to %d", d.workers.name, count, maxWorkers)
 	}
 	s, err := actor.AskAs[scale](ctx, d.keeper, any(rescale{Count: count}))
-	if err == nil { // so that Count is the new number from here on
+	// Pass the result to the local region and wait until it is handled, so that Count returns the
+	// new number when Rescale returns.
+	if err == nil {
 		d.workers.region.Tell(s)
 		_, err = actor.AskAs[scale](ctx, d.workers.region, any(getScale{}))
 	} else if why := d.workers.whyWaiting(); why != nil {

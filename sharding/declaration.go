@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// declaration returns what nodes compare. Its texts are a wire format.
+// declaration returns the settings that nodes compare with each other. Its strings are sent to
+// other nodes, so they must not change.
 func (c settings) declaration(margin time.Duration) cluster.Declaration {
 	d := cluster.Declaration{
 		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
@@ -24,14 +25,14 @@ func (c settings) declaration(margin time.Duration) cluster.Declaration {
 			{Key: "Leases", Value: strconv.FormatBool(c.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(c.LeasePerShard)},
 		},
 	}
-	if c.LeaseFailover { // such a node works beside nodes with leases and without
+	if c.LeaseFailover { // compatible with nodes that have leases and nodes that don't
 		d.Should = slices.DeleteFunc(d.Should, func(s membership.Setting) bool { return s.Key == "Leases" })
 	}
 	return d
 }
 
-// sampleIDs returns the ids on which nodes compare their shard functions. They have the forms that
-// ids usually have, and are part of the wire format.
+// sampleIDs returns typical entity ids, on which nodes compare the results of their ShardOf
+// functions. The list must not change, or nodes of different releases would report a mismatch.
 func sampleIDs() (ids []string) {
 	for _, form := range []string{
 		"%[1]d", "%[2]s", "%[2]s%[1]d", "%[2]s-%[1]d", "%[2]s_%[1]d", "%[2]s:%[1]d", "%[2]s/%[1]d", "%[2]s|%[1]d", "%[2]s.%[1]d", "%[1]d/%[2]s",
@@ -44,8 +45,9 @@ func sampleIDs() (ids []string) {
 	return ids
 }
 
-// shardOfFingerprint returns a text that differs between nodes whose shard functions differ on a
-// sample id. Ids that a function rejects count as one more shard.
+// shardOfFingerprint returns a fingerprint of the shards that h computes for the sample ids, so
+// that nodes can detect differing ShardOf functions. An id that the function rejects is recorded
+// with a reserved shard number.
 func shardOfFingerprint(h *host.Host, shards int) string {
 	var results []byte
 	isDefault := true

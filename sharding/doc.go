@@ -2,72 +2,18 @@
 // A program sends messages to an entity by its id. Sharding starts the entity on demand, routes the
 // messages, and moves entities when nodes join, leave or crash.
 //
-// # Guarantees
+// # Usage
 //
-//   - At most one instance of an entity runs in the cluster, as long as the downing strategy lets
-//     only one side of a partition survive and the nodes on the other side stop within
-//     [Config].RemovalMargin. Even if two instances ever run, one has the newer [Entity.Epoch], and
-//     a journal that checks epochs lets only that instance write.
-//   - The epochs of an entity only grow: with every hand-off, failover and restart of the
-//     cluster.
-//   - Messages from one sender to one entity are delivered in order and at most once. No message is
-//     lost when shards are handed off or rebalanced, entities are passivated, nodes leave
-//     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
-//     are lost. Some moves and failovers can change the order; docs/concepts/delivery.md lists them.
-//   - Messages for a host whose connection has broken, or that has been silent for about a second, wait on the sender's node, and
-//     reach that host or its successor in order. They have at least the room of the connection's buffer, outside [Config].BufferMax.
-//     They become dead letters if the connection is still stalled when the host answers, and are left to the connection after
-//     remote.Config.DeliverBy.
-//     An ask that times out while it waits on its own node is never sent, and is "not done".
-//   - A read-only ask (see actor.RequestTraits) whose host fails is sent again, ahead of the waiting messages, and so may be
-//     handled twice. So is a command with an id, with troupe.EntityConfig.ResendCommands.
-//   - A rebalance or [Sharding.Move] cancels no work, unless [Config].LingerTimeout is set. A busy entity serves all messages on
-//     its former host, and follows its shard at its first rest: without work of actor.Go, a stash or a message to itself. A
-//     backlog from outside follows after [Config].HandOffTimeout. An idle entity waits 0.2 s for a busy neighbour.
-//     [Config].WholeShards describes the exceptions, which also apply while a host runs a release before 0.5.
-//   - When its host leaves or drains, or it is passivated, an entity has [Config].HandOffTimeout for its mailbox, its stash and its
-//     work. If the entity fails or runs out of time, the remaining messages wait for its next start, also on another node, ahead of
-//     later messages. In a move, those include its messages to itself.
-//   - During a leave or a drain, a busy entity still serves the asks of the entities that hand off, on any node, and requests that
-//     are read-only; see actor.RequestTraits. Other messages wait for the next host.
-//   - Tell waits for a full connection, and for a full buffer while another node hands off or until nothing has moved for 3 s.
-//   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
-//     are bounded by [Config].BufferMax, except that a backlog that moves counts as a mailbox does.
-//   - When a host crashes, its shards get new homes once the host has been declared dead and the
-//     removal margin has passed; other shards aren't affected. Messages to known homes need no
-//     coordinator.
-//   - With [Config].LeaseFailover, the shards of a silent host get new homes when its lease has run out, while the host is still
-//     a member. The host has stopped beginning messages by then, if its clock runs during a pause and within 10 % of the others'
-//     speed. A lost lease counts as a crash for the messages in flight. The coordinator's own host, and a host without the
-//     setting, are replaced only after downing.
-//   - A node that is declared dead stops its entities immediately.
-//   - A new host gets its share of the shards as fast as their entities recover: within seconds, unless recoveries
-//     queue up. Rebalancing always terminates; the shares of any two hosts then differ by at most one shard, unless
-//     [Config].Placement says otherwise. The sums over all types with one role are about even too; the types with LeaseFailover
-//     have sums of their own.
-//   - During a rolling update or a rollback, no host keeps much more than 1.5 times its share.
-//   - A host that has never been ready gets no shards while another host has been ready, unless its readiness
-//     checks look at its shards.
-//   - When three quarters of the memory limit are in use, idle persistent entities are passivated, the least recently used
-//     first, unless they have a timer or owe the answer of an open ask.
-//     No other entity is stopped for lack of memory. If the heap still grows to 93 %, messages that
-//     would start an entity are refused.
-//   - An entity that fails, is flooded with messages, or never returns from Receive doesn't affect
-//     other entities: its messages leave room in the buffers, and its shard moves without it.
+// Call [Start] on each node, and [Sharding.Ref] to obtain the ref to an entity. The ref works like
+// any other ref, and can be sent to other actors. The hash of its id assigns an entity to a shard.
+// Each shard is hosted by one node, its home, and entities move shard by shard. A node that lacks
+// the role or sets [Config].ProxyOnly sends messages but hosts no shards. [Sharding.State] reports
+// which node hosts which shards.
 //
-// # Duties
+// Entities can keep their in-memory state when they move; see package handoff.
 //
-// Every node of the role should start sharding under the same name, with the same number of shards
-// and the same [Config].ShardOf. A node that doesn't start sharding, or has another number of
-// shards, hosts nothing and is named in the log. The oldest node of the role must start sharding.
-//
-// Register message types with the system's codec registry before they travel to another
-// node.
-//
-// Persist what an entity must not lose, together with its epoch: entities move, are passivated when
-// idle, and start again with the next message. An entity should handle the messages in its mailbox
-// within [Config].HandOffTimeout. A node stays in the cluster as long as one of its entities
-// doesn't return from Receive, even if it is told to leave.
+// [Region] is exported for Troupe's own package management. It keeps working like every other
+// exported name, but no methods will be added to it.
 //
 // # Remembered entities
 //
@@ -78,34 +24,130 @@
 //
 // # Daemon processes
 //
-// [StartDaemon] runs a number of workers, spread over the nodes, each exactly once: for instance
-// one worker for each range of a table. [Daemon.Rescale] changes the number.
+// [StartDaemon] keeps a number of workers running, spread over the nodes, with one instance of
+// each: for example, one worker for each range of a table. [Daemon.Rescale] changes the number.
 //
-// # Tour
+// # Guarantees
 //
-// [Start] returns a [Sharding], and [Sharding.Ref] the ref to an entity. The ref works like any
-// other ref, and can be sent to other actors. The hash of its id assigns an entity to a shard, and
-// every shard has a node as its home; shards are the unit that moves. A node that lacks the role or
-// sets [Config].ProxyOnly sends messages but hosts nothing. [Sharding.State] says which node hosts
-// what.
+// Ownership and failures:
 //
-// Entities can take their in-memory state along when they move; see package handoff.
+//   - At most one instance of an entity runs in the cluster, as long as the downing strategy lets
+//     only one side of a partition survive and the nodes on the other side stop within
+//     [Config].RemovalMargin. Even if two instances ever run, one has the newer [Entity.Epoch], and
+//     a journal that checks epochs lets only that instance write.
+//   - An entity's epoch increases with every hand-off, failover and restart of the cluster, and
+//     never decreases.
+//   - When a host crashes, its shards are reassigned once the host has been declared dead and the
+//     removal margin has passed; other shards aren't affected. Messages to shards whose home is
+//     known don't need the coordinator.
+//   - With [Config].LeaseFailover, the shards of an unresponsive host are reassigned when its lease
+//     expires, while the host is still a member. By then its entities no longer begin to handle
+//     messages, provided that its clock keeps running during a pause and is within 10 % of the
+//     speed of the others. Messages in flight are lost, as in a crash. The coordinator's own host,
+//     and a host without the setting, are replaced only after downing.
+//   - A node that is declared dead stops its entities immediately.
+//   - An entity that fails, is flooded with messages, or never returns from Receive doesn't affect
+//     other entities: its messages can't fill the whole buffer, and its shard moves without it.
 //
-// Each node has a region. The oldest host that can write its lease, if it needs one, also runs
-// the coordinator, a singleton that decides which
-// region hosts a shard. The assignments aren't stored: a new coordinator asks the regions. A
-// hand-off has these steps: all regions hold back messages for the shard, and send a marker after
-// the messages that they have already sent; when all markers have arrived, the owner lets the
-// idle entities stop; the shard gets its new home under a new
-// epoch; and the regions send the held-back messages to the new home. Busy entities linger on the former host, to which
-// the new home forwards their messages. Each follows when it is at rest.
+// Message delivery:
 //
-// [Region] is exported for Troupe's own package management. It keeps working like every other
-// exported name, but gets no further methods.
+//   - Messages from one sender to one entity are delivered in order and at most once. No message is
+//     lost when shards are handed off or rebalanced, entities are passivated, nodes leave
+//     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
+//     are lost. Some moves and failovers can change the order; docs/concepts/delivery.md lists
+//     them.
+//   - If the connection to a host has broken, or the host has been silent for about a second,
+//     messages wait on the sender's node, and reach that host or its successor in order. At least
+//     as many can wait as would fit in the connection's buffer, and they don't count towards
+//     [Config].BufferMax. They become dead letters if the connection is still stalled when the host
+//     answers again. After remote.Config.DeliverBy they are passed to the connection, which decides
+//     whether they expire. An ask that times out while it waits on its own node is never sent, and
+//     its outcome is "not done".
+//   - A read-only ask (see actor.RequestTraits) whose host fails is sent again, ahead of the
+//     waiting messages, and so may be handled twice. With troupe.EntityConfig.ResendCommands,
+//     commands that have an id are sent again too.
+//   - Tell blocks while the connection is full. It also blocks while the buffer is full: for as
+//     long as another node is handing off shards, and otherwise until the buffer has made no
+//     progress for 3 s.
+//   - Every message that can't be delivered becomes a dead letter with a reason. Buffers are
+//     bounded by [Config].BufferMax. Unhandled messages that move with their entity count towards
+//     the limits for mailboxes instead.
+//
+// Moves:
+//
+//   - A rebalance or [Sharding.Move] cancels no work, unless [Config].LingerTimeout is set. A busy
+//     entity keeps handling all its messages on its former host. It follows its shard at its first
+//     idle moment, when it has no work of actor.Go, no stash and no message to itself. If only a
+//     backlog of messages from other senders keeps it busy, it moves with that backlog after
+//     [Config].HandOffTimeout. Idle entities wait 0.2 s for the busy entities of their shard before
+//     they move. [Config].WholeShards describes the exceptions, which also apply while any host
+//     runs a release before 0.5.
+//   - When its host leaves or drains, or it is passivated, an entity has [Config].HandOffTimeout to
+//     finish its mailbox, its stash and its work. If the entity fails or runs out of time, the
+//     remaining messages are delivered at its next start, even on another node, ahead of later
+//     messages. In a move, that includes its messages to itself.
+//   - While its host leaves or drains, a busy entity still handles read-only requests (see
+//     actor.RequestTraits), and asks from entities on any node that are themselves being handed
+//     off. Other messages wait for the next host.
+//
+// Placement and memory:
+//
+//   - A new host receives its share of the shards as fast as their entities recover: within
+//     seconds, unless recoveries queue up. Rebalancing always terminates. The shares of any two
+//     hosts then differ by at most one shard, unless [Config].Placement specifies otherwise. The
+//     hosts' totals over all entity types with the same role are roughly equal too; types with
+//     LeaseFailover are totalled separately.
+//   - During a rolling update or a rollback, no host keeps much more than 1.5 times its share.
+//   - A host that has never been ready receives no shards if another host has been ready, unless
+//     its readiness checks inspect its shards.
+//   - When three quarters of the memory limit are in use, idle persistent entities are passivated,
+//     the least recently used first, unless they have a timer or an ask that they haven't answered
+//     yet. No other entity is stopped for lack of memory. If the heap still grows to 93 % of the
+//     limit, messages that would start an entity are refused.
+//
+// # Duties
+//
+// Every node of the role should start sharding under the same name, with the same number of shards
+// and the same [Config].ShardOf. A node that doesn't start sharding, or has a different number of
+// shards, hosts nothing and is named in the log. The oldest node of the role must start sharding.
+//
+// Register message types with the system's codec registry before they are sent to another node.
+//
+// Persist any state that an entity must not lose, together with its epoch: entities move, are
+// passivated when idle, and start again with the next message. An entity should handle the messages
+// in its mailbox within [Config].HandOffTimeout. A node stays in the cluster as long as one of its
+// entities doesn't return from Receive, even if it is told to leave.
 package sharding
 
-// Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
-// lease, shardlease; placement, tally, coordinator; zonerouter, region, region_lease, region_transit, region_hold, region_remnant,
-// region_report, region_actor; engine, health, leave,
-// registry, state, operator, sharding, declaration, start; byid, zone, regions, keeper, daemon. Package internal/core has the
-// protocol as values, internal/move the move of one entity, and internal/host routes messages and runs the entities.
+// Design
+//
+// Sharding must keep each entity on one node and its messages in order while shards move. The work
+// is divided among three internal packages. Package internal/core decides which node hosts each
+// shard. Package internal/host routes messages and runs the entities. Package internal/move decides
+// when a busy entity follows its shard. This package connects them to the cluster, and provides the
+// API.
+//
+// For each entity type, every node has an engine, which holds the long-lived parts, and a region
+// actor. The region feeds events to a core.Region, and applies the resulting effects to the host.
+// User messages don't pass through the region's mailbox.
+//
+// The coordinator is a singleton that drives a core.Coordinator. It runs on the oldest host, or
+// with leases on the oldest that can write its lease. Messages for it are sent to the region on its
+// node, which forwards them. The assignments aren't stored: a new coordinator asks the regions.
+//
+// In a hand-off, all regions buffer their messages for the shard, and send its host a marker after
+// the messages that they have already sent. When all markers have arrived, the host stops the idle
+// entities. The shard is then granted to a new host under a new epoch, and the regions send their
+// buffered messages there. Busy entities linger on the former host, to which the new host forwards
+// their messages, until their first idle moment.
+//
+// A daemon is an entity type with one worker per shard. A second singleton, the keeper, decides the
+// number of workers. Messages for other zones go through the zoneRouter.
+//
+// The protocol state is used only during the turn of its actor, and the region's state survives
+// restarts of that actor. Other goroutines read snapshots through the atomics in the types
+// registration and coordination. Three mutexes guard the rest: zoneRouter.mu the routes to other
+// zones, tally.mu the shard totals that a node's coordinators share, and coordination.retiredMu the
+// list of regions that have left.
+//
+// Start reading with start.go, then region_actor.go and region.go.

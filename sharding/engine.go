@@ -12,22 +12,22 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// engine has the parts of one sharding on this node that don't depend on the type of the messages.
-// It outlives their actors.
+// engine is the non-generic implementation of [Sharding]. It holds this node's components for one
+// entity type, and survives restarts of their actors.
 type engine struct {
 	*node
 	host         *host.Host
 	zones        *zoneRouter
 	registration registration
-	workers      *workers      // nil unless the entities are the workers of a daemon
-	need         *fitness.Need // of the readiness checks for this node's shards
-	ended        actor.Latch   // the region has stopped with its system
+	workers      *workers      // the daemon's state on this node; nil for ordinary entities
+	need         *fitness.Need // detects whether the node's readiness checks inspect its shards
+	ended        actor.Latch   // opens when the region stops because the actor system stops
 }
 
 func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) actor.Actor, daemon bool) *engine {
 	n := newNode(cl, cfg.inForce())
 	c := n.config
-	options, _ := cfg.options() // they were checked
+	options, _ := cfg.options() // validate has checked the options
 	s := host.Settings{
 		Name: c.Name, Shards: c.Shards, ShardOf: cfg.ShardOf, BufferMax: c.BufferMax,
 		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,
@@ -85,7 +85,8 @@ func (e *engine) configInForce() Config[any] { return e.config }
 
 func (e *engine) ref(id string) actor.PID { return e.host.Ref(id) }
 
-// describe is a [states.Describer].
+// describe implements [states.Describer]. It returns an *Entity with the given id and its shard,
+// without starting the entity.
 func (e *engine) describe(id string) (any, error) {
 	shard, err := e.host.ShardOf(id)
 	if err != nil {

@@ -5,15 +5,18 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// Entity tells the factory of an entity which entity to make.
+// Entity identifies the entity that [Config].New is to create.
 type Entity host.Entity
 
 // ID returns the id by which the entity is addressed.
 func (e *Entity) ID() string { return (*host.Entity)(e).ID() }
 
-// Shard returns the number of the entity's shard. Entities that know their shard and their epoch may fence by shard,
-// so their shards move as with [Config].WholeShards, unless [Config].SplitShards is set. Persistent entities know their epoch.
-// [Sharding.ShardOf] returns the same number without that effect.
+// Shard returns the number of the entity's shard.
+//
+// Calling it has a side effect. An entity that reads both its shard and its epoch might fence its
+// writes per shard, so its shard then moves as with [Config].WholeShards, unless
+// [Config].SplitShards is set. Persistent entities always read their epoch. [Sharding.ShardOf]
+// returns the same number without this effect.
 func (e *Entity) Shard() int {
 	(*host.Entity)(e).NoteShardRead()
 	return (*host.Entity)(e).Shard()
@@ -28,8 +31,11 @@ func (e *Entity) Epoch() actor.Epoch {
 }
 
 // Passivate asks for the calling entity to be stopped once it has handled the messages in its
-// mailbox and finished the work that they have caused, which may take [Config].HandOffTimeout. Later messages aren't lost: they start the
-// entity again after it has stopped. A remembered entity is forgotten only if it handles no message
-// of another actor after its last call; else it starts again. Call Passivate on the entity's turn. In
-// an actor that isn't an entity, it does nothing.
+// mailbox and finished the work that they have caused. That work has up to [Config].HandOffTimeout.
+// Later messages aren't lost: they start the entity again after it has stopped.
+//
+// A remembered entity is removed from the store only if it handles no message from another actor
+// after its last call of Passivate. Otherwise it is started again.
+//
+// Call Passivate during the entity's turn. In an actor that isn't an entity, it does nothing.
 func Passivate(ctx *actor.Context) { host.Passivate(ctx) }

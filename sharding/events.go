@@ -9,14 +9,14 @@ import (
 // Events about the shards that this node hosts, published on its system; see
 // [actor.Subscribe].
 type (
-	// ShardStarted says that this node now hosts a shard.
+	// ShardStarted is published when this node starts to host a shard.
 	ShardStarted struct {
-		Sharding string // name of the sharding
+		Sharding string // the entity type, as in Config.Name
 		Shard    int
 		Epoch    actor.Epoch
 	}
-	// ShardStopped says that this node no longer hosts a shard. Unless [Config].WholeShards applies, busy entities of
-	// the shard may still finish their work here.
+	// ShardStopped is published when this node stops hosting a shard. Unless [Config].WholeShards
+	// applies, busy entities of the shard may still be finishing their work here.
 	ShardStopped struct {
 		Sharding string
 		Shard    int
@@ -25,13 +25,13 @@ type (
 		// being told to.
 		After time.Duration
 	}
-	// ShardStuck says that a shard should stop, but some of its entities don't return
-	// from Receive. Those entities stay here until they return. With [Config].WholeShards, so does their shard,
-	// unless another node hosts the shard under a newer epoch.
+	// ShardStuck is published when a shard should stop, but some of its entities don't return from
+	// Receive. Those entities stay on this node until they return. With [Config].WholeShards, their
+	// whole shard stays, unless another node already hosts it under a newer epoch.
 	ShardStuck struct {
 		Sharding string
 		Shard    int
 		Epoch    actor.Epoch
-		Entities []string // sorted ids
+		Entities []string // sorted ids of the entities that don't return from Receive
 	}
 )

@@ -7,11 +7,12 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 )
 
-// maxCoordinatorLost is how long a host may be without a coordinator before it counts as not
-// ready: longer than it takes to replace a coordinator that has crashed.
+// maxCoordinatorLost is how long a host may be without a coordinator before it counts as not ready.
+// It is longer than the time needed to replace a crashed coordinator.
 const maxCoordinatorLost = time.Minute
 
-// ready returns an error that says what keeps this node from doing its part, or nil.
+// ready is the readiness check for this entity type. It returns the reason why this node can't host
+// shards or route messages, or nil.
 func (e *engine) ready() error {
 	if why := e.host.Excluded(); why != nil {
 		return why
@@ -35,10 +36,11 @@ func (e *engine) ready() error {
 	return nil
 }
 
-// claims is what this node reports to the audit.
+// claims returns the shards that this node hosts, with their epochs. The cluster's audit compares
+// these reports to detect shards with two hosts.
 func (e *engine) claims() (all []audit.Claim) {
 	for shard := range e.config.Shards {
-		// While a shard waits for its lease, its former host may still have that.
+		// Skip a shard that is waiting for its lease, which its former host may still hold.
 		if route := e.host.Route(uint32(shard)); route.Hosted && !route.WaitsForLease {
 			all = append(all, audit.Claim{Shard: shard, Epoch: route.Epoch})
 		}

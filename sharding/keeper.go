@@ -13,40 +13,43 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
+// keeperPhase is the state of a daemon's keeper. A rescale passes from steady through announcing
+// and halting back to steady.
 type keeperPhase uint8
 
 const (
-	discovering keeperPhase = iota // the hosts' answers, which scale they know
-	announcing                     // the hosts' confirmations that they start no former worker
-	halting                        // the end of the former workers
+	discovering keeperPhase = iota // asking the hosts for the current number of workers
+	announcing                     // waiting until all hosts know not to start the old workers
+	halting                        // waiting for the old workers to stop
 	steady
 )
 
 const (
-	// keeperRetry is the time between repeats of the keeper's unanswered messages.
+	// keeperRetry is the interval at which the keeper resends unanswered messages.
 	keeperRetry = time.Second
-	// maxRescales is how many requests for a change wait for the keeper.
+	// maxRescales is the maximum number of rescale requests that the keeper queues.
 	maxRescales = 64
 )
 
 type keepAlive struct{}
 
-// keeper is the singleton that decides the scale of a daemon, tells it to all nodes, and wakes the
-// workers. Nothing is stored: a new keeper asks the hosts, and completes a change that has begun.
+// keeper is the singleton that decides the number of a daemon's workers (see [scale]), announces it
+// to all nodes, and starts the workers. Nothing is stored: a new keeper asks the hosts, and
+// completes any rescale in progress.
 type keeper struct {
 	owner.Disposable
 	*engine
-	configured int // DaemonConfig.Count
+	configured int // number of workers in this node's DaemonConfig
 	every      time.Duration
 
 	phase keeperPhase
 	scale scale
-	// reports has the scales that members have reported since the phase began. That of a member
-	// without the daemon is nil.
+	// reports holds each member's answer, in the current phase, about which workers may run. The
+	// value is nil for a member that hasn't started the daemon.
 	reports  map[membership.Node]*scale
 	polling  map[membership.Node]bool
-	former   []generation    // workers that must stop before the next scale applies
-	running  map[string]bool // those of them that haven't been reported as stopped
+	former   []generation    // old workers that must stop before the new ones start
+	running  map[string]bool // ids of the old workers that haven't confirmed their stop
 	requests []rescaleRequest
 }
 
@@ -55,7 +58,7 @@ type rescaleRequest struct {
 	asker actor.PID
 }
 
-// PreStart asks all nodes for the latest scale.
+// PreStart asks all nodes for the latest number of workers that they know, and starts the timers.
 func (k *keeper) PreStart(ctx *actor.Context) error {
 	k.polling = map[membership.Node]bool{}
 	k.enter(ctx, discovering)
@@ -64,7 +67,8 @@ func (k *keeper) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop tells those who wait for a change that they have to ask the next keeper.
+// PostStop fails the pending rescale requests, so that their callers can retry with the next
+// keeper.
 func (k *keeper) PostStop(*actor.Context) {
 	for _, r := range k.requests {
 		r.asker.Tell(actor.Failure{Err: fmt.Errorf("the node that coordinates the workers has %w during the change; try again", actor.ErrStopped)})
@@ -108,12 +112,14 @@ func (k *keeper) enter(ctx *actor.Context, phase keeperPhase) {
 	k.poll(ctx)
 	if phase == steady {
 		for i := range k.scale.Count {
-			_ = k.host.Send(host.Message{ID: k.scale.id(i), Msg: host.Wake{}, From: ctx.Self()}) // if dropped, it is already counted
+			// A dropped message is already counted.
+			_ = k.host.Send(host.Message{ID: k.scale.id(i), Msg: host.Wake{}, From: ctx.Self()})
 		}
 	}
 }
 
-// advance goes through the phases whose conditions are met.
+// advance moves the keeper to its next phase, and answers or starts queued rescale requests, until
+// it has to wait for a reply.
 func (k *keeper) advance(ctx *actor.Context) {
 	for {
 		switch {
@@ -135,8 +141,9 @@ func (k *keeper) advance(ctx *actor.Context) {
 	}
 }
 
-// adopt continues from the newest scale that a node has reported. If Config.Count is no longer what
-// it was then, a release has changed it, and the new count applies.
+// adopt makes a new keeper continue from the newest [scale] that any node has reported. If
+// DaemonConfig.Count differs from the configured count recorded there, a new version of the program
+// has changed it, and the daemon is rescaled to the new count.
 func (k *keeper) adopt(ctx *actor.Context) {
 	var reports []scale
 	for _, n := range slices.SortedFunc(maps.Keys(k.reports), membership.Node.Compare) {
@@ -145,7 +152,8 @@ func (k *keeper) adopt(ctx *actor.Context) {
 		}
 	}
 	if len(reports) == 0 {
-		// Keepers of older releases take revision 0 to mean their own count.
+		// Start at revision 1, because keepers of older releases interpret revision 0 as their own
+		// configured count.
 		k.scale = scale{generation: generation{1, k.configured}, Configured: k.configured}
 		k.enter(ctx, steady)
 		return
@@ -171,7 +179,7 @@ func (k *keeper) adopt(ctx *actor.Context) {
 	k.change(ctx, count, former)
 }
 
-// change begins to replace the former workers.
+// change starts a rescale that replaces the workers in former with count new workers.
 func (k *keeper) change(ctx *actor.Context, count int, former []generation) {
 	ctx.Log().Info().Str("daemon", k.name).Int("count", count).Msg("the number of workers changes")
 	k.scale, k.former = scale{generation: generation{Revision: k.scale.Revision + 1}, Configured: k.configured, Target: count}, former
@@ -181,21 +189,24 @@ func (k *keeper) change(ctx *actor.Context, count int, former []generation) {
 	k.enter(ctx, announcing)
 }
 
-// halt tells the former workers to stop that may still run.
+// halt sends a stop request to each old worker that hasn't confirmed its stop.
 func (k *keeper) halt(ctx *actor.Context) {
 	for _, id := range slices.Sorted(maps.Keys(k.running)) {
-		_ = k.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
+		// A dropped message is already counted.
+		_ = k.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()})
 	}
 }
 
-// hasReported reports whether a member knows the keeper's scale, or doesn't run the daemon.
+// hasReported reports whether member n has given the answer that the current phase needs: it has
+// confirmed the keeper's revision, or doesn't run the daemon. While the keeper is discovering, any
+// answer counts.
 func (k *keeper) hasReported(n membership.Node) bool {
 	s, ok := k.reports[n]
 	return ok && (s == nil || k.phase == discovering || s.Revision >= k.scale.Revision)
 }
 
-// allHostsReported reports whether all members that may run workers have reported. Before workers
-// are halted, the reachable members that only send must have reported too.
+// allHostsReported reports whether all members that may run workers have answered the keeper. When
+// a rescale is being announced, the reachable members without the role must have answered too.
 func (k *keeper) allHostsReported() bool {
 	v := k.cluster.State()
 	return !slices.ContainsFunc(v.Members(), func(m membership.Member) bool {
@@ -204,8 +215,9 @@ func (k *keeper) allHostsReported() bool {
 	})
 }
 
-// poll tells the scale to the members that haven't reported it, and asks what they know. It first
-// finds out whether they run the daemon: other members would log messages that they can't read.
+// poll sends the keeper's [scale] to each member that hasn't confirmed it, and asks for the
+// member's own. It first checks that the member runs the daemon, because other members would log
+// messages that they can't decode.
 func (k *keeper) poll(ctx *actor.Context) {
 	for _, m := range k.cluster.State().Members() {
 		if m.Status == membership.Down || k.polling[m.Node] || k.hasReported(m.Node) {
@@ -226,7 +238,8 @@ func (k *keeper) poll(ctx *actor.Context) {
 	}
 }
 
-// polled takes the outcome of a poll.
+// polled handles the result of polling member n. s is the member's scale, or nil if it doesn't run
+// the daemon. answered is false if the poll failed.
 func (k *keeper) polled(ctx *actor.Context, n membership.Node, s *scale, answered bool) {
 	delete(k.polling, n)
 	if !answered {

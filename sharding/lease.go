@@ -14,29 +14,32 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
-// leases has the lease that protects all shards of this node, and reads those of the other
-// nodes. Package core has the rules.
+// leases manages the lease that protects all shards of this node, and reads the leases of the other
+// nodes. internal/core/lease.go explains the protocol.
 type leases struct {
 	node       *node
-	configured lease.Store // as configured, for this node's own lease
-	store      lease.Store // the same, with a time limit
+	configured lease.Store // lease store without an added timeout, for this node's own lease
+	store      lease.Store // lease store with a timeout on each call
 	mine       atomic.Pointer[session]
-	ended      atomic.Bool // the node has left, and needs none any more
+	ended      atomic.Bool // the node has left, and must not acquire a lease again
 
-	// owned by the region's turn
+	// sessions is the number of times that this node has acquired a lease. It and the following
+	// timestamps are used only during the region's turn.
 	sessions uint64
 	nextAt   time.Time
-	readAt   time.Time // when the latest reading began
-	logAt    time.Time // when the next failure to get a lease is logged
-	failed   time.Time // since when the attempts to get a lease fail; zero: they don't
+	readAt   time.Time // when the latest read of all leases began
+	logAt    time.Time // earliest time to log another failure to acquire a lease
+	failed   time.Time // when acquiring a lease began to fail; zero after a success
 
-	busy    atomic.Bool           // one goroutine at a time asks the store, and owns what follows
-	clients map[int]*owner.Client // by number
-	latest  int                   // the number of this node's latest lease
+	// busy is set while a goroutine is calling the lease store. Only that goroutine may use
+	// clients, latest and known.
+	busy    atomic.Bool
+	clients map[int]*owner.Client // client for each lease that this node has tried, by lease index
+	latest  int                   // index of the lease that this node acquired most recently
 	known   core.Leases
 }
 
-// session is the time for which this node holds a lease without a break.
+// session is one uninterrupted period in which this node holds a lease.
 type session struct {
 	number uint64
 	client *owner.Client
@@ -48,27 +51,30 @@ type (
 		session uint64
 		why     error
 	}
-	// leaseOwners has the owners of all leases, as read since begun during a session.
+	// leaseOwners passes the result of reading all leases to the coordinator. begun is when the
+	// read began, and session identifies the lease that this node held at that time.
 	leaseOwners struct {
 		session uint64
 		begun   time.Time
 		reading
 	}
-	// readLeasesNow says that the lease of another node may run out now, or that a new coordinator waits for a reading.
+	// readLeasesNow asks the region to read all leases immediately, because another node's lease
+	// may just have expired or a new coordinator needs the result.
 	readLeasesNow struct{}
 )
 
-// reading is what the store has said about all leases.
+// reading is the result of reading all nodes' leases from the store.
 type reading struct {
 	owners  []string
-	holders []string  // also former ones
-	nextEnd time.Time // of a lease; zero: none has an owner
+	holders []string  // latest holder of each lease, even if the lease is free now
+	nextEnd time.Time // earliest time at which a lease may expire; zero if none is held
 }
 
-// failoverTTL is the default TTL with LeaseFailover. A shorter one would restart entities in a pause of 2 s.
+// failoverTTL is the default TTL of a lease with LeaseFailover. With a shorter TTL, a process pause
+// of 2 s would restart the entities.
 const failoverTTL = 3 * time.Second
 
-// storeMax is how long the store of leases may take to answer.
+// storeMax is the timeout for a call to the lease store.
 const storeMax = 5 * time.Second
 
 // maxLeaseless is how long a host may fail to get its lease before it counts as not ready.
@@ -78,32 +84,40 @@ func newLeases(n *node, store lease.Store) *leases {
 	limit := storeMax
 	if n.config.LeaseFailover {
 		ttl := cmp.Or(lease.TTLOf(store), failoverTTL)
-		store, limit = lease.WithTTL(store, ttl), min(limit, ttl/3) // a reading that hangs delays the next lease of this node
+		// Keep the timeout short: while a read hangs, this node can't acquire a new lease.
+		store, limit = lease.WithTTL(store, ttl), min(limit, ttl/3)
 	}
 	return &leases{node: n, configured: store, store: lease.WithTimeout(n.sys, store, limit), clients: map[int]*owner.Client{}}
 }
 
-// nameOf returns the name of one of the leases, which are numbered from 0.
+// nameOf returns the name in the store of lease i. The leases of an entity type are numbered from
+// 0.
 func (l *leases) nameOf(i int) string {
 	return fmt.Sprintf("%s-%s-%d", l.node.cluster.Scope(), l.node.name, i)
 }
 
-// holds reports whether this node still holds the lease that it had in a session.
+// holds reports whether the [session] with the given number is the current one, and its lease is
+// still valid.
 func (l *leases) holds(number uint64) bool {
 	s := l.mine.Load()
 	return s != nil && s.number == number && s.hold.Valid()
 }
 
-// acquire gets the first lease that is free, and begins a session with it. With LeaseFailover, this node tries its latest
-// lease before all others: after an outage of the store, all nodes would otherwise read all leases.
+// acquire acquires the first free lease, and returns a session with the given number. lost is
+// called if the lease is lost later. With LeaseFailover, acquire tries this node's previous lease
+// first, because otherwise all nodes would read all leases after an outage of the store.
 func (l *leases) acquire(ctx context.Context, number uint64, lost func(error)) (*session, error) {
-	defer l.busy.Store(false) // not in the callback: a region that has restarted gets none
+	// Clear busy here instead of in the caller's callback, which doesn't run if the region restarts
+	// in the meantime.
+	defer l.busy.Store(false)
 	if l.node.config.LeaseFailover && l.latest > 0 {
 		found, err := l.store.Get(ctx, l.nameOf(l.latest))
 		if err != nil {
 			return nil, err
 		}
-		if found.Version > 0 { // else the store has lost its records, and readers wouldn't see a lease behind a gap
+		// Version 0 means that the store has lost its records. Readers stop at the first missing
+		// lease, so they might not see this one.
+		if found.Version > 0 {
 			if s, err := l.take(ctx, l.latest, found, number, lost); !errors.Is(err, lease.ErrHeld) {
 				return s, err
 			}
@@ -120,7 +134,8 @@ func (l *leases) acquire(ctx context.Context, number uint64, lost func(error)) (
 	}
 }
 
-// take begins a session with one lease, which has just been read. It returns lease.ErrHeld if another node has that lease.
+// take tries to acquire lease i, whose record found has just been read, and returns a session with
+// the given number. It returns lease.ErrHeld if another node holds the lease.
 func (l *leases) take(ctx context.Context, i int, found lease.Record, number uint64, lost func(error)) (s *session, err error) {
 	self := l.node.self.String()
 	if found.Owner != "" && found.Owner != self {
@@ -138,13 +153,15 @@ func (l *leases) take(ctx context.Context, i int, found lease.Record, number uin
 	case err != nil:
 		return nil, err
 	case l.ended.Load():
+		// The node left during the acquisition, so the shutdown task won't release this lease.
 		return nil, errors.Join(actor.ErrStopped, at.ReleaseAndWait(ctx))
 	}
 	l.latest = i
 	return &session{number, at, hold}, nil
 }
 
-// read returns the owners of all leases. It frees those that have run out.
+// read reads all nodes' leases from the store, frees those that have expired, and returns the
+// holders.
 func (l *leases) read(ctx context.Context) (result reading, err error) {
 	defer l.busy.Store(false)
 	var all []lease.Record

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// addStopTasks makes this node hand over its shards when it leaves, and then give back its
-// lease. l may be nil.
+// addStopTasks registers the shutdown tasks that hand off this node's shards and then release its
+// lease l, which may be nil. cancel removes the tasks again.
 func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 	var cancels []func() bool
 	cancel = func() {
@@ -29,7 +29,9 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 	const phase = actor.PhaseClusterShardingRegion
 	add(transit.AddStopTask(e.sys, phase, "hand over shards of "+e.name, e.leave))
 	add(transit.AddStopTask(e.sys, phase, "send the messages of "+e.name+" to other zones", e.flushZones))
-	if l != nil { // the coordinator needs the lease until it has been handed over, too
+	// Release the lease in a later phase, because the coordinator also needs it until its own
+	// hand-over.
+	if l != nil {
 		add(e.sys.AddStopTask(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.release))
 	}
 	if err != nil {
@@ -47,9 +49,9 @@ func (e *engine) flushZones(context.Context) error {
 	return nil // the router reports what remains when it closes
 }
 
-// leave hands over the shards and waits until that is done. If some entities can't be
-// stopped, the node stays in the cluster until they have returned, because they would start
-// elsewhere otherwise.
+// leave hands off this node's shards and waits until that is done. If some entities don't return
+// from Receive, the node stays in the cluster until they do. Otherwise a second instance of them
+// would start elsewhere.
 func (e *engine) leave(context.Context) error {
 	handOver := owner.HandOver{Phase: actor.PhaseClusterShardingRegion, What: "the shards of " + e.name, Owner: e.region, Stuck: e.describeStuck}
 	return handOver.Run(e.sys)

@@ -12,15 +12,17 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// node is this node's identity in one sharding, and its way to the regions of all nodes. It never
-// changes.
+// node holds this node's identity and settings for one entity type, and addresses the regions of
+// other nodes. It is immutable.
 type node struct {
 	sys     *actor.System
 	cluster *cluster.Cluster
 	self    membership.Node
 	name    string
-	config  Config[any] // in force
-	region  actor.PID   // by path, because it is needed before the actor exists
+	config  Config[any] // effective settings, with defaults filled in
+	// region is the ref of the local region. It is built from the path, because it is needed before
+	// the actor is spawned.
+	region actor.PID
 }
 
 func newNode(cl *cluster.Cluster, cfg Config[any]) *node {
@@ -30,7 +32,7 @@ func newNode(cl *cluster.Cluster, cfg Config[any]) *node {
 
 func actorName(name string) string { return strings.TrimPrefix(host.RegionRoot, "/system/") + name }
 
-// tickEvery is how often a region or coordinator checks what is due.
+// tickEvery is the interval at which a region or coordinator checks its timeouts and retries.
 const tickEvery = 250 * time.Millisecond
 
 type tick struct{}
@@ -42,8 +44,8 @@ func (n *node) regionAt(at membership.Node) actor.PID {
 	return n.sys.RefOf(actor.Location{System: n.sys.Name(), Addr: at.Addr, UID: at.UID, Path: "/system/" + actorName(n.name)})
 }
 
-// send sends a protocol message to the region on a node. The region forwards it to the
-// coordinator if it is meant for that.
+// send sends the protocol message msg to the region on node to. Messages for the coordinator take
+// the same route, and the region on its node forwards them.
 func (n *node) send(ctx *actor.Context, to membership.Node, msg any) {
 	ctx.Tell(n.regionAt(to), msg)
 }
@@ -60,8 +62,8 @@ func (n *node) log(ctx *actor.Context, note core.Note) {
 	ev.Msg(note.Text)
 }
 
-// isAbsent reports whether err is the answer of another node that it has no such
-// actor.
+// isAbsent reports whether err is another node's reply that the addressed actor doesn't exist
+// there.
 func isAbsent(err error) bool {
 	_, said := errors.AsType[*actor.RemoteError](err)
 	letter, dropped := errors.AsType[*actor.DeadLetterError](err)

@@ -44,8 +44,8 @@ func (e *engine) move(ctx context.Context, shard int, to membership.Node) error 
 	return nil
 }
 
-// Remembered compares the store of remembered entities with those that run; see
-// [Sharding.VerifyRemembered].
+// Remembered is the result of [Sharding.VerifyRemembered]: the differences between the store of
+// remembered entities and the entities that are running.
 type Remembered struct {
 	// Entities is how many remembered entities this node should run.
 	Entities int

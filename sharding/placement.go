@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
-// placement returns the configured strategy, and a pointer to one of Troupe's own strategies as a value.
+// placement returns the configured strategy. It dereferences a *LeastShards or *LeastLoad, so that
+// type switches need to handle only the value types.
 func (n *node) placement() Strategy {
 	switch s := n.config.Placement.(type) {
 	case *LeastShards:
@@ -18,7 +19,8 @@ func (n *node) placement() Strategy {
 	return n.config.Placement
 }
 
-// strategy returns the placement strategy, guarded unless it is Troupe's own.
+// strategy returns the placement strategy for the coordinator. A strategy that calls user code is
+// wrapped to contain panics.
 func (n *node) strategy() Strategy {
 	switch s := n.placement().(type) {
 	case LeastShards, LeastLoad, ConsistentHashing:
@@ -27,7 +29,9 @@ func (n *node) strategy() Strategy {
 	return guardedStrategy{n}
 }
 
-// movesGently reports whether the program leaves the size of a rebalance's batches to Troupe.
+// movesGently reports whether the coordinator may reduce the number of shards that a rebalance
+// moves at a time. It may for LeastLoad, and for LeastShards and ConsistentHashing without
+// configured limits.
 func (n *node) movesGently() bool {
 	switch s := n.placement().(type) {
 	case LeastShards:
@@ -40,8 +44,8 @@ func (n *node) movesGently() bool {
 	return false
 }
 
-// guardedStrategy is the user's strategy. If a call panics or ends its goroutine, the default strategy
-// answers instead.
+// guardedStrategy wraps the user's strategy. If that panics or calls runtime.Goexit, Allocate falls
+// back to LeastShards, and Rebalance moves nothing.
 type guardedStrategy struct{ *node }
 
 func (g guardedStrategy) Allocate(shard int, hosts []Host) (i int) {

@@ -19,63 +19,70 @@ import (
 // Messages to the region from its own node.
 type (
 	wantShard struct{ shard uint32 }
-	// drain starts the move of all shards to other nodes. done opens when this node hosts none,
-	// or when err says why that won't happen.
+	// drain asks the region to move all its shards to other nodes. done opens when the region hosts
+	// none, or when the request has failed with err.
 	drain struct {
 		done actor.Latch
 		err  error
 	}
 	resume struct{}
-	// shardStuck says that a shard should stop, but some entities don't return from
+	// shardStuck reports that a shard should stop, but some of its entities don't return from
 	// Receive.
 	shardStuck struct{ grant core.Grant }
-	// shardBusy says that a shard should stop, but some entities still have work.
+	// shardBusy reports that a shard should stop, but some of its entities are still working.
 	shardBusy struct{ grant core.Grant }
 )
 
-// region is the actor that every node has for a sharding. It drives the core and carries
-// out its effects, and is the parent of the hosted shards. The value outlives restarts of the actor.
+// region is the actor that runs on every node for each entity type. It drives a [core.Region],
+// performs its effects, and is the parent of the hosted shards. The same value is reused when the
+// actor restarts.
 type region struct {
 	*node
 	*coordination
 	host         *host.Host
 	registration *registration
-	workers      *workers     // nil unless the entities are the workers of a daemon
-	leases       *leases      // of nodes; nil: none needed
-	shardLeases  *shardLeases // nil unless each shard needs a lease
+	workers      *workers     // the daemon's state on this node; nil for ordinary entities
+	leases       *leases      // this node's lease; nil unless nodes need leases to host shards
+	shardLeases  *shardLeases // the shards' leases; nil without Config.LeasePerShard
 	ended        *actor.Latch
 	need         *fitness.Need
 
-	// owned by the turn
+	// core is the protocol's state machine. It and the following fields are used only during the
+	// region's turn.
 	core    *core.Region
-	drained bool // by an operator
+	drained bool // Drain has been called, and Resume hasn't been called since
 	leaves  owner.Leaves
-	left    bool // the core has nothing left to hand over
+	left    bool // the leaving region has handed off all its shards
 	leftAt  time.Time
-	granted core.HostShard // the latest
+	granted core.HostShard // latest grant received from the coordinator
 	drains  []*drain
 
 	measuredAt time.Time
-	membersAt  time.Time // of the latest change of the members
-	busyAt     time.Time // of the latest look for busy shards
+	membersAt  time.Time // when the membership last changed
+	busyAt     time.Time // when the region last checked which shards have long-running work
 
-	neverIdleAt  time.Time // of the latest look for entities that have lingered for long
+	neverIdleAt  time.Time // when the region last checked for long-lingering entities
 	hasNeverIdle bool
 
-	handOff    core.BeginHandOff                          // the latest of this node's own shards
-	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated
-	arrivals   map[membership.Node]*backpressure.Progress // while a leave waits for markers
+	// Latest request to begin a hand-off of this node's shards.
+	handOff core.BeginHandOff
+	// When BeginHandOff last arrived for another node's shards.
+	heldAt time.Time
+	// arrivals detects from which nodes data is still arriving, while this leaving node waits for
+	// their LastSent markers.
+	arrivals   map[membership.Node]*backpressure.Progress
 	departures backpressure.Progress
-	markers    []marker // that wait behind held messages
+	markers    []marker // LastSent messages that must wait until earlier user messages are sent
 }
 
-// marker is a LastSent for the owner of a hand-off.
+// marker is a pending [core.LastSent] message, which tells the host of a moving shard that this
+// node has sent its last user message.
 type marker struct {
 	to  membership.Node
 	msg core.LastSent
 }
 
-// regionRef is the region as its host sees it.
+// regionRef implements the callbacks through which package host notifies and queries the region.
 type regionRef struct {
 	*node
 	registration *registration
@@ -109,8 +116,8 @@ func (r regionRef) ShardBusy(shard uint32, epoch actor.Epoch, blocked []string) 
 	r.region.Tell(shardBusy{core.Grant{Shard: shard, Epoch: epoch}})
 }
 
-// carryOut carries out the core's effects in order, including those that result from
-// them.
+// carryOut performs the core's pending effects in order, including any effects that they cause. It
+// then completes pending leave and drain requests, if their conditions are met.
 func (r *region) carryOut(ctx *actor.Context) {
 	for effects := r.core.Take(); len(effects) > 0; effects = r.core.Take() {
 		for _, e := range effects {
@@ -120,6 +127,8 @@ func (r *region) carryOut(ctx *actor.Context) {
 	if !r.host.RunsEntities() {
 		r.leaves.NoteIdle()
 	}
+	// Handing off the shards isn't enough. States that haven't been fetched, and messages that are
+	// still buffered, would be lost if the node shut down now.
 	if r.left && !r.awaitsFetch() && !r.awaitsOtherHandOffs(ctx.Now()) && !r.awaitsHeld() && !r.host.IsPacing() {
 		r.leaves.Complete()
 	}
@@ -131,13 +140,14 @@ func (r *region) carryOut(ctx *actor.Context) {
 	}
 }
 
-// addMarker queues a marker, in place of an earlier marker of the same hand-off.
+// addMarker queues the LastSent message m, replacing any queued one for the same hand-off.
 func (r *region) addMarker(m marker) {
 	r.markers = slices.DeleteFunc(r.markers, func(o marker) bool { return o.to == m.to && o.msg.HandOff == m.msg.HandOff })
 	r.markers = append(r.markers, m)
 }
 
-// sendMarkers sends the markers that no held message has to precede any more.
+// sendMarkers sends the queued LastSent messages, except those that would overtake user messages
+// that are still buffered for the same node.
 func (r *region) sendMarkers(ctx *actor.Context) {
 	r.markers = slices.DeleteFunc(r.markers, func(m marker) bool {
 		settled := r.host.Settle(m.to)
@@ -167,7 +177,7 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 			m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
 			e.Msg = m
 		}
-		if m, ok := e.Msg.(core.LastSent); ok { // never for this node
+		if m, ok := e.Msg.(core.LastSent); ok { // the core never sends LastSent to its own node
 			r.addMarker(marker{e.To, m})
 			r.sendMarkers(ctx)
 			return
@@ -184,7 +194,9 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 		r.host.Open(e.Shard, target)
 		r.askWhoDeduplicates(ctx)
 	case core.Close:
-		if v := r.view.Load(); v != nil && !v.roster.SelfEnded() { // the cluster shuts down, and a suspected host may still run
+		// The cluster is shutting down, so no successor will take over. Send the held messages to
+		// their suspected host, which may still be running.
+		if v := r.view.Load(); v != nil && !v.roster.SelfEnded() {
 			r.host.StopHolding()
 		}
 		r.host.Close(e.Shard)
@@ -192,7 +204,9 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 		r.startShard(ctx, e)
 	case core.StopShard:
 		if !e.Now {
-			r.leaves.Moved() // the entities get their time from now on, however many shards were before them
+			// Restart the shutdown's timeout, so that these entities have their full time however
+			// many shards stopped before them.
+			r.leaves.Moved()
 		}
 		r.host.StopShard(ctx, e.Shard, e.Now, e.ByEntity, r.drained || r.leaves.Waiting())
 	case core.HurryLingerGroup:
@@ -224,9 +238,9 @@ func (r *region) knows(n membership.Node) bool {
 	return at == n
 }
 
-// introduce registers with a node that may run the coordinator, provided that the node
-// has started sharding of this name. A node that hasn't would log messages that it can't
-// read.
+// introduce sends the registration m to a node that may run the coordinator, after checking that
+// the node has started this entity type. A node that hasn't would log messages that it can't
+// decode.
 func (r *region) introduce(ctx *actor.Context, to membership.Node, m core.Register) {
 	actor.AskAsThen(ctx, r.regionAt(to), any(actor.Identify{}), func(_ actor.ActorIdentity, err error) {
 		if err == nil {
@@ -249,14 +263,14 @@ func (r *region) wantIfWaiting(ctx *actor.Context, shard uint32) {
 	}
 }
 
-// drain gives up all shards while an operator wants that, or the store of their leases doesn't
-// answer.
+// drain updates the core's draining state. The region drains while an operator requests it, or
+// while the store of per-shard leases is unavailable.
 func (r *region) drain(ctx *actor.Context) {
 	r.core.Drain(ctx.Now(), r.drained || r.shardLeases != nil && r.registration.storeDown.Load())
 }
 
-// shardCountMismatch returns why this node takes no part while the others have another number of
-// shards; nil if theirs is 0.
+// shardCountMismatch returns the error for a node that is excluded because the other nodes have a
+// different number of shards, theirs. It returns nil if theirs is 0.
 func (r *region) shardCountMismatch(theirs uint32) error {
 	if theirs == 0 {
 		return nil
@@ -285,10 +299,10 @@ func (r *region) startShard(ctx *actor.Context, e core.StartShard) {
 	r.sys.Publish(ShardStarted{Sharding: r.name, Shard: int(g.Shard), Epoch: g.Epoch})
 }
 
-// attachLease says under which lease a shard runs, if it needs one.
+// attachLease adds to g the lease under which the shard runs, if leases are configured.
 func (r *region) attachLease(g *host.Grant) error {
 	if r.leases != nil {
-		session := r.leases.sessions // the core has a grant for no other
+		session := r.leases.sessions // the core accepts grants only for the current session
 		g.Leased = func() bool { return r.leases.holds(session) }
 	}
 	if r.shardLeases == nil {
@@ -303,7 +317,7 @@ func (r *region) hurryLingerGroup(ctx *actor.Context, e core.HurryLingerGroup) {
 	g := e.Grant
 	switch e.Urgency {
 	case core.Soon:
-		r.leaves.Moved() // the entities get their time from now on
+		r.leaves.Moved() // restart the shutdown's timeout for these entities
 		r.host.HurryLingerGroup(ctx, g.Shard, g.Epoch)
 	case core.Forced:
 		r.host.ForceLingerGroup(ctx, g.Shard, g.Epoch)
@@ -312,15 +326,18 @@ func (r *region) hurryLingerGroup(ctx *actor.Context, e core.HurryLingerGroup) {
 	}
 }
 
-// maxOtherHandOffs is how long a leaving coordinator waits for the hand-offs of other nodes. Only whole shards take longer, and
-// those must not use up this node's stop budget.
+// maxOtherHandOffs is how long a leaving node that runs the coordinator waits for the hand-offs of
+// other nodes. Only shards that move as with WholeShards take longer, and they must not use up this
+// node's stop budget.
 const maxOtherHandOffs = time.Second
 
 func (r *region) awaitsOtherHandOffs(now time.Time) bool {
 	return now.Sub(r.leftAt) < maxOtherHandOffs && r.core.CoordinatesHandOffs()
 }
 
-// askWhoDeduplicates finds out to which hosts commands may be sent again. Every release answers getCounts.
+// askWhoDeduplicates asks the other hosts whether their entities deduplicate commands, which
+// determines whether commands may be resent to them. It uses getCounts because every release
+// answers that message.
 func (r *region) askWhoDeduplicates(ctx *actor.Context) {
 	if r.host.Commands().HasID == nil {
 		return
@@ -335,8 +352,10 @@ func (r *region) askWhoDeduplicates(ctx *actor.Context) {
 	}
 }
 
-// awaitsHeld reports whether a region that has handed over its shards still waits for a suspected host, or for its
-// successor. The hand-over limits that wait. Nothing is held afterwards, because nobody would release it.
+// awaitsHeld reports whether a leaving region that has handed off its shards must still wait,
+// because it is holding back messages for a suspected host. The shutdown's timeout limits the wait.
+// When awaitsHeld returns false, it also stops further messages from being held back, because
+// nothing would release them.
 func (r *region) awaitsHeld() bool {
 	if r.leaves.Waiting() && r.host.IsHolding() {
 		return true

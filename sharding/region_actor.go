@@ -21,8 +21,8 @@ import (
 const answerMargin = 50 * time.Millisecond
 
 func (r *region) PreStart(ctx *actor.Context) error {
-	// If this actor has failed, its shards have stopped with it. The coordinator learns
-	// that from the next registration.
+	// If this actor is restarting after a failure, its shards have stopped with it. The core
+	// survived the restart and must be told, so that the coordinator learns of it.
 	if l := r.shardLeases; l != nil {
 		l.asking = false
 		if !l.failed.IsZero() {
@@ -42,8 +42,8 @@ func (r *region) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop drops the messages that still wait, if the system is stopping, and ends all
-// waits for a hand-over.
+// PostStop completes pending leave and drain requests. If the system is stopping, it also drops the
+// buffered messages.
 func (r *region) PostStop(ctx *actor.Context) {
 	r.host.RegionStopped(ctx)
 	r.leaves.Complete()
@@ -72,7 +72,8 @@ func (r *region) Receive(ctx *actor.Context) {
 	case readLeasesNow:
 		r.readLeasesNow(ctx)
 	case probeStore:
-		if m.again || r.shardLeases.failed.IsZero() { // else it is being asked already, however many shards complain
+		// Keep one series of probes, however many shards report failures.
+		if m.again || r.shardLeases.failed.IsZero() {
 			r.probeStore(ctx)
 		}
 	case wantShard:
@@ -103,7 +104,8 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.drain(ctx)
 	case *owner.Leave:
 		r.leaves.Add(m)
-		r.core.LimitLeave(transit.Remaining(r.sys) - r.config.HandOffTimeout) // the last batch needs its time too
+		// Reserve time for the last batch to stop.
+		r.core.LimitLeave(transit.Remaining(r.sys) - r.config.HandOffTimeout)
 		r.core.Leave(now)
 	case owner.Force:
 		r.leaves.Force()
@@ -143,7 +145,8 @@ func (r *region) toWorkers(ctx *actor.Context) {
 	r.workers.receive(ctx)
 }
 
-// requestScale asks the coordinator's node for the scale of a daemon, until this node knows it.
+// requestScale asks the coordinator's node for the number of a daemon's workers, unless this node
+// already knows it.
 func (r *region) requestScale(ctx *actor.Context) {
 	if at, registered := r.core.Coordinator(); r.workers != nil && registered && !r.workers.learned.IsOpen() {
 		r.send(ctx, at, getScale{})
@@ -158,8 +161,9 @@ func (r *region) toCoordinator(ctx *actor.Context) {
 	}
 }
 
-// passRegistration passes a registration to the coordinator, also to another node. Regions register with
-// the oldest hosts, which may have yielded the coordinator. A registration is redirected only once.
+// passRegistration forwards a region's registration to the coordinator, even if that runs on
+// another node. Regions register with the oldest hosts, but the coordinator moves off a host that
+// can't write its lease. A registration is forwarded to another node only once, so it can't loop.
 func (r *region) passRegistration(ctx *actor.Context, m core.Register) {
 	at, registered := r.core.Coordinator()
 	if r.coordinator.Load() == nil && registered && at != r.self && m.From != r.self && ctx.Sender().Location().Addr == m.From.Addr {
@@ -169,7 +173,8 @@ func (r *region) passRegistration(ctx *actor.Context, m core.Register) {
 	r.toCoordinator(ctx)
 }
 
-// members takes the current members and passes them to the coordinator.
+// members passes the current membership, now, to the region's core and to the coordinator on this
+// node, if there is one.
 func (r *region) members(ctx *actor.Context, now membership.View) {
 	next := roster.New(r.config.Role, r.self)
 	if old := r.view.Load(); old != nil {
@@ -185,14 +190,15 @@ func (r *region) members(ctx *actor.Context, now membership.View) {
 	r.noteMembers(now)
 	r.core.Members(ctx.Now(), next)
 	r.membersAt, r.busyAt = ctx.Now(), time.Time{}
-	if c := r.coordinator.Load(); c != nil && now.SelfMember().Status != membership.Exiting { // then it is about to stop
+	// On an Exiting node, the coordinator is about to stop.
+	if c := r.coordinator.Load(); c != nil && now.SelfMember().Status != membership.Exiting {
 		ctx.Tell(*c, v)
 	}
 	r.maintainLeases(ctx)
 }
 
-// askCoordinator passes a question to the coordinator, or fails if there is none on this
-// node.
+// askCoordinator forwards the current request to the coordinator, or replies with an error if the
+// coordinator isn't on this node.
 func (r *region) askCoordinator(ctx *actor.Context) {
 	if r.coordinator.Load() == nil {
 		ctx.Reply(actor.Failure{Err: fmt.Errorf("sharding %q: the coordinator is not on this node any more: %w", r.name, actor.ErrStopped)})

@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
-// reviewHeld sends the requests again that are due, and looks for the next homes of shards whose host is in trouble. It is
-// called at each tick.
+// reviewHeld resends the repeatable requests that a failed host didn't answer, and asks the
+// coordinator for the new homes of shards whose host is suspected or has failed. It is called at
+// each tick.
 func (r *region) reviewHeld(ctx *actor.Context, now time.Time) {
 	r.askWhoDeduplicates(ctx)
 	if !r.host.IsCalm(now) {
@@ -17,14 +18,16 @@ func (r *region) reviewHeld(ctx *actor.Context, now time.Time) {
 	}
 }
 
-// noteMembers forgets the hosts that are gone. A leave that waits for their successors has made progress.
+// noteMembers forgets the hosts that are Down or removed in v. If this node is leaving and is
+// holding back messages, that counts as progress and extends the shutdown's timeout.
 func (r *region) noteMembers(v membership.View) {
 	if r.host.Peers().Members(v) && r.host.IsHolding() {
 		r.leaves.Moved()
 	}
 }
 
-// learnHomes passes the coordinator's news to the core, and the epochs to the routes.
+// learnHomes passes the shard homes in m to the core, and records their epochs in the host's
+// routes.
 func (r *region) learnHomes(now time.Time, m core.Homes) {
 	r.core.Receive(now, m)
 	for _, h := range m.Homes {

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
-// maintainLeases gets a lease if this node may host shards or the coordinator and has none, and
-// reads those of the others when that is due.
+// maintainLeases acquires a lease if this node has the hosts' role and holds none. Otherwise it
+// reads the other nodes' leases, if that is this node's job and a read is due.
 func (r *region) maintainLeases(ctx *actor.Context) {
 	l := r.leases
 	if l == nil || l.busy.Load() || l.ended.Load() || ctx.Now().Before(l.nextAt) {
@@ -33,8 +33,9 @@ func (r *region) maintainLeases(ctx *actor.Context) {
 	}
 }
 
-// readsLeases reports whether this node runs the coordinator or would run the next one, which
-// then knows already since when the leases of the dead haven't been renewed.
+// readsLeases reports whether this node should read all leases: it runs the coordinator, or is one
+// of the two oldest hosts. A lease counts as expired only after it was seen unchanged for a whole
+// TTL, so reading in advance shortens the next coordinator's wait.
 func (r *region) readsLeases(v *view) bool {
 	older := 0
 	for _, h := range v.roster.Hosts() {
@@ -56,7 +57,7 @@ func (r *region) acquireLease(ctx *actor.Context) {
 	}, func(s *session, err error) {
 		if err == nil {
 			if !s.hold.Valid() {
-				return // it was lost at once: try again
+				return // the lease is already lost; the next tick tries again
 			}
 			l.sessions, l.failed = next, time.Time{}
 			r.registration.storeDown.Store(false)
@@ -76,8 +77,9 @@ func (r *region) acquireLease(ctx *actor.Context) {
 	})
 }
 
-// leaseRetry returns the pause after a failed attempt to get a lease. With LeaseFailover even a short outage ends all
-// leases, and the hosts that return first get all shards.
+// leaseRetry returns the delay after a failed attempt to acquire a lease. It is short with
+// LeaseFailover, where even a brief store outage expires all leases, and the first hosts to acquire
+// one again receive all shards.
 func (r *region) leaseRetry() time.Duration {
 	if r.config.LeaseFailover {
 		return min(r.config.RetryEvery, tickEvery)
@@ -105,8 +107,9 @@ func (r *region) readLeases(ctx *actor.Context, s *session) {
 	})
 }
 
-// isStandby reports whether this node has LeaseFailover, doesn't run the coordinator, and has read the leases lately.
-// Only the coordinator's readings add to the gap of a failover.
+// isStandby reports whether this node can skip a read of the leases, because it uses LeaseFailover,
+// doesn't run the coordinator, and has read them recently. Only the coordinator's read interval
+// affects the failover time.
 func (r *region) isStandby(now time.Time, s *session) bool {
 	return r.config.LeaseFailover && r.coordinator.Load() == nil && now.Sub(r.leases.readAt) < 3*s.client.Settings().RenewEvery
 }
@@ -117,8 +120,10 @@ func (r *region) readLeasesNow(ctx *actor.Context) {
 	r.maintainLeases(ctx)
 }
 
-// checkLease notices the end of a lease with LeaseFailover before the lease's timer does. After a pause, the news that
-// a shard has another home may come first, and would begin an orderly stop that forwards the shard's messages.
+// checkLease detects an expired lease before the region handles a message, if LeaseFailover is set.
+// After a process pause, the announcement of a shard's new home may arrive before the lease's timer
+// fires. The region would then stop the shard gracefully and forward its messages, instead of
+// stopping it at once.
 func (r *region) checkLease(ctx *actor.Context) {
 	if !r.config.LeaseFailover {
 		return
@@ -145,7 +150,8 @@ func (r *region) leaseLost(ctx *actor.Context, m leaseLost) {
 	r.core.Lease(ctx.Now(), 0)
 }
 
-// releaseShard ends the hosting of a shard that has stopped, once its lease is given back.
+// releaseShard releases the lease of a stopped shard, if it has its own, and then tells the core
+// that the shard has stopped. In this order, the next host finds the lease free.
 func (r *region) releaseShard(ctx *actor.Context, shard uint32) {
 	var own *owner.Client
 	if r.shardLeases != nil {

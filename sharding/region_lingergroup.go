@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// Messages to the region from its own shards and remnants.
+// Messages to the region from its own shards and linger groups.
 type (
 	shardLingers         struct{ shard actor.PID }
 	lingerGroupChanged   struct{ lingerGroup actor.PID }
@@ -42,7 +42,8 @@ func (r regionRef) nodeOf(former host.Former) membership.Node {
 	return membership.Node{Addr: at.Addr, UID: at.UID}
 }
 
-// receiveAboutShards handles what concerns the end of this node's shards, and the remnants of shards.
+// receiveAboutShards handles the messages about stopping shards, linger groups, and the transfer of
+// entity states.
 func (r *region) receiveAboutShards(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case actor.Terminated:
@@ -91,13 +92,16 @@ func (r *region) publishStopped(s host.Stopped) {
 }
 
 const (
-	// neverIdleAfter is how long an entity lingers before operators are told.
+	// neverIdleAfter is how long an entity may linger on its former host before it is reported in
+	// the log and to the doctor.
 	neverIdleAfter = time.Minute
-	// neverIdleEvery is how often a region looks for such entities.
+	// neverIdleEvery is the interval at which a region checks for entities that have lingered for
+	// neverIdleAfter.
 	neverIdleEvery = 2 * time.Second
 )
 
-// reportNeverIdle tells the doctor of entities that have lingered for long, and logs when the first such entity appears.
+// reportNeverIdle reports to the doctor the entities that have lingered on this node for
+// neverIdleAfter, and logs a message when the first one appears.
 func (r *region) reportNeverIdle(ctx *actor.Context, now time.Time) {
 	if now.Sub(r.neverIdleAt) < neverIdleEvery || !r.hasNeverIdle && len(r.core.LingerGroups()) == 0 {
 		return

@@ -7,14 +7,17 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
-// A region tells the coordinator whether its node is fit for shards, how their recoveries proceed, and what load they have.
+// measureEvery is the interval at which a region measures the load of its shards, and checks which
+// of them have long-running work.
 
 const measureEvery = 2 * time.Second
 
-// rebalancesWithin is how long after a change of the members a region reports its busy shards. Few shards move later.
+// rebalancesWithin is how long after a membership change a region keeps reporting its busy shards
+// to the coordinator. Few shards are rebalanced after that time.
 const rebalancesWithin = 5 * time.Minute
 
-// observe passes the state of this node to the core. It is called at each tick.
+// observe passes this node's readiness, entity starts, loads and busy shards to the core, which
+// reports them to the coordinator. It is called at each tick.
 func (r *region) observe(now time.Time) {
 	r.checkFitness(now)
 	r.core.Observe(now, core.Starts(r.host.TakeStarts()))
@@ -30,8 +33,9 @@ func (r *region) observe(now time.Time) {
 	}
 }
 
-// checkFitness proves a node that has been ready. It also proves a node whose readiness depends on its shards, which
-// would else never get either.
+// checkFitness makes this node eligible for shards once it has been ready. It also does so if the
+// node's readiness checks depend on its shards, because that node would otherwise never receive
+// shards or become ready.
 func (r *region) checkFitness(now time.Time) {
 	if r.core.NeverReady && (fitness.Latch(r.cluster).IsOpen() || r.need.IsNeeded()) {
 		r.core.MarkReady(now)

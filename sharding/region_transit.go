@@ -9,10 +9,13 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
-// On a slow link, the markers and the backlogs of a hand-off take longer than its time limits. A leave and the
-// senders of held messages wait for as long as that data moves.
+// On a slow link, transferring the messages of a hand-off can take longer than its timeouts. This
+// file extends the timeouts of a leaving node, and of blocked senders, for as long as data is
+// flowing.
 
-// noteHandOff takes a BeginHandOff, which the coordinator repeats while markers are on their way.
+// noteHandOff treats m as a sign of progress, which extends the timeouts of blocked senders and of
+// a leaving node. The coordinator repeats BeginHandOff for as long as it waits for the regions'
+// confirmations.
 func (r *region) noteHandOff(now time.Time, m core.BeginHandOff) {
 	r.host.NoteProgress()
 	switch {
@@ -25,7 +28,8 @@ func (r *region) noteHandOff(now time.Time, m core.BeginHandOff) {
 	}
 }
 
-// noteTransit finds out whether the data moves for which a leave waits. It is called at each tick.
+// noteTransit checks whether the data of a hand-off is still being sent or received, and if so
+// extends the timeouts that depend on it. It is called at each tick.
 func (r *region) noteTransit(now time.Time) {
 	if now.Sub(r.heldAt) < r.config.HandOffTimeout {
 		r.host.NoteProgress() // senders wait while the entities of another node finish their work

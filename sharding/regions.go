@@ -8,17 +8,17 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Region is one type of entities as seen by a node, whatever the type of their messages.
-// Every [Sharding] is one.
+// Region is the part of [Sharding] that doesn't depend on the message type. Every *Sharding
+// implements it.
 //
-// Region is for Troupe's own package management. It keeps working and gets no further methods;
-// programs use [Sharding].
+// Region exists for Troupe's own package management. It keeps working, but no methods will be added
+// to it; programs should use [Sharding].
 type Region interface {
 	// Name returns the type of the entities; see [Sharding.Name].
 	Name() string
-	// Config returns the settings in force; see [Sharding.Config].
+	// Config returns the effective settings; see [Sharding.Config].
 	Config() Config[any]
-	// Stats returns the figures of this node; see [Sharding.Stats].
+	// Stats returns this node's statistics; see [Sharding.Stats].
 	Stats() Stats
 	// Shards returns the shards on this node; see [Sharding.Shards].
 	Shards() []ShardState
@@ -26,7 +26,7 @@ type Region interface {
 	Coordinator() (node membership.Node, registered bool)
 	// Locate returns where an entity is; see [Sharding.Locate].
 	Locate(id string) Place
-	// State asks the whole cluster; see [Sharding.State].
+	// State returns the shards and entity counts of all nodes; see [Sharding.State].
 	State(ctx context.Context) (State, error)
 	// Drain moves all shards away from this node; see [Sharding.Drain].
 	Drain(ctx context.Context) error
@@ -34,8 +34,8 @@ type Region interface {
 	Resume()
 	// Move moves a shard to another node; see [Sharding.Move].
 	Move(ctx context.Context, shard int, to membership.Node) error
-	// VerifyRemembered compares the store of remembered entities with those that run, and
-	// rebuilds it; see [Sharding.VerifyRemembered].
+	// VerifyRemembered compares the store of remembered entities with the running entities, and
+	// repairs the store if rebuild is set; see [Sharding.VerifyRemembered].
 	VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error)
 }
 

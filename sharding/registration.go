@@ -8,11 +8,13 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// registration is what the region knows about the coordinator, for readers on other goroutines.
+// registration publishes the coordinator's location and the state of this node's lease, so that
+// goroutines other than the region's can read them.
 type registration struct {
 	latest   atomic.Pointer[coordinatorAt]
 	leaseErr atomic.Pointer[error] // why this node has no lease; nil if it has one, or needs none
-	// storeDown says that the store of leases has been failing for so long that this node hosts nothing.
+	// storeDown is set when the lease store has been failing for so long that this node hosts no
+	// shards.
 	storeDown atomic.Bool
 }
 
@@ -28,10 +30,12 @@ func (r *registration) leaseFailure() error {
 type coordinatorAt struct {
 	node       membership.Node
 	registered bool
-	// lostAt is when the region ceased to be registered, or has last found that the oldest host has no
-	// region, as in a rolling update. It is zero if the region is registered, or has no such reason.
+	// lostAt is when the region lost its coordinator, or last found that the oldest host has no
+	// region, as can happen in a rolling update. It is zero while the region is registered, and if
+	// neither has happened.
 	lostAt time.Time
-	// absentOn is the address of the oldest host, if that has answered that it has no region.
+	// absentOn is the address of the host that should run the coordinator, if that host has replied
+	// that it hasn't started this entity type.
 	absentOn string
 }
 
@@ -42,7 +46,7 @@ func (r *registration) load() coordinatorAt {
 	return coordinatorAt{}
 }
 
-// update takes what the region's core knows now.
+// update publishes the coordinator's node, and whether the region is registered with it.
 func (r *registration) update(now time.Time, node membership.Node, registered bool) {
 	before := r.load()
 	if before.node == node && before.registered == registered {
@@ -59,8 +63,8 @@ func (r *registration) update(now time.Time, node membership.Node, registered bo
 	r.latest.Store(&next)
 }
 
-// probed takes the answer of a node that may run the coordinator to the question whether it has a
-// region.
+// probed records the result of probing node at, which may run the coordinator. absent is true if
+// that node has no region for this entity type.
 func (r *registration) probed(now time.Time, at membership.Node, absent bool) {
 	next := r.load()
 	if next.registered {

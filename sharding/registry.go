@@ -21,8 +21,8 @@ func settingsOf(cfg settings, messages reflect.Type) started.Settings {
 	return started.Settings{Messages: messages, Config: fmt.Sprintf("%+v, Placement %T, Leases %T, Remember %T", cfg, placement, leases, remember)}
 }
 
-// checkMessages reports at the start what would otherwise fail only when a second node
-// joins.
+// checkMessages returns an error if the message type t isn't registered with reg. Without this
+// check at startup, the mistake would appear only when a second node joins.
 func checkMessages(reg *codec.Registry, t reflect.Type) error {
 	if t.Kind() == reflect.Interface {
 		return nil // the concrete message types are unknown
@@ -31,8 +31,8 @@ func checkMessages(reg *codec.Registry, t reflect.Type) error {
 	return err
 }
 
-// registryOf returns the system's registry. The registry also resolves refs that come
-// from other nodes.
+// registryOf returns the registry of the entity types that were started on sys. The first call
+// creates it, and installs the resolvers for entity refs that arrive from other nodes.
 func registryOf(sys *actor.System) (*registry, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*registry, error) {
 		engines, err := started.On[*engine](sys)

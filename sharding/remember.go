@@ -7,16 +7,17 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// EntityStore remembers which entities run; see [Config].Remember. Its methods block
-// until they are done or ctx ends, and must be safe for concurrent use. Package
-// sharding/remember builds one on any journal, and its subpackage remembertest tests
-// other implementations.
+// EntityStore records which entities are running; see [Config].Remember. Its methods block until
+// they finish or ctx is done, and must be safe for concurrent use. Package sharding/remember builds
+// one on any journal, and its subpackage remembertest tests other implementations.
 //
-// A call that takes more than 10 s is cancelled, and repeated with twice the time. Besides the
-// shards of a type of entities, the store gets shard 0 of the name with ".shards" appended, which
-// lists the numbers of shards in use, and shards above the current number, which may have entities
-// from a time with more shards. If the former number of shards isn't recorded, sharding reads the
-// first 128 shards, and continues until 32 consecutive shards are empty.
+// A call that takes more than 10 s is cancelled, and repeated with twice the timeout.
+//
+// A store must also accept two kinds of ShardID that name no current shard. Sharding records the
+// shard counts that have been used in shard 0 of the type's name with ".shards" appended. It also
+// opens shards above the current count, which may hold entities from a time with more shards. If
+// the former count isn't recorded, sharding reads the first 128 shards, and continues until 32
+// consecutive shards are empty.
 type EntityStore interface {
 	// Open returns the remembered entities of a shard, in any order. From then on, writes
 	// about the shard with an older epoch fail with [ErrReplaced].
@@ -33,11 +34,12 @@ type ShardID struct {
 	Shard    int
 }
 
-// ErrReplaced: the shard has a new host. An [EntityStore] returns it to the former one.
+// ErrReplaced is returned by an [EntityStore] to a shard's former host, after a new host has opened
+// the shard with a newer epoch.
 var ErrReplaced = host.ErrReplaced
 
-// ErrInvalidID: the id of an entity is empty or too long, or the id of a persistent entity or saga can't be stored.
-// An ask of that entity returns it.
+// ErrInvalidID is returned by an ask if the entity's id is empty or too long, or if the id of a
+// persistent entity or saga can't be stored.
 var ErrInvalidID = host.ErrInvalidID
 
 type namedStore struct {

@@ -13,27 +13,32 @@ import (
 // maxWorkers is the maximum number of workers. Each has its own shard.
 const maxWorkers = 1024
 
-// generation is a set of workers. The revision grows with every change of their number.
+// generation identifies one set of a daemon's workers. Count is the number of workers, and Revision
+// increases with every rescale.
 type generation struct {
 	Revision uint64
 	Count    int
 }
 
-// scale says which workers may run. A change takes two revisions. The first has the Count 0: no
-// worker starts, and messages wait. The second follows when all former workers have stopped.
+// scale specifies which of a daemon's workers may run. A rescale uses two revisions. In the first,
+// Count is 0, so no worker starts and messages are buffered. The second has the new Count, and is
+// announced when all old workers have stopped.
 type scale struct {
 	generation
-	// Configured is the DaemonConfig.Count of the keeper; 0 if an older release has passed it on.
+	// Configured is the DaemonConfig.Count on the node that decided the number of workers. It is 0
+	// if a node of an older release, which drops the field, has relayed the message.
 	Configured int
-	// During a change, Target is the next Count, and Former are the workers that must stop.
+	// During a rescale, Target is the new number of workers, and Former identifies the workers that
+	// must stop.
 	Target int
 	Former generation
 }
 
-// known reports whether s says anything. A node that knows no scale answers with the zero value.
+// known reports whether s is set. A node that doesn't know the number of workers yet answers with
+// the zero value.
 func (s scale) known() bool { return s.generation != generation{} }
 
-// Messages about the scale of a daemon.
+// Requests to read and to change the number of a daemon's workers.
 type (
 	getScale struct{}
 	rescale  struct{ Count int }

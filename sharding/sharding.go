@@ -7,11 +7,12 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Sharding is one type of entities, as seen by this node. Make one with [Start]. All
-// methods are safe for concurrent use.
+// Sharding is this node's handle for one type of entities. Create one with [Start]. All methods are
+// safe for concurrent use.
 type Sharding[M any] struct{ engine operations }
 
-// operations hides the generic containers of an engine from the packages that name a [Sharding].
+// operations is the interface through which [Sharding] calls its engine. It hides the engine's
+// generic field types, so that they aren't compiled again in each package that uses Sharding.
 type operations interface {
 	typeName() string
 	configInForce() Config[any]
@@ -35,8 +36,8 @@ type operations interface {
 // Name returns the type of the entities.
 func (s *Sharding[M]) Name() string { return s.engine.typeName() }
 
-// Config returns the settings in force, with the defaults filled in. New, ShardOf and Options are
-// left out.
+// Config returns the effective settings, with the defaults filled in. New, ShardOf and Options are
+// omitted.
 func (s *Sharding[M]) Config() Config[any] { return s.engine.configInForce() }
 
 // Ref returns the ref to an entity, whether the entity is running or not. Refs to the
@@ -72,27 +73,28 @@ func (s *Sharding[M]) Locate(id string) Place {
 // start of an entity.
 func (s *Sharding[M]) Waiting() int { return s.engine.waiting() }
 
-// Coordinator returns the node that runs the coordinator, and whether the coordinator has
-// registered this node's region. Only then can the homes of unknown shards be found.
+// Coordinator returns the node that runs the coordinator, and whether this node's region is
+// registered with it. An unregistered region can't look up the homes of shards that it doesn't know
+// yet.
 func (s *Sharding[M]) Coordinator() (membership.Node, bool) {
 	return s.engine.coordinatorNode()
 }
 
-// State asks the coordinator and all regions for their state. It blocks until they have
-// answered, for each of them at most until ctx is done or the system's ask timeout is
-// over. It fails if there is no coordinator or the coordinator doesn't answer.
+// State asks the coordinator and all regions for their shards and entity counts. It waits for each
+// answer until ctx is done or the system's ask timeout expires. It fails if there is no coordinator
+// or the coordinator doesn't answer.
 func (s *Sharding[M]) State(ctx context.Context) (State, error) {
 	return s.engine.clusterState(ctx)
 }
 
-// Stats returns the current figures. It doesn't block.
+// Stats returns this node's current statistics for the entity type. It doesn't block.
 func (s *Sharding[M]) Stats() Stats { return s.engine.stats() }
 
-// Drain moves all shards away from this node. The node stays in the cluster and can still
-// send to entities. Drain blocks until the node hosts no shards, or returns ctx's error.
-// Either way, the node takes no shards until [Sharding.Resume] is called. If no other
-// host can take a shard, the shard stays and Drain keeps waiting. Drain also fails if Resume is
-// called first, or the node has ended.
+// Drain moves all shards away from this node. The node stays in the cluster and can still send to
+// entities. Drain blocks until the node hosts no shards, or returns ctx's error. Either way, the
+// node accepts no shards until [Sharding.Resume] is called. If no other host can accept a shard,
+// the shard stays and Drain keeps waiting. Drain also fails if Resume is called before it finishes,
+// or the node has shut down.
 func (s *Sharding[M]) Drain(ctx context.Context) error {
 	return s.engine.drain(ctx)
 }
@@ -100,22 +102,25 @@ func (s *Sharding[M]) Drain(ctx context.Context) error {
 // Resume lets this node host shards again after [Sharding.Drain].
 func (s *Sharding[M]) Resume() { s.engine.resume() }
 
-// Move moves a shard to another node, for instance because its entities take more than their
-// share of a busy one. It returns when the move has begun. The shard stays there for an hour, or
-// until that node leaves, drains or is gone; then the placement strategy decides again. It does
-// so earlier, too, if the coordinator moves to another node. Move blocks like [actor.Ask].
+// Move moves a shard to the given node, for example to relieve a busy host. It blocks like
+// [actor.Ask], and returns when the move has begun.
+//
+// The shard stays on that node for an hour, after which the placement strategy applies again. The
+// strategy applies earlier if the node leaves, drains or crashes, or if the coordinator moves to
+// another node.
 func (s *Sharding[M]) Move(ctx context.Context, shard int, to membership.Node) error {
 	return s.engine.move(ctx, shard, to)
 }
 
-// VerifyRemembered reads the store of remembered entities again, and compares it with those that
-// this node runs. If rebuild is set, it also makes the store agree with them. Use that after the
-// store has lost data or was replaced by an older backup: what is missing there wouldn't start
-// again after a crash.
+// VerifyRemembered reads the store of remembered entities again, and compares it with the entities
+// that this node runs. If rebuild is set, it also corrects the store to match them. Use that after
+// the store has lost data or was restored from an older backup, because entities that are missing
+// from the store wouldn't be restarted after a crash.
 //
-// It takes one shard after the other and blocks until it has seen all. Entities of that shard
-// that are to start for the first time wait meanwhile. It fails if ctx ends, there is no
-// [Config].Remember, or the store fails; the result is then about the shards before.
+// VerifyRemembered checks one shard at a time, and blocks until all are checked. While a shard is
+// being checked, its new entities wait to start. The call fails if ctx is done, [Config].Remember
+// isn't set, or the store fails. The result then covers the shards that were checked before the
+// error.
 func (s *Sharding[M]) VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error) {
 	return s.engine.verifyRemembered(ctx, rebuild)
 }

@@ -10,26 +10,27 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
-// shardLeases has the leases of the shards that this node hosts or has hosted, see
-// [Config].LeasePerShard. A shard starts entities only when it has its lease, and stops when
-// that is lost. The region gives the lease back before it says that the shard has stopped, so
-// the next host finds it free.
+// shardLeases manages the leases of the shards that this node hosts or has hosted; see
+// [Config].LeasePerShard. A shard starts entities only while it holds its lease, and stops when the
+// lease is lost. The region releases the lease before it reports that the shard has stopped, so the
+// next host finds the lease free.
 //
-// It outlives the region's actor, and is owned by its turn.
+// A shardLeases survives restarts of the region's actor, and is modified only during the region's
+// turn.
 type shardLeases struct {
 	node       *node
-	configured lease.Store // as configured, for the leases
-	store      lease.Store // the same, with a time limit
+	configured lease.Store // lease store without an added timeout, for the shards' leases
+	store      lease.Store // lease store with a timeout on each call, for test writes
 	clients    map[uint32]*owner.Client
 
-	asking bool      // a probe is running
-	failed time.Time // since when the probes fail; zero: they don't
+	asking bool      // a test write to the lease store is in progress
+	failed time.Time // when test writes to the store began to fail; zero after a success
 }
 
 // Messages about the leases of shards.
 type (
-	// probeStore tells the region that the store of leases may not answer this node. again is for
-	// the region's own repeats.
+	// probeStore asks the region to test whether this node can write to the lease store. again is
+	// set when the region itself retries after a failed test.
 	probeStore struct{ again bool }
 )
 
@@ -41,20 +42,21 @@ func (l *shardLeases) nameOf(shard uint32) string {
 	return fmt.Sprintf("%s-%s-shard-%d", l.node.cluster.Scope(), l.node.name, shard)
 }
 
-// probe rewrites a record that is never held, because a store may allow reads and refuse writes.
+// probe tests the lease store by rewriting a dummy record. A read wouldn't suffice, because a store
+// may allow reads and refuse writes.
 func (l *shardLeases) probe(ctx context.Context) (none struct{}, _ error) {
 	name := fmt.Sprintf("%s-%s-probe", l.node.cluster.Scope(), l.node.name)
 	old, err := l.store.Get(ctx, name)
 	if err == nil {
 		err = l.store.Swap(ctx, name, old, lease.Record{Version: old.Version + 1, TTL: time.Second})
 	}
-	if errors.Is(err, lease.ErrChanged) { // by the probe of another node
+	if errors.Is(err, lease.ErrChanged) { // another node's probe wrote first, so the store works
 		return none, nil
 	}
 	return none, err
 }
 
-// of returns the lease of a shard.
+// of returns the client for the lease of shard, and creates it on first use.
 func (l *shardLeases) of(shard uint32) (*owner.Client, error) {
 	if at := l.clients[shard]; at != nil {
 		return at, nil

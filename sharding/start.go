@@ -20,13 +20,13 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// Start starts sharding on this node: the node hosts entities if it has the role, and can
-// in any case send to all of them. Start doesn't block; messages wait until their shards
-// have homes. A second call with the same config returns the same Sharding.
+// Start starts sharding for one type of entities on this node. The node can then send to all
+// entities of the type, and hosts some of them if it has cfg.Role. Start doesn't block; messages
+// are buffered until their shards have homes. A second call with the same config returns the same
+// Sharding.
 //
-// Start fails if the config is out of range, or if sharding of this name has been started
-// with another config; nothing is left running then. Sharding ends with the system, after
-// handing over its shards.
+// Start fails, and leaves nothing running, if cfg is invalid or this name has been started with a
+// different config. When the actor system stops, the node hands its shards off to other hosts.
 func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 	e, err := startEngine(cl, 0, cfg)
 	if err != nil {
@@ -35,8 +35,8 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 	return &Sharding[M]{engine: e}, nil
 }
 
-// startEngine is [Start]. workerCount is the configured number of a daemon's workers, or 0 for
-// other entities.
+// startEngine implements [Start]. workerCount is the configured number of workers for a daemon, and
+// 0 for ordinary entities.
 func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*engine, error) {
 	var factory func(*host.Entity) actor.Actor
 	if newEntity := cfg.New; newEntity != nil {
@@ -61,7 +61,9 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 	if err := cfg.validate(factory != nil); err != nil {
 		return fail(err)
 	}
-	if cfg.LeaseFailover && cfg.Leases == nil { // not in Validate, because package troupe adds the store to a config from a file
+	// Validate can't check this, because package troupe adds the store later to a config that was
+	// read from a file.
+	if cfg.LeaseFailover && cfg.Leases == nil {
 		return fail(errFailoverWithoutLeases)
 	}
 	if err := checkMessages(cl.System().Registry(), messages); err != nil {
@@ -92,8 +94,8 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 	if err != nil {
 		return fail(err)
 	}
-	_ = started.Put(e.sys, e.name, e.host.AskStats())  // after an error, only the metrics lack these figures
-	_ = states.SetDescriber(e.sys, e.name, e.describe) // it fails only if the system has ended
+	_ = started.Put(e.sys, e.name, e.host.AskStats())  // an error only means that these metrics are missing
+	_ = states.SetDescriber(e.sys, e.name, e.describe) // fails only if the system has stopped
 	return e, nil
 }
 
@@ -115,7 +117,8 @@ func (e *engine) start(declaration cluster.Declaration) error {
 	}
 	region, err := e.sys.Internal().Spawn(actorName(e.name), func() actor.Actor { return r })
 	if err == nil {
-		// Proxies start it too: a proxy may have the role and be the oldest node.
+		// Proxies start the coordinator's singleton too, because a proxy may have the role and be
+		// the oldest node.
 		_, err = singleton.Start(e.cluster, singleton.Config[any]{
 			Name: actorName(e.name), Role: e.config.Role, RemovalMargin: r.coordinatorMargin(), RetryEvery: min(e.config.RetryEvery, time.Second),
 			NewWithEpoch: func(term actor.Epoch) actor.Receiver[any] {
@@ -143,7 +146,8 @@ func (e *engine) start(declaration cluster.Declaration) error {
 	return err
 }
 
-// checkLeases reports whether the name of the sharding is fit for the names of leases.
+// checkLeases returns an error if the lease names that are derived from the entity type's name are
+// invalid.
 func (r *region) checkLeases() error {
 	switch {
 	case r.leases != nil:
@@ -154,8 +158,10 @@ func (r *region) checkLeases() error {
 	return nil
 }
 
-// coordinatorMargin returns the removal margin of the coordinator. With leases, a second one does
-// no harm, so none is needed. With LeaseFailover, the coordinator itself waits for the margin of a predecessor without a lease.
+// coordinatorMargin returns the RemovalMargin for the coordinator's singleton. With per-node leases
+// it is -1, which means no margin, because the leases make a second coordinator harmless. With
+// LeaseFailover, the previous coordinator's node may have had no lease; the new coordinator then
+// waits for the margin itself.
 func (r *region) coordinatorMargin() time.Duration {
 	if r.leases != nil {
 		return -1

@@ -18,7 +18,7 @@ type ShardState struct {
 	Entities int
 	// Epoch is the epoch of the grant under which the node hosts the shard.
 	Epoch actor.Epoch
-	// Waits says that the shard waits for its lease, so that none of its entities run.
+	// Waits is set while the shard is waiting for its lease, so none of its entities are running.
 	Waits bool
 }
 
@@ -32,10 +32,11 @@ type RegionState struct {
 	// Entities is the total number of entities on the node; -1 if the node didn't answer, or
 	// can't be reached.
 	Entities int
-	// PerShard has the number of entities in each of Shards. It is nil if Entities is -1.
+	// PerShard[i] is the number of entities in the shard Shards[i]. PerShard is nil if the node
+	// didn't answer.
 	PerShard []int
-	// Why says in words, for each of Shards, why the shard has come to this node, and what keeps it there. It is nil if the
-	// coordinator is of a release before 0.5.
+	// Why[i] explains why the shard Shards[i] was placed on this node, and what prevents it from
+	// moving. Why is nil if the coordinator runs a release before 0.5.
 	Why []string
 }
 
@@ -43,7 +44,8 @@ type RegionState struct {
 type State struct {
 	// Coordinator is the node that runs the coordinator.
 	Coordinator membership.Node
-	// Active says that the coordinator has heard from all hosts and assigns shards.
+	// Active is set once the coordinator has received the reports of all hosts, and can assign
+	// shards.
 	Active bool
 	// Regions are the regions of all nodes that have started sharding of this name,
 	// sorted by node.
@@ -69,13 +71,13 @@ func (e *engine) entityIDs(shard int) []string {
 	return e.host.EntityIDs(uint32(shard))
 }
 
-// Place says where an entity is, as far as this node knows.
+// Place describes where an entity is, as far as this node knows.
 type Place struct {
 	// Shard is the entity's shard.
 	Shard int
 	// Node is the node that hosts the shard; zero if this node doesn't know it.
 	Node membership.Node
-	// Why explains the answer in words.
+	// Why is a human-readable explanation of how the entity's location is known, or why it isn't.
 	Why string
 }
 
@@ -135,7 +137,7 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 	state := State{Coordinator: a.Coordinator, Active: a.Active}
 	unreachable := map[membership.Node]bool{}
 	for _, m := range e.cluster.State().Unreachable() {
-		unreachable[m.Node] = true // asking it would only take time
+		unreachable[m.Node] = true // don't ask these nodes, which would only time out
 	}
 	why := map[uint32]string{}
 	for _, account := range a.Accounts {
@@ -172,8 +174,8 @@ func explainNeverIdle(why map[uint32]string, on membership.Node, c counts) {
 	}
 }
 
-// count takes the numbers of entities from the node's own answer. It may host other shards
-// by now than the coordinator has said.
+// count fills in r.Entities and r.PerShard from the node's own answer c. The shards in c may differ
+// from r.Shards, which the coordinator reported earlier.
 func (r *RegionState) count(c counts) {
 	in := map[int]int{}
 	r.Entities, r.PerShard = 0, make([]int, len(r.Shards))
@@ -186,28 +188,28 @@ func (r *RegionState) count(c counts) {
 	}
 }
 
-// Stats has figures about one type of entities on this node.
+// Stats holds the statistics of one entity type on this node.
 type Stats struct {
-	// Shards and Entities are the numbers that this node hosts now. Waiting is how many
-	// messages wait for the home of a shard or the start of an entity.
+	// Shards and Entities are the numbers of shards and entities that this node currently hosts.
+	// Waiting is the number of messages that are waiting for the home of a shard or the start of an
+	// entity.
 	Shards, Entities, Waiting int
-	// Delivered counts the messages that entities on this node were sent. One that waits for an entity
-	// while its shard moves away counts on both nodes.
+	// Delivered counts the messages that were sent to entities on this node. A message that is
+	// still waiting for its entity when the shard moves is counted on both nodes.
 	Delivered uint64
-	// Activated counts the starts of entities since sharding has started here, Passivated
-	// the entities that were stopped because they were idle or asked for it, Failed those
-	// that failed.
+	// Activated counts the entity starts on this node. Passivated counts the entities that were
+	// stopped because they were idle or asked to be, and Failed counts those that failed.
 	Activated, Passivated, Failed uint64
-	// ShardsStarted and ShardsStopped count the shards that this node has started and
-	// stopped to host, ShardsStuck those that could not be stopped.
+	// ShardsStarted and ShardsStopped count how often this node has started and stopped hosting a
+	// shard. ShardsStuck counts the shards that couldn't be stopped.
 	ShardsStarted, ShardsStopped, ShardsStuck uint64
-	// Homes counts how many times messages of this node have waited for the home of a shard,
-	// because it was unknown or the shard was moving. FindingHomes is how long the first of
-	// them have waited, in total.
+	// Homes counts how often this node had to buffer messages for a shard, because the shard's home
+	// was unknown or the shard was moving. FindingHomes is the total duration of those waits, each
+	// measured for the first buffered message.
 	Homes        uint64
 	FindingHomes time.Duration
-	// HandOffs counts the shards that this node was told to stop, and that have stopped.
-	// HandingOff is how long their entities took, in total.
+	// HandOffs counts the shards that this node has stopped on request. HandingOff is the total
+	// time that those shards took to stop their entities.
 	HandOffs   uint64
 	HandingOff time.Duration
 }

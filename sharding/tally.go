@@ -9,25 +9,31 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// The coordinators of all types with one role run on the same node, the oldest. They share a tally of their shards
-// there, so that they don't all give their odd shards to the same hosts. Daemons have a tally of their own, because a
-// worker and a shard of entities aren't comparable. So have the types with LeaseFailover: a short pause moves their shards,
-// and entities without a journal would lose their memory if they made up for that.
+// The coordinators of all entity types with the same role run on the same node, the oldest. They
+// share a tally of the shards per host, so that the shards that don't divide evenly aren't all
+// given to the same hosts.
+//
+// Daemons have a separate tally, because a worker isn't comparable to a shard of entities. Types
+// with LeaseFailover have one too. A short pause moves their shards, and if other types moved to
+// compensate, entities without a journal would lose their state.
 
-// tallies is the extension of a system with its tallies.
+// tallies holds an actor system's shard totals per host, separately for ordinary entities, daemons,
+// and entities with LeaseFailover.
 type tallies struct{ entities, workers, failover tally }
 
-// tally is safe for concurrent use.
+// tally counts the shards on each host over several entity types. It is safe for concurrent use.
 type tally struct {
 	mu     sync.Mutex
 	shards map[membership.Node]int
 	turnAt time.Time
 }
 
-// turnEvery is long enough for a shard to move and to be counted at its new host.
+// turnEvery is the minimum interval between two moves that balance the totals of all entity types.
+// It is long enough for a shard to move and be counted at its new host.
 const turnEvery = time.Second
 
-// tallyEntry is the part of one coordinator, and implements core.Others. It belongs to that coordinator's turn.
+// tallyEntry is one coordinator's contribution to the shard totals per host, and implements
+// core.Others. It is used only during that coordinator's turn.
 type tallyEntry struct {
 	*tally
 	hosts []Host
@@ -36,7 +42,7 @@ type tallyEntry struct {
 
 func newTallyEntry(sys *actor.System, daemon, failover bool) *tallyEntry {
 	all, err := actor.Extension(sys, func(*actor.System) (*tallies, error) { return &tallies{}, nil })
-	if err != nil { // the system has ended
+	if err != nil { // the system has stopped
 		all = &tallies{}
 	}
 	switch {
@@ -48,7 +54,7 @@ func newTallyEntry(sys *actor.System, daemon, failover bool) *tallyEntry {
 	return &tallyEntry{tally: &all.entities}
 }
 
-// set replaces the coordinator's shares.
+// set replaces this coordinator's contribution to the totals with the shard counts in hosts.
 func (e *tallyEntry) set(hosts []Host) {
 	if slices.Equal(hosts, e.hosts) {
 		return
@@ -65,7 +71,7 @@ func (e *tallyEntry) set(hosts []Host) {
 	}
 }
 
-// add changes the sum of a node. The caller holds the lock.
+// add adds shards, which may be negative, to the total of node n. The caller must hold t.mu.
 func (t *tally) add(n membership.Node, shards int) {
 	if t.shards == nil {
 		t.shards = map[membership.Node]int{}

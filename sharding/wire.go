@@ -22,15 +22,16 @@ type (
 		Coordinator membership.Node
 		Active      bool
 		Loads       []core.Load
-		Accounts    []core.Account // release 0.4 neither sends nor reads them
+		Accounts    []core.Account // why each shard is on its host; unknown to release 0.4
 	}
 	getCounts struct{}
 	// counts answers getCounts: the number of entities in each shard.
 	counts struct {
 		Shards    []uint32
 		Entities  []uint32
-		NeverIdle []host.NeverIdle // releases before 0.6 neither send nor read them
-		// Deduplicates says that the entities recognise a command that comes again. Releases before 0.6 don't say so.
+		NeverIdle []host.NeverIdle // entities lingering on the node; unknown to releases before 0.6
+		// Deduplicates is set if the node's entities detect repeated commands. Releases before 0.6
+		// don't send the field.
 		Deduplicates bool
 	}
 )
@@ -75,16 +76,17 @@ func Register(reg *codec.Registry) error {
 }
 
 const (
-	maxEnvelope  = 64 << 20
-	maxLingering = 2*warm.ShardSizeMax + 4<<20 // the states and the ids of a remnant
+	maxEnvelope = 64 << 20
+	// Size limit for a message with a linger group's states and ids.
+	maxLingering = 2*warm.ShardSizeMax + 4<<20
 )
 
 func (getAllocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
 
 func (*getAllocation) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the coordinator's node, whether it is active, the
-// regions with their shards, and a 1 with the accounts if there are any.
+// AppendWire appends Coordinator, Active and Loads. If Accounts isn't empty, a 1 and Accounts
+// follow.
 func (a allocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(appendNode(b, a.Coordinator), a.Active)
 	b = wire.AppendUvarint(b, uint64(len(a.Loads)))
@@ -121,7 +123,8 @@ func (a *allocation) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// accountNumbers is how many numbers of an account this release knows.
+// accountNumbers is the number of integers with which this release encodes a core.Account. The
+// decoder ignores any further ones.
 const accountNumbers = 5
 
 func (getCounts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
@@ -159,7 +162,8 @@ func (c *counts) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// moveShard asks the coordinator to move a shard. It sends the message back once it has begun.
+// moveShard asks the coordinator to move a shard. The coordinator replies with the same message
+// once the move has begun.
 type moveShard struct {
 	Shard uint32
 	To    membership.Node

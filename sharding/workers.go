@@ -18,23 +18,27 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// maxWorkersBuffer is how many messages wait on a node for the number of a daemon's workers.
+// maxWorkersBuffer is the number of messages that a node buffers while the number of a daemon's
+// workers is unknown or changing.
 const maxWorkersBuffer = 10_000
 
-// workers is a daemon on one node. It knows the newest scale, which decides the workers that may
-// start here and those that messages go to. The region's turn updates the scale; the other methods
-// are safe for concurrent use.
+// workers holds a daemon's state on one node. Its [scale] determines which workers may start here,
+// and to which workers messages are routed. Only the region's turn updates the scale; the other
+// methods are safe for concurrent use.
 //
-// workers is also the host's store of remembered entities. So a worker starts again after its
-// backoff or a move, and none starts before the node knows the scale.
+// workers also acts as the host's store of remembered entities. As a result, a worker is restarted
+// after a failure or a move, and none starts before the node knows the scale.
 type workers struct {
 	*node
-	host    *host.Host
-	scale   atomic.Pointer[scale]                     // nil until known
-	learned actor.Latch                               // scale is known
-	ref     atomic.Pointer[func(index int) actor.PID] // nil until StartDaemon has succeeded
+	host *host.Host
+	// Newest known number and revision of the workers, or nil.
+	scale atomic.Pointer[scale]
+	// Opens when this node first learns the number of workers.
+	learned actor.Latch
+	// Returns a worker's ref; nil until StartDaemon has succeeded.
+	ref atomic.Pointer[func(index int) actor.PID]
 
-	routable atomic.Pointer[generation] // nil while messages wait
+	routable atomic.Pointer[generation] // workers that messages go to; nil while messages are buffered
 	waiting  *forward.Queue[workerMessage]
 }
 
@@ -43,7 +47,7 @@ type workerMessage struct {
 	host.Message
 }
 
-// attach completes the workers, once their host exists.
+// attach finishes initialising w with h. It is a separate step because creating h requires w.
 func (w *workers) attach(h *host.Host) {
 	w.host = h
 	w.waiting = forward.New(forward.Config[workerMessage]{
@@ -53,7 +57,8 @@ func (w *workers) attach(h *host.Host) {
 	})
 }
 
-// workerRef is the ref to the current worker with an index.
+// workerRef implements the ref to a daemon's worker by index. It stays valid when a rescale
+// replaces the worker.
 type workerRef struct {
 	workers *workers
 	index   int
@@ -82,11 +87,12 @@ func (r *workerRef) Explain(msg any) ref.Explanation {
 	return ref.Explained(r.LocalActor(msg), r.workers.whyWaiting())
 }
 
-// workerPrefix begins the path of a ref to a worker by its index, whatever its generation. It is part
-// of the wire format.
+// workerPrefix returns the path prefix of the refs to the workers of the daemon name; the worker's
+// index follows it. The prefix is part of the wire format.
 func workerPrefix(name string) string { return host.RefRoot + name + "/worker-" }
 
-// resolve returns the ref for a path from another node: that of a worker by its index, or else by its id.
+// resolve returns the worker's ref for a path that was received from another node. The path
+// contains either the worker's index or its entity id.
 func (w *workers) resolve(path string) (actor.PID, bool) {
 	number, byIndex := strings.CutPrefix(path, workerPrefix(w.name))
 	if !byIndex {
@@ -122,11 +128,13 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 	if s.Count == 0 {
 		return
 	}
-	// The keeper has stopped the former workers, unless it is of an older release.
+	// Stop any outdated workers on this node. The keeper has already done so, unless it runs an
+	// older release.
 	for shard := range uint32(maxWorkers) {
 		for _, id := range w.host.EntityIDs(shard) {
 			if w.isOutdated(id) {
-				_ = w.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
+				// A dropped message is already counted.
+				_ = w.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()})
 			}
 		}
 	}
@@ -137,7 +145,8 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 	})
 }
 
-// drop refuses a message that can't wait for the scale.
+// drop refuses a message for a worker because the buffer is full or closed, and returns the error
+// for its sender.
 func (w *workers) drop(m workerMessage, reason actor.DropReason) error {
 	if reason == actor.DropStopped {
 		return w.refuse(m, reason, fmt.Errorf("this node has ended: %w", actor.ErrStopped))
@@ -160,7 +169,8 @@ func (w *workers) refuse(m workerMessage, reason actor.DropReason, cause error) 
 	return err
 }
 
-// whyWaiting returns why messages wait for the scale, or nil if they don't.
+// whyWaiting returns the reason why messages for the workers are being buffered, or nil if they
+// aren't.
 func (w *workers) whyWaiting() error {
 	switch s := w.scale.Load(); {
 	case s == nil:
@@ -174,15 +184,17 @@ func (w *workers) whyWaiting() error {
 // close refuses the waiting messages and all later ones.
 func (w *workers) close() { w.waiting.Close(actor.DropStopped) }
 
-// isOutdated reports whether an id names no worker that may run. A worker of a newer revision than
-// this node knows may: its id exists only since all former workers have stopped.
+// isOutdated reports whether id is malformed or belongs to a worker that a rescale has replaced. A
+// worker with a newer revision than this node knows may run, because its id is used only after all
+// old workers have stopped.
 func (w *workers) isOutdated(id string) bool {
 	g, _, err := parseWorker(id)
 	s := w.scale.Load()
 	return err != nil || s != nil && g != s.generation && g.Revision <= s.Revision
 }
 
-// Open implements host.Store: a shard has the current worker with its number.
+// Open implements host.Store. It waits until the number of workers is known, and returns the id of
+// the worker whose index equals shard, if there is one.
 func (w *workers) Open(ctx context.Context, shard uint32, _ actor.Epoch) ([]string, error) {
 	if err := w.sys.Wait(ctx, &w.learned); err != nil {
 		return nil, errors.Join(err, w.whyWaiting())
@@ -193,10 +205,12 @@ func (w *workers) Open(ctx context.Context, shard uint32, _ actor.Epoch) ([]stri
 	return nil, nil
 }
 
-// Update implements host.Store. The scale alone says which workers run.
+// Update implements host.Store. It does nothing, because the number of workers alone determines
+// which workers run.
 func (*workers) Update(context.Context, uint32, actor.Epoch, []string, []string) error { return nil }
 
-// guard returns a factory that makes a forwarder in place of an outdated worker.
+// guard wraps factory so that it creates a [forwarder] instead of a worker that a rescale has
+// replaced.
 func (w *workers) guard(factory host.Factory) host.Factory {
 	return func(e *host.Entity) actor.Actor {
 		if w.isOutdated(e.ID()) {
@@ -213,7 +227,8 @@ type forwarder struct {
 	index   int
 }
 
-// PreStart lets the forwarder passivate, which it can only do once it has started.
+// PreStart schedules a message on which the forwarder passivates itself, because an entity can't
+// passivate before it has started.
 func (forwarder) PreStart(ctx *actor.Context) error {
 	ctx.After(0, tick{})
 	return nil
@@ -226,5 +241,5 @@ func (f forwarder) Receive(ctx *actor.Context) {
 	}
 	access.Turn(ctx).Release()
 	m := host.Message{Msg: access.Turn(ctx).Carry(ctx.Message()), From: asker.Peek(ctx)}
-	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // if dropped, it is already counted
+	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // a dropped message is already counted
 }

@@ -6,17 +6,20 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// RefIn returns a ref to the entity of another zone. Each zone has its own entity for an id;
-// [Sharding.Ref] leads to the one of this zone. The nodes of both zones must have started
-// sharding of this name.
+// RefIn returns a ref to the entity with the given id in another zone. Each zone has its own entity
+// for an id; [Sharding.Ref] leads to the one in the local zone. The nodes of both zones must have
+// started this entity type. The ref works on this node only.
 //
-// Messages enter the zone at one of its nodes that have started sharding of this name, which finds
-// the entity. They stay in order when members join or leave, and when another member relays them around
-// a broken link. If that node becomes unreachable while tells may be on their way through it, later
-// messages wait up to a minute until it is back or downed; without such tells, another node takes over at once, and a late
-// request may be overtaken. No message is lost when a member leaves gracefully.
-// They become dead letters if this node doesn't know the zone 10 s after
-// [Start], and after some seconds if the zone is cut off. The ref works on this node only.
+// Messages are sent to an entrance: a node of the other zone that has started the entity type, and
+// routes them to the entity. They stay in order when members join or leave, and when another member
+// relays them around a broken link. No message is lost when a member leaves gracefully.
+//
+// If the entrance becomes unreachable while tells may be in flight through it, later messages wait
+// up to a minute for it to return or be downed. If only asks were sent, another entrance takes over
+// at once, and a delayed request may be overtaken.
+//
+// Messages become dead letters if this node still doesn't know the zone 10 s after [Start], and
+// after some seconds if the zone is cut off.
 func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {
 	return actor.Narrow[M](s.engine.refIn(zone, id))
 }

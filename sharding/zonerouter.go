@@ -22,40 +22,51 @@ import (
 const (
 	// zoneWait is how long after the start of sharding messages wait for their zone to become known.
 	zoneWait = 10 * time.Second
-	// probeTimeout limits the question whether a node of another zone has a region, and reprobeAfter
-	// is the time after which a node that hasn't confirmed one is asked again.
+	// probeTimeout is the timeout for asking a node of another zone whether it has a region. A node
+	// that hasn't confirmed one is asked again after reprobeAfter.
 	probeTimeout = 2 * time.Second
 	reprobeAfter = 10 * time.Second
-	// maxZoneQueue is how many messages wait for a zone before patient senders wait instead.
+	// maxZoneQueue is the number of buffered messages for a zone at which senders that may block
+	// start to wait.
 	maxZoneQueue = 1000
-	// zoneSlots is the number of groups of entities that share a gateway into a zone.
+	// zoneSlots is the number of groups, called slots, into which the entities of another zone are
+	// hashed. All entities of a slot use the same entrance.
 	zoneSlots = 256
-	// toldFor is how long a tell counts as being on its way through a gateway. Connections give up earlier.
+	// toldFor is how long a tell is assumed to be possibly still in flight through an entrance.
+	// Connections give up on a message sooner than that.
 	toldFor = time.Minute
 )
 
-// zoneRouter sends messages into other zones, each through a node there that has a region. It is safe
-// for concurrent use.
+// zoneRouter sends messages to the entities of other zones. Each message goes through an entrance,
+// a node of that zone that has a region. It is safe for concurrent use.
 type zoneRouter struct {
 	*node
-	host      *host.Host
-	waitUntil time.Time // for zones that aren't known
-	// The stalls end the waits of senders for the queues in buffered and in parked.
-	stall, parkedStall *backpressure.Stall
+	host *host.Host
+	// waitUntil is the time until which messages for an unknown zone are buffered instead of
+	// refused.
+	waitUntil time.Time
+	// stall and slotStall time out the senders that are blocked on a queue that makes no progress.
+	// stall applies to the per-zone queues, and slotStall to the per-slot queues.
+	stall, slotStall *backpressure.Stall
 
-	mu       sync.Mutex
-	probes   map[membership.Node]*regionProbe
-	gateways map[zoneSlot]membership.Node // in use
-	toldAt   map[zoneSlot]time.Time       // of the latest tell
-	buffered map[string]*messageQueue     // by zone: the gateway of the first message is unknown, leaving or full
-	parked   map[zoneSlot]*messageQueue   // the slot's gateway is unreachable; these messages delay no other slot
-	retrying bool
-	closed   bool
+	mu        sync.Mutex
+	probes    map[membership.Node]*regionProbe
+	entrances map[zoneSlot]membership.Node // current entrance for each group of entities
+	toldAt    map[zoneSlot]time.Time       // time of the latest tell to each group of entities
+	// buffered holds a queue for each zone whose messages are waiting, because the entrance for the
+	// first of them is unknown, leaving or congested.
+	buffered map[string]*messageQueue
+	// slotQueues holds a queue for each group of entities whose entrance is unreachable, so that
+	// its messages don't delay those of other groups.
+	slotQueues map[zoneSlot]*messageQueue
+	retrying   bool
+	closed     bool
 }
 
 type messageQueue = forward.Queue[host.Message]
 
-// zoneSlot is a group of entities of another zone.
+// zoneSlot identifies a group of entities in another zone, chosen by the hash of their ids, that
+// use the same entrance.
 type zoneSlot struct {
 	zone string
 	key  uint64
@@ -67,84 +78,93 @@ func (s zoneSlot) compare(other zoneSlot) int {
 	return cmp.Or(cmp.Compare(s.zone, other.zone), cmp.Compare(s.key, other.key))
 }
 
-// regionProbe is what is known about the region of a node in another zone.
+// regionProbe records whether a node in another zone has a region, and so can serve as an entrance.
 type regionProbe struct {
 	answered, absent, asking bool
-	confirmed                bool // the region itself has answered
+	confirmed                bool // the node's region has replied, so it certainly exists
 	at                       time.Time
-	sending                  atomic.Int64 // calls that have chosen the node as their gateway, and haven't returned yet
-	flushed                  *actor.Latch // opens when the leaving node has passed on this node's messages; nil: not asked
+	// Number of sends in progress that use this node as their entrance.
+	sending atomic.Int64
+	// flushed opens when the leaving entrance has forwarded all messages from this node. It is nil
+	// until a flush is requested.
+	flushed *actor.Latch
 }
 
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
 	return &zoneRouter{
 		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
-		stall:       backpressure.NewStall(n.sys.Clock(), forward.StallAfter, backpressure.DeparturesOf(n.sys).Load),
-		parkedStall: new(forward.Gauges).Stall(n.sys),
-		probes:      map[membership.Node]*regionProbe{}, gateways: map[zoneSlot]membership.Node{}, toldAt: map[zoneSlot]time.Time{},
-		buffered: map[string]*messageQueue{}, parked: map[zoneSlot]*messageQueue{},
+		stall:     backpressure.NewStall(n.sys.Clock(), forward.StallAfter, backpressure.DeparturesOf(n.sys).Load),
+		slotStall: new(forward.Gauges).Stall(n.sys),
+		probes:    map[membership.Node]*regionProbe{}, entrances: map[zoneSlot]membership.Node{}, toldAt: map[zoneSlot]time.Time{},
+		buffered: map[string]*messageQueue{}, slotQueues: map[zoneSlot]*messageQueue{},
 	}
 }
 
-// send sends a message to a zone, or buffers it until its way is known. Its results are those of ref.Ref.Send.
+// send sends m to zone, or buffers it until an entrance is available. If the sender must wait,
+// retry is a latch that opens when it should try again.
 func (z *zoneRouter) send(zone string, m host.Message) (retry *actor.Latch, err error) {
 	slot := slotOf(zone, m.ID)
 	z.mu.Lock()
-	if z.buffered[zone] == nil && z.isParked(slot) {
+	if z.buffered[zone] == nil && z.usesSlotQueue(slot) {
 		defer z.mu.Unlock()
-		return z.park(slot, m)
+		return z.bufferInSlot(slot, m)
 	}
-	var gateway membership.Node
+	var entrance membership.Node
 	if z.buffered[zone] == nil || z.closed {
-		gateway, err = z.enter(slot, m)
+		entrance, err = z.enter(slot, m)
 	}
-	if err == nil && gateway == (membership.Node{}) {
+	if err == nil && entrance == (membership.Node{}) {
 		defer z.mu.Unlock()
 		return z.buffer(zone, m)
 	}
-	if p := z.probes[gateway]; p != nil {
+	// The message is sent after the lock is released. Count the send, so that a flush of a leaving
+	// entrance waits for it.
+	if p := z.probes[entrance]; p != nil {
 		p.sending.Add(1)
 		defer p.sending.Add(-1)
 	}
 	z.mu.Unlock()
-	return z.pass(zone, gateway, err, m)
+	return z.pass(zone, entrance, err, m)
 }
 
-func (z *zoneRouter) pass(zone string, gateway membership.Node, err error, m host.Message) (*actor.Latch, error) {
+func (z *zoneRouter) pass(zone string, entrance membership.Node, err error, m host.Message) (*actor.Latch, error) {
 	if err != nil {
 		return nil, z.host.Refuse(m, err)
 	}
-	return host.Retry(z.host.Forward(z.refAt(zone, gateway, host.InboxRoot+z.name), m))
+	return host.Retry(z.host.Forward(z.refAt(zone, entrance, host.InboxRoot+z.name), m))
 }
 
-// enter is gateway for a message that is about to be sent. The caller holds the lock.
+// enter returns the entrance of slot for m, which is about to be sent, and records the time if m is
+// a tell. The caller must hold z.mu.
 func (z *zoneRouter) enter(slot zoneSlot, m host.Message) (membership.Node, error) {
-	gateway, err := z.gateway(slot)
-	if _, asks := actor.AskDeadline(m.From); !asks && gateway != (membership.Node{}) {
+	entrance, err := z.entrance(slot)
+	if _, asks := actor.AskDeadline(m.From); !asks && entrance != (membership.Node{}) {
 		z.toldAt[slot] = z.sys.Clock().Now()
 	}
-	return gateway, err
+	return entrance, err
 }
 
-// isParked reports whether new messages of a slot go into its own queue. The caller holds the lock.
-func (z *zoneRouter) isParked(slot zoneSlot) bool {
-	return z.parked[slot] != nil || z.awaitsGateway(slot)
+// usesSlotQueue reports whether new messages for slot must wait in the slot's own queue, because
+// its entrance is unreachable or earlier messages are waiting there. The caller must hold z.mu.
+func (z *zoneRouter) usesSlotQueue(slot zoneSlot) bool {
+	return z.slotQueues[slot] != nil || z.awaitsEntrance(slot)
 }
 
-// awaitsGateway reports whether the gateway of a slot is unreachable, and may still pass on earlier tells. Messages
-// through another node could overtake those tells. A slot that has carried only asks doesn't wait: each asker has had its
-// answer, or knows that its request is in doubt. The caller holds the lock.
-func (z *zoneRouter) awaitsGateway(slot zoneSlot) bool {
+// awaitsEntrance reports whether the entrance of slot is unreachable and may still forward earlier
+// tells, which messages through another entrance could overtake. A slot that has carried only asks
+// doesn't wait: each asker has received its answer, or knows that its request is in doubt. The
+// caller must hold z.mu.
+func (z *zoneRouter) awaitsEntrance(slot zoneSlot) bool {
 	view, _ := z.cluster.State().InZone(slot.zone)
-	return z.awaitsGatewayIn(view, slot)
+	return z.awaitsEntranceIn(view, slot)
 }
 
-func (z *zoneRouter) awaitsGatewayIn(view membership.View, slot zoneSlot) bool {
-	gateway := z.gateways[slot]
-	if z.closed || !isUnreachable(view, gateway) {
+func (z *zoneRouter) awaitsEntranceIn(view membership.View, slot zoneSlot) bool {
+	entrance := z.entrances[slot]
+	if z.closed || !isUnreachable(view, entrance) {
 		return false
 	}
-	m, _ := view.Member(gateway)
+	m, _ := view.Member(entrance)
 	return m.Status != membership.Down && z.sys.Clock().Now().Sub(z.toldAt[slot]) < toldFor
 }
 
@@ -161,13 +181,14 @@ func (z *zoneRouter) buffer(zone string, m host.Message) (*actor.Latch, error) {
 	return z.buffered[zone].Push(m, m.MayBlock)
 }
 
-// park puts a message into the queue of its slot. The caller holds the lock.
-func (z *zoneRouter) park(slot zoneSlot, m host.Message) (*actor.Latch, error) {
-	if z.parked[slot] == nil {
-		z.parked[slot] = z.newQueue(0, z.parkedStall)
+// bufferInSlot appends m to the queue in which the messages of slot wait for an unreachable
+// entrance. The caller must hold z.mu.
+func (z *zoneRouter) bufferInSlot(slot zoneSlot, m host.Message) (*actor.Latch, error) {
+	if z.slotQueues[slot] == nil {
+		z.slotQueues[slot] = z.newQueue(0, z.slotStall)
 	}
 	z.retryLater()
-	return z.parked[slot].Push(m, m.MayBlock)
+	return z.slotQueues[slot].Push(m, m.MayBlock)
 }
 
 func (z *zoneRouter) newQueue(blockThreshold int, stall *backpressure.Stall) *messageQueue {
@@ -181,14 +202,15 @@ func (z *zoneRouter) newQueue(blockThreshold int, stall *backpressure.Stall) *me
 	})
 }
 
-// refAt returns a ref to a path of a gateway, which avoids a broken link.
-func (z *zoneRouter) refAt(zone string, gateway membership.Node, path string) actor.PID {
-	return crossing.Ref(z.sys, crossing.Target{Zone: zone, Node: gateway, Path: path, Role: z.config.Role})
+// refAt returns a ref to path on the node entrance in zone. If the direct link is broken, the ref
+// relays messages through another member.
+func (z *zoneRouter) refAt(zone string, entrance membership.Node, path string) actor.PID {
+	return crossing.Ref(z.sys, crossing.Target{Zone: zone, Node: entrance, Path: path, Role: z.config.Role})
 }
 
-// gateway returns the node through which the messages of a slot enter their zone; zero if that isn't known
-// yet. The caller holds the lock.
-func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
+// entrance returns the node through which the messages of slot enter their zone. It returns zero
+// and no error if the messages have to wait. The caller must hold z.mu.
+func (z *zoneRouter) entrance(slot zoneSlot) (none membership.Node, _ error) {
 	zone := slot.zone
 	if z.closed {
 		return none, fmt.Errorf("this node has ended: %w", actor.ErrStopped)
@@ -203,8 +225,9 @@ func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
 	default:
 		return none, fmt.Errorf("no node of zone %q with the role %q is known", zone, z.config.Role)
 	}
-	// A slot keeps its gateway, because messages through another node could overtake earlier messages.
-	former := z.gateways[slot]
+	// A slot keeps its entrance, because messages through another node could overtake earlier
+	// messages. If the entrance is leaving, switch only after it has forwarded them.
+	former := z.entrances[slot]
 	if m, member := view.Member(former); member && !isUnreachable(view, former) && !z.probe(zone, former).absent {
 		if m.Status.IsUp() {
 			return former, nil
@@ -218,7 +241,7 @@ func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
 			return none, nil
 		}
 	}
-	if z.awaitsGatewayIn(view, slot) { // the caller may have seen an older view
+	if z.awaitsEntranceIn(view, slot) { // the caller may have seen an older view
 		return none, nil
 	}
 	for n := first; ; {
@@ -226,7 +249,7 @@ func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
 		case !p.answered:
 			return none, nil
 		case !p.absent:
-			z.gateways[slot] = n
+			z.entrances[slot] = n
 			return n, nil
 		}
 		key++
@@ -237,8 +260,8 @@ func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
 	}
 }
 
-// probe returns what is known about the region of a node, and asks the node if that is due. The caller
-// holds the lock.
+// probe returns the record of whether node n has a region. If the record is new, or unconfirmed and
+// stale, probe also asks n in the background. The caller must hold z.mu.
 func (z *zoneRouter) probe(zone string, n membership.Node) *regionProbe {
 	p := z.probes[n]
 	if p == nil {
@@ -250,11 +273,13 @@ func (z *zoneRouter) probe(zone string, n membership.Node) *regionProbe {
 		return p
 	}
 	p.asking = true
-	z.sys.Executor().Go(func() { // without the lock, which the answer takes
+	// Ask on another goroutine: the callback locks z.mu, which the caller holds.
+	z.sys.Executor().Go(func() {
 		promise := z.sys.Promise(probeTimeout, func(_ any, err error) {
 			z.mu.Lock()
 			defer z.mu.Unlock()
-			// A node that is cut off may well have a region.
+			// Only an explicit reply counts as absent. A node that is cut off may well have a
+			// region.
 			p.answered, p.asking, p.absent, p.confirmed, p.at = true, false, isAbsent(err), err == nil, z.sys.Clock().Now()
 			z.flush()
 		})
@@ -276,21 +301,21 @@ func (z *zoneRouter) forgetRemoved() {
 	})
 }
 
-// flush sends the buffered messages whose way is known now. The caller holds the lock.
+// flush sends the buffered messages whose entrance is available. The caller must hold z.mu.
 func (z *zoneRouter) flush() {
-	for _, slot := range slices.SortedFunc(maps.Keys(z.parked), zoneSlot.compare) {
-		if z.awaitsGateway(slot) {
-			z.parked[slot].Hold() // the gateway may have been back for a while
+	for _, slot := range slices.SortedFunc(maps.Keys(z.slotQueues), zoneSlot.compare) {
+		if z.awaitsEntrance(slot) {
+			z.slotQueues[slot].Hold() // the queue may have been opened while the entrance was reachable
 		} else {
-			z.parked[slot].Open(func(m host.Message, _ bool) (*actor.Latch, error) { return z.forward(slot, m) })
+			z.slotQueues[slot].Open(func(m host.Message, _ bool) (*actor.Latch, error) { return z.forward(slot, m) })
 		}
 	}
-	maps.DeleteFunc(z.parked, func(_ zoneSlot, q *messageQueue) bool { return q.Len() == 0 })
+	maps.DeleteFunc(z.slotQueues, func(_ zoneSlot, q *messageQueue) bool { return q.Len() == 0 })
 	for _, zone := range slices.Sorted(maps.Keys(z.buffered)) {
 		z.buffered[zone].Open(func(m host.Message, _ bool) (*actor.Latch, error) {
 			slot := slotOf(zone, m.ID)
-			if z.isParked(slot) {
-				return z.park(slot, m)
+			if z.usesSlotQueue(slot) {
+				return z.bufferInSlot(slot, m)
 			}
 			return z.forward(slot, m)
 		})
@@ -298,19 +323,22 @@ func (z *zoneRouter) flush() {
 	maps.DeleteFunc(z.buffered, func(_ string, q *messageQueue) bool { return q.Len() == 0 })
 }
 
-// forward sends a message that has waited. Its results are those of a forward.Target. The caller holds the lock.
+// forward sends the buffered message m, or returns forward.ErrHold if slot has no entrance yet. If
+// the connection is full, it returns a latch that opens when the caller should try again. The
+// caller must hold z.mu.
 func (z *zoneRouter) forward(slot zoneSlot, m host.Message) (*actor.Latch, error) {
-	gateway, err := z.enter(slot, m)
-	if err == nil && gateway == (membership.Node{}) {
+	entrance, err := z.enter(slot, m)
+	if err == nil && entrance == (membership.Node{}) {
 		return nil, forward.ErrHold
 	}
 	m.MayBlock = true
-	return z.pass(slot.zone, gateway, err, m)
+	return z.pass(slot.zone, entrance, err, m)
 }
 
-// retryLater flushes as long as messages are buffered. The caller holds the lock.
+// retryLater schedules a periodic flush, which repeats for as long as messages are buffered. The
+// caller must hold z.mu.
 func (z *zoneRouter) retryLater() {
-	if z.retrying || len(z.buffered)+len(z.parked) == 0 {
+	if z.retrying || len(z.buffered)+len(z.slotQueues) == 0 {
 		return
 	}
 	z.retrying = true
@@ -323,26 +351,27 @@ func (z *zoneRouter) retryLater() {
 	})
 }
 
-// explain returns why messages for an entity wait, or else the inbox that they go to.
+// explain returns the reason why messages for entity id in zone are waiting or, if they aren't, the
+// ref on the entrance to which they are sent.
 func (z *zoneRouter) explain(zone, id string) (next actor.PID, cause error) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	slot := slotOf(zone, id)
-	if z.awaitsGateway(slot) {
-		return next, fmt.Errorf("node %s of zone %q is unreachable, and may still pass on earlier messages", z.gateways[slot].Addr, zone)
+	if z.awaitsEntrance(slot) {
+		return next, fmt.Errorf("node %s of zone %q is unreachable, and may still pass on earlier messages", z.entrances[slot].Addr, zone)
 	}
-	gateway, err := z.gateway(slot)
-	if gateway == (membership.Node{}) {
+	entrance, err := z.entrance(slot)
+	if entrance == (membership.Node{}) {
 		return next, cmp.Or(err, fmt.Errorf("no node of zone %q that runs sharding %q is known yet", zone, z.name))
 	}
-	return z.host.InboxAt(gateway), nil
+	return z.host.InboxAt(entrance), nil
 }
 
 // isIdle reports whether no message is buffered.
 func (z *zoneRouter) isIdle() bool {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	return len(z.buffered)+len(z.parked) == 0
+	return len(z.buffered)+len(z.slotQueues) == 0
 }
 
 // close refuses the buffered messages and all later ones.
