@@ -4,13 +4,14 @@ import "github.com/troupe-go/troupe/internal/warm"
 
 // The limits of a transfer.
 const (
-	// SizeMax is the largest encoded state of one actor: 1 MiB.
+	// SizeMax is the maximum size of one actor's encoded state: 1 MiB.
 	SizeMax = warm.SizeMax
-	// ShardSizeMax is the largest size of the encoded states of one shard: 8 MiB.
-	// The entities that stop last are left out.
+	// ShardSizeMax is the maximum total size of the encoded states of one shard: 8 MiB. Beyond it,
+	// the states of the entities that stop last aren't transferred.
 	ShardSizeMax = warm.ShardSizeMax
-	// Timeout is how long a move waits for a transfer, unless the predecessor's node is still sending data: 2 s. A move
-	// waits longer if the cluster's failure detector tolerates a longer silence, as it does by default.
+	// Timeout is the base timeout for the transfer of a state: 2 s. A move waits longer while the
+	// predecessor's node is still sending data. It also waits longer if the cluster's failure
+	// detector tolerates a longer silence, as it does by default.
 	Timeout = warm.Timeout
 )
 
@@ -22,8 +23,8 @@ type Stateful interface {
 	WarmState() State
 }
 
-// State refers to the variable that holds the state of an actor. Make one with [Of]. The zero State
-// passes nothing.
+// State refers to the variable that holds the state of an actor. Create one with [Of]. With the
+// zero State, nothing is transferred.
 type State = warm.State
 
 // Of returns the State for a variable. S must be registered with the codec registry, and have the

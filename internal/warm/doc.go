@@ -1,3 +1,3 @@
 // Package warm encodes and decodes the states that actors pass to their successors. Package handoff
-// is its public side; packages singleton and sharding carry the bytes.
+// provides the public API, and packages singleton and sharding transfer the encoded states.
 package warm

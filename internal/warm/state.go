@@ -47,7 +47,8 @@ func Of[S any](variable *S) State {
 	return State{pointer[S]{variable}}
 }
 
-// StateOf returns the state of a user's receiver, which is zero unless it is a handoff.Stateful.
+// StateOf returns the result of receiver's WarmState method, or the zero State if receiver doesn't
+// implement handoff.Stateful.
 func StateOf(receiver any) State {
 	if s, ok := receiver.(interface{ WarmState() State }); ok {
 		return s.WarmState()
@@ -55,7 +56,8 @@ func StateOf(receiver any) State {
 	return State{}
 }
 
-// Encode returns the value of the state's variable with its registered name; nil for the zero State.
+// Encode encodes the value of s's variable together with its wire name. It returns nil for the zero
+// State, and an error if the result exceeds SizeMax.
 func Encode(sys *actor.System, s State) (b []byte, err error) {
 	if s.variable == nil {
 		return nil, nil
@@ -73,13 +75,15 @@ func Encode(sys *actor.System, s State) (b []byte, err error) {
 	return b, nil
 }
 
-// Decode sets the state's variable to what [Encode] has returned. It leaves the variable alone if b
-// is empty, or after an error.
+// Decode decodes b, a result of [Encode], into s's variable. The variable is unchanged if b is
+// empty or an error occurs.
 func Decode(sys *actor.System, s State, b []byte) error {
 	if s.variable == nil {
 		return nil
 	}
-	if check := access.System(sys).Sendable; check != nil { // a test with one node never encodes the state
+	// In tests, check that the state can be encoded. A test with one node never transfers it, and
+	// so wouldn't notice.
+	if check := access.System(sys).Sendable; check != nil {
 		check("the successor of an actor with warm state", s.variable.load(), actor.PID{})
 	}
 	if len(b) == 0 {
@@ -96,7 +100,8 @@ func Decode(sys *actor.System, s State, b []byte) error {
 
 func scope(sys *actor.System) codec.Scope { return codec.Scope{Registry: sys.Registry(), System: sys} }
 
-// isolated runs f, which may call a user's serializer.
+// isolated runs f, which may call a user's serializer, and converts a panic or runtime.Goexit into
+// an error.
 func isolated(f func() error) (err error) {
 	switch panicked, returned := callback.Isolate(func() { err = f() }); {
 	case panicked != nil:

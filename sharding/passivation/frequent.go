@@ -2,9 +2,8 @@ package passivation
 
 import "container/list"
 
-// MRU stops the entity that had the most recent message before the new one. It suits
-// loads that cycle through more entities than may run, and hardly any others. The zero
-// value is ready to use.
+// MRU stops the most recently used entity when a new entity has to start. It suits workloads that
+// cycle through more entities than may run, and hardly any others. The zero value is ready to use.
 type MRU struct{}
 
 // New implements [Strategy].
@@ -13,7 +12,7 @@ func (MRU) New(limit int) Policy {
 }
 
 type mru struct {
-	order *list.List // of ids, the most recently used first
+	order *list.List // entity ids, the most recently used first
 	at    map[string]*list.Element
 	limit int
 }
@@ -74,8 +73,8 @@ type lfu struct {
 }
 
 type counted struct {
-	count *list.Element // element of lfu.counts, a *sameCount
-	place *list.Element // element of its ids
+	count *list.Element // the entity's bucket in lfu.counts; its Value is a *sameCount
+	place *list.Element // the entity's element in its bucket's list of ids
 }
 
 type sameCount struct {
@@ -98,8 +97,8 @@ func (l *lfu) Touch(id string) (stop string) {
 	return stop
 }
 
-// put files an id under count n. It searches for n from the element behind on, or from
-// the front if behind is nil.
+// put adds id to the bucket for the count n, and creates the bucket if necessary. The search starts
+// after the element behind, or at the front if behind is nil.
 func (l *lfu) put(id string, n int, behind *list.Element) {
 	next := l.counts.Front()
 	if behind != nil {

@@ -7,15 +7,14 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
-// LRU stops the entity that has had no message for the longest time. It suits most loads,
-// but fails if more entities than may run get messages in turn. The zero value is ready
-// to use.
+// LRU stops the least recently used entity. It suits most workloads, but performs badly if messages
+// cycle through more entities than may run. The zero value is ready to use.
 type LRU struct{}
 
 // New implements [Strategy].
 func (LRU) New(limit int) Policy { return &lru{recency: newRecency(), limit: limit} }
 
-// recency has ids in the order of their last use.
+// recency is a list of entity ids, ordered by their last use.
 type recency struct {
 	*simplelru.LRU[string, struct{}]
 }
@@ -57,9 +56,9 @@ func (l *lru) Resize(limit int) []string {
 // message moves it to the protected part, where entities that were used only once can't displace
 // it. The zero value is ready to use.
 type SegmentedLRU struct {
-	// Protected is the share of the protected part, above 0 and below 1. Default 0.8. A
-	// higher value favours frequently used entities, and a lower value favours new
-	// entities.
+	// Protected is the fraction of the capacity that is reserved for entities that were used more
+	// than once, above 0 and below 1. Default 0.8. A higher value favours frequently used entities,
+	// and a lower value favours new entities.
 	Protected float64
 }
 

@@ -9,12 +9,12 @@ import (
 // sketch estimates how often ids were used recently. It is a count-min sketch with four
 // counters of four bits for each id, which are halved after a number of uses.
 type sketch struct {
-	words []uint64 // sixteen counters in each
+	words []uint64 // each word packs sixteen 4-bit counters
 	uses  int
 	reset int
 }
 
-// newSketch makes a sketch for the given number of relevant ids.
+// newSketch returns a sketch that is sized to track about ids different ids.
 func newSketch(ids int) *sketch {
 	words := 1 << bits.Len(uint(max(ids, 16)-1)) // a power of two, which gives sixteen or more counters for each id
 	return &sketch{words: make([]uint64, words), reset: 10 * max(ids, 16)}

@@ -3,18 +3,19 @@ package passivation
 // Policy keeps track of the running entities of one shard. It needn't be safe for
 // concurrent use.
 type Policy interface {
-	// Touch records that an entity gets a message. It returns the entity that has to stop
-	// to make room, or "". The policy forgets that entity, which may well be touched
-	// again.
+	// Touch records that entity id receives a message. It returns the entity that must stop to stay
+	// within the limit, or "". The policy forgets the returned entity, but must accept later calls
+	// of Touch for it.
 	Touch(id string) (stop string)
 	// Remove forgets an entity that has stopped.
 	Remove(id string)
-	// Resize changes how many entities may run, at least 1, and returns those that have
-	// to stop.
+	// Resize sets the maximum number of running entities to limit, which is at least 1. It returns
+	// the entities that must stop.
 	Resize(limit int) (stop []string)
 }
 
-// Strategy makes a policy for a shard in which limit entities may run, at least 1.
+// Strategy creates the [Policy] of each shard. The argument of New is the maximum number of running
+// entities in the shard, at least 1.
 type Strategy interface {
 	New(limit int) Policy
 }

@@ -12,7 +12,8 @@ import (
 // (Einziger, Friedman and Manes, "TinyLFU: A Highly Efficient Cache Admission Policy",
 // 2017; and "Adaptive Software Cache Management", 2018.)
 type TinyLFU struct {
-	// Window is the initial share of the window, above 0 and up to 1. Default 0.01.
+	// Window is the fraction of the capacity that is initially reserved for new entities, above 0
+	// and up to 1. Default 0.01.
 	Window float64
 }
 
@@ -32,11 +33,11 @@ func (s TinyLFU) New(limit int) Policy {
 // changes in one direction as long as more messages find their entity running, in steps
 // that shrink, and the search starts over when the load changes.
 const (
-	minWindow  = 0.01
-	stepFirst  = 0.0625
-	stepShrink = 0.98
-	stepAgain  = 0.05 // change of the hit rate that starts the search over
-	lookEvery  = 10   // messages between two looks, for each entity that may run
+	minWindow   = 0.01
+	stepFirst   = 0.0625
+	stepShrink  = 0.98
+	stepAgain   = 0.05 // change in hit rate that restarts the search for a window size
+	adjustEvery = 10   // messages between window adjustments, as a multiple of the limit
 )
 
 type tinyLFU struct {
@@ -47,7 +48,7 @@ type tinyLFU struct {
 
 	share, step float64
 	uses, hits  int
-	before      float64 // hit rate at the last look
+	before      float64 // hit rate at the previous adjustment of the window
 }
 
 func (t *tinyLFU) windowMax() int { return min(t.limit, max(1, int(t.share*float64(t.limit)))) }
@@ -68,14 +69,15 @@ func (t *tinyLFU) Touch(id string) (stop string) {
 			stop = t.admit(t.window.evict())
 		}
 	}
-	if t.uses >= lookEvery*t.limit {
+	if t.uses >= adjustEvery*t.limit {
 		t.climb()
 	}
 	return stop
 }
 
-// admit decides whether an id that leaves the window stays, and returns the id that has
-// to go.
+// admit handles an id that has dropped out of the window. If the policy is full, it returns the
+// less frequently used of id and the main part's next victim, which must stop. Otherwise it returns
+// "".
 func (t *tinyLFU) admit(id string) (stop string) {
 	if t.len() < t.limit {
 		t.main.once.use(id)
@@ -89,8 +91,8 @@ func (t *tinyLFU) admit(id string) (stop string) {
 	return stop
 }
 
-// climb changes the size of the window, in the other direction if the last change has
-// made things worse.
+// climb adjusts the size of the window by one step. It reverses the direction if the hit rate has
+// fallen since the previous step.
 func (t *tinyLFU) climb() {
 	now := float64(t.hits) / float64(t.uses)
 	change := now - t.before
@@ -107,8 +109,8 @@ func (t *tinyLFU) climb() {
 	t.divide()
 }
 
-// divide moves entities between the window and the main part until both fit. It stops
-// none.
+// divide moves entities between the window and the main part until both are within their limits. It
+// evicts no entity.
 func (t *tinyLFU) divide() {
 	t.main.limit = t.limit - t.windowMax()
 	for t.window.Len() > t.windowMax() {

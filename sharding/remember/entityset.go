@@ -7,16 +7,18 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// entitySet is which entities of a shard run, as nodes share it. Nodes merge sets, so a set can only
-// grow, until the host replaces it.
+// entitySet is a CRDT that records which entities of a shard are running. Merging never removes an
+// entry, so the set grows until the shard's host replaces it with a new version.
 type entitySet struct {
-	// Claimed is the epoch of the newest host.
+	// Claimed is the epoch of the newest host that has opened the shard.
 	Claimed actor.Epoch `msgpack:"c"`
-	// Epoch is that of the host that has written Entities, and Version how often it has replaced
-	// them. A later pair replaces an earlier one, so what a former host still writes has no effect.
+	// Epoch is the epoch of the host that wrote Entities, and Version increases each time that
+	// Entities is replaced as a whole. In a merge, the set with the higher (Epoch, Version) wins,
+	// so late writes of a former host have no effect.
 	Epoch   actor.Epoch `msgpack:"e"`
 	Version uint64      `msgpack:"v"`
-	// Entities has how often an entity has started or stopped: it runs if the number is odd.
+	// Entities counts the starts and stops of each entity. An entity is running if its count is
+	// odd.
 	Entities map[string]uint64 `msgpack:"n"`
 }
 
@@ -53,11 +55,13 @@ func (r entitySet) running() (ids []string) {
 	return ids
 }
 
-// maxStopped is how many entities that don't run an entitySet may have, besides as many as run.
+// maxStopped determines when an entitySet is compacted: when its stopped entities outnumber its
+// running ones by more than this.
 const maxStopped = 1000
 
-// change returns what is new when entities have started and stopped, or an entitySet that replaces this
-// one if it has too many that don't run. running is the number of entities that run in r.
+// change returns the delta to merge into r to record the started and stopped entities. If the set
+// would contain too many stopped entities, it returns a compacted replacement instead. running is
+// the number of running entities in r.
 func (r entitySet) change(running int, started, stopped []string) entitySet {
 	delta := entitySet{Claimed: r.Claimed, Epoch: r.Epoch, Version: r.Version, Entities: map[string]uint64{}}
 	all := len(r.Entities)
@@ -79,7 +83,8 @@ func (r entitySet) change(running int, started, stopped []string) entitySet {
 	return delta
 }
 
-// replaced returns the entitySet that a host puts in place of r.
+// replaced returns a new version of r, written under epoch, that contains only the entities in
+// running. It supersedes r in a merge.
 func (r entitySet) replaced(epoch actor.Epoch, running []string) entitySet {
 	next := entitySet{Claimed: r.Claimed, Epoch: epoch, Version: r.Version + 1, Entities: make(map[string]uint64, len(running))}
 	for _, id := range running {

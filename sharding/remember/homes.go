@@ -13,30 +13,33 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Homes is a [sharding.Strategy] that puts shards back where they were. Make one with [KeepHomes].
+// Homes is a [sharding.Strategy] that returns shards to their previous hosts. Create one with
+// [KeepHomes].
 type Homes struct {
 	next sharding.Strategy
 	sys  *actor.System
 	key  ddata.Key[homes]
 
-	// sent are the shards that had to leave their homes for balance since all shares were
-	// equal. It is owned by the coordinator's turn.
+	// sent contains the shards that the current rebalance has moved off their recorded homes, so
+	// that Allocate doesn't send them back. It is used only during the coordinator's turn.
 	sent    map[int]bool
 	writing atomic.Bool
 }
 
-// homes has the address of the node on which each shard was when all shares were equal.
+// homes maps each shard to the address of its host at the last time that the shards were balanced.
 type homes = ddata.LWWMap[int, string]
 
-// KeepHomes returns a placement for one type of entities that remembers in data where its shards
-// are. When a node comes back at the same address, it gets the shards that it had, and the others
-// keep theirs. Use it if nodes keep something for their entities, such as files or a warm cache.
+// KeepHomes returns a placement strategy for the entity type called entities, which records the
+// host of each shard in data. When a node returns at the same address, it receives the shards that
+// it had, and the other nodes keep theirs. Use it if nodes keep local data for their entities, such
+// as files or a warm cache.
 //
-// next decides how many shards each host gets, and where shards go that have no home; nil means
-// [sharding.LeastShards]. Pass the result as Placement in the [sharding.Config] of all nodes.
+// next decides how many shards each host receives, and places the shards that have no recorded
+// home; nil means [sharding.LeastShards]. Pass the result as Placement in the [sharding.Config] of
+// all nodes.
 //
-// Homes are hints: they may be lost or outdated, and only cost a move then. To have them also after
-// all nodes have stopped, make the keys durable that begin with "homes/".
+// The recorded homes are only hints: a lost or outdated record costs just an extra move. To keep
+// them when all nodes stop, configure the keys that begin with "homes/" as durable.
 func KeepHomes(cl *cluster.Cluster, data *ddata.Data, entities string, next sharding.Strategy) (*Homes, error) {
 	key, err := ddata.Use[homes](data, "homes/"+entities)
 	if err != nil {
@@ -48,13 +51,15 @@ func KeepHomes(cl *cluster.Cluster, data *ddata.Data, entities string, next shar
 	return &Homes{next: next, sys: cl.System(), key: key, sent: map[int]bool{}}, nil
 }
 
-// known returns the homes that this node has heard of. It doesn't wait.
+// known returns this node's local copy of the recorded homes. It doesn't block.
 func (h *Homes) known() homes {
-	all, _ := h.key.Get(context.Background(), ddata.Local) // it has no error that matters for a hint
+	// homes are only hints, so an error can be ignored.
+	all, _ := h.key.Get(context.Background(), ddata.Local)
 	return all
 }
 
-// homeIndexes returns the index of the host that each shard was on; -1 if it isn't there.
+// homeIndexes returns, for each shard, the index in hosts of its recorded home, or -1 if it has
+// none or that node isn't in hosts.
 func homeIndexes(hosts []sharding.Host, known homes, shards int) []int {
 	index := map[string]int{}
 	for i, h := range hosts {
@@ -72,7 +77,8 @@ func homeIndexes(hosts []sharding.Host, known homes, shards int) []int {
 	return at
 }
 
-// Allocate returns the host that the shard was on, unless that has its share already.
+// Allocate returns the index of the shard's previous host. If that host is unavailable or already
+// has its share, the strategy that was passed to [KeepHomes] decides.
 func (h *Homes) Allocate(shard int, hosts []sharding.Host) int {
 	known := h.known()
 	addr, ok := known.Get(shard)
@@ -85,7 +91,8 @@ func (h *Homes) Allocate(shard int, hosts []sharding.Host) int {
 	return h.next.Allocate(shard, hosts)
 }
 
-// share returns how many shards a host gets for its weight, rounded up.
+// share returns the part of shards that hosts[host] should have according to its weight, rounded
+// up.
 func share(shards int, hosts []sharding.Host, host int) int {
 	var total int64
 	for _, h := range hosts {
@@ -94,8 +101,9 @@ func share(shards int, hosts []sharding.Host, host int) int {
 	return int((int64(shards)*int64(max(1, hosts[host].Weight)) + total - 1) / total)
 }
 
-// Rebalance takes as many shards from each host as the other strategy does, but first those that
-// were elsewhere.
+// Rebalance moves as many shards off each host as the strategy passed to [KeepHomes] would, but
+// prefers shards whose recorded home is another host. When nothing needs to move, it records the
+// current hosts as the homes.
 func (h *Homes) Rebalance(owners []int, hosts []sharding.Host) []int {
 	known := h.known()
 	at := homeIndexes(hosts, known, len(owners))
@@ -113,8 +121,9 @@ func (h *Homes) Rebalance(owners []int, hosts []sharding.Host) []int {
 	return moves
 }
 
-// expected returns hosts as if the shards without a host were at home. They will be soon, if their
-// host has crashed and restarted, so nothing must move there to fill the gap.
+// expected returns hosts with each unassigned shard counted at its recorded home. If that host has
+// crashed and restarted, its shards will soon return, so no other shards should be moved there to
+// fill the gap.
 func expected(shards int, at, owners []int, hosts []sharding.Host) []sharding.Host {
 	placed := 0
 	for _, h := range hosts {
@@ -132,8 +141,9 @@ func expected(shards int, at, owners []int, hosts []sharding.Host) []sharding.Ho
 	return hosts
 }
 
-// displacedFirst replaces moves by those of as many shards of the same hosts, first those whose
-// home is another host.
+// displacedFirst returns an alternative to moves that takes the same number of shards from each
+// host, but prefers shards whose recorded home is another host. at and owners hold the index of
+// each shard's recorded home and current host.
 func displacedFirst(at, moves, owners []int) []int {
 	from := map[int]int{} // how many shards each host has to give up
 	for _, shard := range moves {
@@ -160,10 +170,11 @@ func displacedFirst(at, moves, owners []int) []int {
 	return chosen
 }
 
-// learn remembers where the shards are now that all shares are equal.
+// learn records the current host of each shard as its home, in the background. It is called when
+// the shards are balanced.
 func (h *Homes) learn(known homes, at, owners []int, hosts []sharding.Host) {
 	if slices.ContainsFunc(hosts, func(h sharding.Host) bool { return h.Outdated }) {
-		return // that is how it looks in the middle of a rolling update
+		return // a rolling update suspends rebalancing, so this placement is temporary
 	}
 	clear(h.sent)
 	changes := moved(known, at, owners, hosts)
@@ -181,8 +192,8 @@ func (h *Homes) learn(known homes, at, owners []int, hosts []sharding.Host) {
 	})
 }
 
-// moved returns the new homes of shards. A shard whose host is away keeps its home until there are
-// as many hosts as before, since the host may only be restarting.
+// moved returns the new address for each shard whose recorded home should change. While there are
+// fewer hosts than recorded, shards keep their homes on absent hosts, which may only be restarting.
 func moved(known homes, at, owners []int, hosts []sharding.Host) map[int]string {
 	before := map[string]bool{}
 	for _, addr := range known.All() {

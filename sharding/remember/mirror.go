@@ -9,16 +9,18 @@ import (
 
 type sharedSet = ddata.Custom[entitySet]
 
-// mirror is the decoded entitySet of a shard. It decodes only what is new in each value that it is given, so
-// the cost of a change doesn't grow with the number of entities. It is safe for concurrent use.
+// mirror caches the decoded entitySet of a shard. It decodes only the parts of the replicated value
+// that it hasn't seen before, so the cost of a change doesn't grow with the number of entities. It
+// is safe for concurrent use.
 type mirror struct {
 	mu      sync.Mutex
 	seen    sharedSet
 	set     entitySet
-	running int // the number of entities in set that run
+	running int // number of running entities in the cached set
 }
 
-// epochs returns the epochs of the host that has written a value, and of the newest host.
+// epochs returns the epoch under which the entities in c were written, and the epoch of the newest
+// host that has opened the shard.
 func (m *mirror) epochs(c sharedSet) (written, claimed actor.Epoch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -26,8 +28,8 @@ func (m *mirror) epochs(c sharedSet) (written, claimed actor.Epoch) {
 	return m.set.Epoch, m.set.Claimed
 }
 
-// change returns a value with entities that have started and stopped. The value stays as it is if the host with
-// the epoch doesn't own it.
+// change returns c updated with the started and stopped entities. It returns c unchanged if the set
+// wasn't written under epoch, or a newer host has opened the shard.
 func (m *mirror) change(c sharedSet, epoch actor.Epoch, started, stopped []string) sharedSet {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -41,13 +43,14 @@ func (m *mirror) change(c sharedSet, epoch actor.Epoch, started, stopped []strin
 	return c
 }
 
-// follow merges a value into the mirror, like [entitySet.Merge] but in place.
+// follow merges the new parts of c into the cached set, like [entitySet.Merge] but in place. The
+// caller must hold m.mu.
 func (m *mirror) follow(c sharedSet) {
 	for part := range c.Since(m.seen) {
 		header := entitySet{Claimed: part.Claimed, Epoch: part.Epoch, Version: part.Version}
 		m.set = m.set.Merge(header)
 		if m.set.Epoch != part.Epoch || m.set.Version != part.Version {
-			continue // the part was replaced
+			continue // a newer version of the set supersedes this part
 		}
 		if m.set.Entities == nil {
 			m.set.Entities, m.running = make(map[string]uint64, len(part.Entities)), 0

@@ -13,20 +13,21 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Shared is a [sharding.EntityStore] in the memory of the cluster's nodes. Make one with [Share].
+// Shared is a [sharding.EntityStore] that is replicated in the memory of the cluster's nodes.
+// Create one with [Share].
 type Shared struct {
 	data    *ddata.Data
 	mirrors *sync.Map // a *mirror for each sharding.ShardID that this node has written
 }
 
-// Share returns a store that needs no database: a majority of the nodes has every change before
-// an entity starts. If a majority ends at the same time, some entities may not start again by
-// themselves. To prevent that, make all keys durable:
+// Share returns a store that needs no database: each change is replicated to a majority of the
+// nodes before the entity starts. If a majority stops at the same time, some entities may not be
+// restarted automatically. To prevent that, make all keys durable:
 //
 //	ddata.Config{Durable: []string{""}, Store: …}
 //
-// Call it once on each node that runs sharding, with the same cfg; all types of entities can use
-// the store. The default of cfg.Name is "entities". Every node keeps the lists of all shards
+// Call Share once on each node that runs sharding, with the same cfg; all types of entities can use
+// the store. The default of cfg.Name is "entities". Every node keeps the entity ids of all shards
 // in memory.
 func Share(cl *cluster.Cluster, cfg ddata.Config) (*Shared, error) {
 	if err := codec.Register[entitySet](cl.System().Registry(), "troupe.sharding.Roll.v1"); err != nil {
@@ -47,7 +48,8 @@ func (s *Shared) mirror(id sharding.ShardID) *mirror {
 }
 
 func (s *Shared) key(ctx context.Context, id sharding.ShardID) (ddata.Key[sharedSet], error) {
-	if err := ctx.Err(); err != nil { // a majority of one node doesn't wait, so it wouldn't notice
+	// In a cluster of one node, ddata never waits, and so wouldn't notice that ctx is done.
+	if err := ctx.Err(); err != nil {
 		return ddata.Key[sharedSet]{}, err
 	}
 	return ddata.Use[sharedSet](s.data, fmt.Sprintf("%s/%d", id.Sharding, id.Shard))
@@ -67,8 +69,9 @@ func (s *Shared) Open(ctx context.Context, id sharding.ShardID, epoch actor.Epoc
 	return r.running(), nil
 }
 
-// open claims the shard for an epoch, and then reads the entitySet. A former host reads after it has
-// written: either it sees the claim, and fails, or this read sees what it has written.
+// open records epoch as the shard's newest on a majority of the nodes, and then reads the
+// entitySet. A former host does the reverse: it writes its change, and then reads the epoch. So
+// either the former host sees the new epoch and fails, or open sees the change.
 func open(ctx context.Context, k ddata.Key[sharedSet], epoch actor.Epoch) (r entitySet, err error) {
 	if _, err = k.Update(ctx, ddata.Majority, func(c sharedSet) sharedSet {
 		if c.Value().Claimed.Older(epoch) {
@@ -86,7 +89,8 @@ func open(ctx context.Context, k ddata.Key[sharedSet], epoch actor.Epoch) (r ent
 	return next, err
 }
 
-// read returns the entitySet that a majority knows, unless the shard has a newer host.
+// read reads the entitySet from a majority of the nodes. It returns sharding.ErrReplaced if the
+// shard has been opened with an epoch newer than epoch.
 func read(ctx context.Context, k ddata.Key[sharedSet], epoch actor.Epoch) (entitySet, error) {
 	c, err := k.Get(ctx, ddata.Majority)
 	if err != nil {
@@ -125,7 +129,8 @@ func (s *Shared) update(ctx context.Context, id sharding.ShardID, epoch actor.Ep
 	if _, err := k.Update(ctx, ddata.Majority, func(c sharedSet) sharedSet { return m.change(c, epoch, started, stopped) }); err != nil {
 		return err
 	}
-	if c, err = k.Get(ctx, ddata.Majority); err != nil { // see open
+	// Read after writing, to detect a new host that may have missed the write; see open.
+	if c, err = k.Get(ctx, ddata.Majority); err != nil {
 		return err
 	}
 	if _, claimed := m.epochs(c); epoch.Older(claimed) {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// compactAfter is how many events a shard may have, besides those that list its entities,
-	// before they are replaced by such a list.
+	// compactAfter is the number of events at which a shard's history is replaced by a list of its
+	// running entities. The events needed for that list don't count.
 	compactAfter = 1000
 	// appendMax is how many events go into one append: at most 3.4 MB.
 	appendMax = 4
@@ -29,23 +29,24 @@ const (
 	maxAttempts = 100
 )
 
-// Store is a [sharding.EntityStore] over a journal. Make one with [New].
+// Store is a [sharding.EntityStore] that keeps the entity ids in a journal. Create one with [New].
 type Store struct {
 	journal persistence.Journal
 
-	// mu is never held while the journal is called: a simulation runs one goroutine at a time.
+	// mu guards shards. It must not be held during a call to the journal: the simulator runs one
+	// goroutine at a time, so blocking on mu there would deadlock.
 	mu     sync.Mutex
-	shards map[sharding.ShardID]*shard // those that no call is using
+	shards map[sharding.ShardID]*shard // cached shards; a call removes the entry while it uses it
 }
 
 // shard caches the state of a shard that this process has opened. One call uses it at a time.
 type shard struct {
 	epoch  actor.Epoch
-	last   uint64 // sequence number of the last event
-	events int    // number of events that aren't deleted
+	last   uint64 // sequence number of the shard's last event in the journal
+	events int    // number of the shard's events that haven't been deleted
 	ids    map[string]bool
 	stale  bool // a write has failed: read the shard again before the next write
-	lost   bool // the journal lacks changes that ids has
+	lost   bool // the journal has lost changes, which must be rewritten from this cache
 }
 
 // New returns a store that uses the journal, which may hold other data as well.
@@ -57,8 +58,9 @@ func idOf(s sharding.ShardID) string {
 	return fmt.Sprintf("troupe-entities/%s/%d", s.Sharding, s.Shard)
 }
 
-// take returns the cache of a shard for the use of one call. A call that overlaps with another gets an
-// empty cache; the journal's epochs and sequence numbers keep the two apart.
+// take removes and returns the cached state of shard id, for the exclusive use of one call. A
+// concurrent call receives an empty state instead; the journal's checks of epochs and sequence
+// numbers detect conflicting writes.
 func (s *Store) take(id sharding.ShardID) *shard {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +72,7 @@ func (s *Store) take(id sharding.ShardID) *shard {
 	return found
 }
 
-// putBack keeps the cache of a shard, unless an overlapping call has left a newer one.
+// putBack returns sh to the cache, unless a concurrent call has stored a newer state of the shard.
 func (s *Store) putBack(id sharding.ShardID, sh *shard) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,7 +142,8 @@ func (s *Store) Update(ctx context.Context, id sharding.ShardID, epoch actor.Epo
 	defer s.putBack(id, sh)
 	for attempt := 1; ; attempt++ {
 		err := s.update(ctx, id, sh, epoch, started, stopped)
-		if !errors.Is(err, persistence.ErrConflict) || attempt == maxAttempts { // else another call has written in between
+		// A conflict means that another call wrote first, so retry.
+		if !errors.Is(err, persistence.ErrConflict) || attempt == maxAttempts {
 			return err
 		}
 	}
@@ -175,7 +178,7 @@ func (s *Store) reread(ctx context.Context, id sharding.ShardID, sh *shard, epoc
 	err := s.write(ctx, id, sh, without(known, sh.ids), without(sh.ids, known))
 	sh.lost = err != nil
 	if sh.lost {
-		sh.ids = known // for the next attempt
+		sh.ids = known // keep the correct ids for the next attempt
 	}
 	return err
 }
@@ -195,7 +198,7 @@ func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, start
 	}
 	add(systemevent.EntitiesStarted, started)
 	add(systemevent.EntitiesStopped, stopped)
-	sh.stale = true // unless all appends return nil
+	sh.stale = true // cleared below if all appends succeed
 	for first := true; first || len(events) > 0; first = false {
 		n := len(fit.Prefix(s.journal, idOf(id), events[:min(len(events), appendMax)]))
 		if err := s.journal.Append(ctx, idOf(id), sh.epoch, events[:n]); err != nil {
@@ -211,14 +214,14 @@ func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, start
 		delete(sh.ids, n)
 	}
 	if len(sh.ids) == 0 {
-		sh.ids = map[string]bool{} // an emptied map keeps the memory of a burst
+		sh.ids = map[string]bool{} // an emptied map doesn't release its memory
 	}
 	return nil
 }
 
-// compact lists the running entities as started, and deletes the events before that list. The
-// journal has the same entities after each step, so an error loses nothing, and the next compaction
-// does the rest.
+// compact appends events that list all running entities as started, and deletes the earlier events.
+// A replay yields the same entities after each step, so an error loses nothing, and the next
+// compaction finishes the job.
 func (s *Store) compact(ctx context.Context, id sharding.ShardID, sh *shard) {
 	before := sh.last
 	if s.write(ctx, id, sh, slices.Sorted(maps.Keys(sh.ids)), nil) == nil {

@@ -63,7 +63,7 @@ func (open Open) remembers(t *testing.T) {
 	s := open(t, "runs")
 	expect(t, s, one, 1)
 	update(t, s, 1, []string{"x", "y", "z/\xff"}, nil)
-	for range 2 { // the second time as after an error
+	for range 2 { // repeat the update, as a caller does after an error
 		update(t, s, 1, []string{"w"}, []string{"y", "never there"})
 	}
 	expect(t, s, one, 1, "w", "x", "z/\xff")
