@@ -6,26 +6,26 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Unreachable is a member that other members can't reach, together with those members.
+// Unreachable describes an unreachable member, and lists the members that can't reach it.
 type Unreachable struct {
 	Member membership.Member
-	// By lists the members that report it as unreachable, sorted by node; at least one.
-	// Members that are Down don't count.
+	// By lists the members that report Member as unreachable, sorted by node. It has at least one
+	// entry. Reports by members that are Down are ignored.
 	By []membership.Node
-	// Terminated says that the member will never be heard from again, whatever happens to
-	// the network: another process has its address, or it was quarantined.
+	// Terminated is true if the member can never become reachable again, because another process
+	// has taken over its address or because it was quarantined.
 	Terminated bool
 }
 
-// Members returns all members sorted by node, as this node sees them; none before it has
-// joined and after it has ended. The caller must not change the slice.
+// Members returns all members in this node's view, sorted by node. The result is empty before this
+// node has joined and after its membership has ended. The caller must not change the slice.
 func (c *Cluster) Members() []membership.Member { return c.State().Members() }
 
-// Leader returns the member that acts for the cluster, as this node sees it; false if
-// there is none.
+// Leader returns the leader in this node's view, or false if there is none.
 func (c *Cluster) Leader() (membership.Member, bool) { return c.State().Leader() }
 
-// RoleLeader returns the first reachable member with the role; false if there is none.
+// RoleLeader is like [Cluster.Leader], but chooses only among the members that have the role. It
+// returns false if none of them is eligible.
 func (c *Cluster) RoleLeader(role string) (membership.Member, bool) {
 	return c.State().RoleLeader(role)
 }
@@ -43,7 +43,8 @@ func (c *Cluster) Unreachable() []Unreachable {
 	return out
 }
 
-// Status returns this node's status: Removed before it has joined and after it has ended.
+// Status returns this node's membership status. The status is Removed before the node has joined
+// and after its membership has ended.
 func (c *Cluster) Status() membership.Status { return c.State().SelfMember().Status }
 
 // IsSingleMember reports whether this node is the only member of its cluster.
@@ -60,9 +61,9 @@ func (c *Cluster) IsAvailable() bool {
 	return status != membership.Removed && status != membership.Down && len(v.AccusedBy(c.self)) == 0
 }
 
-// Join joins through the member at addr, and keeps asking until that member lets this
-// node in. With this node's own address it forms a cluster. It is for nodes with
-// [Config.JoinLater]; once a node has joined, it does nothing.
+// Join asks the member at addr to admit this node, and keeps asking in the background until the
+// node is admitted. If addr is this node's own address, the node forms a new cluster. Join is
+// intended for nodes with [Config.JoinLater], and does nothing once the node has joined.
 func (c *Cluster) Join(addr string) error {
 	if err := membership.ValidAddr(addr); err != nil {
 		return fmt.Errorf("join: %w", err)
@@ -71,9 +72,8 @@ func (c *Cluster) Join(addr string) error {
 	return nil
 }
 
-// JoinSeeds joins through addrs instead of [Config.Seeds], with the same meaning. A
-// second call with the same seeds changes nothing, and once a node has joined, JoinSeeds
-// does nothing.
+// JoinSeeds starts to join a cluster, using addrs in place of [Config.Seeds]. It does nothing if
+// the node has already joined, or is already joining through the same seeds.
 func (c *Cluster) JoinSeeds(addrs ...string) error {
 	addrs = canonicalAddrs(addrs)
 	if err := membership.ValidSeeds(addrs); err != nil {
@@ -94,14 +94,16 @@ func (c *Cluster) SetAppVersion(v string) error {
 	return nil
 }
 
-// AddSetting adds a setting to [membership.Config].Settings, or replaces the one with its key. It is for
-// nodes with [Config.JoinLater] that learn a setting only after they have started; nodes that have joined
-// each other aren't compared again. A setting beyond the limits of that field is logged and left out.
+// AddSetting adds s to the settings that are compared when a node joins
+// ([membership.Config].Settings), replacing any setting with the same key. It is intended for nodes
+// with [Config.JoinLater] that learn a setting only after they have started; existing members
+// aren't compared again. If s would exceed the limits on the number or size of settings, it is
+// logged and ignored.
 func (c *Cluster) AddSetting(s membership.Setting) { c.daemon.Tell(membership.AddSetting{Setting: s}) }
 
-// Down declares the member at addr permanently dead. Use it for a node that is known to be
-// dead when no downing strategy says so; a node that is in fact alive stops itself when
-// it hears of it. Down returns [ErrNoMember] if no member has the address.
+// Down declares the member at addr permanently dead. Use it when you know that a node is dead and
+// the downing strategy doesn't down it. If the node is in fact alive, it stops itself when it
+// learns that it was downed. Down returns [ErrNoMember] if no member has the address.
 func (c *Cluster) Down(addr string) error { return c.submit(DownMember{Addr: canonicalAddr(addr)}) }
 
 // RequestLeave asks the member at addr to leave, as if it had called [Cluster.Leave]
@@ -116,14 +118,15 @@ func (c *Cluster) RequestLeave(addr string) error {
 // any order. It can't be undone.
 func (c *Cluster) PrepareForShutdown() error { return c.submit(PrepareShutdown{}) }
 
-// ForgetZone declares all members of another zone permanently dead, after they have crashed. All
-// nodes of all zones then no longer wait for the zone: watchers of its actors get their Terminated
-// some seconds later, and distributed data stops keeping things for it. It returns an error if this
-// node can reach the zone, or doesn't know it. Members that are in fact alive are refused by the
-// other zones until they are restarted.
+// ForgetZone declares all members of the named zone permanently dead. Call it in another zone after
+// the named zone has crashed. The nodes of all zones then stop waiting for that zone: watchers of
+// its actors receive Terminated some seconds later, and distributed data stops retaining data for
+// it. Members that are in fact alive are refused by the other zones until they are restarted.
+//
+// ForgetZone returns an error if the zone is unknown or still reachable.
 func (c *Cluster) ForgetZone(name string) error { return c.submit(ForgetZone{Zone: name}) }
 
-// submit sends a command to this node's own daemon.
+// submit validates the command o against the current view, and sends it to this node's daemon.
 func (c *Cluster) submit(o Command) error {
 	if err := o.check(c.State()); err != nil {
 		return err

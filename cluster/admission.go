@@ -9,21 +9,26 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// admitter drives both sides of the admission protocol. It runs on the turn of the cluster daemon.
+// admitter runs the admission protocol, both for this node while it joins and for other nodes that
+// ask this node to admit them. It is used only within the turns of the cluster daemon.
 type admitter struct {
-	c         *Cluster
-	core      *membership.Core
-	applicant *admission.Applicant // nil once the node has joined or ended
+	c    *Cluster
+	core *membership.Core
+	// applicant tracks this node's own attempt to join. It is nil once the node has joined or given
+	// up.
+	applicant *admission.Applicant
 	gate      admission.Gate
 	sponsor   admission.Sponsor
-	// decide passes a request to the membership core.
+	// decide passes a join request, with the outcome of its admission check, to the membership
+	// core.
 	decide func(*actor.Context, admission.Decision)
 }
 
-// receive handles a message for the applicant or the sponsor, and reports whether m is one.
+// receive handles m if it belongs to the admission protocol, and reports whether it does.
 func (a *admitter) receive(ctx *actor.Context, m any) bool {
 	switch m := m.(type) {
 	case admission.PlainAck:
+		// Both the applicant and the sponsor send probes, so the answer may be for either.
 		a.apply(ctx, m)
 		a.stepSponsor(ctx, m)
 	case admission.Input:
@@ -38,7 +43,8 @@ func (a *admitter) receive(ctx *actor.Context, m any) bool {
 
 func (a *admitter) isMember() bool { return !a.core.View().IsZero() && opaque.Load(&a.c.last) == nil }
 
-// screen lets the core admit a node that has reached all members, and tells any other node which members to reach.
+// screen handles another node's application to join. If the applicant has reached all members, the
+// membership core may admit it. Otherwise the applicant is sent the list of members to probe.
 func (a *admitter) screen(ctx *actor.Context, m admission.Application) {
 	if !a.isMember() {
 		return
@@ -56,7 +62,8 @@ func (a *admitter) stepSponsor(ctx *actor.Context, in admission.SponsorInput) {
 	}
 }
 
-// apply passes one input to this node's own application.
+// apply passes an input to the state machine of this node's own attempt to join. It does nothing
+// once that attempt is over.
 func (a *admitter) apply(ctx *actor.Context, in admission.Input) {
 	if a.applicant != nil {
 		a.carryOut(ctx, a.applicant.Step(ctx.Now(), in))
@@ -81,7 +88,8 @@ func (a *admitter) carryOut(ctx *actor.Context, effects []admission.Effect) {
 	}
 }
 
-// publish updates the reason that [Cluster.Ready] gives.
+// publish stores a description of the members that this joining node can't reach, for the error of
+// [Cluster.Ready].
 func (a *admitter) publish(now time.Time) {
 	if a.applicant != nil {
 		obstacle := a.applicant.Obstacle(now)
@@ -89,7 +97,7 @@ func (a *admitter) publish(now time.Time) {
 	}
 }
 
-// endApplication releases the applicant.
+// endApplication discards the state of this node's attempt to join.
 func (a *admitter) endApplication() {
 	a.applicant = nil
 	opaque.Store(&a.c.obstacle, new(string))

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// daemonPath is the path of the cluster daemon on every node.
+// Names and paths of the cluster daemon and the heartbeat actor, which are the same on every node.
 const (
 	daemonName    = "cluster"
 	heartbeatName = "heartbeat"
@@ -46,13 +46,13 @@ type Config struct {
 	// Kubernetes. It replaces Seeds. Set it to a Config of package cluster/bootstrap.
 	// Default: none.
 	Bootstrap Bootstrapper
-	// Zone is the region or data centre of this node: at most 63 letters, digits, - and _.
-	// The nodes of a zone have seeds, a leader and a downing decision of their own, and run
-	// their own singletons and shards; a zone that is cut off from the others goes on by
-	// itself. Seeds lists nodes of this zone only. Default: all nodes are in one zone.
+	// Zone is the region or data centre of this node: at most 63 letters, digits, - and _. Each
+	// zone has its own seeds, leader, downing decisions, singletons and shards, and keeps running
+	// if it is cut off from the other zones. Seeds must list only nodes of this zone. Default: all
+	// nodes are in one zone.
 	Zone string
-	// OtherZones are addresses of nodes in other zones, written as these nodes advertise
-	// them: at most 64. One that answers is enough to find all zones. Default: none.
+	// OtherZones are up to 64 addresses of nodes in other zones, written as these nodes advertise
+	// them. One reachable address is enough to discover all zones. Default: none.
 	OtherZones []string
 	// Roles are the roles of this node: at most 32 roles of at most 64 bytes each.
 	Roles []string
@@ -65,19 +65,19 @@ type Config struct {
 	Downing downing.Strategy
 	// Lease is the lease that [downing.LeaseMajority] needs; it also keeps a duplicate cluster from becoming ready.
 	Lease Lease
-	// ProofOfDeath replaces a member as soon as its process has ended, instead of after
-	// the failure detector, StableAfter and the removal margin. The proof is that the operating system
-	// has closed an idle connection whose two ends see the same addresses and ports. Set ProofOfDeath only
-	// if no proxy between the nodes preserves both addresses and ports: the end of such a proxy would
-	// look like the end of the node. The setting takes effect among the nodes that have it, so it can
-	// be changed node by node. Default false.
+	// ProofOfDeath lets the cluster replace a member as soon as its process has exited, without
+	// waiting for the failure detector, StableAfter and the removal margin. The proof is that the
+	// operating system has closed an idle connection whose two ends see the same addresses and
+	// ports. Don't set ProofOfDeath if a proxy between the nodes preserves both addresses and
+	// ports, because the proxy's exit would be mistaken for the node's. The setting takes effect
+	// among the nodes that have it, so it can be changed node by node. Default false.
 	ProofOfDeath bool
-	// CrashLoopDelay keeps one item of work, such as a durable message or a saga's step, from crashing
-	// one host after another. If a host crashes while it repeats an item after an earlier crash, the
-	// next attempt waits this long, plus up to half. The delay doubles with each further crash, up to
-	// 16 times this value. Default 20 s; at most 1 h. Raise it if crashed nodes take longer to come back.
-	// A lower value lets harmless work that was in progress at such a crash continue sooner. With a
-	// negative value, this node delays nothing.
+	// CrashLoopDelay keeps one item of work, such as a durable message or a saga's step, from
+	// crashing one host after another. If a host crashes while it retries an item after an earlier
+	// crash, the next attempt is delayed by 1 to 1.5 times this value. The delay doubles with each
+	// further crash, up to 16 times this value. Default 20 s; at most 1 h. Raise it if crashed
+	// nodes take longer to restart. With a lower value, harmless work that happened to be in
+	// progress during the crashes resumes sooner. A negative value disables the delay on this node.
 	CrashLoopDelay time.Duration
 	// LogGossip logs every message of the membership protocol that this node sends or receives, at
 	// the level info. Default false. It writes several lines a second.
@@ -88,25 +88,25 @@ type Config struct {
 
 	// Heartbeat configures the failure detector.
 	Heartbeat Heartbeat
-	// Membership has the advanced settings of the membership protocol. This package sets
-	// Self, Cluster, Roles, AppVersion, Seeds and Rand.
+	// Membership holds the advanced settings of the membership protocol. Its fields Self, Cluster,
+	// Roles, AppVersion, Seeds and Rand are overwritten by this package.
 	Membership membership.Config
-	// Remote has the advanced settings of remoting, such as its transport. This package
-	// sets Cluster and IgnoreFailures.
+	// Remote holds the advanced settings of remoting, such as its transport. Its fields Cluster and
+	// IgnoreFailures are overwritten by this package.
 	Remote remote.Config
 }
 
-// Bootstrapper brings a node into its cluster without seeds.
+// Bootstrapper discovers a node's cluster and joins it, for nodes that have no configured seeds.
 type Bootstrapper interface {
 	// Validate reports settings that are missing or wrong, before the node opens a port.
 	Validate() error
-	// Bootstrap starts the search, and returns at once. The cluster calls it once. pending
-	// says why the node isn't in a cluster yet.
+	// Bootstrap starts to search for the cluster in the background, and returns at once. It is
+	// called once. The returned function, pending, describes why the node hasn't joined yet.
 	Bootstrap(*Cluster) (pending func() string, err error)
 }
 
-// Cluster is a node of a cluster. Make one with [Start] or [Open]; an actor system can
-// have one in its life. All methods are safe for concurrent use.
+// Cluster is the local node's handle to its cluster. Create it with [Start] or [Open], at most once
+// per actor system. All methods are safe for concurrent use.
 type Cluster struct {
 	sys    *actor.System
 	remote *remote.Remote
@@ -115,34 +115,47 @@ type Cluster struct {
 	self   membership.Node
 	daemon actor.PID
 	audit  *audit.Audit
-	// lastReceipt confirms the last messages of a downed node; nil for other nodes. The daemon sets the field before it stops.
+	// lastReceipt opens when the other members have read this node's last messages. It is nil
+	// unless this node was downed. The daemon sets the field before it stops.
 	lastReceipt *actor.Latch
 	links       crossingLinks
 
 	contacts *contacts
 	counters counters
 
-	view            atomic.Value                     // a *membership.View, which as a type argument costs users 90 functions; written with feedsMu held
-	last            opaque.Pointer[membership.Ended] // written once, before ended opens
-	checksMu        sync.Mutex
-	checks          []readyCheck             // registered by components of this node
-	faults          opaque.Pointer[[]string] // differences from other nodes that keep this one from doing its part
-	pending         opaque.Pointer[string]   // why this node isn't in a cluster yet
-	obstacle        opaque.Pointer[string]   // the same, if the reason is a member that this node can't reach
-	bootstrapStatus func() string            // the reason from Config.Bootstrap, or nil
+	// view holds the current *membership.View, and is written with feedsMu held. It isn't an
+	// atomic.Pointer, because that instantiation would make importers compile 90 more functions.
+	view atomic.Value
+	// last is the event that ended this node's membership, or nil until then. It is written once,
+	// before the ended latch opens.
+	last     opaque.Pointer[membership.Ended]
+	checksMu sync.Mutex
+	checks   []readyCheck // readiness checks added with ReadyWhen; guarded by checksMu
+	// faults describes the settings that differ from other nodes and make this node unready.
+	faults opaque.Pointer[[]string]
+	// pending is the membership core's explanation of why this node hasn't joined yet.
+	pending opaque.Pointer[string]
+	// obstacle describes the members that this node must reach to be admitted, but can't. It is
+	// empty if there are none.
+	obstacle opaque.Pointer[string]
+	// bootstrapStatus explains why Config.Bootstrap hasn't joined a cluster yet. It is nil if
+	// Config.Bootstrap isn't set.
+	bootstrapStatus func() string
 	up              actor.Latch
 	ended           actor.Latch
-	settled         actor.Latch // up or ended
-	exiting         actor.Latch // exiting or ended
-	silent          actor.Latch // the heartbeat actor has stopped: no more signs of life
-	stopped         actor.Latch // the daemon has stopped
-	spawned         actor.Latch // daemon is set
+	settled         actor.Latch // opens when this node is Up or its membership has ended
+	exiting         actor.Latch // opens when this node is Exiting or its membership has ended
+	silent          actor.Latch // opens when the heartbeat actor has stopped
+	stopped         actor.Latch // opens when the cluster daemon has stopped
+	spawned         actor.Latch // opens when the daemon field has been set and may be read
 
 	feedsMu sync.Mutex
 	feeds   []*feed
 }
 
-// crossingLinks hides the generic queues of a *crossing.Links from the packages that name a [Cluster].
+// crossingLinks is implemented by *crossing.Links, which forwards messages between zones. The
+// interface keeps that type's generic queues from being compiled into every package that uses
+// [Cluster].
 type crossingLinks interface {
 	Uses(membership.Node) bool
 	NoteContact()
@@ -152,7 +165,7 @@ type crossingLinks interface {
 	Close()
 }
 
-// readyCheck is a condition that a component of this node has added.
+// readyCheck is a named readiness check that was added with [Cluster.ReadyWhen].
 type readyCheck struct {
 	name  string
 	check func() error
@@ -164,11 +177,13 @@ func (c *Cluster) System() *actor.System { return c.sys }
 // Remote returns the remoting of this node.
 func (c *Cluster) Remote() *remote.Remote { return c.remote }
 
-// Audit returns this node's part in the search for singletons and shards that run twice.
+// Audit returns this node's instance of the audit, which detects singletons and shards that run on
+// two nodes at once.
 func (c *Cluster) Audit() *audit.Audit { return c.audit }
 
-// Config returns the configuration of this node with the defaults filled in. In its field
-// Remote, 0 means that something is switched off; in Downing it still means the default.
+// Config returns the configuration of this node with the defaults filled in. In the result, a zero
+// in a field of Remote means that the feature is disabled. Downing is an exception: a zero in one
+// of its fields still means the default.
 func (c *Cluster) Config() Config { return c.cfg }
 
 // Name returns the name of the cluster.
@@ -177,24 +192,24 @@ func (c *Cluster) Name() string { return c.name }
 // Self returns this node: its address and incarnation.
 func (c *Cluster) Self() membership.Node { return c.self }
 
-// State returns this node's current view of the cluster: its members, which of them are
-// unreachable, the leader, the oldest. It takes no lock, and may be slightly ahead of or
-// behind the events that a subscriber has seen. It has no members before the node has
-// joined and after it has ended.
+// State returns this node's current view of the cluster, which includes the members, their
+// reachability, the leader and the oldest member. State takes no lock, and the view may be slightly
+// ahead of or behind the events that a subscriber has seen. The view is empty before the node has
+// joined and after its membership has ended.
 func (c *Cluster) State() membership.View { return *c.view.Load().(*membership.View) }
 
 // Up returns the latch that opens when this node is Up.
 func (c *Cluster) Up() *actor.Latch { return &c.up }
 
-// Ended returns the latch that opens when this node is no longer in a cluster;
-// [Cluster.Err] says why. The system then begins to stop.
+// Ended returns the latch that opens when this node is no longer in a cluster. [Cluster.Err] then
+// returns the reason, and the actor system begins to stop.
 func (c *Cluster) Ended() *actor.Latch { return &c.ended }
 
 // Done returns a channel that is closed when [Cluster.Ended] opens.
 func (c *Cluster) Done() <-chan struct{} { return c.ended.Done() }
 
-// Err returns nil until this node has ended, then the reason: it wraps [ErrLeft],
-// [ErrDowned], [ErrEvicted], [ErrIncompatible], [ErrNotJoined], [ErrSuperseded] or
+// Err returns the reason why this node's membership has ended, or nil if it hasn't. The error wraps
+// [ErrLeft], [ErrDowned], [ErrEvicted], [ErrIncompatible], [ErrNotJoined], [ErrSuperseded] or
 // [ErrFailed].
 func (c *Cluster) Err() error {
 	last := opaque.Load(&c.last)
@@ -204,17 +219,17 @@ func (c *Cluster) Err() error {
 	return endError(c.self, *last)
 }
 
-// OnMemberUp calls f once, when this node is Up: immediately if it already is, never if
-// it ends first. f runs in a turn of the cluster's actor or inside the call of
-// OnMemberUp, so it must be short and must not block. A panic in f is logged.
+// OnMemberUp calls f once, when this node becomes Up, or immediately if that has already happened.
+// If the node never becomes Up, f isn't called. f runs in a turn of the cluster's actor or inside
+// the call of OnMemberUp, so it must be short and must not block. A panic in f is logged.
 func (c *Cluster) OnMemberUp(f func()) { c.up.Notify(c.guarded("OnMemberUp", f)) }
 
-// OnMemberRemoved calls f once, when this node is no longer in a cluster, whatever the
-// reason: immediately if that is already so. f must meet the same conditions as with
-// [Cluster.OnMemberUp].
+// OnMemberRemoved calls f once, when this node's membership ends for any reason, or immediately if
+// it has already ended. As with [Cluster.OnMemberUp], f must be short and must not block.
 func (c *Cluster) OnMemberRemoved(f func()) { c.ended.Notify(c.guarded("OnMemberRemoved", f)) }
 
-// guarded recovers panics of f, which would end the cluster's actor and with it the node.
+// guarded wraps the callback f so that a panic is recovered and logged under name. The panic would
+// otherwise stop the cluster daemon, and thereby the node.
 func (c *Cluster) guarded(name string, f func()) func() {
 	return func() {
 		defer contain.Panic(func(p *actor.PanicError) {
@@ -225,11 +240,11 @@ func (c *Cluster) guarded(name string, f func()) func() {
 	}
 }
 
-// refTo returns the ref of the actor at path on node n. UID 0 stands for whichever
-// incarnation runs there.
+// refTo returns the ref of the actor at path on node n. If n.UID is 0, the ref addresses whichever
+// incarnation runs at n.Addr.
 func (c *Cluster) refTo(n membership.Node, path string) actor.PID {
 	return c.sys.RefOf(actor.Location{System: c.sys.Name(), Addr: n.Addr, UID: n.UID, Path: path})
 }
 
-// Stats returns the current figures. It doesn't block.
+// Stats returns this node's statistics on gossip, downing and failure detection. It doesn't block.
 func (c *Cluster) Stats() Stats { return c.counters.snapshot() }

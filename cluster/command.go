@@ -30,7 +30,7 @@ type (
 		actor.Returns[Accepted]
 		Addr string
 	}
-	// PrepareShutdown prepares the whole cluster for its end; see
+	// PrepareShutdown announces that the whole cluster is about to be shut down; see
 	// [Cluster.PrepareForShutdown].
 	PrepareShutdown struct{ actor.Returns[Accepted] }
 	// ForgetZone declares all members of another zone dead; see [Cluster.ForgetZone].
@@ -38,12 +38,12 @@ type (
 		actor.Returns[Accepted]
 		Zone string
 	}
-	// Accepted is the answer to a command that is being carried out.
+	// Accepted is the reply to a valid [Command]. The command may not have taken full effect yet.
 	Accepted struct{}
 )
 
-// AdminRef returns the ref that takes commands on the member at addr. Through it, any
-// actor can do what the methods of Cluster do.
+// AdminRef returns a ref for sending a [Command] to the member at addr. It lets any actor perform
+// operations such as [Cluster.Down] on that member.
 func (c *Cluster) AdminRef(addr string) actor.Ref[Command] {
 	return actor.Narrow[Command](c.refTo(membership.Node{Addr: addr}, daemonPath))
 }
@@ -151,6 +151,6 @@ func (Accepted) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, 
 // DecodeWire reads the wire form.
 func (*Accepted) DecodeWire(_ codec.Scope, b []byte) error { return wire.NewReader(b).Done() }
 
-// byValue returns the command that o points to, or o itself: a pointer to a command is a
-// [Command] too.
+// byValue dereferences o if it is a pointer, and otherwise returns o. Pointers to commands also
+// implement [Command], so a type switch needs this step first.
 func byValue(o Command) any { return reflect.Indirect(reflect.ValueOf(o)).Interface() }

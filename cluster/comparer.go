@@ -11,16 +11,19 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
-// comparer exchanges declarations with other nodes for the comparison, and reports the
-// differences. It runs on the turn of the cluster daemon.
+// comparer exchanges [Declaration] values with other nodes, and reports the differences in
+// configuration that it finds. It is used only within the turns of the cluster daemon.
 type comparer struct {
 	c          *Cluster
 	comparison *comparison
 }
 
-// declareOwn declares the cluster's own settings. The role of a downing strategy only
-// matters once nodes are cut off, so a role that no member has would otherwise go
-// unnoticed. Settings that may differ during a rolling update only cause a warning.
+// declareOwn declares the cluster's own settings, such as the heartbeat interval, for comparison
+// with other nodes. A mismatch only causes a warning, because these settings may differ during a
+// rolling update.
+//
+// It also declares the role of the downing strategy. That role is only used during a partition, so
+// a role that no member has would otherwise go unnoticed until then.
 func (d comparer) declareOwn(cfg Config) error {
 	should := ownSettings(cfg.downing(), cfg.Heartbeat.withDefaults(), cfg.membership(d.c.name, d.c.self))
 	own := Declaration{Kind: kindCluster, Name: d.c.name, Should: should}
@@ -44,7 +47,9 @@ func (d comparer) declare(ctx *actor.Context, decl Declaration) {
 	}
 }
 
-// compare sends this node's declarations to its neighbours, and logs what differs.
+// compare sends this node's declarations to the members that it monitors and to one further member,
+// unless they are up to date. It then logs new and resolved differences, and updates the node's
+// readiness.
 func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	if v.SelfMember().Status == membership.Removed {
 		return
@@ -53,7 +58,7 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	for _, n := range d.comparison.due(d.comparison.withNext(neighbours)) {
 		d.sendProfile(n)
 	}
-	differs, agrees := d.comparison.look(ctx.Now())
+	differs, agrees := d.comparison.evaluate(ctx.Now())
 	for _, o := range differs {
 		ctx.Log().Warn().Bool("ready", !o.wrong).Msg(o.text)
 		var finding error

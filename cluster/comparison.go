@@ -13,13 +13,14 @@ import (
 
 const (
 	compareEvery = time.Second
-	// differsFor is how long a difference must last before it is reported: a node starts
-	// its components one after the other.
+	// differsFor is how long a difference between nodes must persist before it is reported. Brief
+	// differences are normal, because a node starts its components one after another.
 	differsFor = 3 * time.Second
-	// vacantFor is the same for a role that no member has.
+	// vacantFor is how long a component must be without any possible host, for example because no
+	// member has its role, before that is reported.
 	vacantFor = 8 * time.Second
-	maxPeers  = 64 // nodes whose declarations are kept
-	maxNamed  = 3  // nodes that a message lists by name
+	maxPeers  = 64 // maximum number of peers whose declarations are stored
+	maxNamed  = 3  // maximum number of nodes that one log message names
 )
 
 const (
@@ -27,37 +28,44 @@ const (
 	kindDowning = "downing strategy"
 )
 
-// comparison compares what this node declares with what other nodes declare. It is the
-// pure part, driven by the daemon.
+// comparison finds the differences between this node's declarations (see [Declaration]) and those
+// of other nodes. It does no I/O; [comparer] drives it.
 type comparison struct {
 	self   membership.Node
-	own    []Declaration // sorted
+	own    []Declaration // this node's declarations, sorted by kind and name
 	digest uint64
 	view   membership.View
-	peers  []comparedPeer // sorted
-	open   []difference   // as of the last look, grouped by what they are about
-	dirty  bool
-	turn   int // index of the extra member that is told next; see withNext
+	peers  []comparedPeer // members that have sent their declarations, sorted by node
+	open   []difference   // unresolved differences, as of the last call of evaluate
+	// dirty is set if the view or any declaration has changed since the last comparison.
+	dirty bool
+	turn  int // index of the member that withNext selected last
 }
 
 // comparedPeer is a node that has sent its declarations.
 type comparedPeer struct {
 	node         membership.Node
-	digest       uint64 // of its declarations; 0: unknown
-	knows        uint64 // digest of this node's declarations that it has received
+	digest       uint64 // hash of the peer's declarations, or 0 if unknown
+	knows        uint64 // hash of this node's declarations as the peer last received them
 	declarations []Declaration
 }
 
-// difference is something that nodes should have in common but don't.
+// difference is a configuration problem found by comparing nodes: a setting with different values,
+// or a component that is missing on some or all nodes.
 type difference struct {
-	about string // what differs; identifies the difference
+	about string // key of the difference: the component and the aspect that differs
 	text  string
-	wrong bool // this node is the one that can't do its part
-	// absent says that a component doesn't run where it should. The doctor reports that, and the node stays ready.
+	// wrong is true if this node is in the minority on a setting that must match, which makes the
+	// node unready.
+	wrong bool
+	// absent is true if a component doesn't run where it should. The doctor reports this problem,
+	// but the node stays ready.
 	absent bool
-	after  time.Duration
-	since  time.Time
-	told   bool
+	// after is how long the difference must persist before it is logged.
+	after time.Duration
+	since time.Time
+	// told is true if the difference has been logged with its current text.
+	told bool
 }
 
 func newComparison(self membership.Node) *comparison {
@@ -80,13 +88,14 @@ func (a *comparison) declare(d Declaration) error {
 	return nil
 }
 
-// setView takes the current view, and forgets nodes that are no longer members.
+// setView stores the current view, and discards the declarations of nodes that are no longer
+// members.
 func (a *comparison) setView(v membership.View) {
 	a.view, a.dirty = v, true
 	a.peers = slices.DeleteFunc(a.peers, func(p comparedPeer) bool { _, ok := v.Member(p.node); return !ok })
 }
 
-// due returns the given nodes that don't know this node's current declarations yet.
+// due returns those of neighbours that haven't confirmed this node's current declarations yet.
 func (a *comparison) due(neighbours []membership.Node) (tell []membership.Node) {
 	for _, n := range neighbours {
 		if p := a.peer(n); (p == nil || p.knows != a.digest) && len(tell) < maxPeers {
@@ -96,8 +105,8 @@ func (a *comparison) due(neighbours []membership.Node) (tell []membership.Node) 
 	return tell
 }
 
-// withNext returns the neighbours and one more member, a different one each time: a node
-// has only nine neighbours on the ring, but every member should learn of every
+// withNext returns neighbours plus one further member, chosen round-robin. A node monitors only
+// nine neighbours by default, so the rotation is needed for every member to learn of every
 // difference.
 func (a *comparison) withNext(neighbours []membership.Node) []membership.Node {
 	members := a.view.Members()
@@ -120,8 +129,8 @@ func (a *comparison) peer(n membership.Node) *comparedPeer {
 	return &a.peers[i]
 }
 
-// heard takes the declarations of another node, and reports whether to answer with this
-// node's own.
+// heard stores the declarations that another node has sent in m, and reports whether this node
+// should reply with its own.
 func (a *comparison) heard(m profile) bool {
 	if _, member := a.view.Member(m.From); !member || m.From == a.self {
 		return false
@@ -141,7 +150,7 @@ func (a *comparison) heard(m profile) bool {
 	return news || p.knows != a.digest
 }
 
-// profile returns what to send to a node.
+// profile returns the message that carries this node's declarations to the given node.
 func (a *comparison) profile(to membership.Node) profile {
 	m := profile{From: a.self, Digest: a.digest, Declarations: slices.Clone(a.own)}
 	if p := a.peer(to); p != nil {
@@ -150,8 +159,10 @@ func (a *comparison) profile(to membership.Node) profile {
 	return m
 }
 
-// look returns the differences that are new, and those that have gone.
-func (a *comparison) look(now time.Time) (differs, agrees []difference) {
+// evaluate updates the list of differences. It returns in differs those that have lasted long
+// enough and haven't been reported yet, and in agrees those that were reported and have since been
+// resolved.
+func (a *comparison) evaluate(now time.Time) (differs, agrees []difference) {
 	found := slices.Clone(a.open)
 	if a.dirty {
 		found, a.dirty = a.compare(), false
@@ -177,7 +188,7 @@ func (a *comparison) look(now time.Time) (differs, agrees []difference) {
 	return differs, agrees
 }
 
-// faults returns the differences that keep this node from doing its part.
+// faults returns the descriptions of the reported differences that make this node unready.
 func (a *comparison) faults() (texts []string) {
 	for _, d := range a.open {
 		if d.told && d.wrong {
@@ -189,13 +200,13 @@ func (a *comparison) faults() (texts []string) {
 
 func (a *comparison) compare() (found []difference) {
 	self := a.view.SelfMember()
-	if !isActive(self) {
+	if !isUpOrWeaklyUp(self) {
 		return nil
 	}
 	for _, d := range a.own {
-		found = append(found, a.ofRole(d)...)
-		found = append(found, a.ofSettings(d, d.Must, true)...)
-		found = append(found, a.ofSettings(d, d.Should, false)...)
+		found = append(found, a.checkHosts(d)...)
+		found = append(found, a.checkSettings(d, d.Must, true)...)
+		found = append(found, a.checkSettings(d, d.Should, false)...)
 		if d.Everywhere {
 			found = append(found, a.missingElsewhere(d)...)
 		}
@@ -203,15 +214,16 @@ func (a *comparison) compare() (found []difference) {
 	return append(found, a.missingHere(self)...)
 }
 
-func isActive(m membership.Member) bool {
+func isUpOrWeaklyUp(m membership.Member) bool {
 	return m.Status.IsUp() || m.Status == membership.WeaklyUp
 }
 
-// ofRole checks that some member hosts what this node declares.
-func (a *comparison) ofRole(d Declaration) []difference {
+// checkHosts returns a difference if no member can run the component d, because none has its role
+// or because all members with the role are proxies.
+func (a *comparison) checkHosts(d Declaration) []difference {
 	hosts, proxies := 0, 0
 	for _, m := range a.view.Members() {
-		if !isActive(m) || !m.HasRole(d.Role) {
+		if !isUpOrWeaklyUp(m) || !m.HasRole(d.Role) {
 			continue
 		}
 		hosts++
@@ -234,7 +246,8 @@ func (a *comparison) ofRole(d Declaration) []difference {
 	return nil
 }
 
-// declaredBy returns node n's own declaration of what d declares.
+// declaredBy returns node n's declaration with the same kind and name as d, or false if none is
+// known.
 func (a *comparison) declaredBy(n membership.Node, d Declaration) (Declaration, bool) {
 	if n == a.self {
 		return find(a.own, d)
@@ -245,12 +258,13 @@ func (a *comparison) declaredBy(n membership.Node, d Declaration) (Declaration, 
 	return Declaration{}, false
 }
 
-// ofSettings compares the settings of a declaration with those of other nodes.
-func (a *comparison) ofSettings(d Declaration, settings []membership.Setting, must bool) (found []difference) {
+// checkSettings returns a difference for each of the given settings of d that has another value on
+// some peer. If must is true, being in the minority makes this node unready.
+func (a *comparison) checkSettings(d Declaration, settings []membership.Setting, must bool) (found []difference) {
 	for _, s := range settings {
 		votes := map[string][]membership.Node{s.Value: {a.self}}
 		var odd []string
-		here := s.Value // as the message shows it
+		here := s.Value // this node's value, in the form shown in the log message
 		for _, p := range a.peers {
 			other, ok := find(p.declarations, d)
 			if !ok {
@@ -266,7 +280,7 @@ func (a *comparison) ofSettings(d Declaration, settings []membership.Setting, mu
 				if len(odd) == 0 {
 					here = mine
 				}
-				if mine == here { // a text and a normalized value don't belong in one message
+				if mine == here { // don't mix raw and normalized values in one message
 					odd = append(odd, fmt.Sprintf("%s on %s", setting.Show(theirs), p.node.Addr))
 				}
 			}
@@ -280,8 +294,8 @@ func (a *comparison) ofSettings(d Declaration, settings []membership.Setting, mu
 	return found
 }
 
-// hasMajority reports whether this value has the most votes. In a tie, the value of the
-// oldest node wins.
+// hasMajority reports whether value is the most common value of a setting. votes maps each value to
+// the nodes that use it. In a tie, the value of the oldest node wins.
 func (a *comparison) hasMajority(value string, votes map[string][]membership.Node) bool {
 	rank := func(nodes []membership.Node) (oldest membership.Member) {
 		for i, n := range nodes {
@@ -303,13 +317,13 @@ func (a *comparison) hasMajority(value string, votes map[string][]membership.Nod
 	return true
 }
 
-// missingElsewhere finds nodes that should have started what this node declares, but
-// haven't.
+// missingElsewhere returns a difference if any peers have the role of the component d but haven't
+// started it.
 func (a *comparison) missingElsewhere(d Declaration) []difference {
 	var without []string
 	for _, p := range a.peers {
 		m, _ := a.view.Member(p.node)
-		if _, ok := find(p.declarations, d); !ok && p.digest != 0 && isActive(m) && m.HasRole(d.Role) {
+		if _, ok := find(p.declarations, d); !ok && p.digest != 0 && isUpOrWeaklyUp(m) && m.HasRole(d.Role) {
 			without = append(without, p.node.Addr)
 		}
 	}
@@ -320,7 +334,8 @@ func (a *comparison) missingElsewhere(d Declaration) []difference {
 		d.title(), a.self.Addr, some(without), withRole(d.Role))}}
 }
 
-// missingHere finds what other nodes have started and this node should have started too.
+// missingHere returns a difference for each component that peers have started, and that this node
+// should have started too but hasn't.
 func (a *comparison) missingHere(self membership.Member) (found []difference) {
 	var missing []Declaration
 	for _, p := range a.peers {
@@ -344,7 +359,7 @@ func (a *comparison) missingHere(self membership.Member) (found []difference) {
 					oldest = m
 				}
 				with = append(with, p.node.Addr)
-			} else if isActive(m) && m.HasRole(d.Role) {
+			} else if isUpOrWeaklyUp(m) && m.HasRole(d.Role) {
 				lacking++
 			}
 		}
@@ -363,7 +378,7 @@ func withRole(role string) string {
 	return fmt.Sprintf(" with the role %q", role)
 }
 
-// some lists the first few names and counts the rest.
+// some joins the first maxNamed strings with commas, and appends the number of omitted strings.
 func some(all []string) string {
 	if len(all) > maxNamed {
 		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNamed], ", "), len(all)-maxNamed)

@@ -61,11 +61,11 @@ func compareAll(t *testing.T, parts ...part) (all []*comparison, differs [][]dif
 	}
 	now := time.Unix(1000, 0)
 	for _, a := range all {
-		first, _ := a.look(now)
+		first, _ := a.evaluate(now)
 		require.Empty(t, first, "a new difference may soon be gone")
-		found, agrees := a.look(now.Add(vacantFor))
+		found, agrees := a.evaluate(now.Add(vacantFor))
 		require.Empty(t, agrees)
-		again, _ := a.look(now.Add(time.Hour))
+		again, _ := a.evaluate(now.Add(time.Hour))
 		require.Empty(t, again, "once per change")
 		differs = append(differs, found)
 	}
@@ -215,8 +215,8 @@ func TestEveryNodeOfManyHearsOfTheOddOne(t *testing.T) {
 		}
 	}
 	for _, m := range v.Members() {
-		by[m.Node].look(time.Unix(5000, 0))
-		found, _ := by[m.Node].look(time.Unix(5000, 0).Add(differsFor))
+		by[m.Node].evaluate(time.Unix(5000, 0))
+		found, _ := by[m.Node].evaluate(time.Unix(5000, 0).Add(differsFor))
 		require.NotEmpty(t, found, "%v", m)
 	}
 }
@@ -226,13 +226,13 @@ func TestADifferenceThatEndsIsToldOnce(t *testing.T) {
 	require.Len(t, differs[1], 1)
 	require.NoError(t, all[1].declare(sharded("ent", "", "128")))
 	now := time.Unix(5000, 0)
-	found, agrees := all[1].look(now)
+	found, agrees := all[1].evaluate(now)
 	require.Empty(t, found)
 	require.Len(t, agrees, 1)
 	require.Empty(t, all[1].faults())
 	require.Equal(t, []membership.Node{all[0].self}, all[1].due([]membership.Node{all[0].self}), "the other one has to know")
 	require.True(t, all[0].heard(all[1].profile(all[0].self)))
-	_, agrees = all[0].look(now)
+	_, agrees = all[0].evaluate(now)
 	require.Len(t, agrees, 1)
 }
 

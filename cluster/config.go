@@ -63,7 +63,8 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// waits reports whether the node doesn't join by itself when it starts.
+// waits reports whether the node waits for an explicit join call, from the application or the
+// bootstrapper, instead of joining through Seeds at startup.
 func (c Config) waits() bool { return c.JoinLater || c.Bootstrap != nil }
 
 // canonical returns c with its addresses in the form in which other nodes know them; see
@@ -75,8 +76,8 @@ func (c Config) canonical() Config {
 	return c
 }
 
-// freePort reports whether the system picks the port, which makes the address new to
-// every cluster.
+// freePort reports whether the operating system chooses the node's port. No existing cluster can
+// then have the node's address as a seed.
 func (c Config) freePort() bool {
 	r := c.remote("")
 	_, port, err := net.SplitHostPort(r.Listen)
@@ -132,8 +133,9 @@ func (c Config) remote(name string) remote.Config {
 	return r
 }
 
-// inForce returns c with the defaults filled in.
-func (c Config) inForce(name string, wire *remote.Remote, core *membership.Core) Config {
+// effectiveConfig returns c with the defaults filled in, and with the addresses and settings that
+// remoting and the membership core actually use.
+func (c Config) effectiveConfig(name string, wire *remote.Remote, core *membership.Core) Config {
 	c.Name, c.Downing, c.Heartbeat = name, c.downing(), c.Heartbeat.withDefaults()
 	c.Remote, c.Membership = wire.Config(), core.Config()
 	c.CrashLoopDelay = cmp.Or(c.CrashLoopDelay, 20*time.Second)
@@ -146,7 +148,7 @@ func (c Config) membership(name string, self membership.Node) membership.Config 
 	m.Self, m.Cluster, m.Roles, m.Seeds, m.AppVersion = self, c.scope(name), c.Roles, c.Seeds, c.AppVersion
 	if len(m.Seeds) == 0 && !c.waits() {
 		m.Seeds = []string{self.Addr}
-		if c.freePort() { // the address is new: no cluster can know this node
+		if c.freePort() { // no cluster knows this address, so don't wait for an invitation
 			m.ListenFor = cmp.Or(m.ListenFor, -1)
 		}
 	}

@@ -8,44 +8,49 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// contacts has the times at which this node last exchanged heartbeats with others. While that was
-// a short time ago, no side of a partition can have gone on without this node. The heartbeat actor
-// writes them, and the daemon reads them.
+// contacts records when this node last exchanged heartbeats with each peer. A recent contact shows
+// that the peer can't have downed this node yet. The heartbeat actor writes the times, and the
+// daemon reads them.
 //
-// After a long pause of its process, a node takes itself for a healthy member. The others may have
-// declared it dead meanwhile, gone on, and ended. If new processes at their addresses were proof
-// enough that this node is the last one, it would go on from its old view, and give the ages and
-// epochs of members again that it has never heard of.
+// The times protect against long process pauses. A node that wakes up still considers itself a
+// healthy member, although the others may have downed it, continued without it, and then been
+// restarted. If it let the new processes replace the old members, it would continue the cluster
+// from its outdated view, and reuse up-numbers and epochs that were assigned during its pause.
 type contacts struct {
 	clock actor.Clock
-	// deadAfter is how soon after the last contact others can have declared this node dead; 0:
-	// they don't do so by themselves.
+	// deadAfter is the shortest time after the last contact at which other members can have downed
+	// this node. It is 0 if automatic downing is off.
 	deadAfter time.Duration
-	at        opaque.Map // membership.Node → time.Time
-	// heartbeats has when this node last answered each member.
-	heartbeats opaque.Map // membership.Node → time.Time
+	// at maps each monitored membership.Node to the time.Time at which this node sent the last
+	// heartbeat that it answered.
+	at opaque.Map
+	// heartbeats maps each member's membership.Node to the time.Time at which this node last
+	// answered a heartbeat from that member.
+	heartbeats opaque.Map
 
-	last [16]struct { // heartbeats sent, by seq; owned by the heartbeat actor's turn
+	// last is a ring buffer with the send times of recent heartbeats, indexed by sequence number.
+	// Only the heartbeat actor uses it.
+	last [16]struct {
 		seq uint64
 		at  time.Time
 	}
 }
 
-// sent records that this node sends heartbeats.
+// sent records the current time as the send time of the heartbeats with the number seq.
 func (c *contacts) sent(seq uint64) {
 	last := &c.last[seq%uint64(len(c.last))]
 	last.seq, last.at = seq, c.clock.Now()
 }
 
-// answered records that n has answered a heartbeat. The time at which that was sent counts: an
-// answer may have waited for this process to wake.
+// answered records that n has answered the heartbeat seq. The contact is dated at the heartbeat's
+// send time, because the answer may have waited in a buffer while this process was paused.
 func (c *contacts) answered(n membership.Node, seq uint64) {
 	if last := c.last[seq%uint64(len(c.last))]; last.seq == seq {
 		c.at.Store(n, last.at)
 	}
 }
 
-// keep forgets all nodes but these.
+// keep discards the contact times of all peers that aren't in nodes.
 func (c *contacts) keep(nodes []membership.Node) {
 	still := map[membership.Node]bool{}
 	for _, n := range nodes {
@@ -59,10 +64,11 @@ func (c *contacts) keep(nodes []membership.Node) {
 	})
 }
 
-// answering records that this node answers a heartbeat of a member.
+// answering records that this node is answering a heartbeat from the member n.
 func (c *contacts) answering(n membership.Node) { c.heartbeats.Store(n, c.clock.Now()) }
 
-// lastHeartbeat returns when this node last answered a heartbeat of a member; zero: never.
+// lastHeartbeat returns when this node last answered a heartbeat from n, or the zero time if it
+// never has.
 func (c *contacts) lastHeartbeat(n membership.Node) time.Time {
 	at, ok := c.heartbeats.Load(n)
 	if !ok {
@@ -81,8 +87,9 @@ func (c *contacts) keepMembers(v membership.View) {
 	})
 }
 
-// lost reports whether the last contact with n was so long ago that n may have gone on without this
-// node, or further ago by more. It is false for nodes that this one doesn't send heartbeats to.
+// lost reports whether the last contact with n is older than deadAfter+more, in which case n may
+// have downed this node. It returns false if this node doesn't monitor n, or if automatic downing
+// is off.
 func (c *contacts) lost(n membership.Node, more time.Duration) bool {
 	at, ok := c.at.Load(n)
 	return ok && c.deadAfter > 0 && c.clock.Now().Sub(at.(time.Time)) > c.deadAfter+more

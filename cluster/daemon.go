@@ -26,42 +26,47 @@ const quarantineDelay = 5 * time.Second
 // daemon is the actor that drives this node's membership core and downing. Their inputs
 // arrive as messages, and it carries out their effects in order.
 type daemon struct {
-	c                 *Cluster
-	core              *membership.Core
-	downer            *downer
-	remover           remover
-	prover            *prover
-	admitter          admitter
-	cfg               Config
-	heartbeats        actor.PID
-	tickAt            time.Time
-	asked             bool // the system has been told to stop because this node leaves
+	c          *Cluster
+	core       *membership.Core
+	downer     *downer
+	remover    remover
+	prover     *prover
+	admitter   admitter
+	cfg        Config
+	heartbeats actor.PID
+	tickAt     time.Time
+	asked      bool // whether the system was told to stop because this node is leaving
+	// over is set once this node's membership has ended.
 	over              bool
-	pending           string // why this node isn't in a cluster yet
+	pending           string // last published explanation of why this node hasn't joined yet
 	comparer          comparer
 	zones             *membership.ZoneTable
-	others            []membership.Zone // what zones knows
+	others            []membership.Zone // the other zones, as last reported by the zone table
 	cutOff            []membership.Node // members of other zones that this node can't reach
-	joinDeferLoggedAt time.Time         // when the log last said that a node has to wait, see mayReplace
-	changedAt         time.Time         // the oldest change that some member may not have seen; zero: none
+	joinDeferLoggedAt time.Time         // when mayReplace last logged that it deferred a join
+	// changedAt is the time of the oldest membership change that hasn't converged yet, or zero if
+	// there is none.
+	changedAt time.Time
 
 	subscribers []actor.PID
 }
 
 type (
-	// tick says that the core or the downing resolver has something due.
+	// tick is the daemon's timer message. It arrives when one of the protocol cores has work due.
 	tick struct{}
-	// compareDue says that it is time to compare declarations.
+	// compareDue is the timer message that triggers a comparison of declarations with other nodes.
 	compareDue struct{}
-	// heartbeatStopped says that the heartbeat actor has handled all its messages.
+	// heartbeatStopped notifies the daemon that the heartbeat actor has terminated.
 	heartbeatStopped struct{}
-	// quarantineDue ends the grace period of a member that left.
+	// quarantineDue tells the daemon to quarantine a removed node, after the grace period for the
+	// node's last messages.
 	quarantineDue struct{ node membership.Node }
 )
 
 const timerTick = "tick"
 
-// joinDeferLogEvery bounds how often the log says that a node has to wait: it asks twice a second.
+// joinDeferLogEvery is the minimum interval between log messages about deferred joins. A joining
+// node repeats its request twice a second, which would flood the log.
 const joinDeferLogEvery = 10 * time.Second
 
 func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
@@ -90,6 +95,8 @@ func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 func (d *daemon) PreStart(ctx *actor.Context) error {
 	var err error
 	h := &heartbeatActor{c: d.c, daemon: ctx.Self(), state: newHeartbeatState(d.cfg.Heartbeat.withDefaults(), d.c.self), cfg: d.cfg.Heartbeat.withDefaults()}
+	// A failure of the heartbeat actor fails the daemon too, which takes the node out of the
+	// cluster.
 	upwards := actor.Supervise{Decide: func(error) actor.Directive { return actor.Escalate }}
 	if d.heartbeats, err = ctx.Spawn(heartbeatName, func() actor.Actor { return h }, upwards); err != nil {
 		return err
@@ -109,7 +116,8 @@ func (d *daemon) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop ends the node if the daemon has failed.
+// PostStop ends this node's membership if the daemon has stopped unexpectedly, and releases the
+// shutdown tasks that wait for the daemon.
 func (d *daemon) PostStop(ctx *actor.Context) {
 	if !d.over {
 		d.finish(ctx, membership.Failed, "the cluster daemon has stopped")
@@ -187,7 +195,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	}
 }
 
-// tick does whatever is due.
+// tick lets each protocol core run the work that is due at the current time.
 func (d *daemon) tick(ctx *actor.Context) {
 	d.tickAt = time.Time{}
 	d.stepZones(ctx, d.zones.Tick(ctx.Now()))
@@ -198,7 +206,8 @@ func (d *daemon) tick(ctx *actor.Context) {
 	d.step(ctx, membership.Tick{})
 }
 
-// received passes a message of another node to the core. A plain request to join has to pass the admission first.
+// received passes a message from another node to the membership core. A bare Join, as sent by
+// release 0.4, goes through the admission check first.
 func (d *daemon) received(ctx *actor.Context, m membership.Message) {
 	d.noteReceived(ctx, m)
 	if join, ok := m.(membership.Join); ok {
@@ -208,7 +217,8 @@ func (d *daemon) received(ctx *actor.Context, m membership.Message) {
 	d.step(ctx, membership.Received{Message: m})
 }
 
-// decided passes a request to join to the core, with the outcome of the admission.
+// decided passes a join request to the membership core: as a normal request if it has passed the
+// admission check, and otherwise as [membership.Deferred].
 func (d *daemon) decided(ctx *actor.Context, e admission.Decision) {
 	switch {
 	case !d.mayReplace(ctx, e.Join):
@@ -237,8 +247,9 @@ func (d *daemon) receiveEvidence(ctx *actor.Context) {
 	d.resolve(ctx)
 }
 
-// proven handles the proof that the process of a node has ended. Subscribers that have seen the removal already
-// learn from another change that the removal margin is over.
+// proven handles the proof that the process of n has exited. If n has already been removed,
+// subscribers receive an extra Change without events, so that they notice that they needn't wait
+// for the removal margin.
 func (d *daemon) proven(ctx *actor.Context, n membership.Node) {
 	if _, member := d.c.State().Member(n); !member {
 		d.tell(Change{View: d.c.State()})
@@ -246,7 +257,8 @@ func (d *daemon) proven(ctx *actor.Context, n membership.Node) {
 	d.remover.apply(ctx, removal.Stopped{Node: n})
 }
 
-// notConnected passes a failed connection to the core, the admission, and the check of the links to other zones.
+// notConnected reports a failed connection attempt to the membership core and the admitter. If the
+// address belongs to another zone, it also informs the heartbeat actor.
 func (d *daemon) notConnected(ctx *actor.Context, m remote.NotConnected) {
 	if !d.over && slices.ContainsFunc(d.others, func(z membership.Zone) bool { _, ok := z.State.At(m.Addr); return ok }) {
 		d.heartbeats.Tell(zoneUnconnected{m.Addr})
@@ -272,9 +284,10 @@ func (d *daemon) linksBroken(ctx *actor.Context, nodes []membership.Node) {
 	d.tell(Change{View: d.withZones(d.c.State())})
 }
 
-// mayReplace reports whether a node that wants to join may take the place of the member that had
-// its address. If this node hasn't heard from that member for long, downing decides first which of
-// the two belongs to the cluster: perhaps it is the other one, see [contacts].
+// mayReplace reports whether the joining node m.From may replace the member that has the same
+// address, if there is one. It returns false if this node has been out of contact with that member
+// for a long time. This node may then have been downed without knowing it, so the join must wait
+// for a downing decision; see [contacts].
 func (d *daemon) mayReplace(ctx *actor.Context, m membership.Join) bool {
 	old, ok := d.core.View().At(m.From.Addr)
 	if !ok || old.Node == m.From || old.Status == membership.Exiting || old.Status == membership.Down || !d.c.contacts.lost(old.Node, 0) {
@@ -315,13 +328,15 @@ func isChange(e membership.Effect) bool {
 
 // resolve makes the downing decision that is due, and sets the timer.
 func (d *daemon) resolve(ctx *actor.Context) {
+	// If update has stepped the core, that step has already called resolve and set the timer.
 	if !d.core.Ended() && d.downer.update(ctx) {
 		return
 	}
 	d.arm(ctx)
 }
 
-// arm sets the timer for whatever is due next.
+// arm sets the daemon's timer to the earliest deadline of its protocol cores, or cancels the timer
+// if there is none.
 func (d *daemon) arm(ctx *actor.Context) {
 	next := d.core.Next()
 	for _, at := range []time.Time{d.downer.resolver.Next(), d.zones.Next(), d.remover.next(), d.prover.next()} {
@@ -356,7 +371,7 @@ func (d *daemon) carryOut(ctx *actor.Context, e membership.Effect) {
 		d.changed(ctx, e)
 	case membership.Joined:
 		d.admitter.endApplication()
-		ctx.Log().Debug().Msg("joined") // the event of this member follows
+		ctx.Log().Debug().Msg("joined") // the member event that follows is logged at level info
 	case membership.ExitStarted:
 		d.c.exiting.Open()
 	case membership.Shutdown:
@@ -377,9 +392,12 @@ func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 	}
 	crashloop.Of(d.c.sys).MembersChanged(e.View, e.Events)
 	d.zones.SetView(ctx.Now(), e.View)
-	d.stepZones(ctx, d.zones.Tick(ctx.Now())) // the node may end before its timer
+	// Tick at once: this node may stop before the timer fires, and other zones must learn if this
+	// zone is shutting down.
+	d.stepZones(ctx, d.zones.Tick(ctx.Now()))
 	e.View = d.withZones(e.View)
-	if !d.over && !d.core.Ended() { // else the heartbeat actor may have stopped before the message arrives
+	// Once the membership has ended, the heartbeat actor may stop before the message arrives.
+	if !d.over && !d.core.Ended() {
 		d.heartbeats.Tell(viewChanged{e.View})
 	}
 	for _, ev := range e.Events {
@@ -407,18 +425,20 @@ func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 	}
 }
 
-// removed ends the association with a removed member: its watchers get Terminated, and if
-// the process is still alive, it learns of its removal when it next connects. A member
-// that left in order gets a grace period for its last messages.
+// removed quarantines a removed member. The watchers of its actors receive Terminated, and if its
+// process is still alive, it learns of its removal when it next connects. For a member that left
+// gracefully, the quarantine is delayed so that its last messages can arrive.
 func (d *daemon) removed(ctx *actor.Context, e membership.MemberRemoved) {
-	if e.Before == membership.Exiting || e.Before == membership.Leaving { // this node may have missed the statuses in between
+	// Leaving counts as graceful too, because this node may have missed the status Exiting.
+	if e.Before == membership.Exiting || e.Before == membership.Leaving {
 		ctx.After(quarantineDelay, quarantineDue{e.Member.Node})
 		return
 	}
 	d.c.remote.Quarantine(e.Member.Addr, e.Member.UID)
 }
 
-// replaced ends the grace period of older incarnations at n's address.
+// replaced quarantines the removed incarnations at the address of the new member n at once, without
+// waiting any longer for their last messages.
 func (d *daemon) replaced(n membership.Node) {
 	for _, t := range d.core.View().Tombstones() {
 		if t.Node.Addr == n.Addr {
@@ -427,8 +447,8 @@ func (d *daemon) replaced(n membership.Node) {
 	}
 }
 
-// finish ends this node's membership. Subscribers hear of it first, so they can stop
-// whatever must run only once in the cluster before anything else happens.
+// finish ends this node's membership and begins to stop the actor system. It notifies the
+// subscribers first, so that they can promptly stop work that must run only once in the cluster.
 func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail string) {
 	d.over = true
 	if reason == membership.NotJoined {
@@ -438,8 +458,8 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	event := membership.Ended{Reason: reason, Detail: detail}
 	opaque.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
-	// Keep the lease: nodes that this one has declared dead may not have decided yet, and
-	// must not find it free.
+	// Don't release the downing lease. The nodes that this node has downed may not have made their
+	// own decision yet, and must not be able to acquire it.
 	logEvent(ctx, event)
 	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
 	if reason == membership.Downed {
@@ -476,12 +496,12 @@ func (d *daemon) execute(ctx *actor.Context, o Command) {
 	}
 }
 
-// withZones adds to a view what this node knows of the other zones.
+// withZones returns v extended with this node's information about the other zones.
 func (d *daemon) withZones(v membership.View) membership.View {
 	return v.WithZones(d.cfg.Zone, d.others)
 }
 
-// stepZones carries out what the table of the other zones asks for.
+// stepZones carries out the effects that the zone table has returned.
 func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
 	if d.over {
 		return
@@ -496,18 +516,19 @@ func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
 		for _, ev := range changed.Events {
 			logEvent(ctx, ev)
 		}
-		// The core may be ahead of what the subscribers know, and tells them next.
+		// Use the last published view. The core may have a newer one, but that must be published
+		// together with its own events.
 		d.tell(Change{View: d.withZones(d.c.State()), Events: changed.Events})
 		for _, n := range changed.Gone {
-			// Its last messages may still be on their way, and its watchers wait no longer than
-			// they do for a member of this zone that has left.
+			// The node's last messages may still be in transit. Allow the same grace period as for
+			// a member of this zone that has left.
 			ctx.After(quarantineDelay, quarantineDue{n})
 		}
 	}
 }
 
-// converged measures how long the members take to see a change. Only the leader learns that
-// all of them have.
+// converged updates the statistics on how long a membership change takes to converge. Only the
+// leader measures this time, because the members send their acknowledgements to the leader.
 func (d *daemon) converged(now time.Time) {
 	if d.changedAt.IsZero() {
 		return
@@ -525,11 +546,13 @@ func (d *daemon) converged(now time.Time) {
 	d.changedAt = time.Time{}
 }
 
-// subscribe sends the current state, and all changes from then on.
+// subscribe registers a subscriber for future changes, and sends it the current state.
 func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
 	if !slices.Contains(d.subscribers, s.who) {
 		d.subscribers = append(d.subscribers, s.who)
-		if s.who.IsWatchable() || s.who.IsZero() { // a watch on an entity's ref would end at once
+		// Don't watch a virtual ref, such as an entity's: the watch would fire at once and cancel
+		// the subscription.
+		if s.who.IsWatchable() || s.who.IsZero() {
 			ctx.WatchWith(s.who, unsubscribe{s.who})
 		}
 	}
@@ -544,6 +567,7 @@ func (d *daemon) initialChange(from subscribeOptions) Change {
 	return Change{View: v, Events: from.of(v)}
 }
 
+// tell publishes c as the current view, and delivers it to all subscribers.
 func (d *daemon) tell(c Change) {
 	d.c.publish(c.View, c.Events)
 	for _, who := range d.subscribers {

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Declaration says how this node has started a component that works together with its
-// counterparts on other nodes. Nodes compare their declarations; see [Cluster.Declare].
+// Declaration describes how this node has configured a distributed component, such as a singleton.
+// Nodes compare their declarations to detect configuration mistakes; see [Cluster.Declare].
 type Declaration struct {
 	// Kind and Name identify the component, such as "singleton" and "clerk": 1 to 128
 	// bytes each.
@@ -21,14 +21,14 @@ type Declaration struct {
 	// Role is the role of the nodes that run the component; "" means all nodes. A role
 	// that no member has is logged.
 	Role string
-	// Everywhere says that every node with the role must start the component.
+	// Everywhere specifies that every node that has Role must start the component.
 	Everywhere bool
-	// Proxy says that this node never runs the component, whatever its roles: it only
-	// sends to it.
+	// Proxy specifies that this node only sends messages to the component, and never hosts it,
+	// whatever the node's roles.
 	Proxy bool
-	// Must are the settings that have to be the same on all nodes for the component to
-	// work, Should those that ought to be the same. At most 15 each, of at most 1024
-	// bytes.
+	// Must lists the settings that have to be equal on all nodes for the component to work. Should
+	// lists the settings for which a mismatch only causes a warning. Each list may have at most 15
+	// settings, of at most 1024 bytes each.
 	Must, Should []membership.Setting
 }
 
@@ -40,17 +40,18 @@ const (
 	maxSetting      = 1024
 )
 
-// Declare compares a component of this node with its counterparts on the nodes that
-// monitor each other, at most nine in each direction. Role and settings must be the same;
-// with Everywhere, all nodes with the role must have the component; and at least one
-// member must have the role.
+// Declare registers a component of this node, so that its configuration is compared with that on
+// other nodes. The comparison starts with this node's monitors and the members that it monitors (by
+// default up to nine of each), and then includes further members in turn. It checks that the role
+// and the settings are equal, that at least one member has the role, and, if d.Everywhere is set,
+// that all nodes with the role have started the component.
 //
-// A difference that lasts for some seconds is logged on both nodes, once per change, with
-// the remedy. A different role, or a different setting in Must, also makes [Cluster.Ready]
-// fail on the node in the minority, or on the younger of two. A missing component or an empty
-// role doesn't, because a rolling update or scaling can explain both.
+// A difference that lasts for some seconds is logged on both nodes, once per change, with the
+// remedy. A different role, or a different setting in Must, also makes [Cluster.Ready] fail on the
+// node in the minority, or on the younger of two nodes. A missing component, or a role that no
+// member has, doesn't affect readiness, because both can occur during a rolling update or scaling.
 //
-// A declaration can't be withdrawn, but one with the same kind and name replaces it.
+// A declaration can't be withdrawn, but a later one with the same kind and name replaces it.
 func (c *Cluster) Declare(d Declaration) error {
 	d.Must = append([]membership.Setting{{Key: "Role", Value: d.Role}}, d.Must...)
 	if err := d.check(); err != nil {
@@ -80,7 +81,7 @@ func (d Declaration) check() error {
 	return errors.Join(errs...)
 }
 
-// title names the component in a message.
+// title returns the component's kind and name, for errors and log messages.
 func (d Declaration) title() string { return fmt.Sprintf("%s %q", d.Kind, d.Name) }
 
 func compareDeclarations(a, b Declaration) int {
@@ -95,16 +96,16 @@ func find(all []Declaration, like Declaration) (Declaration, bool) {
 	return all[i], true
 }
 
-// profile has the declarations of a node.
+// profile is the message that carries all declarations of one node to another node.
 type profile struct {
 	From membership.Node
-	// Digest is the digest of the sender's declarations, and Known the digest of the
-	// receiver's declarations that the sender has; 0 if it has none.
+	// Digest is the hash of the sender's declarations. Known is the hash of the receiver's
+	// declarations as the sender last received them, or 0 if it has received none.
 	Digest, Known uint64
-	Declarations  []Declaration // sorted
+	Declarations  []Declaration // the sender's declarations, sorted by kind and name
 }
 
-// declared takes a declaration to the daemon.
+// declared is the message with which [Cluster.Declare] passes a declaration to the daemon.
 type declared struct{ Declaration }
 
 func (m profile) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {

@@ -67,7 +67,7 @@ func (r *Routees) Follow(publish func(routees []actor.PID)) (cancel func(), err 
 	return func() { sys.StopActor(follower) }, nil
 }
 
-// in returns the nodes of a view that have a routee.
+// in returns the members of v that are reachable, Up or WeaklyUp, and have the router's role.
 func (r *Routees) in(v membership.View) (nodes []membership.Node) {
 	unreachable := v.Unreachable()
 	for _, m := range v.Members() {

@@ -14,14 +14,14 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
-// downer drives the downing resolver, and gets the cluster's lease for it. It runs on the turn of
-// the cluster daemon.
+// downer drives the downing resolver, and acquires and releases the cluster's lease on its behalf.
+// It is used only within the turns of the cluster daemon.
 type downer struct {
 	c        *Cluster
 	core     *membership.Core
 	resolver *downing.Resolver
 	prover   *prover
-	lease    *owner.Client // nil if the cluster has no lease
+	lease    *owner.Client // client for the downing lease, or nil without Lease.Store
 	// step passes an input to the membership core; arm sets the daemon's timer.
 	step func(*actor.Context, membership.Input)
 	arm  func(*actor.Context)
@@ -35,7 +35,8 @@ func newDowner(c *Cluster, core *membership.Core, p *prover) (d *downer, err err
 	return d, err
 }
 
-// update passes the current view to the resolver, and reports whether any node was declared dead.
+// update passes the current view to the resolver and carries out its decision. It reports whether
+// it has downed a member or marked one as terminated.
 func (d *downer) update(ctx *actor.Context) bool {
 	dead := d.prover.dead()
 	if d.markEnded(ctx, dead) || d.decide(ctx, d.resolver.StepEnded(d.core.View(), dead)) {
@@ -44,8 +45,12 @@ func (d *downer) update(ctx *actor.Context) bool {
 	return d.decide(ctx, d.resolver.Step(ctx.Now(), d.core.View()))
 }
 
-// markEnded lets the leader report a downed member that is proven dead as terminated, because only an unreachable
-// member is removed. A report about a member that isn't Down would start the wait of a losing side early.
+// markEnded marks one member in dead (the members with proof of death) as Terminated, if that
+// member is Down but still counts as reachable. Without the mark it would not be removed yet. Only
+// the leader does this, and the result reports whether a member was marked.
+//
+// Members that aren't Down yet are skipped, because the mark would start the downing timer of a
+// losing side early.
 func (d *downer) markEnded(ctx *actor.Context, dead []membership.Node) bool {
 	v := d.core.View()
 	for _, n := range dead {
@@ -86,7 +91,7 @@ func (d *downer) isProven(decision downing.Decision) bool {
 	return len(dead) > 0 && !slices.ContainsFunc(decision.Down, func(n membership.Node) bool { return !slices.Contains(dead, n) })
 }
 
-// cause says why a decision was due, for the log.
+// cause describes what triggered a downing decision, for the log.
 func (d *downer) cause(decision downing.Decision) string {
 	if d.isProven(decision) {
 		return "members are proven dead"
@@ -100,16 +105,21 @@ func (d *downer) report(ctx *actor.Context, decision downing.Decision, text stri
 	ctx.System().Publish(decision)
 }
 
-// errTooLate is why a node that was paused for long doesn't ask for the lease.
+// errTooLate is the reason given when a node doesn't request the downing lease, because it has been
+// out of contact for too long, for example during a process pause.
 var errTooLate = errors.New("this node was silent for so long that the other side may have had the lease and given it back")
 
-// leaseRefused tells the daemon that this node must not ask for the lease.
+// leaseRefused is a message from the daemon to itself. It fails a request for the downing lease
+// with errTooLate, without contacting the store.
 type leaseRefused struct{}
 
-// acquireLease makes one attempt to get the lease, in order to down the nodes.
+// acquireLease makes one asynchronous attempt to acquire the lease, which this node needs before it
+// may down the given nodes.
 func (d *downer) acquireLease(ctx *actor.Context, nodes []membership.Node) {
 	majority, _ := d.c.cfg.downing().(downing.LeaseMajority)
 	kept := cmp.Or(majority.ReleaseAfter, downing.ReleaseAfter)
+	// After such a long silence, the other side may have won the lease and released it again.
+	// Acquiring it at this point would let both sides survive.
 	if slices.ContainsFunc(nodes, func(n membership.Node) bool { return d.c.contacts.lost(n, kept) }) {
 		ctx.Self().Tell(leaseRefused{})
 		return
@@ -120,10 +130,11 @@ func (d *downer) acquireLease(ctx *actor.Context, nodes []membership.Node) {
 	})
 }
 
-// answered passes the outcome of the attempt to the resolver.
+// answered passes the outcome of a lease request to the resolver, and carries out the resulting
+// decision. err is nil if the lease was granted.
 func (d *downer) answered(ctx *actor.Context, err error) {
 	if opaque.Load(&d.c.last) != nil {
-		return // the node has ended
+		return // this node's membership has ended
 	}
 	answer := downing.Granted
 	if err != nil {

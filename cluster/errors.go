@@ -10,41 +10,44 @@ import (
 // Reasons why a node is no longer in a cluster. Test the error of [Cluster.Err] for them
 // with errors.Is.
 var (
-	// ErrLeft: the node was asked to leave and has left.
+	// ErrLeft means that the node has left the cluster on request.
 	ErrLeft = errors.New("left the cluster")
-	// ErrDowned: the node was declared dead, by itself or by others. Restart the process:
-	// it joins as a new incarnation.
+	// ErrDowned means that the node was declared dead, by itself or by other members. Restart the
+	// process, which then joins as a new incarnation.
 	ErrDowned = errors.New("declared dead")
-	// ErrEvicted: the other members removed the node while it couldn't hear them. Restart
-	// the process.
+	// ErrEvicted means that the other members removed the node while it was out of contact with
+	// them. Restart the process.
 	ErrEvicted = errors.New("removed by the other members")
-	// ErrIncompatible: the cluster refused the node; the error says why.
+	// ErrIncompatible means that the cluster refused the node. The wrapping error gives the reason.
 	ErrIncompatible = errors.New("incompatible with the cluster")
-	// ErrNotJoined: the node found no cluster within [membership.Config.GiveUpAfter]; the
-	// error says what each seed answered.
+	// ErrNotJoined means that the node found no cluster within [membership.Config.GiveUpAfter]. The
+	// wrapping error lists each seed's answer.
 	ErrNotJoined = errors.New("found no cluster")
-	// ErrSuperseded: the node's cluster gave way to another one of the same name, or was fenced by its
-	// journal; see [membership.Config.YieldFor]. Restart the process: it joins the other cluster.
+	// ErrSuperseded means that the node's cluster has shut down in favour of another cluster of the
+	// same name, or because its journal has fenced it; see [membership.Config.YieldFor]. Restart
+	// the process, which then joins the other cluster.
 	ErrSuperseded = errors.New("gave way to another cluster of the same name")
-	// ErrFailed: the actor that runs the membership of this node failed.
+	// ErrFailed means that the actor that runs this node's membership protocol has failed.
 	ErrFailed = errors.New("membership failed")
 )
 
-// ErrNoMember: no member has the address in a command.
+// ErrNoMember is returned when a command names an address that belongs to no member.
 var ErrNoMember = errors.New("no such member")
 
 // Exit codes returned by [ExitCode].
 const (
-	// ExitLeft: the node has left in order, or there was no error.
+	// ExitLeft is the exit code after the node has left gracefully, or if there was no error.
 	ExitLeft = 0
-	// ExitError: any error that isn't about the membership, or [ErrFailed].
+	// ExitError is the exit code for [ErrFailed], and for any error that is unrelated to
+	// membership.
 	ExitError = 1
-	// ExitDowned: [ErrDowned], [ErrEvicted] or [ErrSuperseded]. Restart the process.
+	// ExitDowned is the exit code for [ErrDowned], [ErrEvicted] and [ErrSuperseded]. Restart the
+	// process.
 	ExitDowned = 3
-	// ExitIncompatible: [ErrIncompatible]. A restart doesn't help: change the
-	// configuration.
+	// ExitIncompatible is the exit code for [ErrIncompatible]. A restart doesn't help until the
+	// configuration has been changed.
 	ExitIncompatible = 4
-	// ExitNotJoined: [ErrNotJoined]. Restart the process later.
+	// ExitNotJoined is the exit code for [ErrNotJoined]. Restart the process later.
 	ExitNotJoined = 5
 )
 

@@ -13,18 +13,18 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Change is the message that subscribed actors receive: one for every change of the view,
-// with all its events in order. The only event of the first Change is a
-// [membership.Snapshot], unless [InitialEvents] is given. If the node ends before the
-// subscriber does, the last Change has a [membership.Ended].
+// Change is the message that subscribed actors receive for every change of the view. It holds the
+// new view and the resulting events, in order. The first Change contains only a
+// [membership.Snapshot], unless [InitialEvents] is given. If the node's membership ends during the
+// subscription, the last Change contains a [membership.Ended].
 type Change struct {
 	View   membership.View
 	Events []membership.Event
 }
 
-// Subscribe sends an actor of this system a [Change] with the current state, and another
-// for every change from then on. The subscription ends with [Cluster.Unsubscribe] or when
-// the actor stops. A full mailbox loses no Change.
+// Subscribe subscribes the local actor who to the cluster's changes. The actor receives a [Change]
+// with the current state, and then one for every later change, even if its mailbox is full. The
+// subscription ends with [Cluster.Unsubscribe] or when the actor stops.
 func (c *Cluster) Subscribe(who actor.Addressable, opts ...SubscribeOption) {
 	from := applyOptions(opts)
 	if c.stopped.IsOpen() {
@@ -34,14 +34,16 @@ func (c *Cluster) Subscribe(who actor.Addressable, opts ...SubscribeOption) {
 	c.daemon.Tell(subscribe{who.PID(), from})
 }
 
-// notify sends a change even if the subscriber's mailbox is full, because each change has events of its own.
-func notify(who actor.PID, c Change) { _ = who.Offer(overload.Notice{Msg: c}, nil) } // a drop has been counted
+// notify delivers c even if the subscriber's mailbox is full. A Change must not be dropped, because
+// later ones don't repeat its events.
+func notify(who actor.PID, c Change) { _ = who.Offer(overload.Notice{Msg: c}, nil) } // Offer counts drops
 
 // Unsubscribe ends a subscription made with [Cluster.Subscribe]. The actor still receives
 // changes that are already in its mailbox.
 func (c *Cluster) Unsubscribe(who actor.Addressable) { c.daemon.Tell(unsubscribe{who.PID()}) }
 
-// lastChange returns the Change for subscribers that come after the end of the node.
+// lastChange returns the only Change that an actor receives if it subscribes after this node's
+// membership has ended.
 func (c *Cluster) lastChange(from subscribeOptions) Change {
 	ended := membership.Ended{Reason: membership.Failed}
 	if last := opaque.Load(&c.last); last != nil {
@@ -79,7 +81,8 @@ func (c *Cluster) Events(ctx context.Context, opts ...SubscribeOption) iter.Seq[
 	}
 }
 
-// follow adds a feed that begins with the current state.
+// follow queues the current state for a new reader of [Cluster.Events], and registers the reader's
+// queue f for later events.
 func (c *Cluster) follow(f *feed) {
 	c.feedsMu.Lock()
 	defer c.feedsMu.Unlock()
@@ -97,7 +100,8 @@ func (c *Cluster) unfollow(f *feed) {
 	c.feeds = slices.DeleteFunc(c.feeds, func(o *feed) bool { return o == f })
 }
 
-// take returns the queued events, or a latch to wait for if there are none.
+// take removes and returns the events queued in f. If there are none, it returns a latch that opens
+// at the next change.
 func (c *Cluster) take(f *feed) ([]membership.Event, *actor.Latch) {
 	c.feedsMu.Lock()
 	defer c.feedsMu.Unlock()
@@ -109,7 +113,7 @@ func (c *Cluster) take(f *feed) ([]membership.Event, *actor.Latch) {
 	return nil, f.wake
 }
 
-// publish makes v the current view and passes the events to the readers.
+// publish makes v the current view, and queues the events for all readers of [Cluster.Events].
 func (c *Cluster) publish(v membership.View, events []membership.Event) {
 	c.feedsMu.Lock()
 	c.view.Store(&v)
@@ -125,12 +129,13 @@ func (c *Cluster) publish(v membership.View, events []membership.Event) {
 		}
 	}
 	c.feedsMu.Unlock()
-	for _, g := range woken { // outside the lock, because opening a latch runs callbacks
+	for _, g := range woken { // Open the latches outside the lock, because opening a latch runs callbacks.
 		g.Open()
 	}
 }
 
-// endOf returns only the Ended event, if there is one: no reader may miss it.
+// endOf returns only the Ended event of events, or nil if there is none. That event must be
+// delivered even when a slow reader's other events are discarded.
 func endOf(events []membership.Event) []membership.Event {
 	at := slices.IndexFunc(events, func(e membership.Event) bool { _, last := e.(membership.Ended); return last })
 	if at < 0 {
@@ -139,7 +144,7 @@ func endOf(events []membership.Event) []membership.Event {
 	return events[at:]
 }
 
-// logEvent logs events that matter to operators.
+// logEvent logs a cluster event, at a level that reflects its importance to operators.
 func logEvent(ctx *actor.Context, e membership.Event) {
 	level := zerolog.InfoLevel
 	switch e := e.(type) {
@@ -156,7 +161,8 @@ func logEvent(ctx *actor.Context, e membership.Event) {
 }
 
 type (
-	// subscribe and unsubscribe come from the Cluster methods of the same name.
+	// subscribe and unsubscribe are the messages that [Cluster.Subscribe] and [Cluster.Unsubscribe]
+	// send to the daemon.
 	subscribe struct {
 		who  actor.PID
 		from subscribeOptions

@@ -15,7 +15,8 @@ type InitialEvents struct{}
 
 func (InitialEvents) applySubscribe(b *subscribeOptions) { b.events = true }
 
-// subscribeOptions says how a subscription begins.
+// subscribeOptions holds the options of a subscription. If events is true, the initial state is
+// delivered as individual events instead of a snapshot.
 type subscribeOptions struct{ events bool }
 
 func applyOptions(opts []SubscribeOption) (b subscribeOptions) {
@@ -33,9 +34,10 @@ func (b subscribeOptions) of(v membership.View) []membership.Event {
 	return []membership.Event{membership.Snapshot{View: v}}
 }
 
-// feed is the queue between the daemon and one reader. Cluster.feedsMu guards it.
+// feed is the queue of events between the daemon and one reader of [Cluster.Events].
+// Cluster.feedsMu guards it.
 type feed struct {
 	from  subscribeOptions
 	queue []membership.Event
-	wake  *actor.Latch // the reader waits for it
+	wake  *actor.Latch // wakes the reader when events arrive; nil unless the reader is waiting
 }

@@ -13,10 +13,10 @@ type Heartbeat struct {
 	// Every is the time between two heartbeats to a node. Default 500 ms. A higher
 	// value finds crashes later, a lower one costs more traffic.
 	Every time.Duration
-	// AcceptablePause is how much longer than usual a node may be silent before it counts
-	// as unreachable. Default 3 s. A higher value delays the detection of crashes by as
-	// much; a lower one mistakes pauses of a process or the network for crashes. A node
-	// whose own timers run late allows up to four times as much.
+	// AcceptablePause is how much longer than usual a node may be silent before it counts as
+	// unreachable. Default 3 s. Raising it delays the detection of crashes by the same amount;
+	// lowering it risks mistaking a pause of a process or the network for a crash. A monitor whose
+	// own timers run late tolerates up to four times this pause.
 	AcceptablePause time.Duration
 	// Threshold is the level of suspicion (phi) at which a node counts as unreachable.
 	// Default 8: one false alarm in a hundred million, judging by the heartbeat intervals
@@ -47,6 +47,7 @@ func (h Heartbeat) withDefaults() Heartbeat {
 	return h
 }
 
-// silence returns how long the detector takes to call a silent node unreachable: an interval and the acceptable pause,
-// another interval for the suspicion to reach the threshold, and the time until the next check.
+// silence returns how long the failure detector takes to mark a silent node as unreachable. That is
+// one heartbeat interval and the acceptable pause, plus another interval for phi to reach the
+// threshold, plus the time until the next check.
 func (h Heartbeat) silence() time.Duration { return 2*h.Every + h.AcceptablePause + h.ReapEvery }

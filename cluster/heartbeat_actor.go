@@ -18,18 +18,22 @@ type heartbeatActor struct {
 	state  *heartbeatState
 	cfg    Heartbeat
 	seq    uint64
-	beats  bool
-	late   time.Time // when late heartbeats were last logged
+	// beats is true once the periodic heartbeat timers have been started.
+	beats bool
+	late  time.Time // when late heartbeats were last logged
 
 	suspector suspector
 
 	links   zoneLinks
-	linksAt time.Time         // when the next round of links is due
-	broken  []membership.Node // as the daemon knows them
+	linksAt time.Time // when the next heartbeats to other zones are due
+	// broken lists the members of other zones that this node can't reach, as last reported to the
+	// daemon.
+	broken []membership.Node
 }
 
 type (
-	// zoneUnconnected says that a connection to a member of another zone has failed.
+	// zoneUnconnected tells the heartbeat actor that an attempt to connect to a member of another
+	// zone has failed.
 	zoneUnconnected struct{ addr string }
 )
 
@@ -43,7 +47,7 @@ func (h *heartbeatActor) PreStart(ctx *actor.Context) error {
 
 func (h *heartbeatActor) Receive(ctx *actor.Context) {
 	if opaque.Load(&h.c.last) != nil {
-		return // the node has ended
+		return // a node whose membership has ended must not appear to be alive
 	}
 	now := ctx.Now()
 	if h.suspector.receive(now, ctx.Message(), h.state) {
@@ -57,7 +61,8 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		h.logReceived(ctx, "heartbeat answered", m.From, m.Seq)
 		if m.Seq == probeSeq {
 			h.daemon.Tell(admission.PlainAck{From: m.From})
-		} else if !h.links.heard(m.From) && m.Seq <= h.seq { // else it answers a heartbeat of this actor's predecessor
+		} else if !h.links.heard(m.From) && m.Seq <= h.seq {
+			// An answer with a higher number would belong to an earlier instance of this actor.
 			h.heard(ctx, m.From, m.Seq)
 			h.c.contacts.answered(m.From, m.Seq)
 		}
@@ -95,8 +100,9 @@ func (h *heartbeatActor) answer(m heartbeat) {
 	}
 }
 
-// viewChanged sends heartbeats to new targets at once: the sooner they answer, the sooner
-// their usual interval is known.
+// viewChanged updates the set of monitored nodes from v, and starts the periodic timers once this
+// node is a member. Newly monitored nodes are sent a heartbeat at once, so that the failure
+// detector learns their usual interval sooner.
 func (h *heartbeatActor) viewChanged(ctx *actor.Context, v membership.View) {
 	before := h.state.active()
 	h.state.setView(ctx.Now(), v)
@@ -133,7 +139,7 @@ func (h *heartbeatActor) checkLinks(now time.Time) {
 	if zones == nil || now.Before(h.linksAt) {
 		return
 	}
-	h.linksAt = now.Add(zoneLinksEvery - h.cfg.Every/2) // the timer isn't exact
+	h.linksAt = now.Add(zoneLinksEvery - h.cfg.Every/2) // allow for jitter of the heartbeat timer
 	inUse := func(n membership.Node) bool { return h.c.remote.PeerUID(n.Addr) == n.UID || h.c.links.Uses(n) }
 	for _, n := range h.links.round(zones, inUse) {
 		h.c.refTo(n, heartbeatPath).Tell(heartbeat{h.c.self, h.seq})

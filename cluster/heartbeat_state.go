@@ -8,22 +8,29 @@ import (
 	"github.com/troupe-go/troupe/internal/base/phi"
 )
 
-// heartbeatState decides which nodes get heartbeats, and which have been silent for too
-// long. It is the pure part of the heartbeat actor.
+// heartbeatState decides which nodes to send heartbeats to, and which of them have been silent for
+// long enough to be unreachable. It does no I/O; the heartbeat actor drives it.
 type heartbeatState struct {
-	cfg            Heartbeat
-	self           membership.Node
-	view           membership.View
-	fd             *phi.Registry[membership.Node]
-	targets        []membership.Node             // neighbours on the ring
-	formerTargets  []membership.Node             // silent former targets, kept so that their return is noticed
-	expected       map[membership.Node]time.Time // when silence starts to count for nodes that have never answered
-	answered       map[membership.Node]uint64    // the newest heartbeat that each node has answered
-	lastBeat       time.Time
-	lastReap       time.Time
-	gracePeriodEnd time.Time // until then this node reports no other as unreachable, because it was paused itself
-	// grace is extra silence that this node allows the others because its own timers have
-	// recently run late: a node in trouble is a bad judge of others.
+	cfg  Heartbeat
+	self membership.Node
+	view membership.View
+	fd   *phi.Registry[membership.Node]
+	// targets lists the members that this node monitors; see [membership.HeartbeatTargets].
+	targets []membership.Node
+	// formerTargets lists silent members that are no longer assigned to this monitor. They still
+	// receive heartbeats, so that this node notices if they recover.
+	formerTargets []membership.Node
+	// expected holds the deadline for each monitored node's first answer. If the node misses it,
+	// its silence is measured from about that time.
+	expected map[membership.Node]time.Time
+	answered map[membership.Node]uint64 // highest heartbeat number that each node has answered
+	lastBeat time.Time
+	lastReap time.Time
+	// gracePeriodEnd is the time until which this node reports no member as unreachable, because
+	// its own process was paused.
+	gracePeriodEnd time.Time
+	// grace is the additional silence that this node tolerates from others because its own timers
+	// have recently run late. Missing answers may then be caused by this node's own overload.
 	grace time.Duration
 }
 
@@ -31,9 +38,9 @@ func newHeartbeatState(cfg Heartbeat, self membership.Node) *heartbeatState {
 	return &heartbeatState{
 		cfg: cfg, self: self, view: membership.ViewOf(membership.State{}, self),
 		expected: map[membership.Node]time.Time{}, answered: map[membership.Node]uint64{},
-		// Both sides of a partition must notice it at the same time, whatever each has
-		// been through. A short interruption that only one side saw must not make that
-		// side slower.
+		// Both sides of a partition must detect it at about the same time, whatever their heartbeat
+		// history. A short interruption that only one side saw must not make that side's detector
+		// slower.
 		fd: phi.NewRegistry[membership.Node](phi.Settings{
 			Threshold: cfg.Threshold, AcceptablePause: cfg.AcceptablePause, FirstEstimate: cfg.Every, Fixed: cfg.Fixed,
 			Jitter: cfg.Every / 4, MinStdDeviation: cfg.Every / 8,
@@ -57,8 +64,9 @@ func (p *heartbeatState) setView(now time.Time, v membership.View) {
 		}
 	}
 	for _, r := range v.Reachability().Records() {
-		// The node may have answered and left the ring before this node's own report came
-		// back in a view. Only this node can withdraw the report, so it has to go on asking.
+		// A node may have answered, and stopped being a target, before this node's report that it
+		// is unreachable appeared in a view. Only this node can withdraw the report, so it must
+		// keep sending heartbeats to the node.
 		if r.Observer == p.self && r.Status == membership.Unreachable && !slices.Contains(p.active(), r.Subject) {
 			p.formerTargets = append(p.formerTargets, r.Subject)
 		}
@@ -76,7 +84,7 @@ func (p *heartbeatState) forget(n membership.Node) {
 	delete(p.answered, n)
 }
 
-// active returns all nodes that get heartbeats.
+// active returns all nodes to which this node sends heartbeats.
 func (p *heartbeatState) active() []membership.Node {
 	return append(slices.Clone(p.targets), p.formerTargets...)
 }
@@ -91,16 +99,18 @@ func (p *heartbeatState) beat(now time.Time) []membership.Node {
 	active := p.active()
 	for _, n := range active {
 		if !p.accused(n) && !p.fd.Monitoring(n) && !now.Before(p.expected[n]) {
-			// Pretend that it has answered once, so that its silence counts from now on. A
-			// node that is accused already would seem to be back.
+			// Record a fictitious first answer, so that the detector starts to measure the silence.
+			// This is skipped for a node that is already reported as unreachable, which would
+			// otherwise appear to have recovered.
 			p.fd.Heartbeat(n, now)
 		}
 	}
 	return active
 }
 
-// silent returns the nodes whose last two answers are missing. It is called before each round
-// of heartbeats. If that is late, the answers may be waiting to be read.
+// silent returns the nodes that haven't answered the last two heartbeats. It must be called before
+// each round of heartbeats. If the round itself is late, silent returns nil, because the answers
+// may have arrived without being read yet.
 func (p *heartbeatState) silent(now time.Time) (out []membership.Node) {
 	late := now.Sub(p.lastBeat) > 2*p.cfg.Every
 	p.lastBeat = now
@@ -115,15 +125,16 @@ func (p *heartbeatState) silent(now time.Time) (out []membership.Node) {
 	return out
 }
 
-// answers reports whether to answer a heartbeat of n. Nodes that were declared dead get
-// no answer, so that they notice.
+// answers reports whether this node should answer a heartbeat from n. Downed and removed nodes
+// receive no answer, so that they notice that they are cut off.
 func (p *heartbeatState) answers(n membership.Node) bool {
 	m, ok := p.view.Member(n)
 	return !p.view.Buried(n) && (!ok || m.Status != membership.Down)
 }
 
-// heard takes n's answer to heartbeat seq and returns the time since its previous answer.
-// A duplicate, or an answer older than the newest one, is no sign of life.
+// heard records n's answer to the heartbeat seq, and returns the time since n's previous answer. It
+// ignores duplicate and outdated answers, and answers from nodes that aren't monitored, and returns
+// 0 for them.
 func (p *heartbeatState) heard(now time.Time, n membership.Node, seq uint64) time.Duration {
 	if !slices.Contains(p.targets, n) && !slices.Contains(p.formerTargets, n) || seq <= p.answered[n] {
 		return 0
@@ -138,8 +149,9 @@ func (p *heartbeatState) reap(now time.Time) membership.Observed {
 	mayReport := p.mayReport(now)
 	var out membership.Observed
 	for _, n := range p.active() {
-		// The last answers to different members are up to Every apart. Once one of them has
-		// reported n, the others needn't wait for the rest: each report delays downing.
+		// The monitors of n received their last answers up to one interval apart. Once one monitor
+		// has reported n, the others look ahead by that interval, because each late report would
+		// restart the wait for a downing decision.
 		ahead := now
 		if len(p.view.AccusedBy(n)) > 0 {
 			ahead = now.Add(p.cfg.Every)
@@ -147,7 +159,8 @@ func (p *heartbeatState) reap(now time.Time) membership.Observed {
 		switch {
 		case mayReport && !p.accused(n) && !p.fd.Available(n, ahead.Add(-p.grace)):
 			out.Unreachable = append(out.Unreachable, n)
-		case p.accused(n) && p.fd.Monitoring(n) && p.fd.Available(n, ahead): // no grace: the node must really have answered
+		// The grace isn't applied here: a report is withdrawn only if the node really has answered.
+		case p.accused(n) && p.fd.Monitoring(n) && p.fd.Available(n, ahead):
 			out.Reachable = append(out.Reachable, n)
 		}
 	}
@@ -155,22 +168,23 @@ func (p *heartbeatState) reap(now time.Time) membership.Observed {
 }
 
 const (
-	// maxGrace limits the grace, in acceptable pauses: a silence of four pauses is never
-	// excused.
+	// maxGrace limits the additional silence that an overloaded monitor tolerates, as a multiple of
+	// AcceptablePause. The total tolerance is thus at most four times AcceptablePause.
 	maxGrace = 3
-	// graceDecay sets how fast the grace shrinks: each punctual round removes
-	// 1/graceDecay of it. With the defaults, half of the grace is gone after three and a
-	// half seconds.
+	// graceDecay sets how fast an overloaded monitor returns to its normal tolerance for silence.
+	// Each check that runs on time reduces heartbeatState.grace by 1/graceDecay, which halves it in
+	// 3.5 s with the default settings.
 	graceDecay = 50
-	// lateFrom is how late a round may be in a healthy process.
+	// lateFrom is the largest delay of the failure detector's timer that counts as normal.
 	lateFrom = 60 * time.Millisecond
-	// pausedFrom is how late a round is if the process was probably paused.
+	// pausedFrom is the delay of the failure detector's timer above which this process is assumed
+	// to have been paused.
 	pausedFrom = 250 * time.Millisecond
 )
 
-// mayReport reports whether this node may report others as unreachable in this round, which
-// depends on how late the round is. After a pause of this node, the others seem silent
-// until they have had time to answer.
+// mayReport reports whether the current check may mark other nodes as unreachable. It returns false
+// if the check runs late, or shortly after this process was paused, because healthy nodes then seem
+// silent until they have had time to answer. It also adjusts p.grace to the observed delay.
 func (p *heartbeatState) mayReport(now time.Time) bool {
 	late := now.Sub(p.lastReap) - p.cfg.ReapEvery
 	first := p.lastReap.IsZero()
@@ -186,7 +200,7 @@ func (p *heartbeatState) mayReport(now time.Time) bool {
 	return false
 }
 
-// suspicions returns what the failure detector makes of the nodes that get heartbeats.
+// suspicions returns the failure detector's current phi value for each monitored node.
 func (p *heartbeatState) suspicions(now time.Time) []Suspicion {
 	var all []Suspicion
 	for _, n := range p.active() {

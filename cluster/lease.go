@@ -13,13 +13,14 @@ import (
 // Lease configures the lease by which a cluster with [downing.LeaseMajority] decides
 // which side survives a partition.
 type Lease struct {
-	// Store holds the lease. All nodes must use the same store, and reach it even when
-	// they can't reach each other. With any strategy, the store also keeps a second cluster
-	// of this name unready while the first is running.
+	// Store is the external store that keeps the lease. All nodes must use the same store, and must
+	// be able to reach it even when they can't reach each other. With any downing strategy, setting
+	// Store also keeps a second cluster of the same name from becoming ready while the first is
+	// running.
 	Store lease.Store
 	// Name is the name of the lease. Default: the name of the cluster and "-downing".
 	Name string
-	// TTL is how long the lease stays taken after its owner has died. Default 30 s.
+	// TTL is how long the lease remains held after its holder has died. Default 30 s.
 	TTL time.Duration
 }
 
@@ -30,7 +31,7 @@ func (l Lease) settings(cluster string, self membership.Node) lease.Settings {
 	return lease.Settings{Name: owner.DowningLease(l.Name, cluster), Owner: self.String(), TTL: l.TTL}
 }
 
-// validate reports why the lease doesn't suit the downing strategy.
+// validate returns an error if the strategy s needs a lease and no store is configured.
 func (l Lease) validate(s downing.Strategy) error {
 	if _, needed := s.(downing.LeaseMajority); needed && l.Store == nil {
 		return fmt.Errorf("Downing is %v and Lease.Store is nil: set it to the store that all nodes share", s)

@@ -13,20 +13,23 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// Leave hands over what runs on this node, takes the node out of the cluster and stops
-// the system, which can't join again. [actor.System.Stop] does the same. Leave blocks
-// until the system has stopped or ctx is done. A second call only waits. Don't call it
-// inside Receive: use [Cluster.RequestLeave] there.
+// Leave hands over this node's shards and singletons, takes the node out of the cluster, and stops
+// the actor system, which can't join again. It is equivalent to [actor.System.Stop]. Leave blocks
+// until the system has stopped or ctx is done; a second call only waits. Inside Receive, use
+// [Cluster.RequestLeave] instead.
 //
-// Leave follows the system's coordinated shutdown. Shards are handed over in
-// [actor.PhaseClusterShardingRegion]. The node becomes Leaving in
-// [actor.PhaseClusterLeave], and Exiting when the others agree. If there are other zones, it
-// then goes on forwarding their messages for 2.5 s, and until their senders have sent the last message.
-// Singletons are handed over in [actor.PhaseClusterExiting]. The node is removed in
-// [actor.PhaseClusterExitingDone]. If the others can't agree in time, because some are
-// unreachable, the node leaves anyway, and the rest declares it dead later. While an entity
-// or singleton doesn't return from Receive, the node stays in the cluster; see
-// [actor.System.HoldStop].
+// Leaving is part of the system's coordinated shutdown:
+//
+//  1. In [actor.PhaseClusterShardingRegion], the shards are handed off.
+//  2. In [actor.PhaseClusterLeave], the node becomes Leaving, and then Exiting once the cluster has
+//     converged. If there are other zones, the node keeps forwarding their messages for 2.5 s, and
+//     then until the senders have sent their last message.
+//  3. In [actor.PhaseClusterExiting], the singletons are handed over.
+//  4. In [actor.PhaseClusterExitingDone], the node is removed.
+//
+// If the cluster can't converge in time because members are unreachable, the node stops anyway, and
+// the other members down it later. As long as an entity or singleton is stuck in Receive, the node
+// stays in the cluster; see [actor.System.HoldStop].
 func (c *Cluster) Leave(ctx context.Context) error { return c.sys.Stop(ctx) }
 
 func (c *Cluster) addLeaveTasks() error {
@@ -52,7 +55,7 @@ func (c *Cluster) addLeaveTasks() error {
 		}},
 		{actor.PhaseClusterExitingDone, "be removed from the cluster", func(ctx context.Context) error {
 			for _, hold := range started.All[started.ExitHold](c.sys) {
-				_ = c.sys.Wait(ctx, hold.Over) // the node leaves in any case
+				_ = c.sys.Wait(ctx, hold.Over) // the node leaves even if the wait times out
 			}
 			c.flush()
 			return transit.Within(c.sys, "the removal from the cluster", c.sys.PhaseTimeout(actor.PhaseClusterExitingDone), c.awaitRemoval)
@@ -73,6 +76,7 @@ func (c *Cluster) addLeaveTasks() error {
 			add = transit.AddStopTask // these tasks wait for messages in transit
 		}
 		if _, err := add(c.sys, t.phase, t.name, func(ctx context.Context) error {
+			// The shutdown may begin before Cluster.spawn has set c.daemon, which the tasks use.
 			if err := c.sys.Wait(ctx, &c.spawned); err != nil {
 				return err
 			}
@@ -87,22 +91,25 @@ func (c *Cluster) addLeaveTasks() error {
 	return nil
 }
 
-// lastReceiptWithin is how long a downed node waits for the receipt of its last messages. Only a link that has
-// broken without being noticed yet takes that long.
+// lastReceiptWithin is the longest time that a downed node waits for other members to acknowledge
+// its last messages. The limit is only reached if a link has broken and that hasn't been detected
+// yet.
 const lastReceiptWithin = 500 * time.Millisecond
 
-// awaitLastReceipt waits until the members have read that this node is down. A process may exit as soon as its last
-// actor has stopped, which is before the goodbye of remoting. Without either message, the removal of the node is delayed.
+// awaitLastReceipt waits, on a downed node, until the other members have read its announcement that
+// it is stopping. The wait is needed because a process may exit as soon as its last actor has
+// stopped, before remoting has sent its goodbye message. If the members receive neither message,
+// they delay the node's removal.
 func (c *Cluster) awaitLastReceipt(ctx context.Context) {
 	if c.stopped.IsOpen() && c.lastReceipt != nil {
 		await.Within(ctx, c.sys, c.lastReceipt, lastReceiptWithin)
 	}
 }
 
-// flush waits until the others have read what this node has sent, because they close its connections when they
-// remove it.
+// flush waits until the other members have read all messages from this node. It must run before the
+// node is removed, because they then close their connections to it.
 func (c *Cluster) flush() {
-	if !c.exiting.IsOpen() { // the others can't agree, and so won't remove the node soon
+	if !c.exiting.IsOpen() { // the cluster can't converge, so it won't remove this node soon
 		return
 	}
 	c.links.Flush()
@@ -120,17 +127,19 @@ func (c *Cluster) awaitRemoval(ctx context.Context) error {
 	return c.sys.Wait(ctx, &c.ended)
 }
 
-// maxZoneNotice is how long other zones take to learn that a member leaves. Their observers ask this
-// zone once a second, and their other members ask the observers once a second.
+// maxZoneNotice is how long other zones may take to learn that a member is leaving. The news needs
+// two hops: the oldest members of each zone poll this zone once a second, and the remaining members
+// poll those oldest members once a second.
 const maxZoneNotice = 2500 * time.Millisecond
 
-// hasSuccessor reports whether a member stays that can handle the messages which this node forwards.
+// hasSuccessor reports whether any member is still Up, and can therefore handle the messages that
+// this leaving node forwards.
 func (c *Cluster) hasSuccessor() bool {
 	return slices.ContainsFunc(c.State().Members(), func(m membership.Member) bool { return m.Status == membership.Up })
 }
 
-// awaitOtherZones waits while nodes of other zones may still begin to send this node their messages for singletons
-// and entities.
+// awaitOtherZones waits until other zones have had time to learn that this node is leaving. Until
+// then, they may still choose it as the entrance for their messages to singletons and entities.
 func (c *Cluster) awaitOtherZones(ctx context.Context) {
 	if !c.cfg.zoned() || !c.hasSuccessor() {
 		return
@@ -138,5 +147,6 @@ func (c *Cluster) awaitOtherZones(ctx context.Context) {
 	c.links.AwaitNotice(ctx, min(maxZoneNotice, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2))
 }
 
-// giveUp tells the daemon to end a node that can't leave in order.
+// giveUp tells the daemon to end this node's membership at once, because the node can't leave
+// gracefully.
 type giveUp struct{ detail string }

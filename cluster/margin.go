@@ -11,20 +11,21 @@ import (
 // marginDefault is the removal margin unless the settings need a longer one.
 const marginDefault = 2750 * time.Millisecond
 
-// RemovalMargin returns how long to wait after a node was declared dead before starting
-// elsewhere what ran on it: by then, the node has stopped itself, even if it was alive.
-// It returns want, or the default if want is 0: 2.75 s, or more where this node's settings
-// need more. It fails if want is shorter than the time for which a losing side may keep
-// running; see [Config.OutOfStep].
+// RemovalMargin returns how long to wait after a node was downed before its work may start
+// elsewhere. By then, a node that was only cut off has stopped itself.
+//
+// The result is want, or the default if want is 0. The default is 2.75 s, or longer if this node's
+// settings require it. RemovalMargin returns an error if want is shorter than the time for which
+// the losing side of a partition may keep running; see [Config.OutOfStep].
 func (c *Cluster) RemovalMargin(want time.Duration) (time.Duration, error) {
 	return c.cfg.lag().margin(want)
 }
 
-// lag is how long a losing side may keep running after the other side has declared it
-// dead, split by cause.
+// lag is how long the losing side of a partition may keep running after the other side has downed
+// it, broken down by the cause of the delay.
 type lag struct {
 	detector, gossip, lease time.Duration
-	off                     bool // no side ever stops itself
+	off                     bool // automatic downing is off, so no side stops itself
 }
 
 func (l lag) sum() time.Duration { return l.detector + l.gossip + l.lease }
@@ -42,10 +43,10 @@ func (l lag) margin(want time.Duration) (time.Duration, error) {
 	return want, nil
 }
 
-// OutOfStep returns how long the losing side of a clean partition may keep running after
-// the other side has declared it dead, provided that no process is paused. A
-// RemovalMargin must be at least as long. docs/concepts/split-brain.md derives the value.
-// It is 0 with [downing.Off], because then no side ever stops itself.
+// OutOfStep returns how long the losing side of a partition may keep running after the other side
+// has downed it, provided that all links between the sides broke at once and no process is paused.
+// A RemovalMargin must be at least this long. docs/concepts/split-brain.md derives the value. The
+// result is 0 with [downing.Off], because then no side ever stops itself.
 func (c Config) OutOfStep() time.Duration { return c.lag().sum() }
 
 func (c Config) lag() lag {

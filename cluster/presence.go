@@ -15,40 +15,49 @@ import (
 )
 
 const (
-	// presenceEvery is the time between two renewals of a cluster's presence.
+	// presenceEvery is the interval at which a cluster renews the record in the lease store that
+	// shows it is running.
 	presenceEvery = 2 * time.Second
-	// presenceTTL is how long the presence of another cluster counts without a renewal. It covers the
-	// time until a crashed leader has a successor.
+	// presenceTTL is how long another cluster is assumed to be running after it last renewed its
+	// record in the lease store. It is long enough for that cluster to replace a crashed leader.
 	presenceTTL = 10 * time.Second
-	// presenceOverdue is how long the record must be unchanged before a deputy renews it in place of the leader.
+	// presenceOverdue is how long the cluster's record in the lease store must be unchanged before
+	// one of the oldest members renews it in place of the leader.
 	presenceOverdue = presenceEvery * 3 / 2
 )
 
 var errPresenceUnknown = errors.New("the store of leases hasn't said yet whether another cluster of this name is running")
 
-// presence keeps a second cluster of one name unready. The leader of a cluster renews a record in the
-// store of leases, which names the cluster by its creation stamp. A member isn't ready while the record
-// names another cluster and keeps changing. The record belongs to the cluster and not to one node, so the
-// oldest members act as deputies of a leader that doesn't renew it. If the store fails before it has shown
-// another cluster, the node is ready: the store then can't tell.
+// presence is the actor that keeps a second cluster of the same name from becoming ready.
+//
+// A cluster's leader periodically renews a record in the lease store, the presence record, which
+// identifies the cluster by its creation stamp. A member isn't ready while the record names another
+// cluster and is still being renewed. The record belongs to the cluster rather than to one node, so
+// the oldest members renew it if the leader doesn't. If the store fails before it has revealed
+// another cluster, the node counts as ready.
 type presence struct {
 	c     *Cluster
 	store lease.Store
 	name  string
-	rival atomic.Pointer[error] // why this node isn't ready; nil: it is
-	ended atomic.Bool           // the last member has removed the record
+	// rival is the readiness error while another cluster of this name may be running, and nil
+	// otherwise.
+	rival atomic.Pointer[error]
+	// ended is set when this node, as the cluster's last member, clears the presence record. It
+	// prevents further renewals.
+	ended atomic.Bool
 
-	// owned by the actor's turn
+	// The following fields are used only within the actor's turns.
 	busy      bool
-	confirmed bool // the record has named this cluster
+	confirmed bool // whether the presence record has ever named this cluster
 	seen      lease.Record
-	readAt    time.Time     // of the last successful read
-	unchanged time.Duration // how long reads have returned seen
+	readAt    time.Time     // time of the last successful read of the presence record
+	unchanged time.Duration // how long the presence record has gone without a renewal
 }
 
 type presenceDue struct{}
 
-// startPresence starts the actor if the cluster has a store of leases.
+// startPresence starts the [presence] actor, which detects a second cluster of the same name. It
+// does nothing if no lease store is configured.
 func (c *Cluster) startPresence() error {
 	l := c.cfg.Lease
 	if l.Store == nil {
@@ -56,7 +65,7 @@ func (c *Cluster) startPresence() error {
 	}
 	p := &presence{c: c, store: lease.WithTimeout(c.sys, l.Store, presenceEvery), name: l.settings(c.Scope(), c.self).Name + "-alive"}
 	if lease.ValidName(p.name) != nil {
-		return nil // the name of the lease leaves no room for the suffix
+		return nil // the lease's name is too long with the suffix
 	}
 	p.rival.Store(&errPresenceUnknown)
 	c.ReadyWhen("cluster", p.check)
@@ -83,7 +92,9 @@ func (p *presence) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive reads the record if this node isn't confirmed yet, or may have to renew it.
+// Receive reads the presence record from the lease store, and renews it if that is this node's
+// duty. Once the record has named this cluster, only the leader and the oldest members keep reading
+// it.
 func (p *presence) Receive(ctx *actor.Context) {
 	v := p.c.State()
 	leader, _ := v.Leader()
@@ -106,8 +117,9 @@ func (p *presence) Receive(ctx *actor.Context) {
 	})
 }
 
-// observe takes the result of a read. A gap between reads doesn't count as time without a renewal,
-// because no cluster can renew the record during an outage of the store.
+// observe processes the presence record r, which has just been read, and tracks how long it has
+// been unchanged. A long gap between reads counts as only one interval, because the store may have
+// been down, and then no cluster could renew the record.
 func (p *presence) observe(now time.Time, r lease.Record) {
 	if gap := now.Sub(p.readAt); r != p.seen {
 		p.seen, p.unchanged = r, 0
@@ -119,7 +131,8 @@ func (p *presence) observe(now time.Time, r lease.Record) {
 	p.readAt = now
 }
 
-// admits updates the readiness from the record, and reports whether this cluster may write the record.
+// admits updates this node's readiness from the presence record r, and reports whether this cluster
+// may write the record. It may if the record is free, has expired, or has own as its owner.
 func (p *presence) admits(r lease.Record, own string) bool {
 	p.confirmed = p.confirmed || r.Owner == own
 	vacant := r.Owner == "" || r.Owner == own || p.unchanged >= presenceTTL
@@ -143,7 +156,8 @@ func (p *presence) renew(ctx *actor.Context, old lease.Record, own string) {
 		func(struct{}, error) { p.busy = false }) // after an error, the next round tries again
 }
 
-// remove frees the record if no member remains, so that the next cluster is ready at once.
+// remove clears the presence record if this node is the last member to leave, so that the next
+// cluster of this name becomes ready at once.
 func (p *presence) remove(ctx context.Context) error {
 	v := p.c.State()
 	remains := func(m membership.Member) bool { return m.Node != v.Self && m.Status <= membership.Up }
@@ -152,10 +166,11 @@ func (p *presence) remove(ctx context.Context) error {
 	}
 	p.ended.Store(true)
 	if r, err := p.store.Get(ctx, p.name); err == nil && r.Owner == ownerOf(v) {
-		_ = p.store.Swap(ctx, p.name, r, lease.Record{Version: r.Version + 1, Token: r.Token, TTL: r.TTL}) // else the record expires
+		// If this write fails, the record expires after its TTL.
+		_ = p.store.Swap(ctx, p.name, r, lease.Record{Version: r.Version + 1, Token: r.Token, TTL: r.TTL})
 	}
 	return nil
 }
 
-// ownerOf returns how the record names the cluster of a view.
+// ownerOf returns the owner string that identifies the cluster of v in the presence record.
 func ownerOf(v membership.View) string { return "cluster " + strconv.FormatInt(v.Created, 10) }

@@ -11,11 +11,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ended"
 )
 
-// prover keeps lifelines to the members that this node monitors, and drives the tally of package proof. It runs on
-// the turn of the cluster daemon. Without [Config.ProofOfDeath], the prover does nothing.
+// prover collects proof of death. It keeps lifelines to the members that this node monitors, and
+// drives a [proof.Tally], which counts the reports of closed lifelines. It is used only within the
+// turns of the cluster daemon, and does nothing without [Config.ProofOfDeath].
 type prover struct {
 	c         *Cluster
-	tally     *proof.Tally // nil without the setting
+	tally     *proof.Tally // counts reports of closed lifelines; nil without ProofOfDeath
 	lifelines lifeline.Keeper
 	kept      []lifeline.Peer
 	// proven is called when the process of a node is proven to have ended.
@@ -36,7 +37,8 @@ func newProver(c *Cluster, proven func(*actor.Context, membership.Node)) (*prove
 	return p, nil
 }
 
-// setView takes the current view.
+// setView keeps lifelines open to the members that this node monitors in v, and passes v to the
+// tally.
 func (p *prover) setView(ctx *actor.Context, v membership.View) {
 	if p.tally == nil {
 		return
@@ -67,7 +69,8 @@ func (p *prover) apply(ctx *actor.Context, in proof.Input) {
 	}
 }
 
-// accept makes a proof known to the components of this node.
+// accept records the proof of death of n where the other components of this node can see it, and
+// notifies the daemon. Repeated calls have no effect.
 func (p *prover) accept(ctx *actor.Context, n membership.Node) {
 	known := ended.Of(p.c.sys)
 	if known.Has(n) {
@@ -86,7 +89,7 @@ func (p *prover) dead() []membership.Node {
 	return p.tally.Dead()
 }
 
-// next returns when the tally needs a tick; zero: never.
+// next returns when the next [proof.Tick] is due, or the zero time if none is needed.
 func (p *prover) next() time.Time {
 	if p.tally == nil {
 		return time.Time{}

@@ -10,14 +10,21 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// ErrNotReady: the node can't do its work at the moment; see [Cluster.Ready].
+// ErrNotReady is wrapped by all errors of [Cluster.Ready]. It means that the node can't do its work
+// at the moment.
 var ErrNotReady = errors.New("node is not ready")
 
-// Ready returns nil if this node is Up and can do its work. Use it for a readiness probe.
-// Otherwise it returns an [ErrNotReady] that says why, and what to do: what each seed
-// answered, or which members don't answer, if the node hasn't joined; which components were started with other settings
-// than on most nodes ([Cluster.Declare]); or why the node has ended. An empty role, or a
-// component that some members lack, doesn't affect readiness. Ready doesn't block.
+// Ready returns nil if this node is Up and passes its readiness checks. It doesn't block, and is
+// intended for readiness probes.
+//
+// Otherwise it returns an error that wraps [ErrNotReady] and explains the cause and the remedy:
+//
+//   - for a node that hasn't joined, what each seed answered or which members don't answer;
+//   - for a member, which components have other settings than on most nodes ([Cluster.Declare]), or
+//     which check of [Cluster.ReadyWhen] fails;
+//   - for a former member, why its membership ended.
+//
+// A role that no member has, or a component that some members lack, doesn't affect readiness.
 func (c *Cluster) Ready() error {
 	if err := c.Err(); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotReady, err)
@@ -47,7 +54,8 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 	c.checks = append(c.checks, readyCheck{name, check})
 }
 
-// notUp says why a node that hasn't ended isn't Up.
+// notUp returns an error that explains why this node isn't Up. It assumes that the node's
+// membership hasn't ended.
 func (c *Cluster) notUp() error {
 	obstacle := *opaque.Load(&c.obstacle)
 	switch status := c.State().SelfMember().Status; {

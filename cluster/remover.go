@@ -9,17 +9,18 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// remover drives the guard that delays the removal of downed members; see package removal. It runs on the turn of
-// the cluster daemon.
+// remover drives a [removal.Guard], which delays the removal of downed members that may still be
+// running. It is used only within the turns of the cluster daemon.
 type remover struct {
 	c     *Cluster
-	guard *removal.Guard // nil if no node ever stops itself
+	guard *removal.Guard // delays the removal of downed members; nil with downing.Off
 	// step passes an input to the membership core.
 	step func(*actor.Context, membership.Input)
 }
 
-// reportsWithin is how long the leader waits for reports. It is shorter than the default removal margin, so a member that
-// sends none doesn't delay a failover.
+// reportsWithin is how long the leader waits for the members to report their last contact with a
+// downed member. It is shorter than the default removal margin, so a member that doesn't answer
+// can't delay a failover.
 const reportsWithin = time.Second
 
 func newRemover(c *Cluster, step func(*actor.Context, membership.Input)) remover {
@@ -53,7 +54,7 @@ func (r remover) apply(ctx *actor.Context, in removal.Input) {
 	}
 }
 
-// next returns when the guard needs a tick; zero: never.
+// next returns when the next [removal.Tick] is due, or the zero time if none is needed.
 func (r remover) next() time.Time {
 	if r.guard == nil {
 		return time.Time{}
@@ -61,8 +62,8 @@ func (r remover) next() time.Time {
 	return r.guard.Next()
 }
 
-// announceStop tells the members that receive this node's heartbeats that this node knows of its end. It returns the
-// receipt for this node's last messages to the members that it can reach.
+// announceStop tells the members that this node monitors that it has been downed and is stopping.
+// The returned latch opens when the reachable ones among them have read this node's last messages.
 func (r remover) announceStop(v membership.View) *actor.Latch {
 	var reachable []string
 	for _, n := range membership.HeartbeatTargets(v, r.c.cfg.Heartbeat.MonitoredBy) {

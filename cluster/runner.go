@@ -19,39 +19,40 @@ type Runner struct {
 	// Name is the name of the actor system, and of the cluster unless Cluster.Name is
 	// set.
 	Name string
-	// System configures the actor system of each incarnation. A UID applies to the first
-	// incarnation only; later ones draw their own.
+	// System configures the actor system of each incarnation. If System.UID is set, it applies only
+	// to the first incarnation; later ones use a random UID.
 	System actor.Config
 	// Cluster configures how each incarnation joins.
 	Cluster Config
 	// Prepare, if not nil, is called with each new system before it joins, for instance
 	// to register messages.
 	Prepare func(sys *actor.System) error
-	// Open, if not nil, is called with each incarnation as soon as it starts to join.
-	// Start sharding and singletons here: other nodes may ask for them the moment this
-	// one is a member. Open must not wait for the node to be Up.
+	// Open, if not nil, is called with each incarnation as soon as it starts to join. Start
+	// sharding and singletons here, because other nodes may send requests to them as soon as this
+	// node is a member. Open must not wait for the node to be Up.
 	Open func(ctx context.Context, cl *Cluster) error
-	// Up, if not nil, is called when an incarnation is Up. Start work here that needs the
-	// cluster. The contexts of Open and Up end when the incarnation begins to stop.
+	// Up, if not nil, is called when an incarnation is Up. Start work here that needs the cluster.
+	// The contexts passed to Open and Up are cancelled when the incarnation begins to stop.
 	Up func(ctx context.Context, cl *Cluster) error
 	// Signals makes the node leave on an interrupt or SIGTERM; a second signal ends the
 	// process at once.
 	Signals bool
-	// RestartAfter is how long to wait before the next incarnation when one was declared
-	// dead or removed, has failed, or gave way to another cluster, unless it was stopping
-	// already. It doubles, up to a minute, while incarnations end before they are Up. The
-	// default, 0, means no restart: [Runner.Run] returns the reason. A lower value brings
-	// the node back sooner, but everything the old incarnation did must have ended by then.
+	// RestartAfter is the delay before the node is restarted after it was downed, removed or
+	// superseded by another cluster, or has failed or found no cluster. A node that had already
+	// been asked to stop isn't restarted. The delay doubles, up to a minute, with each incarnation
+	// that never becomes Up. The default, 0, means no restart: [Runner.Run] returns the reason. A
+	// lower value brings the node back sooner, but all work of the old incarnation must have
+	// stopped by then.
 	RestartAfter time.Duration
 }
 
-// restartMax limits the time between two incarnations.
+// restartMax is the longest delay before a [Runner] restarts its node.
 const restartMax = time.Minute
 
-// Run runs the node until it has left, because ctx ended, a signal came or another node
-// asked it to; it then returns nil. Otherwise it returns why the node ended: an error in
-// the configuration, an error of Prepare, Open or Up, or one of those that [Cluster.Err]
-// lists. Nothing of the node is left when Run returns.
+// Run starts the node and blocks until it has stopped completely. It returns nil if the node left
+// the cluster because ctx was done, a signal arrived, or another node asked it to leave. Otherwise
+// it returns a configuration error, an error from Prepare, Open or Up, or one of the errors that
+// [Cluster.Err] lists.
 func (r Runner) Run(ctx context.Context) error {
 	if r.RestartAfter < 0 {
 		return fmt.Errorf("run node: RestartAfter %v: want a positive time, or 0 for no restart", r.RestartAfter)
@@ -81,13 +82,14 @@ func (r Runner) Run(ctx context.Context) error {
 	}
 }
 
-// isRestartable reports whether a new incarnation may succeed.
+// isRestartable reports whether restarting may help a node that has stopped with err.
 func isRestartable(err error) bool {
 	return errors.Is(err, ErrDowned) || errors.Is(err, ErrEvicted) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrFailed) || errors.Is(err, ErrNotJoined)
 }
 
-// live runs one incarnation to its end. It reports whether the incarnation was ever Up, and whether
-// it was asked to stop, by a signal for instance, before it ended in another way.
+// live runs one incarnation of the node until sys has stopped. wasUp reports whether the node ever
+// became Up. asked reports whether it had already been asked to stop, for example by a signal, when
+// its membership ended.
 func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool, err error) {
 	defer func() {
 		stopErr := sys.Stop(context.WithoutCancel(ctx))
@@ -100,7 +102,8 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 			return false, false, fmt.Errorf("prepare: %w", err)
 		}
 	}
-	// Set this up before the cluster is opened: the node may end at once.
+	// Register the stop task before opening the cluster, because the system may begin to stop right
+	// afterwards.
 	life, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var stopping actor.Latch
@@ -120,7 +123,8 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 	}
 	var stoppedFirst atomic.Bool
 	cl.Ended().Notify(func() {
-		// A node that ends stops its system, with its end as the reason. Any other reason was first.
+		// When the membership ends, the daemon stops the system with the Ended event as the reason.
+		// Any other reason shows that a stop had been requested before.
 		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != opaque.Load(&cl.last).String())
 		cancel(cl.Err())
 		stopping.Open()
@@ -137,7 +141,7 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 				return wasUp, false, fmt.Errorf("node %v is up: %w", cl.Self(), err)
 			}
 		}
-		_ = sys.Wait(ctx, &stopping) // whatever the result, the end follows
+		_ = sys.Wait(ctx, &stopping) // the system is stopped next, even if ctx is done
 	}
 	if err := sys.Stop(context.WithoutCancel(ctx)); err != nil {
 		return wasUp, false, err

@@ -11,8 +11,9 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// The texts in this file are a wire format: release 0.2 compares them byte by byte. A new
-// field is written only if it differs from its default.
+// The strings that this file builds are part of the wire format, because nodes of release 0.2
+// compare them byte by byte. Include a new field in a string only if its value differs from the
+// default.
 
 // strategyText returns the text by which nodes compare their downing strategies. For Troupe's
 // strategies it doesn't depend on their String methods.
@@ -70,13 +71,14 @@ func ownSettings(strategy downing.Strategy, h Heartbeat, m membership.Config) []
 		{Key: "Heartbeat.Threshold", Value: fmt.Sprint(h.Threshold)},
 		{Key: "Heartbeat.Fixed", Value: fmt.Sprint(h.Fixed)},
 		{Key: "Heartbeat.MonitoredBy", Value: fmt.Sprint(h.MonitoredBy)},
-		// These only decide how late a losing side stops. The other side waits for as long as
-		// its own settings need.
+		// The next three settings only affect how late the losing side of a partition stops. They
+		// should match, because the surviving side computes its wait from its own values.
 		{Key: "Heartbeat.ReapEvery", Value: h.ReapEvery.String()},
 		{Key: "Heartbeat.FirstAnswer", Value: h.FirstAnswer.String()},
 		{Key: "Membership.GossipEvery", Value: cmp.Or(m.GossipEvery, 500*time.Millisecond).String()},
 		{Key: "Membership.Minimum", Value: minimumText(m.Minimum.Members, m.Minimum.Roles)},
-		{Key: setting.ValueKey("Membership.Minimum"), Value: minimumText(max(m.Minimum.Members, 1), required)}, // a node counts itself
+		// A minimum of 0 is equivalent to 1, because a node counts itself.
+		{Key: setting.ValueKey("Membership.Minimum"), Value: minimumText(max(m.Minimum.Members, 1), required)},
 		{Key: "Membership.YieldFor", Value: yield.String()},
 		{Key: setting.ValueKey("Membership.YieldFor"), Value: yieldValue},
 	}
@@ -90,12 +92,13 @@ func minimumText(members int, roles map[string]int) string {
 	return fmt.Sprintf("%d members, roles %v", members, roles)
 }
 
-// compared returns what two nodes compare of a setting that both declare: the normalized values
-// if both have one, and otherwise the texts.
+// compared returns the values of the setting key in the declarations own and other. They are the
+// normalized values if both declarations provide one, and otherwise the raw strings. ok is false if
+// there is nothing to compare under key.
 func compared(own, other Declaration, key string) (mine, theirs string, ok bool) {
 	if of, isValue := setting.KeyOfValue(key); isValue {
 		if _, ok := valueOf(own, of); ok {
-			return "", "", false // it is compared under that key
+			return "", "", false // a normalized value is compared under its setting's main key
 		}
 	}
 	for _, key := range []string{setting.ValueKey(key), key} {

@@ -15,9 +15,9 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// Start makes the system a node of a cluster. It blocks until the node is Up, ctx is done
-// or the cluster refuses the node. It starts remoting, which must not be running yet. On
-// error the system stops, because it can join only once in its life.
+// Start makes sys a node of a cluster. It blocks until the node is Up, ctx is done or the cluster
+// refuses the node. It starts remoting, which must not be running yet. If the attempt to join fails
+// or times out, the system stops, because an actor system can join only once.
 func Start(ctx context.Context, sys *actor.System, cfg Config) (*Cluster, error) {
 	c, err := Open(sys, cfg)
 	if err != nil {
@@ -34,9 +34,9 @@ func Start(ctx context.Context, sys *actor.System, cfg Config) (*Cluster, error)
 	return c, nil
 }
 
-// Open is [Start] without waiting: it returns while the node is still joining.
-// [Cluster.Up] and [Cluster.Ended] report the outcome, and [Cluster.Ready] says why the
-// node isn't Up yet: what each seed has answered. Every new answer is logged.
+// Open is like [Start], but returns while the node is still joining. The latches [Cluster.Up] and
+// [Cluster.Ended] signal the outcome. Until then, the error of [Cluster.Ready] lists each seed's
+// latest answer, and every new answer is logged.
 func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	name := cfg.Name
 	if name == "" {
@@ -69,7 +69,7 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	mcfg.Rand = random
 	core, err := membership.New(mcfg)
 	if err == nil {
-		c.cfg = cfg.inForce(name, wire, core)
+		c.cfg = cfg.effectiveConfig(name, wire, core)
 		err = c.spawn(core, cfg)
 	}
 	if err != nil {
@@ -86,8 +86,9 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	return c, nil
 }
 
-// spawn registers the tasks of the coordinated shutdown before it starts the actors,
-// because the node may end before the daemon's ref is set.
+// spawn starts the daemon and the other components of the cluster. It registers the shutdown tasks
+// before it starts the daemon, because the daemon may trigger the shutdown even before Spawn has
+// returned.
 func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	defer c.spawned.Open()
 	d, err := newDaemon(c, core, cfg)

@@ -10,29 +10,33 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// Stats are figures about this node's part in the cluster since it started.
+// Stats holds this node's statistics on gossip, downing and failure detection. The counters cover
+// the time since the node started.
 type Stats struct {
 	// GossipSent and GossipReceived count messages of the membership protocol.
 	GossipSent, GossipReceived uint64
-	// Convergences counts how many times all members had seen a change, while this node was the
-	// leader. Converging is how long that took, in total.
+	// Convergences counts how often the cluster converged after a change while this node was the
+	// leader. Converging is the total time from those changes to their convergence.
 	Convergences uint64
 	Converging   time.Duration
-	// Decisions counts this node's decisions about members that were cut off, by verdict.
+	// Decisions counts this node's downing decisions, by verdict.
 	Decisions map[downing.Verdict]uint64
-	// Suspicions has the nodes to which this one sends heartbeats.
+	// Suspicions holds the failure detector's suspicion level for each node that this node
+	// monitors.
 	Suspicions []Suspicion
 }
 
-// Suspicion is the failure detector's opinion of a node.
+// Suspicion is the failure detector's suspicion level (phi) for one monitored node.
 type Suspicion struct {
 	Node membership.Node
-	// Phi grows with the silence of the node, which is unreachable from Heartbeat.Threshold on.
-	// With Heartbeat.Fixed, it is either 0 or infinite.
+	// Phi is the suspicion level, which grows while the node is silent. The node counts as
+	// unreachable when Phi reaches Heartbeat.Threshold. With Heartbeat.Fixed, Phi is either 0 or
+	// infinite.
 	Phi float64
 }
 
-// counters are what [Cluster.Stats] returns. The actors of the cluster write them.
+// counters holds the live values behind [Cluster.Stats]. The daemon and the heartbeat actor update
+// them.
 type counters struct {
 	sent, received, convergences atomic.Uint64
 	converging                   atomic.Int64
@@ -40,7 +44,7 @@ type counters struct {
 	suspicions                   opaque.Pointer[[]Suspicion]
 }
 
-// decided counts a decision that names members, or asks for the lease.
+// decided counts a downing decision. v must be DownOthers, DownOwn, DownAll or AskLease.
 func (f *counters) decided(v downing.Verdict) { f.decisions[v-downing.DownOthers].Add(1) }
 
 func (f *counters) snapshot() Stats {

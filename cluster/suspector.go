@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// Messages of the heartbeat actor that the suspector sees too.
+// Local messages for the heartbeat actor, which also passes them to its [suspector].
 type (
 	// viewChanged gives the heartbeat actor the current view.
 	viewChanged struct{ view membership.View }
@@ -19,7 +19,8 @@ type (
 	reapDue     struct{}
 )
 
-// suspector drives a [suspicionState] on the turn of the heartbeat actor, and publishes the suspects.
+// suspector drives a [suspicionState] within the turns of the heartbeat actor, and publishes the
+// set of suspected members to the other components of this node.
 type suspector struct {
 	c     *Cluster
 	state *suspicionState
@@ -33,7 +34,8 @@ func newSuspector(c *Cluster, cfg Heartbeat, heartbeats actor.PID) suspector {
 	return suspector{c: c, state: newSuspicionState(cfg), board: suspicion.Of(c.sys), guard: crashloop.Of(c.sys)}
 }
 
-// receive sees every message of the heartbeat actor, and reports whether the message concerns only suspicion.
+// receive updates and publishes the set of suspected members. The heartbeat actor calls it first
+// for every message. It returns true if msg needs no further handling by that actor.
 func (s suspector) receive(now time.Time, msg any, heartbeats *heartbeatState) (taken bool) {
 	switch m := msg.(type) {
 	case remote.ConnectionLost:
@@ -43,7 +45,7 @@ func (s suspector) receive(now time.Time, msg any, heartbeats *heartbeatState) (
 		s.state.unconnected(now, m.Addr)
 		taken = true
 	case heartbeat:
-		s.state.greeted(now, m.From)
+		s.state.heartbeatReceived(now, m.From)
 	case heartbeatAck:
 		taken = isCheck(m.Seq)
 		if m.Seq == probeSeq || !s.state.answered(m.From, m.Seq) {

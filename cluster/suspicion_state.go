@@ -9,45 +9,56 @@ import (
 )
 
 const (
-	// firstCheckSeq is the number of the first check. A check is a heartbeat that the failure detector doesn't see, so
-	// checks don't change when a node counts as unreachable.
+	// firstCheckSeq is the lowest sequence number of a check: an extra heartbeat that only tests
+	// whether a member should be suspected. The separate range keeps the answers away from the
+	// failure detector, so checks don't affect when a node becomes unreachable.
 	firstCheckSeq = 1 << 63
-	// removedSuspectFor is how long a suspect stays in the set after its removal from the cluster.
+	// removedSuspectFor is how long a suspected member remains suspected after its removal from the
+	// cluster.
 	removedSuspectFor = time.Minute
 )
 
 func isCheck(seq uint64) bool { return seq >= firstCheckSeq && seq != probeSeq }
 
-// suspicionState decides which members are suspected: a connection to the member has broken, or a heartbeat has had no
-// answer for Heartbeat.Every. Members that aren't neighbours get a check only if there is a reason for doubt. The value
-// is a pure part of the heartbeat actor.
+// suspicionState decides which members are suspected. A member is suspected if a connection to it
+// has broken, or if it hasn't answered a heartbeat within Heartbeat.Every. Members that this node
+// doesn't monitor are sent a heartbeat (a [check]) only if there is a sign of trouble.
+// suspicionState does no I/O; the heartbeat actor drives it.
 type suspicionState struct {
-	cfg      Heartbeat
-	peers    []*suspicionPeer // the members in their order, and then removed suspects
+	cfg Heartbeat
+	// peers lists the other members in node order, followed by removed members that are still
+	// suspected.
+	peers    []*suspicionPeer
 	lastSeq  uint64
 	lastReap time.Time
-	checks   []check // that the actor has to send
+	checks   []check // extra heartbeats that the heartbeat actor has yet to send
 }
 
-// check is a heartbeat for one node.
+// check is an extra heartbeat that tests whether a member should be suspected. The failure detector
+// ignores the answer.
 type check struct {
 	to  membership.Node
 	seq uint64
 }
 
-// traffic has two counters of the user messages that this node exchanges with a peer. Only their changes have a meaning.
+// traffic holds counters for the user messages sent to a peer and received from it. Their absolute
+// values are irrelevant; they only show whether there was traffic between two readings.
 type traffic struct{ sent, arrived uint64 }
 
 type suspicionPeer struct {
 	node        membership.Node
 	suspected   bool
-	unreachable bool      // by the report of any member
-	dead        bool      // downed or removed, so no answer counts
-	removedAt   time.Time // zero: it is a member
-	askedAt     time.Time // of the oldest heartbeat since the last answer; zero: none
-	needs       uint64    // after a break, the first check whose answer counts; 0: every answer counts
-	reminded    bool      // its own heartbeat has caused a check in this round
-	traffic     traffic   // at the last round
+	unreachable bool      // whether any member reports the peer as unreachable
+	dead        bool      // the peer is downed or removed, so its answers are ignored
+	removedAt   time.Time // when the peer was removed, or zero while it is a member
+	askedAt     time.Time // send time of the oldest unanswered heartbeat, or zero
+	// needs is the lowest heartbeat number whose answer clears the suspicion. It is set when a
+	// connection breaks, so that answers to earlier heartbeats are ignored, and is 0 otherwise.
+	needs uint64
+	// Rechecked is set when a heartbeat from the suspected peer has triggered an extra heartbeat to
+	// it. This happens at most once per round.
+	rechecked bool
+	traffic   traffic // message counters for the peer at the last heartbeat round
 }
 
 func newSuspicionState(cfg Heartbeat) *suspicionState {
@@ -86,7 +97,8 @@ func (s *suspicionState) setView(now time.Time, v membership.View) {
 	s.peers = peers
 }
 
-// living returns the peer of a member that hasn't been downed, or nil. UID 0 stands for every incarnation at the address.
+// living returns the entry for the member n, or nil if n is unknown, downed or removed. A UID of 0
+// matches any incarnation at n.Addr.
 func (s *suspicionState) living(n membership.Node) *suspicionPeer {
 	for _, p := range s.peers {
 		if !p.dead && p.node.Addr == n.Addr && (n.UID == 0 || p.node.UID == n.UID) {
@@ -96,7 +108,9 @@ func (s *suspicionState) living(n membership.Node) *suspicionPeer {
 	return nil
 }
 
-// broke takes the end of a connection to n. The check waits for the next connection, so a harmless break costs a round trip.
+// broke suspects n because a connection to it has closed, and queues an extra heartbeat to n. That
+// heartbeat is delivered on the next connection, so a healthy node is cleared one round trip after
+// reconnecting.
 func (s *suspicionState) broke(now time.Time, n membership.Node) {
 	if p := s.living(n); p != nil {
 		s.check(now, p)
@@ -104,23 +118,25 @@ func (s *suspicionState) broke(now time.Time, n membership.Node) {
 	}
 }
 
-// unconnected takes a failed attempt to connect to an address. Attempts are repeated quickly, so only the first attempt counts.
+// unconnected suspects the member at addr because an attempt to connect has failed. It does nothing
+// if the member is already suspected, because attempts are repeated in quick succession.
 func (s *suspicionState) unconnected(now time.Time, addr string) {
 	if p := s.living(membership.Node{Addr: addr}); p != nil && !p.suspected {
 		s.broke(now, p.node)
 	}
 }
 
-// greeted takes a heartbeat of n. A suspect that has connected again gets a check at once, because the answer to an
-// earlier check may have been lost.
-func (s *suspicionState) greeted(now time.Time, n membership.Node) {
-	if p := s.living(n); p != nil && p.suspected && !p.reminded {
-		p.reminded = true
+// heartbeatReceived handles a heartbeat from n. If n is suspected, it has evidently reconnected,
+// and is sent an extra heartbeat at once, because its answer to an earlier one may have been lost.
+func (s *suspicionState) heartbeatReceived(now time.Time, n membership.Node) {
+	if p := s.living(n); p != nil && p.suspected && !p.rechecked {
+		p.rechecked = true
 		s.check(now, p)
 	}
 }
 
-// answered takes n's answer to a heartbeat or a check, and reports whether a suspicion has ended.
+// answered records n's answer to the heartbeat seq. It reports whether n was suspected and no
+// longer is.
 func (s *suspicionState) answered(n membership.Node, seq uint64) (ended bool) {
 	p := s.living(n)
 	if p == nil || seq < p.needs {
@@ -131,11 +147,12 @@ func (s *suspicionState) answered(n membership.Node, seq uint64) (ended bool) {
 	return ended
 }
 
-// round is called with the neighbours that get a heartbeat now. Any other member gets a check if it is suspected or
-// unreachable, or has sent nothing back since the last round although this node has sent it messages.
+// round is called for each round of regular heartbeats, whose receivers are given in neighbours. It
+// queues an extra heartbeat for every other member that is suspected or unreachable, or that was
+// sent messages since the last round but has sent none back.
 func (s *suspicionState) round(now time.Time, neighbours []membership.Node, trafficOf func(membership.Node) traffic) {
 	for _, p := range s.peers {
-		p.reminded = false
+		p.rechecked = false
 		switch {
 		case p.dead:
 		case p.needs != 0:
@@ -165,8 +182,9 @@ func (p *suspicionPeer) ask(now time.Time) {
 	}
 }
 
-// reap suspects the members whose answer is overdue. If this node was late itself, answers may be waiting to be read,
-// so the delay doesn't count.
+// reap suspects the members whose answer to a heartbeat is overdue. If this node's own timer fired
+// late, the deadlines are extended by that delay, because answers may have arrived without being
+// read yet.
 func (s *suspicionState) reap(now time.Time) {
 	late := now.Sub(s.lastReap) - s.cfg.ReapEvery
 	wasLate := !s.lastReap.IsZero() && late > lateFrom
@@ -185,7 +203,7 @@ func (s *suspicionState) reap(now time.Time) {
 	})
 }
 
-// takeChecks returns the checks since the last call.
+// takeChecks removes and returns the queued extra heartbeats, which the caller must send.
 func (s *suspicionState) takeChecks() []check {
 	checks := s.checks
 	s.checks = nil

@@ -80,8 +80,8 @@ func TestWhichMembersAreSuspected(t *testing.T) {
 			d.run(100 * ms)
 			d.broke(d.now, c)
 			d.takeChecks()
-			d.greeted(d.now, c)
-			d.greeted(d.now, c)
+			d.heartbeatReceived(d.now, c)
+			d.heartbeatReceived(d.now, c)
 			d.run(100 * ms)
 		}, "", "c"},
 		{"a distant member that sends back needs no checks", func(d *doubts) { d.perStep = traffic{1, 1}; d.run(time.Minute) }, "", ""},

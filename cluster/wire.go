@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// heartbeat asks a node for a sign of life.
+// heartbeat asks a node to show that it is alive, by replying with a heartbeatAck that repeats Seq.
 type heartbeat struct {
 	From membership.Node
 	Seq  uint64

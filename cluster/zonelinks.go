@@ -16,24 +16,28 @@ const (
 	maxZoneStrikes = 4
 )
 
-// zoneLinks finds the members of other zones that this node can't reach, although it reaches their
-// zone. If a whole zone is silent, no link counts as broken, so messages stay queued in their order.
-// zoneLinks is a value that the heartbeat actor drives.
+// zoneLinks detects members of other zones that this node can't reach although other members of the
+// same zone answer. If a whole zone is silent, no link counts as broken, so its messages stay
+// queued in order instead of being rerouted. zoneLinks does no I/O; the heartbeat actor drives it.
 type zoneLinks struct {
-	links map[membership.Node]zoneLink // of the nodes that got a heartbeat in the last round
-	// unconnected has the addresses to which a connection has failed since the last round.
+	links map[membership.Node]zoneLink // state of each node that was sent a heartbeat last round
+	// unconnected is the set of addresses to which a connection attempt has failed since the last
+	// heartbeat round.
 	unconnected map[string]bool
 }
 
 type zoneLink struct {
-	answered bool // in the last round
-	strikes  int
+	answered bool // whether the node has answered since the last heartbeat round
+	// strikes counts the consecutive heartbeats that the node has missed while other nodes of its
+	// zone answered.
+	strikes int
 }
 
 // zoneLinksBroken tells the daemon which members of other zones this node can't reach.
 type zoneLinksBroken struct{ nodes []membership.Node }
 
-// heard takes the answer to a heartbeat, and reports whether the sender is a node of another zone.
+// heard records that n has answered a heartbeat. It returns false, and does nothing, unless n is a
+// monitored node of another zone.
 func (z *zoneLinks) heard(n membership.Node) bool {
 	_, watched := z.links[n]
 	if watched {
@@ -50,8 +54,10 @@ func (z *zoneLinks) failed(addr string) {
 	z.unconnected[addr] = true
 }
 
-// round judges the last round, and returns the nodes that get the next heartbeat: the nodes whose links are
-// in use, and the observers of a zone in which one of these is silent.
+// round counts the missed answers of the last heartbeat round, and returns the nodes of other zones
+// to send the next heartbeat to. These are the nodes that this node communicates with. If one of
+// them is silent, the oldest members of its zone are added, to distinguish a broken link from an
+// unreachable zone.
 func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) bool) (targets []membership.Node) {
 	next := map[membership.Node]zoneLink{}
 	for _, zone := range zones {
@@ -69,7 +75,9 @@ func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) b
 		}
 		for _, m := range zone.State.Members() {
 			link, watched := z.links[m.Node]
-			relayed := m.Status == membership.Exiting && link.strikes >= maxZoneStrikes // its last messages still need a relay
+			// Keep tracking a broken link to an exiting member, because its last messages must
+			// still be relayed.
+			relayed := m.Status == membership.Exiting && link.strikes >= maxZoneStrikes
 			if m.Status >= membership.Exiting && !relayed ||
 				!watched && !inUse(m.Node) && !z.unconnected[m.Addr] && !slices.Contains(witnesses, m.Node) {
 				continue
@@ -90,7 +98,8 @@ func (z *zoneLinks) broken() []membership.Node {
 	return slices.DeleteFunc(nodes, func(n membership.Node) bool { return z.links[n].strikes < maxZoneStrikes })
 }
 
-// withCutOff returns the zones with their members that are among the nodes.
+// withCutOff returns a copy of zones in which each zone's CutOff field lists those of nodes that
+// belong to the zone.
 func withCutOff(zones []membership.Zone, nodes []membership.Node) []membership.Zone {
 	zones = slices.Clone(zones)
 	for i, z := range zones {

@@ -10,7 +10,7 @@ import (
 // cluster with zones: a zone that is cut off for a day must be able to come back.
 const zoneGiveUpAfter = 24 * time.Hour
 
-// zoned reports whether the configuration knows of zones.
+// zoned reports whether the configuration uses zones.
 func (c Config) zoned() bool { return c.Zone != "" || len(c.OtherZones) > 0 }
 
 // Scope returns the name of the cluster, followed by a dot and the zone if this node has one.
