@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// ageTolerance covers the errors of two ages: the latencies of the messages that passed them on.
+// ageTolerance is the error allowed for when the ages of two clusters are compared. Ages are
+// imprecise because they omit the latency of the messages that carried them.
 const ageTolerance = 5 * time.Second
 
 // age returns the time since the cluster was formed, or 0 if that is unknown because the node has joined
@@ -19,9 +20,9 @@ func (c *Core) age() time.Duration {
 	return max(c.now.Sub(c.formed), 1)
 }
 
-// isYounger reports whether this cluster was formed after the cluster with a stamp and an age. If the ages
-// are close or unknown, the stamps decide. The two thresholds overlap, so that at least one of two
-// clusters finds itself younger.
+// isYounger reports whether this cluster was formed after another cluster, given the other's
+// creation stamp and age. If the ages are close or unknown, the stamps decide. The thresholds that
+// the two clusters apply overlap, so that at least one of them concludes that it is the younger.
 func (c *Core) isYounger(created int64, age time.Duration) bool {
 	laterStamp := c.state.Created > created
 	switch own := c.age(); {

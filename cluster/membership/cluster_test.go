@@ -483,7 +483,7 @@ func (w *world) storm() {
 func (w *world) worksFor(n *simNode) bool {
 	v := n.core.View()
 	for _, m := range v.Members() {
-		if m.works() && (m.Node == n.node || v.reach.Worst(m.Node) == Reachable) {
+		if m.isActive() && (m.Node == n.node || v.reach.Worst(m.Node) == Reachable) {
 			return true
 		}
 	}

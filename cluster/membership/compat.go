@@ -10,8 +10,9 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// Setting is something on which the nodes of a cluster must agree. Unless the key has a
-// [Check], two nodes are incompatible if both have the setting with different values.
+// Setting is a configuration value on which the nodes of a cluster must agree. Unless a [Check] is
+// registered for the key, two nodes are incompatible if both have the setting with different
+// values.
 type Setting struct {
 	Key   string
 	Value string
@@ -35,17 +36,18 @@ func MustMatch(cluster, joining string) error {
 	return fmt.Errorf("is %s in the cluster, %s on the joining node", setting.Show(cluster), setting.Show(joining))
 }
 
-// Compatibility says what happens when a node doesn't fit the cluster it wants to join.
+// Compatibility specifies what happens when a joining node's settings conflict with the cluster's.
 // The value on the joining node decides; members only log the mismatch.
 type Compatibility uint8
 
 // The reactions of a joining node to a mismatch.
 const (
-	// Enforce: the node doesn't join and shuts down.
+	// Enforce makes a node with conflicting settings shut down instead of joining.
 	Enforce Compatibility = iota
-	// Warn: the node joins and logs the mismatch.
+	// Warn lets a node with conflicting settings join, and logs the conflict.
 	Warn
-	// Ignore: the node joins. A member with Ignore doesn't check joining nodes.
+	// Ignore lets a node join despite conflicting settings. A member with Ignore also doesn't check
+	// the settings of joining nodes.
 	Ignore
 )
 
@@ -73,9 +75,10 @@ func (c Config) settingConflict(cluster, joining []Setting) string {
 	return ""
 }
 
-// preRelease returns why a build from before release 0.2 can't be a member, or "". Some of
-// those builds pass the handshake, but then aren't reachable for the failure detector. They are
-// recognized by the quoted role in the text of their downing strategy.
+// preRelease returns a reason to refuse the join if exactly one side runs a build from before
+// release 0.2, and otherwise "". Some of those builds pass the handshake, but then appear
+// unreachable to the failure detector. They are recognized by the quoted role in the string that
+// describes their downing strategy.
 func preRelease(cluster, joining []Setting) string {
 	const quotedRole = `role="`
 	a, b := valueOf(cluster, setting.JoinDowning), valueOf(joining, setting.JoinDowning)
@@ -89,8 +92,9 @@ func preRelease(cluster, joining []Setting) string {
 	return fmt.Sprintf("%s runs a pre-release build of Troupe, and %s a release; they can't form one cluster: stop all old nodes, and upgrade Troupe on them", older, newer)
 }
 
-// spelledLike returns the settings with the texts of model wherever the values are the same. Older
-// releases compare texts, so they are sent their own.
+// spelledLike returns a copy of settings in which each value that is equivalent to its counterpart
+// in model is replaced by model's exact string. Older releases compare settings as strings, so they
+// must be sent their own spelling.
 func spelledLike(model, settings []Setting) []Setting {
 	spelled := slices.Clone(settings)
 	for i, s := range spelled {
@@ -101,8 +105,8 @@ func spelledLike(model, settings []Setting) []Setting {
 	return spelled
 }
 
-// onlySpelling reports whether a member has refused this node for a setting that has the same value
-// on both, in other words.
+// onlySpelling reports whether the conflict reported in m is spurious: the setting has equivalent
+// values on both nodes, which are only formatted differently.
 func (c Config) onlySpelling(m InitJoinAck) bool {
 	return slices.ContainsFunc(c.Settings, func(s Setting) bool {
 		theirs := valueOf(m.Settings, s.Key)

@@ -37,32 +37,33 @@ type Config struct {
 	// sides have must have the same value. At most 128 settings, each of at most
 	// 1024 bytes.
 	Settings []Setting
-	// Checks replace that rule for individual keys.
+	// Checks maps keys of Settings to custom compatibility checks, which replace the default test
+	// for equal values.
 	Checks map[string]Check
-	// Compatibility says what happens if this node's settings conflict with the cluster's. Default:
-	// [Enforce].
+	// Compatibility specifies what happens if this node's settings conflict with the cluster's.
+	// Default: [Enforce].
 	Compatibility Compatibility
 	// Minimum is how many members must be present before any becomes Up.
 	Minimum Minimum
 
-	// ListenFor is how long the first seed waits after its start before it forms a
-	// cluster. Members of a cluster that has lost its seeds look for them several times in
-	// that period, and invite those they find. Default 300 ms; negative: no wait. A higher
-	// value delays the first start of a cluster. With a lower value, or on a slow network,
-	// a second cluster may form: see YieldFor.
+	// ListenFor is how long the first seed waits after its start before it forms a cluster. If a
+	// cluster already exists, its members probe the seed's address several times in that period,
+	// and invite the seed to join. Default 300 ms; negative: no wait. A higher value delays the
+	// first start of a cluster. With a lower value, or on a slow network, a second cluster may
+	// form: see YieldFor.
 	ListenFor time.Duration
-	// YieldFor is the age below which a cluster stops at once when it meets an older
-	// cluster with the same name, unless that cluster is fenced or much smaller. All its nodes end with
-	// [Superseded], and join the other cluster when they restart. Above that age, a cluster gives way after
-	// 30 s of contact, which a node that has only woken from a pause doesn't last. A cluster that the journal
-	// has fenced ends at once. Default 10 s; negative: a cluster never gives way, and never ends as a
-	// whole; see [Always]. The value must be the same on all nodes.
+	// YieldFor is the age below which a cluster stops at once when it meets an older cluster with
+	// the same name, unless that cluster is fenced or much smaller. All its nodes stop with the
+	// reason [Superseded], and join the other cluster when they restart. A cluster above this age
+	// stops only after 30 s of contact. That delay protects it from an outdated node that has woken
+	// from a pause, because such a node downs itself sooner. A cluster that the journal has fenced
+	// stops at once. Default 10 s; negative: a cluster never stops for any of these reasons. See
+	// also [Always]. The value must be the same on all nodes.
 	YieldFor time.Duration
-	// SeedTimeout is how long the first seed delays forming a cluster after enough seeds
-	// (see FormQuorum) have said that they are in no cluster. Default
-	// 2 s. It doesn't wait if every other seed has said so or refused the connection. A
-	// higher value delays a start with dead seeds; with a lower one, a slow seed may be
-	// overlooked.
+	// SeedTimeout is how long the first seed delays forming a cluster after enough seeds (see
+	// FormQuorum) have answered that they are in no cluster. Default 2 s. There is no delay if
+	// every other seed has given that answer or refused the connection. A higher value delays a
+	// start with dead seeds; with a lower one, a slow seed may be overlooked.
 	SeedTimeout time.Duration
 	// FormQuorum is how many seeds, including the first, must say that they are in no
 	// cluster before the first seed forms one without an answer from the rest. Default 0
@@ -75,9 +76,8 @@ type Config struct {
 	// by this node gets a later one, which makes its epochs newer than all earlier ones,
 	// even if this node's clock is behind. Default 0: the clock alone decides.
 	CreatedAfter int64
-	// AskEvery is the time between two attempts to contact the seeds. Default 500 ms. A
-	// higher value delays joining; a lower one causes more traffic while the seeds don't
-	// answer.
+	// AskEvery is the time between two attempts to contact the seeds. Default 500 ms. A higher
+	// value delays joining; a lower one causes more traffic while the seeds don't answer.
 	AskEvery time.Duration
 	// JoinTimeout is how long a node waits for the member it chose to admit it, before it
 	// goes back to the seeds. Until then it repeats its request every AskEvery. Default

@@ -14,40 +14,46 @@ import (
 type Core struct {
 	cfg    Config
 	me     Member
-	now    time.Time // of the current step
-	out    []Effect  // of the current step
+	now    time.Time // time passed to the current call of Step
+	out    []Effect  // effects collected during the current call of Step
 	state  State
-	view   *View  // of state and confirmed; nil: not computed
-	led    *View  // the last view that gave a leader nothing to do
-	hash   uint64 // digest of state; 0: not computed
+	view   *View  // cached result of Core.View, or nil if it must be recomputed
+	led    *View  // last view in which lead found no work; lead skips this view
+	hash   uint64 // cached digest of the state, or 0 if it must be recomputed
 	past   trail
-	shown  View // the view in the last Changed
+	shown  View // view that was published in the last Changed effect
 	ended  bool
 	warned time.Time
 
 	seeding       seeding
-	formed        time.Time      // when the cluster was formed, by this node's clock; zero: unknown
-	watch         []watched      // the other seeds, in their order
-	invited       []invitedNode  // nodes that were told about this cluster
-	otherClusters []otherCluster // clusters with the same name, most recently reported last
+	formed        time.Time      // when the cluster was formed, by the local clock; zero if unknown
+	watch         []watched      // other seeds, which are probed while they aren't reachable members
+	invited       []invitedNode  // non-members that this node has sent an Invite
+	otherClusters []otherCluster // other clusters with the same name, most recently reported last
 	journal       journal
-	poll          *poll         // nil unless this cluster may be about to end
-	confirmed     []Node        // members that have finished exiting, sorted
-	retained      []Node        // see [Retain]
-	pending       []pendingJoin // nodes that wait for the removal of an older incarnation
-	silent        silence       // the joining member that keeps others waiting
-	stuck         time.Time     // since when this leader has waited for convergence; zero: not waiting
-	exit          exitPhase
-	exitUntil     time.Time
+	// poll is the running check of whether this cluster should shut down in favour of another, or
+	// nil if there is none.
+	poll      *poll
+	confirmed []Node        // members that have finished exiting, sorted
+	retained  []Node        // members that must not be removed yet if they are Down; see [Retain]
+	pending   []pendingJoin // joins that wait for the removal of an older incarnation
+	silent    silence       // unresponsive joining member that keeps others from becoming Up
+	// stuck is the time since which this leader has had joining members but no convergence, or
+	// zero. It is used for WeaklyUpAfter.
+	stuck     time.Time
+	exit      exitPhase
+	exitUntil time.Time
 
-	early      early     // members that saw a value before this node
-	pushesLeft int       // pushes left for the current news
-	pushed     time.Time // time of the last push
-	round      time.Time // time of the next periodic round
-	acked      Node      // the leader that got the last acknowledgement
-	ackHash    uint64    // the value that this node acknowledged
+	early      early     // acknowledgements of a state that this node hasn't received yet
+	pushesLeft int       // how many more times to push the latest change to other members
+	pushed     time.Time // when this node last pushed a change to other members
+	round      time.Time // when the next periodic gossip round is due
+	acked      Node      // leader to which this node last sent a Seen message
+	ackHash    uint64    // digest of the state that this node last acknowledged to the leader
 }
 
+// exitPhase tracks the hand-over of an Exiting node: it starts with [ExitStarted] and is complete
+// at [ExitDone].
 type exitPhase uint8
 
 const (
@@ -209,7 +215,8 @@ func (c *Core) end(reason Reason, detail string) {
 	c.out = append(c.out, Shutdown{reason, detail})
 }
 
-// settle runs after every input and does what the current state and time require.
+// settle runs after every input, and does all work that has become due: joining, the leader's
+// actions, publishing the view, gossiping and probing lost seeds.
 func (c *Core) settle() {
 	c.seed()
 	c.concludePoll()
@@ -230,14 +237,16 @@ func (c *Core) settle() {
 	c.look()
 }
 
-// change adopts s as a change made by this node.
+// change makes s the current state as a local change: it advances this node's entry in the vector
+// clock, and marks s as seen only by this node.
 func (c *Core) change(s State) { c.adopt(s.changedBy(c.me.Node)) }
 
 // adopt makes s the current state, publishes it, and reacts if this node's own status has
 // changed.
 func (c *Core) adopt(s State) {
 	news := !s.equalValue(c.state)
-	if news && c.hash != 0 { // without a digest, the old value was never sent
+	// A value whose digest was never computed was never sent, so no delta can be based on it.
+	if news && c.hash != 0 {
 		c.past.add(c.hash, c.state)
 	}
 	complete := s.seenByAll() && !c.state.seenByAll()
@@ -250,14 +259,16 @@ func (c *Core) adopt(s State) {
 	}
 	c.hash = 0
 	c.takeEarly()
+	// Published views share this slice, so it must not be changed in place.
 	c.confirmed = slices.DeleteFunc(slices.Clone(c.confirmed), func(n Node) bool { return !s.has(n) })
 	c.view = nil
 	c.publish()
-	c.lookAtSelf()
+	c.checkOwnStatus()
 }
 
-// lookAtSelf reacts to this node's own status.
-func (c *Core) lookAtSelf() {
+// checkOwnStatus shuts the core down if this node is Down or removed, and emits [ExitStarted] if it
+// has become Exiting.
+func (c *Core) checkOwnStatus() {
 	self, ok := c.state.Member(c.me.Node)
 	switch {
 	case c.ended:
@@ -278,6 +289,8 @@ func (c *Core) lookAtSelf() {
 // downedFanout is how many members a downed node tells before it shuts down.
 const downedFanout = 5
 
+// evicted shuts the core down because this node has been removed. If it had finished exiting, the
+// removal counts as a graceful departure.
 func (c *Core) evicted() {
 	if c.exit == exitDone {
 		c.end(Left, "")
@@ -286,7 +299,7 @@ func (c *Core) evicted() {
 	c.end(Evicted, "the other members have removed this node")
 }
 
-// publish tells the owner what has changed since the last [Changed].
+// publish emits a [Changed] effect if the view differs from the last published view.
 func (c *Core) publish() {
 	view := c.View()
 	if view.State.equal(c.shown.State) && slices.Equal(view.confirmed, c.shown.confirmed) {
@@ -304,8 +317,9 @@ func (c *Core) valueHash() uint64 {
 	return c.hash
 }
 
-// lead makes the leader's changes until none are left. In a cluster of one, each change
-// can allow the next at once.
+// lead performs the leader's duties, if this node is the leader. It applies status changes until
+// none are left, because in a cluster of one node each change converges at once and may allow the
+// next.
 func (c *Core) lead() {
 	if c.led != nil && c.led == c.view {
 		return
@@ -315,6 +329,8 @@ func (c *Core) lead() {
 		if len(changes) == 0 {
 			break
 		}
+		// farewell must run first, because a removal deletes the reachability records that it
+		// reads.
 		c.farewell(changes)
 		c.change(c.state.apply(c.me.Node, changes, c.now.UnixNano()))
 		c.requestRejoin(changes)
@@ -325,18 +341,21 @@ func (c *Core) lead() {
 	c.leadWeakly()
 	c.endSilent()
 	c.pruneTombstones()
-	if c.stuck.IsZero() && c.silent.since.IsZero() && len(c.state.tombs) == 0 { // no later decision depends on time alone
+	// If no timeout is running, there is nothing more to do until the view changes.
+	if c.stuck.IsZero() && c.silent.since.IsZero() && len(c.state.tombs) == 0 {
 		c.led = c.view
 	}
 }
 
-// isRetained reports whether a change would remove a downed member that has to stay.
+// isRetained reports whether ch would remove a downed member whose removal is being delayed by
+// [Retain].
 func (c *Core) isRetained(ch Change) bool {
 	return ch.From == Down && ch.To == Removed && slices.Contains(c.retained, ch.Node)
 }
 
-// endOldIncarnations records that other incarnations at this node's own address have ended.
-// Merged views may each have admitted one, and only this node knows which of them runs.
+// endOldIncarnations marks all other members at this node's own address as terminated. Different
+// members may have admitted different incarnations concurrently, and only this node knows which one
+// is running.
 func (c *Core) endOldIncarnations() {
 	next := c.state
 	for _, m := range c.state.members {
@@ -359,7 +378,8 @@ func (c *Core) farewell(changes []Change) {
 	}
 }
 
-// requestRejoin tells members that they can't become Up and must join again.
+// requestRejoin notifies the joining members that the leader has downed in changes, because it
+// couldn't safely assign their up-numbers. They must restart and join again.
 func (c *Core) requestRejoin(changes []Change) {
 	for _, ch := range changes {
 		if ch.To == Down && !c.ended {
@@ -369,7 +389,8 @@ func (c *Core) requestRejoin(changes []Change) {
 	}
 }
 
-// leadWeakly lets joining members work if convergence takes longer than WeaklyUpAfter.
+// leadWeakly makes joining members WeaklyUp if the cluster hasn't converged for WeaklyUpAfter. Only
+// the leader does this.
 func (c *Core) leadWeakly() {
 	changes := WeakActions(c.View(), c.cfg.Minimum)
 	switch {
@@ -383,17 +404,20 @@ func (c *Core) leadWeakly() {
 	}
 }
 
-// silence is a joining member that doesn't confirm anything, and since when others wait for it.
+// silence identifies a joining member that doesn't acknowledge gossip, and records since when it
+// has kept other members from becoming Up.
 type silence struct {
 	who   Node
 	since time.Time
 }
 
-// maxSilent is how long a joining member may keep others waiting.
+// maxSilent is how long a joining member that doesn't acknowledge gossip may keep others from
+// becoming Up. The leader then downs it.
 const maxSilent = 10 * time.Second
 
-// endSilent declares a joining member dead that keeps others from becoming Up, although it can
-// be reached: it answers heartbeats, and gossip doesn't get through to it.
+// endSilent downs a joining member that has kept others from becoming Up for maxSilent. Such a
+// member answers heartbeats but doesn't acknowledge gossip, so the failure detector never reports
+// it.
 func (c *Core) endSilent() {
 	m, ok := c.View().blockingJoiner(c.cfg.Minimum)
 	switch {
@@ -422,8 +446,8 @@ func (c *Core) pruneTombstones() {
 	horizon := c.state.overflow(tombstonesKept)
 	if oldest := c.oldestTombstone(); horizon == 0 && c.now.UnixNano()-oldest >= int64(c.cfg.TombstoneAfter) &&
 		v.Converged() && c.state.seenByAll() {
-		// Clear half of the age range at once: clearing them one by one would need a
-		// change each.
+		// Clear all tombstones older than half of TombstoneAfter together. Clearing each one when
+		// it expires would cost a state change per tombstone.
 		horizon = c.now.UnixNano() - int64(c.cfg.TombstoneAfter)/2
 	}
 	if horizon > c.state.Horizon {
@@ -431,7 +455,8 @@ func (c *Core) pruneTombstones() {
 	}
 }
 
-// tombstonesKept bounds the state when members are removed faster than tombstones age.
+// tombstonesKept is the number of tombstones above which the leader clears the oldest ones early.
+// It bounds the size of the state when many members are removed in a short time.
 const tombstonesKept = 2048
 
 func (c *Core) oldestTombstone() int64 {
@@ -462,8 +487,9 @@ func (c *Core) observed(in Observed) {
 	}
 }
 
-// quarantined handles the news that n will never be heard from again. A member that leaves in order
-// closes its connections while it is Exiting, and must not be taken for dead.
+// quarantined marks the member n as Terminated, after this node's association with it has closed
+// permanently. An Exiting member is exempt, because closing its connections is a normal part of
+// leaving.
 func (c *Core) quarantined(n Node) {
 	m, ok := c.state.Member(n)
 	if ok && n != c.me.Node && m.Status != Exiting && c.state.reach.Status(c.me.Node, n) != Terminated {
@@ -471,7 +497,8 @@ func (c *Core) quarantined(n Node) {
 	}
 }
 
-// quarantinedBy handles the news that n has quarantined this node.
+// quarantinedBy handles the report that n has quarantined this node. If n is a member and isn't
+// Down, this node downs itself.
 func (c *Core) quarantinedBy(n Node) {
 	if !c.joined() {
 		c.refusedForGood(n)
@@ -483,7 +510,7 @@ func (c *Core) quarantinedBy(n Node) {
 	}
 }
 
-// down declares members dead in a single change, and tells them.
+// down marks the given members as Down in a single state change, and sends them the new state.
 func (c *Core) down(nodes []Node) {
 	next := c.state
 	var told []Node
@@ -502,6 +529,8 @@ func (c *Core) down(nodes []Node) {
 	}
 	next = next.changedBy(c.me.Node)
 	c.past.add(c.valueHash(), c.state)
+	// Send the new state before adopting it. If this node has downed itself too, adopt emits
+	// Shutdown, which must be the last effect.
 	for _, n := range told {
 		c.tellOf(n, next, next.digest())
 	}

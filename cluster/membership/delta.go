@@ -8,24 +8,25 @@ import (
 )
 
 type (
-	// Delta carries the changes since a value that the receiver is believed to have. A
-	// receiver without that value answers with [Recent].
+	// Delta is a gossip message that carries only the changes since a base state, which the
+	// receiver is believed to have. A receiver that lacks the base state answers with [Recent].
 	Delta struct {
 		From, To Node
 		Created  int64
 		// Base and Value are the digests of the state before and after the changes.
 		Base, Value uint64
-		// Seen says who has seen Value, with one bit per member.
+		// Seen is a bitmap of the members that have seen the resulting state, in member order.
 		Seen []byte
-		// Gone has the indexes in Base of the members that Value no longer contains.
+		// Gone lists the removed members, by their indexes in the base state's member list.
 		Gone []int
-		// Part has the complete data of each member that changed or that a changed record
-		// is about, and all new tombstones.
+		// Part is a partial state that holds the changes: the changed reachability records, the new
+		// tombstones, and the full entry of each member that has changed or is the subject of one
+		// of those records.
 		Part State
 	}
-	// Recent asks for what the sender lacks. Values has the digests of the states that a
-	// [Delta] may start from, newest first. If it is empty, the sender needs the whole
-	// state.
+	// Recent asks a member to bring the sender's state up to date. Values lists the digests of the
+	// states that the sender has, newest first, so that the reply can be a [Delta] from one of
+	// them. If Values is empty, the sender needs the whole state.
 	Recent struct {
 		From, To Node
 		Created  int64
@@ -36,7 +37,7 @@ type (
 func (Delta) message()  {}
 func (Recent) message() {}
 
-// bits returns the seen table with one bit per member, in their order.
+// bits returns a bitmap of the members that have seen s, in member order.
 func (s State) bits() []byte {
 	out := make([]byte, (len(s.members)+7)/8)
 	seen := s.seen
@@ -49,8 +50,8 @@ func (s State) bits() []byte {
 	return out
 }
 
-// withBits returns s with the members whose bit is set added to the seen table. It ignores
-// bits whose length doesn't match the number of members.
+// withBits returns s marked as also seen by the members in the bitmap bits. It returns s unchanged
+// if the bitmap's length doesn't match the number of members.
 func (s State) withBits(bits []byte) State {
 	if len(bits) != (len(s.members)+7)/8 {
 		return s
@@ -112,8 +113,8 @@ func (s State) since(base State) (part State, gone []int) {
 	return part, gone
 }
 
-// recordsSince returns all records of the observers whose version isn't the same as in
-// base.
+// recordsSince returns all reachability records of those observers that have changed any record
+// between base and s.
 func (s State) recordsSince(base State) (out []Record) {
 	for _, r := range s.reach.records {
 		if base.reach.Version(r.Observer) != s.reach.Version(r.Observer) {
@@ -140,8 +141,8 @@ func (s *State) addRow(m row) {
 	}
 }
 
-// patched applies d to base. It reports whether the result is the value that the sender
-// meant.
+// patched returns the state that results from applying d to base. It returns false if the digest of
+// that state differs from d.Value.
 func (d Delta) patched(base State) (State, bool) {
 	s := d.Part.blank()
 	gone, rest := d.Gone, base.rows()
@@ -214,7 +215,8 @@ func (m *Delta) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// readBits reads a seen table. It makes a copy because the buffer may be reused.
+// readBits reads the bitmap of the members that have seen a state. It returns a copy, because the
+// reader's buffer may be reused.
 func readBits(r *wire.Reader) []byte {
 	bits := r.Bytes()
 	if len(bits) > maxMembers/8 {

@@ -7,7 +7,7 @@ import "slices"
 //go:fix inline
 type Order = Ordering
 
-// Refused is the [Input] that says that the node at Addr refused the connection.
+// Refused is an [Input] that reports that the node at Addr refused the connection.
 //
 // Deprecated: Use [NoAnswer] with Refused set.
 type Refused struct{ Addr string }

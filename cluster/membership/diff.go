@@ -5,52 +5,56 @@ import (
 	"slices"
 )
 
-// Event is a change in the cluster, as one node sees it. It is one of the types in this
-// file or [OtherCluster]. Events come from the difference between two views, so a member
-// may appear as Up without having appeared as Joining.
+// Event is a change in the cluster, as one node sees it, such as [MemberUp], [UnreachableMember] or
+// [OtherCluster]. Member events are computed from the difference between two views, so a member may
+// appear as Up without having appeared as Joining.
 type Event interface {
 	fmt.Stringer
 	event()
 }
 
 type (
-	// Snapshot is the view before all events that follow it.
+	// Snapshot is an event that carries a complete view. The events after it describe changes to
+	// that view.
 	Snapshot struct{ View View }
-	// Ended says that the node is no longer in a cluster and must stop its work. It is the
-	// last event.
+	// Ended reports that this node is no longer in a cluster and must stop its work. It is the last
+	// event.
 	Ended struct {
 		Reason Reason
 		Detail string
 	}
-	// MemberJoined says that a node was admitted and waits to become Up.
+	// MemberJoined reports that a node was admitted and is waiting to become Up.
 	MemberJoined struct{ Member Member }
-	// MemberWeaklyUp says that a member may start to work although the cluster can't
-	// converge at the moment.
+	// MemberWeaklyUp reports that a joining member has become [WeaklyUp]: it may start to work
+	// although the cluster can't converge at the moment.
 	MemberWeaklyUp struct{ Member Member }
-	// MemberUp says that a member is now a full one.
+	// MemberUp reports that a node has become a full member, with the status Up.
 	MemberUp struct{ Member Member }
-	// MemberPreparingForShutdown says that a member knows that the whole cluster is about
-	// to shut down.
+	// MemberPreparingForShutdown reports that a member has become [PreparingForShutdown], because
+	// the whole cluster is about to shut down.
 	MemberPreparingForShutdown struct{ Member Member }
-	// MemberReadyForShutdown says that every member knows about the shutdown. The
-	// processes can now be stopped in any order.
+	// MemberReadyForShutdown reports that a member has become [ReadyForShutdown]. Every member then
+	// knows that the cluster is shutting down, and the processes can be stopped in any order.
 	MemberReadyForShutdown struct{ Member Member }
-	// MemberLeft says that a member was asked to leave. It is still working.
+	// MemberLeft reports that a member was asked to leave, and has the status Leaving. It is still
+	// an active member.
 	MemberLeft struct{ Member Member }
-	// MemberExited says that a member is handing over its remaining work before it stops.
+	// MemberExited reports that a member has the status Exiting: it is handing over its remaining
+	// work before it stops.
 	MemberExited struct{ Member Member }
-	// MemberDowned says that a member was declared dead.
+	// MemberDowned reports that a member was declared dead.
 	MemberDowned struct{ Member Member }
-	// MemberRemoved says that a member is permanently gone. Member has status Removed, and
-	// Before is its previous status.
+	// MemberRemoved reports that a member was permanently removed from the cluster. Member has the
+	// status Removed, and Before is its previous status.
 	MemberRemoved struct {
 		Member Member
 		Before Status
 	}
-	// UnreachableMember says that some member now reports this one as unreachable. It isn't
-	// published for an Exiting member whose process is known to have ended.
+	// UnreachableMember reports that at least one monitor has marked Member as unreachable. It
+	// isn't published for an Exiting member whose process is known to have exited.
 	UnreachableMember struct{ Member Member }
-	// ReachableMember says that no member reports this one as unreachable any more.
+	// ReachableMember reports that an unreachable member has become reachable again for all its
+	// monitors.
 	ReachableMember struct{ Member Member }
 	// LeaderChanged names the new leader. The zero Member means that there is none.
 	LeaderChanged struct{ Leader Member }
@@ -142,13 +146,14 @@ func nameOf(m Member) string {
 	return m.Node.String()
 }
 
-// Diff returns the events between two views of one node, in this order: removals, other
-// changes of members, unreachable, reachable, leader, leaders of roles by role. From the
-// zero View, the events describe the current state.
+// Diff returns the events that lead from the view before to the view after, which belong to the
+// same node. The order is: removals, other status changes, newly unreachable members, newly
+// reachable members, the new leader, and new role leaders sorted by role. If before is the zero
+// View, the events describe the whole state of after.
 func Diff(before, after View) []Event {
 	if same(before.members, after.members) && same(before.reach.records, after.reach.records) &&
 		slices.Equal(before.confirmed, after.confirmed) && before.Self == after.Self {
-		return nil // usually, only the seen table has changed
+		return nil // the common case: only the set of members that have seen the state has changed
 	}
 	var out []Event
 	find := inOrder(after.members)
@@ -169,8 +174,8 @@ func Diff(before, after View) []Event {
 	return append(append(out, diffReach(before, after)...), diffLeaders(before, after)...)
 }
 
-// inOrder returns a function that finds members. Calls must ask for nodes in ascending
-// order.
+// inOrder returns a function that looks up nodes in the sorted slice members. It scans the slice
+// only once, so it must be called with nodes in ascending order.
 func inOrder(members []Member) func(Node) (Member, bool) {
 	return func(n Node) (Member, bool) {
 		for len(members) > 0 && members[0].Node != n && members[0].Compare(n) < 0 {
@@ -205,7 +210,7 @@ func statusEvent(m Member) Event {
 
 func diffReach(before, after View) []Event {
 	was, is := before.Unreachable(), after.Unreachable()
-	left := func(m Member) bool { // its process has ended, as it should
+	left := func(m Member) bool { // an exiting member is expected to terminate, so don't report it
 		return m.Status == Exiting && slices.ContainsFunc(after.accusations, func(r Record) bool { return r.Subject == m.Node && r.Status == Terminated })
 	}
 	var out []Event
@@ -241,7 +246,8 @@ func diffLeaders(before, after View) []Event {
 	return out
 }
 
-// same reports whether a and b are the same slice.
+// same reports whether a and b have the same length and start at the same address. It doesn't
+// compare the elements.
 func same[E any](a, b []E) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
 func containsNode(members []Member, n Node) bool {

@@ -6,85 +6,92 @@ import "fmt"
 type Input interface{ input() }
 
 type (
-	// Tick says that time has passed; see [Core.Next].
+	// Tick lets the core run the work that is due. Pass it at the time that [Core.Next] returns.
 	Tick struct{}
-	// Start joins through the seeds in the config. It does nothing if there are none.
+	// Start tells the core to join a cluster through the configured seeds. It does nothing if there
+	// are none.
 	Start struct{}
 	// JoinNode joins through the member at Addr, and keeps asking until that member admits
 	// this node. With this node's own address, it forms a cluster at once. It replaces all
 	// other seeds, and is ignored once the node has joined.
 	JoinNode struct{ Addr string }
-	// JoinSeeds joins through these seeds instead of those in the config. It is ignored
-	// once the node has joined.
+	// JoinSeeds tells the core to join through the seeds in Addrs instead of the configured ones.
+	// It is ignored once the node has joined.
 	JoinSeeds struct{ Addrs []string }
 	// SetVersion sets the version of the application. It is ignored once the node has
 	// started to join.
 	SetVersion struct{ AppVersion string }
-	// AddSetting adds a setting to those of the config, or replaces the one with its key.
+	// AddSetting adds Setting to Config.Settings, replacing any setting with the same key.
 	AddSetting struct{ Setting Setting }
-	// Received is a message from another core.
+	// Received passes a message from another node to the core.
 	Received struct{ Message Message }
-	// NoAnswer says that this node couldn't connect to the node at Addr. It only matters
-	// for seeds.
+	// NoAnswer reports that this node couldn't connect to Addr. The core uses it mainly to track
+	// the seeds.
 	NoAnswer struct {
 		Addr string
-		UID  uint64 // of the incarnation there, 0 if unknown
+		UID  uint64 // UID of the node at Addr, or 0 if unknown
 		// Why describes the failure, as in "refuses the connection".
 		Why string
-		// Refused means that no node runs there. Self means that the address leads to this
-		// node, which is known by another address. Gone means that the node there has
-		// declared this incarnation dead.
+		// Refused is true if the connection was refused, so no node runs at Addr. Self is true if
+		// Addr leads to this node, which advertises another address. Gone is true if the node at
+		// Addr has declared this incarnation dead.
 		Refused, Self, Gone bool
-		// OtherProtocol means that the node there has no protocol version in common with
-		// this one. A joining node ends as [Incompatible] if that holds for all other seeds.
+		// OtherProtocol is true if the node at Addr has no protocol version in common with this
+		// node. If that holds for all other seeds, a joining node shuts down with the reason
+		// [Incompatible].
 		OtherProtocol bool
 	}
-	// Lost says that an open connection to the node at Addr has ended.
+	// Lost reports that an established connection to the node at Addr has closed.
 	Lost struct{ Addr string }
-	// Met says that this incarnation has answered at its address.
+	// Met reports that a connection to Node has been established, which shows which incarnation
+	// runs at its address.
 	Met struct{ Node Node }
-	// Discovered says that service discovery has found Node, which is in a cluster of this name.
-	// If that is another cluster, the two clusters learn of each other.
+	// Discovered reports that service discovery has found Node, which is a member of a cluster with
+	// the same name as this one. If it is a different cluster, the two clusters learn of each
+	// other.
 	Discovered struct{ Node Node }
-	// Deferred is the request of a node that may not be admitted yet. The request still proves that
-	// an older incarnation at the node's address has ended.
+	// Deferred carries the join request of a node that hasn't passed the admission check yet. The
+	// core doesn't admit the node, but takes the request as evidence that an older incarnation at
+	// the same address has terminated.
 	Deferred struct{ Join Join }
-	// Referred makes a node that waits for its admission repeat its request at once, to the member To. Only
-	// the first referral of an attempt changes the member, so members with different views can't pass
-	// the node back and forth.
+	// Referred tells a joining node to resend its join request at once, to the member To. Only the
+	// first referral of a join attempt changes the receiver, so that members with different views
+	// can't redirect the node back and forth.
 	Referred struct{ To Node }
-	// JournalRead reports the creation stamp of the newest cluster that this node's journal has seen. A stamp
-	// later than that of this cluster ends all members, unless their settings conflict with this node's. A
-	// node that reports a stamp should repeat the report every second after an [OtherCluster] event, and
-	// once after a [MemberRemoved] event.
+	// JournalRead reports the newest cluster creation stamp that is recorded in this node's
+	// journal. If Stamp is later than this cluster's stamp, the journal has fenced this cluster,
+	// and all members shut down, unless their settings conflict with this node's. A node that
+	// reports a stamp should repeat the report every second after an [OtherCluster] event, and once
+	// after a [MemberRemoved] event.
 	JournalRead struct {
 		Stamp int64
-		// Setting is the key of the setting that identifies the journal, or "". A node may have a copy of the
-		// cluster's journal, so its first report ends no cluster in which an older member has that setting.
+		// Setting is the key of the setting that identifies the journal, or "". If an older member
+		// also has this setting, the node's first JournalRead doesn't shut the cluster down,
+		// because the node might be connected to a copy of the cluster's journal.
 		Setting string
 	}
 	// Observed is a report by this node's failure detector. Nodes that aren't members are
 	// ignored.
 	Observed struct{ Unreachable, Reachable []Node }
-	// Quarantined says that this node will never hear from Node again. A member that is
-	// Exiting may only have left.
+	// Quarantined reports that this node's association with Node has closed permanently. The core
+	// marks Node as Terminated, unless it is Exiting and may simply have left.
 	Quarantined struct{ Node Node }
-	// QuarantinedBy says that Node has quarantined this node. If Node is a member, this
-	// node downs itself, since the others have gone on without it. A node that is still
-	// joining shuts down.
+	// QuarantinedBy reports that Node has quarantined this node. If Node is a member, this node
+	// downs itself, because the cluster has continued without it. A node that is still joining
+	// shuts down.
 	QuarantinedBy struct{ Node Node }
 	// Leave asks the member at Addr, often this node itself, to leave.
 	Leave struct{ Addr string }
-	// PrepareShutdown says that the whole cluster is about to shut down.
+	// PrepareShutdown tells the core to announce that the whole cluster is about to shut down.
 	PrepareShutdown struct{}
 	// DownAt declares the member at Addr dead, whatever its incarnation.
 	DownAt struct{ Addr string }
 	// DownNodes declares members dead in a single change.
 	DownNodes struct{ Nodes []Node }
-	// Retain names the members that this node doesn't remove while they are Down, because they may still be
-	// running. Nodes replaces the earlier list.
+	// Retain lists the members that this node, as the leader, must not remove even if they are
+	// Down, because they may still be running. Each Retain replaces the previous list.
 	Retain struct{ Nodes []Node }
-	// ExitDone says that this node has finished its hand-over after [ExitStarted].
+	// ExitDone reports that this node has finished handing over its work after [ExitStarted].
 	ExitDone struct{}
 )
 
@@ -123,16 +130,16 @@ type (
 		To      Node
 		Message Message
 	}
-	// Changed says that the view has changed. Events may be empty.
+	// Changed reports a new view, and the events that led to it. Events may be empty.
 	Changed struct {
 		View   View
 		Events []Event
 	}
-	// Joined says that this node has joined or formed a cluster. It must start to send
-	// heartbeats now.
+	// Joined reports that this node has joined or formed a cluster. The core's owner must start
+	// sending heartbeats.
 	Joined struct{}
-	// ExitStarted says that this node is Exiting: it must hand over its remaining work and
-	// then report [ExitDone].
+	// ExitStarted reports that this node has become Exiting. The core's owner must hand over the
+	// node's remaining work, and then pass [ExitDone].
 	ExitStarted struct{}
 	// Shutdown is the last effect of a core: the node is no longer in a cluster and must
 	// stop its work.
@@ -141,12 +148,12 @@ type (
 		// Detail explains the reason in words. It may be empty.
 		Detail string
 	}
-	// Look asks which node is at an address. The answer is [Met] for an incarnation that
-	// wasn't known yet, or [NoAnswer] if no node answers.
+	// Look asks the core's owner to probe Addr by connecting to it. The owner reports [Met] if it
+	// finds an incarnation that wasn't known yet, or [NoAnswer] if no node answers.
 	Look struct{ Addr string }
 	// Warning is a log message about a problem.
 	Warning struct{ Text string }
-	// Note is a log message for information.
+	// Note is an informational log message.
 	Note struct{ Text string }
 )
 
@@ -159,24 +166,29 @@ func (Look) effect()        {}
 func (Warning) effect()     {}
 func (Note) effect()        {}
 
-// Reason says why a node is no longer in a cluster.
+// Reason indicates why a node is no longer in a cluster.
 type Reason uint8
 
-// The reasons.
+// The reasons for which a node's membership can end.
 const (
-	// Left: the node was asked to leave and did.
+	// Left means that the node has left the cluster on request.
 	Left Reason = iota + 1
-	// Downed: the node was declared dead, by itself or by others.
+	// Downed means that the node was declared dead, by itself or by other members.
 	Downed
-	// Evicted: the other members removed the node, which found out afterwards.
+	// Evicted means that the other members removed the node, and the node only found out
+	// afterwards.
 	Evicted
-	// Incompatible: the node doesn't fit the cluster; see Detail.
+	// Incompatible means that the node's configuration or release conflicts with the cluster's.
+	// [Ended].Detail describes the conflict.
 	Incompatible
-	// NotJoined: the node found no cluster to join in time; see Detail.
+	// NotJoined means that the node couldn't join a cluster within Config.GiveUpAfter.
+	// [Ended].Detail explains why.
 	NotJoined
-	// Failed: the owner of the core failed. A [Core] never gives this reason itself.
+	// Failed means that the actor that runs the membership protocol has failed. A [Core] never
+	// reports this reason itself.
 	Failed
-	// Superseded: the cluster has given way to another one of the same name; see Detail.
+	// Superseded means that the cluster has shut down in favour of another cluster of the same
+	// name. [Ended].Detail explains why.
 	Superseded
 )
 

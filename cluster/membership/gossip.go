@@ -40,7 +40,8 @@ func (c *Core) receive(m Message) {
 		if !c.joined() && m.To == c.me.Node {
 			c.refusedForGood(m.From)
 		}
-		// Only believe a member: a node that was removed here may claim anything.
+		// Only trust a live member. A node that this side has downed or removed may have removed
+		// this node in turn.
 		if from, ok := c.state.Member(m.From); c.isForUs(m.From, m.To, m.Created) && ok && from.Status != Down {
 			c.evicted()
 		}
@@ -66,12 +67,13 @@ func (c *Core) isForUs(from, to Node, created int64) bool {
 	return true
 }
 
-// knows reports whether this node listens to from: it must be a member, or its state must
-// prove that it has become one. A removed node that doesn't know of its removal is told.
+// knows reports whether gossip from the node from should be accepted. The sender must be a member
+// that this node can reach, or its state theirs must prove that it has newly joined. A sender that
+// has been removed is sent a [Farewell].
 func (c *Core) knows(from Node, theirs State) bool {
 	if c.state.has(from) {
-		// Ignore what other members report about it. Otherwise two nodes that can talk
-		// again might stay apart forever.
+		// Consider only this node's own failure detector. If the reports of other members counted,
+		// two nodes whose link has recovered might never exchange gossip again.
 		return c.state.reach.Status(c.me.Node, from) == Reachable
 	}
 	if c.state.Buried(from) {
@@ -81,9 +83,9 @@ func (c *Core) knows(from Node, theirs State) bool {
 	if theirs.IsZero() {
 		return false
 	}
-	// If from had been removed and its tombstone cleared, this node's horizon would lie
-	// after the removal, and from's horizon before it. A new member has the newest horizon.
-	// Accept it: all members that this node knows may be gone by now.
+	// The sender is either new, or was removed so long ago that its tombstone has been cleared. In
+	// the second case, its Horizon would be older than this node's. A new member must be accepted,
+	// because all members that this node knows may be gone by now.
 	if theirs.has(from) && theirs.Horizon >= c.state.Horizon {
 		return true
 	}
@@ -93,10 +95,10 @@ func (c *Core) knows(from Node, theirs State) bool {
 	return false
 }
 
-// coversJoinOf reports whether this node has seen every change in theirs that was made by
-// members other than from. If so, it has seen from join, and since from isn't a member
-// here, it was removed later. This distinguishes a removed node without a tombstone from a
-// new member that this node hasn't heard of yet.
+// coversJoinOf reports whether this node's state includes all changes in theirs, except those made
+// by the sender, from. If so, this node has seen the sender join, so a sender that isn't a member
+// must have been removed since. This distinguishes a removed node whose tombstone has been cleared
+// from a new member that this node hasn't heard of yet.
 func (c *Core) coversJoinOf(from Node, theirs State) bool {
 	for _, e := range theirs.clock.entries {
 		if e.node != from && (!c.state.has(e.node) || c.state.clock.Count(e.node) < e.count) {
@@ -106,8 +108,9 @@ func (c *Core) coversJoinOf(from Node, theirs State) bool {
 	return true
 }
 
-// knowsOrAsks is like knows, for messages that don't contain a state. It asks an unknown
-// sender for its whole state, which shows whether the sender is a member.
+// knowsOrAsks reports whether to accept a gossip message that contains no state. If the sender is
+// unknown, it returns false and requests the sender's whole state, which will show whether the
+// sender is a member.
 func (c *Core) knowsOrAsks(from Node) bool {
 	if c.knows(from, State{}) {
 		return true
@@ -118,21 +121,23 @@ func (c *Core) knowsOrAsks(from Node) bool {
 	return false
 }
 
-// receiveState merges the state of another member. hash is its digest, or 0 if unknown.
+// receiveState merges theirs, the state of the member from, into this node's state. It replies with
+// any changes that the sender lacks, or with an acknowledgement. hash is the digest of theirs, or 0
+// if unknown.
 func (c *Core) receiveState(from Node, theirs State, hash uint64) {
 	if theirs.Buried(c.me.Node) {
 		c.evicted()
 		return
 	}
 	if !theirs.has(c.me.Node) {
-		return // older than this node's admission
+		return // the sender's state predates this node's admission
 	}
 	merged := Merge(c.state, theirs)
 	news := !merged.equalValue(c.state)
 	tellAll := !merged.equalValue(theirs)
 	tellSeen := news || !theirs.Seen(c.me.Node)
 	if !news && c.pushesLeft > 0 {
-		c.pushesLeft-- // the news spreads without this node
+		c.pushesLeft-- // the change is already spreading, so fewer pushes are needed
 	}
 	c.adopt(merged.seenBy(c.me.Node))
 	if news && !tellAll {
@@ -175,8 +180,8 @@ func (c *Core) receiveDelta(m Delta) {
 	}
 }
 
-// value returns the state with this digest, if it is the current one or still in the
-// trail.
+// value returns the current or recent state whose digest is hash, or false if this node has no such
+// state.
 func (c *Core) value(hash uint64) (State, bool) {
 	if hash == c.valueHash() {
 		return c.state, true
@@ -187,14 +192,15 @@ func (c *Core) value(hash uint64) (State, bool) {
 	return State{}, false
 }
 
-// receiveDigest sends what the sender lacks. If this node doesn't know the sender's value,
-// it sends its recent digests to find a value that both know.
+// receiveDigest compares the sender's state digest with this node's states, and replies with the
+// changes that the sender lacks. If the digest is unknown, it replies with [Recent], in order to
+// find a state that both nodes have.
 func (c *Core) receiveDigest(m Digest) {
 	switch i := c.past.find(m.Value); {
 	case m.Value == c.valueHash():
 		c.adopt(c.state.seenBy(m.From)) // the sender has this value, so it has seen it
 		if m.SeenBy != c.state.seenDigest() {
-			c.sendWitnesses(m.From)
+			c.sendSeenTable(m.From)
 		}
 	case i >= 0:
 		c.past.held(m.Value, m.From)
@@ -204,8 +210,8 @@ func (c *Core) receiveDigest(m Digest) {
 	}
 }
 
-// receiveRecent brings the sender up to date, starting from the newest value that both
-// know. If there is none, it sends the whole state.
+// receiveRecent brings the sender up to date with a delta from the newest state that both nodes
+// have. If they have none in common, it sends the whole state.
 func (c *Core) receiveRecent(m Recent) {
 	for i, hash := range m.Values {
 		if hash == c.valueHash() {
@@ -213,7 +219,7 @@ func (c *Core) receiveRecent(m Recent) {
 				c.adopt(c.state.seenBy(m.From))
 				return
 			}
-			c.sendDigest(m.From) // the sender is ahead
+			c.sendDigest(m.From) // the sender has a newer state, and will reply with a delta
 			return
 		}
 		if at := c.past.find(hash); at >= 0 {
@@ -225,8 +231,8 @@ func (c *Core) receiveRecent(m Recent) {
 	c.send(m.From, Gossip{c.me.Node, m.From, c.state})
 }
 
-// receiveSeen records that the sender has seen the current value, an earlier one, or one
-// that hasn't reached this node yet.
+// receiveSeen records a member's acknowledgement of a state. That may be this node's current state,
+// an earlier one, or one that this node hasn't received yet.
 func (c *Core) receiveSeen(m Seen) {
 	if m.Value != c.valueHash() {
 		if c.past.find(m.Value) >= 0 {
@@ -246,12 +252,13 @@ func (c *Core) receiveSeen(m Seen) {
 	}
 	c.adopt(next)
 	if len(m.By) > 0 && len(next.seen) > len(theirs.seen) && !c.ended {
-		c.sendWitnesses(m.From)
+		c.sendSeenTable(m.From)
 	}
 }
 
-// early lists the members that saw a value before this node had it. Members tell the
-// leader what they have seen, and the leader may be the last to receive the news.
+// early buffers the acknowledgements of a state that this node hasn't received yet; value is that
+// state's digest. Members acknowledge each state to the leader, which may itself be the last to
+// receive it.
 type early struct {
 	value uint64
 	nodes []Node
@@ -260,14 +267,15 @@ type early struct {
 func (c *Core) seenEarly(m Seen) {
 	if c.early.value != m.Value {
 		c.early = early{value: m.Value}
-		c.sendDigest(m.From) // the sender is ahead
+		c.sendDigest(m.From) // the sender has a newer state, and will reply with a delta
 	}
 	if len(c.early.nodes) <= len(c.state.members) {
 		c.early.nodes = append(c.early.nodes, m.From)
 	}
 }
 
-// takeEarly adds the members in early to the seen table once this node has the value.
+// takeEarly applies the acknowledgements that arrived before the state that they refer to, if that
+// state has become the current one.
 func (c *Core) takeEarly() {
 	if c.early.value == 0 || c.early.value != c.valueHash() {
 		return
@@ -278,11 +286,13 @@ func (c *Core) takeEarly() {
 	c.early = early{}
 }
 
+// tell brings a member up to date with the current state.
 func (c *Core) tell(to Node) { c.tellOf(to, c.state, c.valueHash()) }
 
-// tellOf sends a member the state s in the cheapest way: as changes since a value that the
-// member had, or whole if s is small or isn't the current state. Otherwise it starts with
-// a digest, to find a value that both know.
+// tellOf sends the state s, whose digest is hash, to a member in the cheapest form. It sends a
+// delta if the member is known to have had a recent state. Failing that, it sends all of s if s is
+// small or isn't the current state. Otherwise it sends a digest, in order to find a common base for
+// a delta.
 func (c *Core) tellOf(to Node, s State, hash uint64) {
 	if base, ok := c.past.latestOf(to); ok {
 		c.send(to, c.deltaSince(base, to, s, hash))
@@ -295,11 +305,12 @@ func (c *Core) tellOf(to Node, s State, hash uint64) {
 	c.sendDigest(to)
 }
 
-// maxWhole is the number of members up to which a state is sent whole to a member that may
-// need less. Such a state fits into one packet.
+// maxWhole is the largest number of members for which the whole state is sent without first
+// searching for a common base for a delta. A state of that size fits into one packet.
 const maxWhole = 16
 
-// deltaSince returns the message that brings a member from base to s.
+// deltaSince returns the message that updates a member from the state base to s, whose digest is
+// hash. That is a [Delta], or a full [Gossip] if more than half of the members have changed.
 func (c *Core) deltaSince(base past, to Node, s State, hash uint64) Message {
 	part, gone := s.since(base.state)
 	if len(part.members) > (len(s.members)+1)/2 {
@@ -312,7 +323,7 @@ func (c *Core) sendDigest(to Node) {
 	c.send(to, Digest{c.me.Node, to, c.state.Created, c.valueHash(), c.state.seenDigest()})
 }
 
-// sendRecent sends the digests of the values that this node knows, the current one first.
+// sendRecent sends a member the digests of this node's current and recent states, newest first.
 func (c *Core) sendRecent(to Node) {
 	values := []uint64{c.valueHash()}
 	for i := len(c.past.values) - 1; i >= 0; i-- {
@@ -321,8 +332,8 @@ func (c *Core) sendRecent(to Node) {
 	c.send(to, Recent{c.me.Node, to, c.state.Created, values})
 }
 
-// sendWitnesses tells a member who has seen the current value, to this node's knowledge.
-func (c *Core) sendWitnesses(to Node) {
+// sendSeenTable sends a member the set of members that are known to have seen the current state.
+func (c *Core) sendSeenTable(to Node) {
 	c.send(to, Seen{c.me.Node, to, c.state.Created, c.valueHash(), c.state.bits()})
 }
 
@@ -334,8 +345,9 @@ func (c *Core) sendSeen(to Node) {
 	}
 }
 
-// acknowledge tells the leader, once per value, that this node has seen it. The leader
-// waits for that, and the periodic gossip would take longer.
+// acknowledge tells the leader that this node has seen the current state, once per state. The
+// leader needs this information for convergence, and would learn it more slowly from periodic
+// gossip.
 func (c *Core) acknowledge() {
 	leader, ok := c.View().Leader()
 	if !ok || leader.Node == c.me.Node || c.state.reach.Status(c.me.Node, leader.Node) != Reachable {
@@ -347,8 +359,8 @@ func (c *Core) acknowledge() {
 	c.sendSeen(leader.Node)
 }
 
-// push sends news to members that haven't seen it, at most once every PushEvery. When all
-// have seen it, it spreads that fact as well.
+// push sends the latest state change to a few random members that haven't seen it, at most once per
+// PushEvery. Once all members have seen the state, push spreads that fact instead.
 func (c *Core) push() {
 	if c.pushesLeft == 0 || !c.pushed.IsZero() && c.now.Before(c.pushed.Add(c.cfg.PushEvery)) {
 		return
@@ -365,7 +377,7 @@ func (c *Core) push() {
 		}
 	case c.state.seenByAll():
 		for _, m := range pick(c.cfg.Rand, targets, pushFanout) {
-			c.sendWitnesses(m.Node)
+			c.sendSeenTable(m.Node)
 		}
 	}
 }
@@ -390,8 +402,9 @@ func (c *Core) gossipRound() {
 	}
 }
 
-// roundInterval is shorter while most members haven't seen the state or a downed member
-// may not know its status, and longer when all have seen it.
+// roundInterval returns the time until the next periodic gossip round. It is shorter than
+// GossipEvery while most members haven't seen the state, or while a member is Down and may not know
+// it. It is longer once all members have seen the state.
 func (c *Core) roundInterval(v View) time.Duration {
 	hurry := len(v.seen) < (len(v.members)+1)/2
 	for _, m := range v.members {

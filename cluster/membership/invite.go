@@ -9,15 +9,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Invite says that the sender is in a cluster. It invites a node that is looking for one,
-// and alerts a node that is in another one.
+// Invite announces the sender's cluster to a non-member. A receiver that is still looking for a
+// cluster tries to join it. A receiver in another cluster of the same name learns that there are
+// two.
 type Invite struct {
 	From, To Node
 	Cluster  string
 	Created  int64
 	// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
 	Age time.Duration
-	// Size is the number of members that work and are reachable. Release 0.4 sends neither Size nor Stamp.
+	// Size is the number of active, reachable members in the sender's cluster. Release 0.4 sends
+	// neither Size nor Stamp.
 	Size int
 	// Stamp is the creation stamp of the newest cluster that the sender's journal has seen; 0 without a journal.
 	Stamp int64
@@ -50,35 +52,39 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 const (
 	inviteEvery = 5 * time.Second // the minimum time between two invitations to the same incarnation
 	maxInvited  = 128
-	// lookEvery is the time between two checks of the first seed's address, by the cluster
-	// as a whole, while that seed isn't a member. It is much shorter than ListenFor: a
-	// restarted first seed must hear of the cluster before it forms another.
+	// lookEvery is the average interval at which the cluster as a whole probes the first seed's
+	// address while that seed isn't a member. It is much shorter than ListenFor, because a
+	// restarted first seed must learn of the cluster before it forms another.
 	lookEvery = 50 * time.Millisecond
-	// lookSeldom is the same for the other seeds, which never form a cluster.
+	// lookSeldom is the average interval at which the cluster probes a missing seed other than the
+	// first. Those seeds never form a cluster, so finding them is less urgent.
 	lookSeldom = time.Second
-	// lostFor is how long the address of a seed is checked, although it is a member, after
-	// a connection to it was lost or refused.
+	// lostFor is how long a seed that is still a member is probed after a connection to it was lost
+	// or refused. The seed may be restarting.
 	lostFor = 2 * time.Second
-	// recheckAfter is the pause before the next check of a node that was removed but still
-	// runs.
+	// recheckAfter is the delay before a seed's address is probed again, after a probe has found a
+	// removed node that is still running.
 	recheckAfter = 10 * time.Second
 )
 
-// invitedNode is an incarnation that was told about this cluster.
+// invitedNode records when a node was last sent an [Invite], in order to limit the rate of
+// invitations.
 type invitedNode struct {
 	node Node
 	at   time.Time
 }
 
-// watched is the address of a seed, which should be a member of this cluster.
+// watched is the probing state for one seed address. Members probe seeds that are missing from the
+// cluster, and invite the nodes that they find.
 type watched struct {
 	addr string
-	due  time.Time // time of the next check
-	met  Node      // the node at the address, if it isn't a member
-	lost time.Time // until then it is checked although it is a member
+	due  time.Time // when to probe the seed's address next
+	met  Node      // non-member that was found at the seed's address, or zero
+	lost time.Time // time until which the seed is probed even if it is a member
 }
 
-// watchSeeds starts to watch the addresses of the other seeds.
+// watchSeeds initializes the list of seed addresses that this member probes whenever they are
+// missing from the cluster.
 func (c *Core) watchSeeds() {
 	c.watch = nil
 	for _, addr := range c.cfg.Seeds {
@@ -88,8 +94,9 @@ func (c *Core) watchSeeds() {
 	}
 }
 
-// hosts reports whether this node may speak for its cluster to nodes outside it.
-func (c *Core) hosts() bool {
+// representsCluster reports whether this node may invite non-members on behalf of its cluster. It
+// must be a member that is neither Down nor Exiting, and the cluster must not be shutting down.
+func (c *Core) representsCluster() bool {
 	if !c.joined() || c.ended || c.state.Closing {
 		return false
 	}
@@ -97,12 +104,11 @@ func (c *Core) hosts() bool {
 	return self != Down && self != Exiting
 }
 
-// met handles an answer from the incarnation at an address. If it isn't a member but has
-// the address of a seed or a member, it is invited: it may be about to form another
-// cluster.
+// met handles a new connection to n. If n isn't a member but has the address of a seed or of a
+// member, it is invited to join, because it may be about to form another cluster.
 func (c *Core) met(n Node) {
-	if !c.hosts() {
-		c.heardOf(n.Addr, "is there and has said nothing yet")
+	if !c.representsCluster() {
+		c.recordSeedAnswer(n.Addr, "is there and has said nothing yet")
 		return
 	}
 	w := c.watchedAt(n.Addr)
@@ -126,7 +132,7 @@ func (c *Core) met(n Node) {
 // discovered handles a node that may belong to another cluster of this name.
 func (c *Core) discovered(n Node) {
 	switch {
-	case !c.hosts() || c.state.has(n):
+	case !c.representsCluster() || c.state.has(n):
 	case c.state.Buried(n):
 		c.rejectRemoved(n)
 	default:
@@ -134,7 +140,8 @@ func (c *Core) discovered(n Node) {
 	}
 }
 
-// lost handles a lost connection. If the node is a seed, it may be restarting.
+// lost handles a lost connection to addr. If addr belongs to a seed, it is probed for a while,
+// because the seed may be restarting.
 func (c *Core) lost(addr string) {
 	if w := c.watchedAt(addr); w != nil {
 		if !w.met.IsZero() {
@@ -151,8 +158,9 @@ func (c *Core) watchedAt(addr string) *watched {
 	return nil
 }
 
-// rejectRemoved handles contact with a node that was removed but still runs, or that has
-// removed this one. The two will never talk to each other again.
+// rejectRemoved handles contact with a running node n that this cluster has removed, or that has
+// removed this node. The two will never communicate again, so it postpones the next probe of n's
+// address, and checks whether the cluster has split in two.
 func (c *Core) rejectRemoved(n Node) {
 	if w := c.watchedAt(n.Addr); w != nil {
 		w.due = c.now.Add(recheckAfter)
@@ -185,7 +193,8 @@ func (c *Core) receiveInvite(m Invite) {
 	case m.To != c.me.Node || m.Cluster != c.cfg.Cluster:
 	case c.joined():
 		c.contact(m.From, m.Created)
-		if m.Created != c.state.Created && !c.state.has(m.From) { // a node admitted both here and there doesn't speak for the other cluster
+		// A node that both clusters have admitted doesn't represent the other cluster.
+		if m.Created != c.state.Created && !c.state.has(m.From) {
 			c.judge(m)
 		}
 	case c.seeding.phase == joinAsking:
@@ -193,10 +202,10 @@ func (c *Core) receiveInvite(m Invite) {
 	}
 }
 
-// look checks seeds that aren't members of this cluster or can't be connected to. Members
-// share the work: together they check as often as a single node would.
+// look probes the seeds that aren't members or can't be reached. The interval is multiplied by the
+// number of members, so that the total rate of probes doesn't grow with the cluster.
 func (c *Core) look() {
-	if !c.hosts() {
+	if !c.representsCluster() {
 		return
 	}
 	for i := range c.watch {
@@ -222,9 +231,9 @@ func (c *Core) look() {
 	}
 }
 
-// nextLook returns when the next check is due.
+// nextLook returns when the next probe of a missing seed is due, or the zero time if none is.
 func (c *Core) nextLook() (next time.Time) {
-	if !c.hosts() {
+	if !c.representsCluster() {
 		return next
 	}
 	for _, w := range c.watch {

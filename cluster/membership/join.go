@@ -14,11 +14,13 @@ type pendingJoin struct {
 const (
 	// maxPending limits the nodes that wait for the removal of an older incarnation.
 	maxPending = 64
-	// pendingFor is how long a node stays on that list without asking again.
+	// pendingFor is how long a join request that waits for the removal of an older incarnation is
+	// kept, unless the node repeats it.
 	pendingFor = 10 * time.Second
 )
 
-// receiveJoin admits a node unless there is a reason not to.
+// receiveJoin handles a join request. If the request is acceptable, it admits the sender, either at
+// once or after an older incarnation at the same address has been removed.
 func (c *Core) receiveJoin(m Join) {
 	if !c.joined() || !c.mayAdmit() || m.From.Addr == c.me.Addr {
 		return
@@ -46,9 +48,10 @@ func (c *Core) receiveJoin(m Join) {
 	}
 }
 
-// deferred ends the older incarnation at the address of a node that isn't admitted yet.
+// deferred handles the join request of a node that hasn't passed the admission check yet. It only
+// marks an older incarnation at the node's address as terminated.
 func (c *Core) deferred(m Join) {
-	if !c.hosts() || m.Cluster != c.cfg.Cluster || m.From.Addr == c.me.Addr || c.state.Buried(m.From) {
+	if !c.representsCluster() || m.Cluster != c.cfg.Cluster || m.From.Addr == c.me.Addr || c.state.Buried(m.From) {
 		return
 	}
 	if old, ok := c.state.At(m.From.Addr); ok && !c.state.has(m.From) && c.mayReplace() {
@@ -56,9 +59,9 @@ func (c *Core) deferred(m Join) {
 	}
 }
 
-// mayAdmit reports whether this node may admit others. One that is Exiting may not: it
-// promises no up-numbers any more. If it was the last that could, each of the admitted
-// nodes could take itself for the only one and give itself the same number.
+// mayAdmit reports whether this node may admit others, which it may unless it is Down or Exiting.
+// An Exiting member no longer reserves up-numbers. If no active member remained, each node that it
+// admitted could believe itself to be the only one, and assign itself the same up-number.
 func (c *Core) mayAdmit() bool {
 	self := c.View().SelfMember().Status
 	return self != Down && self != Exiting
@@ -71,8 +74,9 @@ func (c *Core) admit(m Join) {
 	}
 }
 
-// replace records that the old incarnation at an address has ended, as the new one proves.
-// It admits the new one once the old one is removed.
+// replace handles the join request m from a new incarnation at the address of the member old. The
+// request shows that old's process has exited, so replace marks old as terminated, and queues m
+// until old has been removed.
 func (c *Core) replace(old Member, m Join) {
 	if !c.mayReplace() {
 		return
@@ -94,16 +98,16 @@ func (c *Core) markTerminated(old Member) {
 	}
 }
 
-// mayReplace reports whether this node may record that an incarnation has ended. Members
-// that don't work may not, unless no member works: convergence doesn't wait for them, so
-// they may not know yet that the old incarnation has left.
+// mayReplace reports whether this node may mark an old incarnation as terminated when a new one
+// asks to join. Only active members may, unless there are none. Convergence doesn't wait for other
+// members, so they may not know yet that the old incarnation has left gracefully.
 func (c *Core) mayReplace() bool {
-	return c.View().SelfMember().works() || !slices.ContainsFunc(c.state.members, Member.works)
+	return c.View().SelfMember().isActive() || !slices.ContainsFunc(c.state.members, Member.isActive)
 }
 
-// withTerminated returns s after self has learned that the process of m has ended. m is declared
-// dead, unless it was Exiting. In that case it has left: it keeps its status and is marked
-// as Terminated, and the leader removes it.
+// withTerminated returns s with a record by self that the process of m has exited. m also becomes
+// Down, unless it is Exiting. An Exiting member has left gracefully, so it keeps its status until
+// the leader removes it.
 func (s State) withTerminated(self Node, m Member) State {
 	if m.Status == Exiting {
 		return s.withReach(s.reach.Change(self, m.Node, Terminated))
@@ -111,8 +115,9 @@ func (s State) withTerminated(self Node, m Member) State {
 	return s.declaredDead(self, m.Node)
 }
 
-// admitPending admits the waiting nodes whose address has become free. Those that it can't
-// admit any more will ask others.
+// admitPending admits the nodes that were waiting for the removal of an older incarnation, once
+// their address is free. It drops the requests that have expired or that this node may no longer
+// grant; their senders will ask other members.
 func (c *Core) admitPending() {
 	waiting := c.pending
 	c.pending = nil
@@ -136,7 +141,9 @@ func (c *Core) leave(addr string) {
 		}
 		return
 	}
-	if addr == c.me.Addr && c.poll != nil { // the members don't listen to a node that has left
+	// Leave only after the poll. It may require the whole cluster to shut down, and the members
+	// would ignore that message from a node that has left.
+	if addr == c.me.Addr && c.poll != nil {
 		c.poll.leave = true
 		return
 	}
@@ -163,7 +170,8 @@ func (c *Core) prepareShutdown() {
 	c.change(next)
 }
 
-// exitCompleted handles the end of this node's hand-over.
+// exitCompleted handles [ExitDone]: it asks the leader to remove this node, and starts the
+// ExitTimeout.
 func (c *Core) exitCompleted() {
 	if c.exit != exitRunning {
 		return
@@ -174,15 +182,16 @@ func (c *Core) exitCompleted() {
 	c.confirmExit()
 }
 
-// confirm records that a member has finished exiting and no longer counts.
+// confirm records that the member n has finished exiting. From then on, n is ignored for
+// convergence and can't be the leader.
 func (c *Core) confirm(n Node) {
 	if !slices.Contains(c.confirmed, n) && c.state.has(n) {
 		c.confirmed, c.view = mergeSorted(c.confirmed, []Node{n}, compareNodes, keepFirst), nil
 	}
 }
 
-// confirmExit tells the leader that this node can be removed, and also the member that
-// would lead next.
+// confirmExit tells the leader, and the member that would succeed it as leader, that this node can
+// be removed.
 func (c *Core) confirmExit() {
 	view := c.View()
 	for range 2 {
@@ -201,9 +210,9 @@ func (c *Core) receiveExitingConfirmed(m ExitingConfirmed) {
 	}
 }
 
-// finishExit ends a node that has finished exiting, if no member is left to remove it or
-// ExitTimeout has passed. In the second case the others will find it unreachable and
-// Exiting, and remove it without declaring it dead.
+// finishExit shuts the core down after this node has finished exiting, if no member is left to
+// remove it or ExitTimeout has passed. After a timeout, the other members will find the node
+// unreachable and Exiting, and remove it without downing it.
 func (c *Core) finishExit() {
 	if c.exit != exitDone || c.ended {
 		return

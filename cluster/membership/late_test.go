@@ -234,7 +234,7 @@ func TestEachProcessAtAnAddressIsInvited(t *testing.T) {
 func TestOnlyAClusterThatIsYoungItselfGivesWayAtOnce(t *testing.T) {
 	for _, c := range []struct {
 		own, other time.Duration // ages
-		gives      bool
+		mustYield  bool
 	}{{time.Second, time.Hour, true}, {time.Second, 2 * time.Second, true}, {time.Hour, 2 * time.Hour, false}, {2 * time.Second, time.Second, false}} {
 		s := parse(t, "a:up*")
 		s.Created = noon.Add(-c.own).UnixNano()
@@ -242,7 +242,7 @@ func TestOnlyAClusterThatIsYoungItselfGivesWayAtOnce(t *testing.T) {
 		core.now = noon
 		other := noon.Add(-c.other).UnixNano()
 		core.learnOtherCluster(node("z"), other)
-		require.Equal(t, c.gives, core.gives(Invite{Created: other}), "%+v", c)
+		require.Equal(t, c.mustYield, core.mustYield(Invite{Created: other}), "%+v", c)
 	}
 }
 

@@ -10,10 +10,11 @@ import (
 type Change struct {
 	Node Node
 	From Status
-	// To is the new status. Removed takes the member out of the state. To equals From when
-	// the change only promises an up-number.
+	// To is the member's new status. Removed takes the member out of the state. To equals From if
+	// the change only reserves an up-number for the member.
 	To Status
-	// UpNumber is the number given when To is Up, or the number promised.
+	// UpNumber is the up-number that the member is assigned if To is Up, or that is reserved for it
+	// if To equals From.
 	UpNumber uint64
 }
 
@@ -23,9 +24,10 @@ func (c Change) String() string { return fmt.Sprintf("%v: %v → %v", c.Node, c.
 // Minimum is how many members must be present before any becomes Up. The zero Minimum
 // requires none.
 type Minimum struct {
-	// Members is the number of members, whatever their role and status. It includes the node itself.
+	// Members is the required total number of members, whatever their role and status. It includes
+	// the node itself.
 	Members int
-	// Roles is the number required for each role.
+	// Roles maps a role to the required number of members with that role.
 	Roles map[string]int
 }
 
@@ -47,8 +49,9 @@ func (q Minimum) met(v View) bool {
 	return true
 }
 
-// LeaderActions returns the changes that the viewing node must make now, in the order to
-// apply them. There are none unless it is the leader and its view has converged.
+// LeaderActions returns the status changes that v.Self must make as the leader, in the order in
+// which to apply them. It returns nil unless v.Self is the leader and v has converged. No member
+// becomes Up until quorum is met.
 func LeaderActions(v View, quorum Minimum) []Change {
 	leader, ok := v.Leader()
 	if !ok || leader.Node != v.Self || v.done(v.Self) || !v.Converged() {
@@ -110,7 +113,8 @@ func WeakActions(v View, quorum Minimum) []Change {
 	return out
 }
 
-// apply returns s after the changes that by decided. New tombstones get the time at.
+// apply returns s with the changes applied. The parameter by is the member that decided on them,
+// and at is the time for new tombstones, in Unix nanoseconds.
 func (s State) apply(by Node, changes []Change, at int64) State {
 	for _, c := range changes {
 		m, ok := s.Member(c.Node)

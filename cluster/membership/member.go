@@ -12,11 +12,11 @@ const (
 	maxRoleSize = 64
 )
 
-// Member is what a cluster knows about one node. It is a value, and its Roles must not be
-// changed. The zero Member stands for no member and has status Removed.
+// Member describes one node of a cluster. It may be copied, but its Roles must not be modified. The
+// zero Member means no member, and has the status Removed.
 type Member struct {
 	Node
-	// Status is the stage of the member's life.
+	// Status is the member's current stage in its lifecycle, such as Joining or Up.
 	Status Status
 	// UpNumber gives the member's age: 1 for the node that formed the cluster, larger for
 	// each member that became Up later. A cluster never reuses a number. 0 means that the
@@ -28,9 +28,9 @@ type Member struct {
 	// [CompareVersions].
 	AppVersion string
 
-	// promised is the up-number that the member will get, and promisedBy the member that
-	// promised it. promisedBy is zero once the number is given, when the promiser is gone,
-	// or when two members made the same promise. See numbers.go.
+	// promised is the up-number that is reserved for the member, and promisedBy is the member that
+	// reserved it. promisedBy is cleared when the number is assigned, when the reserving member is
+	// removed, or when two members have made the same reservation. See numbers.go.
 	promised   uint64
 	promisedBy Node
 }
@@ -57,8 +57,8 @@ func CompareAge(a, b Member) int {
 	return cmp.Or(cmp.Compare(a.UpNumber-1, b.UpNumber-1), a.Node.Compare(b.Node))
 }
 
-// joinMember merges two views of one incarnation. It keeps the later status and the
-// smaller of the up-numbers that were given.
+// joinMember merges two versions of the same member's entry. It keeps the later status, and the
+// smaller up-number if both have one.
 func joinMember(a, b Member) Member {
 	a.Status = max(a.Status, b.Status)
 	switch {

@@ -8,10 +8,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Message is what cores send each other. It is one of the types in this file, or [Delta],
-// [Recent], [Invite] or [MetOtherCluster]; a [ZoneTable] sends [ZoneQuestion] and
-// [ZoneAnswer]. Messages are values and encode themselves. Decoding skips bytes after the last
-// field, so that a later release can append fields.
+// Message is a network message of the membership protocol. Cores exchange the types in this file,
+// and [Delta], [Recent], [Invite] and [MetOtherCluster]; a [ZoneTable] sends [ZoneQuestion] and
+// [ZoneAnswer]. Each message encodes itself. Decoding ignores bytes after the last field, so that a
+// later release can append fields.
 type Message interface {
 	codec.Appender
 	message()
@@ -22,34 +22,34 @@ type (
 	InitJoin struct {
 		From    Node
 		Cluster string
-		// First says that the sender is the first seed and would form the cluster.
+		// First is true if the sender is the first seed, which forms a cluster if none exists.
 		First    bool
-		Settings []Setting // sorted by key
+		Settings []Setting // the sender's settings, sorted by key
 	}
-	// InitJoinAck answers that the sender is in a cluster.
+	// InitJoinAck is the reply to [InitJoin] from a node that is in a cluster.
 	InitJoinAck struct {
 		From    Node
 		Cluster string
-		// Clash says why the joining node doesn't fit the cluster. It is empty if the
-		// sender finds no reason.
+		// Clash describes a conflict between the settings of the joining node and the cluster. It
+		// is empty if the sender has found none.
 		Clash    string
-		Settings []Setting // of the sender, sorted by key
+		Settings []Setting // the sender's settings, sorted by key
 	}
-	// InitJoinNack answers that the sender is in no cluster.
+	// InitJoinNack is the reply to [InitJoin] from a node that isn't in a cluster.
 	InitJoinNack struct {
 		From Node
-		// First says that the sender considers itself the first seed.
+		// First is true if the sender considers itself the first seed.
 		First bool
 	}
 	// Join asks a member to admit the sender.
 	Join struct {
 		From    Node
 		Cluster string
-		Roles   []string // sorted
+		Roles   []string // the joining node's roles, sorted
 		// AppVersion is the version of the application, see [CompareVersions].
 		AppVersion string
 	}
-	// Welcome admits a node to the cluster.
+	// Welcome tells a joining node that it has been admitted, and carries the cluster's state.
 	Welcome struct {
 		From, To Node
 		State    State
@@ -61,29 +61,30 @@ type (
 		From, To Node
 		State    State
 	}
-	// Digest asks whether both sides have the same state. It contains digests of the value
-	// and of the seen table. A receiver with a different state answers with [Delta],
-	// [Recent] or [Seen].
+	// Digest lets a member check cheaply whether it has the same state as the sender. Value is the
+	// hash of the state, and SeenBy is the hash of the set of members that have seen it. If either
+	// differs, the receiver answers with [Delta], [Recent] or [Seen].
 	Digest struct {
 		From, To Node
 		Created  int64
 		Value    uint64
 		SeenBy   uint64
 	}
-	// Seen says that the sender has seen the value with this digest.
+	// Seen acknowledges that the sender has seen the state whose digest is Value.
 	Seen struct {
 		From, To Node
 		Created  int64
 		Value    uint64
-		// By says who else has seen it, with one bit per member. It may be empty.
+		// By is a bitmap of all members that are known to have seen the state, in member order. It
+		// may be empty.
 		By []byte
 	}
-	// ExitingConfirmed says that the sender has finished exiting and can be removed.
+	// ExitingConfirmed reports that the sender has finished exiting and can be removed.
 	ExitingConfirmed struct {
 		From, To Node
 		Created  int64
 	}
-	// Farewell says that the receiver is no longer a member.
+	// Farewell tells the receiver that it has been removed from the cluster.
 	Farewell struct {
 		From, To Node
 		Created  int64
@@ -106,7 +107,7 @@ const maxConflict = 4 * maxSettingSize
 
 // Register registers all messages with reg, under their names on the wire.
 func Register(reg *codec.Registry) error {
-	size := codec.MaxSize(4 << 20) // a state of thousands of members
+	size := codec.MaxSize(4 << 20) // large enough for a state with thousands of members
 	return errors.Join(
 		codec.Register[InitJoin](reg, "troupe.membership.InitJoin.v1", codec.PermissionMember, codec.Control),
 		codec.Register[InitJoinAck](reg, "troupe.membership.InitJoinAck.v1", codec.PermissionMember, codec.Control),

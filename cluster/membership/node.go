@@ -13,14 +13,14 @@ import (
 // and port.
 const addrMax = 260
 
-// Node is one incarnation of a node: its address and the number that its system drew at
-// the start. A process that restarts on the same address is another Node. The zero Node
-// stands for no node.
+// Node identifies one incarnation of a node, by its address and the random UID that its actor
+// system chose at startup. A process that restarts at the same address is a different Node. The
+// zero Node means no node.
 type Node struct {
-	// Addr is "host:port".
+	// Addr is the node's advertised address, in the form "host:port".
 	Addr string
-	// UID is random and never zero for a real incarnation. Zero stands for any incarnation
-	// at the address.
+	// UID is the random, non-zero number that identifies the incarnation. A UID of zero matches any
+	// incarnation at the address.
 	UID uint64
 }
 
@@ -52,8 +52,8 @@ func DecodeNode(b []byte) (n Node, rest []byte, err error) {
 	return n, r.Rest(), r.Err()
 }
 
-// readNode reads what [Node.Append] wrote, and accepts only a real incarnation with a
-// valid address. Errors stay in r.
+// readNode decodes a node that [Node.Append] wrote. If the address is invalid or the UID is zero,
+// it records an error in r and returns the zero Node.
 func readNode(r *wire.Reader) Node {
 	n := Node{Addr: r.String(), UID: r.Uint64()}
 	if r.Err() != nil {

@@ -2,45 +2,49 @@ package membership
 
 import "math"
 
-// An up-number fixes a member's age permanently, and epochs are built on it. So no two
-// members may ever have the same one in any view. That includes the view of a leader that
-// crashes before it has told anyone of its decision.
+// An up-number fixes a member's age permanently, and epochs are built on it. No two members may
+// therefore have the same up-number in any view, not even in the view of a leader that crashes
+// before it has told anyone of its decision.
 //
-// A number is first promised, either by the member that admits a node or by the leader.
-// The leader then gives it, once its view has converged and no other member has a claim to
-// the number. Two members that promise at the same time promise the same number. Could a
-// leader that is gone by now have given it to a rival, without any other member knowing?
-// That follows from who made the promises:
+// Numbers are allocated in two steps. First, the member that admits a node, or the leader, reserves
+// ("promises") a number for it. Then the leader assigns the number, once its view has converged and
+// no other node has a competing reservation. Two members that reserve concurrently pick the same
+// number. The leader must then determine whether a former leader could have assigned that number to
+// one of the two nodes, without any remaining member knowing. The answer follows from who made the
+// reservations.
 //
-// Suppose that a leader gave the number n to m. Its view had converged and didn't contain
-// the promise of n to the rival o. If the promiser of o had counted in that view, it would
-// have seen the view. Had it made the promise before, the view would contain the promise;
-// had it made the promise afterwards, the number would be larger. So the promiser of o was
-// dead or exiting in that view. It is so in every later converged view too, because any
-// two of them share a member that has seen both.
+// Suppose that a leader assigned the number n to the node m, and that the member p reserved n for
+// another node, o. The leader's view had converged, and didn't contain the reservation for o. If p
+// had been active in that view, p would have seen the view. But then an earlier reservation by p
+// would be in the view, and a later one would have a larger number. So p was dead or exiting in
+// that view. The same holds in every later converged view, because any two of them share a member
+// that has seen both.
 //
-// Hence, while the promiser of o works, m was not given n and can be promised another
-// number. This requires that the promiser counted in the views of all others, so all of
-// them must have known it as Up. That is why only a member with a converged view makes
-// promises.
+// Hence, as long as p is active, m was not assigned n, and another number can be reserved for m.
+// The argument requires that all other members knew p as Up. That is why only a member with a
+// converged view makes reservations.
 
-// claim says what to do with the number that a member was promised.
+// claim is the leader's decision about the up-number that is reserved for a joining member.
 type claim uint8
 
 const (
-	claimGood     claim = iota // give it
-	claimVoid                  // no number was promised, or it wasn't given and never will be
-	claimWaits                 // wait: a rival's claim comes first
-	claimDoubtful              // leaders that are gone may have given it to both
+	claimGood claim = iota // the reserved up-number can be assigned
+	// claimVoid means that the member needs a new reservation. It has none, or its reserved
+	// up-number was never assigned to it and never will be.
+	claimVoid
+	claimWaits // another node's reservation of the number must be resolved first
+	// claimDoubtful means that former leaders may have assigned the up-number to this member or to
+	// another node. The member must be downed.
+	claimDoubtful
 )
 
-// firstInLine returns the smallest number promised to a member that can't be given it yet.
-// Members with larger ones wait. Otherwise that member would become Up after them and count
-// as older, so it would take over their singletons, with epochs that stores refuse.
+// firstInLine returns the smallest up-number that is reserved for a joining member but can't be
+// assigned yet, or math.MaxUint64 if there is none. Members with larger numbers must wait.
+// Otherwise the delayed member would become Up after them and yet count as older, and would take
+// over their singletons with epochs that the stores refuse.
 //
-// The wait is short: a member that stays silent soon counts as unreachable, and then nobody
-// becomes Up until it answers or is declared dead. For one that still answers heartbeats, see
-// Core.endSilent.
+// The wait is short. A silent member soon becomes unreachable, and then nobody becomes Up anyway
+// until it answers or is downed. Core.endSilent handles a member that answers only heartbeats.
 func (v View) firstInLine() uint64 {
 	first := uint64(math.MaxUint64)
 	for _, m := range v.members {
@@ -54,8 +58,9 @@ func (v View) firstInLine() uint64 {
 	return first
 }
 
-// blockingJoiner returns the joining member that others wait for, if the viewing node leads and could
-// make them Up otherwise.
+// blockingJoiner returns the joining member that keeps others from becoming Up, because it has a
+// smaller reserved up-number and hasn't acknowledged the state. ok is false unless v.Self is the
+// leader and nothing else holds those members back.
 func (v View) blockingJoiner(quorum Minimum) (silent Member, ok bool) {
 	leader, leads := v.Leader()
 	if !leads || leader.Node != v.Self || !v.Converged() || v.Closing || !quorum.met(v) {
@@ -74,17 +79,20 @@ func (v View) blockingJoiner(quorum Minimum) (silent Member, ok bool) {
 	return silent, waiting && silent.Node != Node{}
 }
 
-// admitted returns the state after the viewing node has admitted joiner.
+// admitted returns the state of v with joiner added as a Joining member. If v.Self is active and v
+// has converged, it also reserves the next up-number for joiner.
 func (v View) admitted(joiner Member) State {
 	joiner.Status = Joining
-	if self, ok := v.Member(v.Self); ok && self.works() && v.Converged() {
-		// This saves the leader a round of gossip for its own promise.
+	if self, ok := v.Member(v.Self); ok && self.isActive() && v.Converged() {
+		// Reserving the number here saves the gossip round that a reservation by the leader would
+		// take.
 		joiner.promised, joiner.promisedBy = v.LastUp+1, v.Self
 	}
 	return v.with(joiner)
 }
 
-// claim decides about the number promised to m, which is waiting to become Up.
+// claim decides whether the up-number that is reserved for the joining member m can safely be
+// assigned. The comment at the top of this file explains the rules.
 func (v View) claim(m Member) claim {
 	if m.promised == 0 {
 		return claimVoid
@@ -95,6 +103,8 @@ func (v View) claim(m Member) claim {
 	}
 	out := claimGood
 	for _, o := range competingNodes {
+		// A node may give up its reservation only if it was provably never assigned the number. If
+		// both m and o may, the one with the lower address keeps the number.
 		mayYield := v.promisedByLiveMember(competingNodes, m)
 		rivalMay := v.promisedByLiveMember([]Member{m}, o) || v.promisedByLiveMember(competingNodes, o)
 		stands := o.Status == Joining || o.Status == WeaklyUp
@@ -111,9 +121,9 @@ func (v View) claim(m Member) claim {
 	return out
 }
 
-// competingNodes returns the other nodes that were promised the number of m and never got a
-// different one. It includes removed nodes, as members with status Removed. taken reports
-// whether one of them was given the number.
+// competingNodes returns the other nodes whose reserved or assigned up-number equals the number
+// reserved for m. Removed nodes are included, with the status Removed. taken reports whether one of
+// the nodes has been assigned the number.
 func (v View) competingNodes(m Member) (out []Member, taken bool) {
 	for _, o := range v.members {
 		if number, given := claimOf(o); o.Node != m.Node && number == m.promised {
@@ -128,14 +138,15 @@ func (v View) competingNodes(m Member) (out []Member, taken bool) {
 	return out, taken
 }
 
-// promisedByLiveMember reports whether a member that still works made the promise to one of the others.
-// If so, o was not given the number that they share.
+// promisedByLiveMember reports whether a member that is still active reserved the contested
+// up-number for a node in others, apart from o. If so, no leader can have assigned that number to
+// o.
 func (v View) promisedByLiveMember(others []Member, o Member) bool {
 	for _, r := range others {
 		if r.Node == o.Node {
 			continue
 		}
-		if by, ok := v.Member(r.promisedBy); ok && by.works() {
+		if by, ok := v.Member(r.promisedBy); ok && by.isActive() {
 			return true
 		}
 	}

@@ -258,7 +258,7 @@ func TestAnUpNumberIsGivenOnce(t *testing.T) {
 		}
 		require.NoError(t, err, "seed %d:\n%s", seed, strings.Join(m.steps, "\n"))
 		for _, o := range m.nodes[0].state.members {
-			require.True(t, o.works(), "seed %d: %v isn't up in the end:\n%s", seed, o, strings.Join(m.steps, "\n"))
+			require.True(t, o.isActive(), "seed %d: %v isn't up in the end:\n%s", seed, o, strings.Join(m.steps, "\n"))
 			up++
 		}
 		doubtful += m.doubtful

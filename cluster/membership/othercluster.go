@@ -18,11 +18,12 @@ type MetOtherCluster struct {
 	// Node belongs to the other cluster, and Theirs is the creation stamp of that cluster.
 	Node   Node
 	Theirs int64
-	// Yield says that the receiver's cluster must shut down.
+	// Yield is true if the receiver's cluster must shut down in favour of the other cluster.
 	Yield bool
-	// ByAge says that the receiver's cluster yields although the stamp of the other cluster is later.
+	// ByAge is true if the receiver's cluster must shut down even though the other cluster has the
+	// later creation stamp. Without ByAge, the receiver ignores Yield in that case.
 	ByAge bool
-	// Why explains Yield in words. Release 0.4 sends no explanation.
+	// Why is the human-readable reason why the cluster must shut down. Release 0.4 doesn't send it.
 	Why string
 }
 
@@ -59,20 +60,27 @@ const (
 	maxOtherClusters  = 8
 	// maxContacts limits the members of another cluster that are asked whether they would admit this node.
 	maxContacts = 8
-	// maxRivalGap is the silence after which contact with a cluster counts as new.
+	// maxRivalGap is the longest gap in the contact with another cluster of the same name that
+	// still counts as continuous contact. A longer gap restarts the rivalFor delay.
 	maxRivalGap = 2 * otherClusterEvery
-	// splitAfter is how long a removed node may take to notice its removal.
+	// splitAfter is how long a removed node may take to notice its removal. If it is still running
+	// after that time, the cluster is assumed to have split in two.
 	splitAfter = time.Minute
 )
 
 // otherCluster is a known cluster with the same name as this one.
 type otherCluster struct {
-	created      int64
-	told         time.Time
-	latest       time.Time // contact
-	losing       time.Time // since when every verdict has gone against this cluster; zero: the last one hasn't
-	refusedUntil time.Time // until then the other cluster is assumed to refuse this cluster's nodes
-	contacts     []Node    // that have sent invitations, most recent last
+	created int64
+	// told is when the last [OtherCluster] event about the other cluster was emitted.
+	told   time.Time
+	latest time.Time // time of the latest contact with the other cluster
+	// losing is the time since which every comparison of the two clusters has found that this
+	// cluster should shut down. It is zero if the last comparison didn't.
+	losing time.Time
+	// refusedUntil is the time until which the other cluster is assumed to refuse this cluster's
+	// nodes.
+	refusedUntil time.Time
+	contacts     []Node // the other cluster's members that have sent an Invite, newest last
 }
 
 func (o *otherCluster) heardFrom(n Node) {
@@ -88,16 +96,18 @@ func (c *Core) contact(other Node, created int64) {
 		return
 	}
 	news := c.learnOtherCluster(other, created)
-	// The other cluster answers with an invitation, which has the facts for a verdict. A node that was admitted here is
-	// invited too: it may have missed its welcome, and be the only member of the other cluster.
+	// The other cluster replies with its own Invite, whose age, size and stamp determine which
+	// cluster shuts down. Invite the node even if this cluster has admitted it: it may have missed
+	// its Welcome, and be the only member of the other cluster.
 	c.invite(other)
 	if news {
 		c.spreadOtherCluster(other, created)
 	}
 }
 
-// split handles contact with a node that was removed here long ago. It shows that the two
-// sides of a partition have declared each other dead and carried on.
+// split reports a second cluster if the running node other was removed from this cluster more than
+// splitAfter ago. In that case, the two sides of a partition have downed each other, and both have
+// kept running.
 func (c *Core) split(other Node) {
 	at := slices.IndexFunc(c.state.tombs, func(t Tombstone) bool { return t.Node == other })
 	if at >= 0 && c.now.Sub(time.Unix(0, c.state.tombs[at].At)) > splitAfter && c.learnOtherCluster(other, c.state.Created) {
@@ -119,7 +129,9 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 	if !c.isForUs(m.From, m.To, m.Created) || !c.state.has(m.From) {
 		return
 	}
-	if m.Node != m.From { // else the sender's journal has seen the other cluster, which may have ended
+	// A sender that names itself has only found the other cluster's stamp in its journal. That
+	// cluster may no longer exist, so don't report it.
+	if m.Node != m.From {
 		news := c.learnOtherCluster(m.Node, m.Theirs)
 		if leader, ok := c.View().Leader(); news && ok && leader.Node == c.me.Node && !m.Yield {
 			c.tellOtherCluster(slices.DeleteFunc(c.others(), func(n Node) bool { return n == m.From }), m.Node, m.Theirs)
@@ -130,8 +142,9 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 	}
 }
 
-// learnOtherCluster reports another cluster to the owner, at most once every
-// otherClusterEvery. It returns whether it did.
+// learnOtherCluster records contact with the node other, whose cluster has the stamp created. It
+// emits an [OtherCluster] event at most once per otherClusterEvery for that cluster, and reports
+// whether it has emitted one.
 func (c *Core) learnOtherCluster(other Node, created int64) bool {
 	known := otherCluster{created: created}
 	if i := c.otherClusterAt(created); i >= 0 {
@@ -179,10 +192,10 @@ func stampText(created int64) string {
 	return time.Unix(0, created).UTC().Format("2006-01-02 15:04:05.000 UTC")
 }
 
-// OtherCluster says that this node has heard of another cluster with the same name. The
-// two never merge: each has its own singletons and hosts all entities, and the journal
-// only accepts writes from the younger one. There is at most one such event per minute for
-// each cluster.
+// OtherCluster reports that this node has learned of another cluster with the same name. The two
+// clusters never merge. Each runs its own instances of all singletons and entities, and the journal
+// only accepts writes from the younger cluster. The event is published at most once per minute for
+// each other cluster.
 type OtherCluster struct {
 	Name string
 	// Node belongs to the other cluster.

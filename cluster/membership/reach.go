@@ -5,35 +5,39 @@ import (
 	"slices"
 )
 
-// ReachStatus says whether one member can reach another.
+// ReachStatus indicates whether one member can reach another.
 type ReachStatus uint8
 
-// The statuses, from best to worst.
+// The reachability statuses, from best to worst.
 const (
-	// Reachable is the default and needs no record.
+	// Reachable is the default status. It isn't stored as a [Record].
 	Reachable ReachStatus = iota
-	// Unreachable: heartbeats are missing, but may return.
+	// Unreachable means that the member has stopped answering heartbeats, but may recover.
 	Unreachable
-	// Terminated: this incarnation is permanently gone. Final.
+	// Terminated means that the member's incarnation is permanently gone. This status never
+	// changes.
 	Terminated
 )
 
-// Record says that Observer can't reach Subject.
+// Record is a report by the member Observer that it can't reach the member Subject.
 type Record struct {
 	Observer Node
 	Subject  Node
 	Status   ReachStatus
-	// Version is the observer's table version at which it wrote the record.
+	// Version is the value of the observer's change counter ([Reachability.Version]) when it wrote
+	// the record.
 	Version uint64
 }
 
-// Reachability is the table of which members can't reach which others. Only the observer
-// changes its own records, and each change raises its version. A merge takes all records
-// of an observer from the table with its newer version. Reachability is a value. The zero
-// value has no records: every member is reachable.
+// Reachability is an immutable table of which members (the observers) can't reach which others (the
+// subjects). Only an observer changes its own records, and each change increments that observer's
+// version. A merge takes each observer's records from the table in which its version is higher. In
+// the zero value, every member is reachable.
 type Reachability struct {
-	records  []Record          // by observer, then subject; none says Reachable
-	versions []observerVersion // by observer; kept when its records are gone
+	records []Record // reports of unreachability, sorted by observer and then subject
+	// versions holds each observer's change counter, sorted by observer. An entry remains after the
+	// observer has withdrawn all its records.
+	versions []observerVersion
 }
 
 type observerVersion struct {
@@ -144,7 +148,8 @@ func (r Reachability) Keep(keep func(Node) bool) Reachability {
 	return out
 }
 
-// Merge returns the records of each observer at its newer version.
+// Merge combines r and o. For each observer, it keeps the records from the table in which that
+// observer's version is higher.
 func (r Reachability) Merge(o Reachability) Reachability {
 	both := func(a, b Record) Record { // records of equal versions are equal; max only keeps the merge symmetric
 		a.Status, a.Version = max(a.Status, b.Status), max(a.Version, b.Version)
@@ -158,7 +163,7 @@ func (r Reachability) Merge(o Reachability) Reachability {
 	}
 }
 
-// newerThan returns the records of observers whose version in o isn't higher.
+// newerThan returns the records of r whose observer has at least as high a version in r as in o.
 func (r Reachability) newerThan(o Reachability) []Record {
 	var out []Record
 	for _, rec := range r.records {

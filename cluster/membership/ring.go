@@ -8,13 +8,12 @@ import (
 // MonitoredBy is the default number of members that monitor each member.
 const MonitoredBy = 9
 
-// HeartbeatTargets returns the members to which the viewing node sends heartbeats.
+// HeartbeatTargets returns the members to which v.Self sends heartbeats.
 //
-// Members form a ring in the order of their UIDs. UIDs are random, so neighbours on the
-// ring are rarely in the same rack. A node takes the next n reachable members after
-// itself. It also takes the unreachable members on the way, without counting them, as long
-// as it has fewer than n: when half the ring fails, some member must still notice when it
-// recovers.
+// Members form a ring in the order of their UIDs. UIDs are random, so neighbours on the ring are
+// rarely in the same rack. The result contains the next n reachable members after v.Self. It also
+// contains any unreachable members among the first n successors, so that their recovery is noticed
+// even if half the ring has failed.
 func HeartbeatTargets(v View, n int) []Node {
 	ring := make([]Node, 0, len(v.members))
 	for _, m := range v.members {

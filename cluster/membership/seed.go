@@ -8,38 +8,44 @@ import (
 	"time"
 )
 
-// seeding is the progress of a node that joins a cluster.
+// seeding tracks a node's progress in joining a cluster through the seeds.
 type seeding struct {
 	phase  joinPhase
 	seeds  int      // number of seeds, this node included if it is one
 	first  bool     // this node is the first seed and may form the cluster
-	others []string // the seeds without this node
+	others []string // addresses of all seeds other than this node
 	begun  time.Time
 	since  time.Time
-	ask    time.Time // when to ask next
+	ask    time.Time // when to send the next InitJoin or Join request
 	idle   []idleSeed
-	enough time.Time // since when enough seeds have said that they are in no cluster
+	// enough is the time since which a quorum of seeds has been answering that they are in no
+	// cluster, or zero.
+	enough time.Time
 	target Node
-	// referred says that target was named by the member that this node had chosen.
+	// referred is true if the join request has been redirected to another member, which happens at
+	// most once per attempt.
 	referred bool
 
-	answers  []answer  // of the other seeds, in their order
-	inviters []inviter // newest last
-	spelling []Setting // of a member that compares settings by their text
+	answers  []answer  // latest answer of each other seed, in the configured order
+	inviters []inviter // members that have invited this node to join, newest last
+	// spelling holds the settings of a member that compares values as exact strings. This node's
+	// requests use that member's formatting for equivalent values.
+	spelling []Setting
 }
 
+// idleSeed is a seed that is known not to be in a cluster.
 type idleSeed struct {
 	addr           string
-	at             time.Time // when this became known
-	answeredItself bool      // the seed answered; otherwise no node runs there
+	at             time.Time // when the seed was last found to be in no cluster
+	answeredItself bool      // true if the seed replied, false if the connection was refused
 }
 
 type joinPhase uint8
 
 const (
-	joinIdle    joinPhase = iota // not told to join yet
-	joinAsking                   // asking the seeds
-	joinWaiting                  // asking a member to admit this node
+	joinIdle    joinPhase = iota // the node hasn't been told to join yet
+	joinAsking                   // the node is asking the seeds whether they are in a cluster
+	joinWaiting                  // the node is waiting for a chosen member to admit it
 	joinDone
 )
 
@@ -54,7 +60,8 @@ func newSeeding(self Node, seeds []string) seeding {
 	return s
 }
 
-// next returns when the next step is due after now.
+// next returns when the next retry or timeout of the join attempt is due, or the zero time if no
+// attempt is running.
 func (s seeding) next(cfg Config, now time.Time) time.Time {
 	if s.phase != joinAsking && s.phase != joinWaiting {
 		return time.Time{}
@@ -82,7 +89,7 @@ func (c *Core) startSeeding() {
 	c.seeding.idle, c.seeding.enough, c.seeding.inviters = nil, time.Time{}, nil
 }
 
-// begin starts the time after which this node gives up.
+// begin records the time of the first join attempt, from which GiveUpAfter is measured.
 func (c *Core) begin() {
 	if c.seeding.begun.IsZero() {
 		c.seeding.begun = c.now
@@ -157,7 +164,8 @@ func (c *Core) referred(to Node) {
 	c.seeding.ask = c.now
 }
 
-// seed takes the steps that are due on the way into a cluster.
+// seed advances this node's attempt to join. Depending on what is due, it gives up, forms a new
+// cluster, or repeats its requests to the seeds or to the chosen member.
 func (c *Core) seed() {
 	if c.joined() || c.ended {
 		return
@@ -182,7 +190,7 @@ func (c *Core) seed() {
 	case !due:
 	case c.seeding.phase == joinAsking:
 		c.seeding.ask = c.now.Add(c.cfg.AskEvery)
-		c.tellAnswers()
+		c.logSeedAnswers()
 		for _, addr := range c.seeding.others {
 			c.ask(Node{Addr: addr})
 		}
@@ -200,22 +208,23 @@ func (c *Core) ask(to Node) {
 	c.send(to, InitJoin{c.me.Node, c.cfg.Cluster, c.seeding.first, spelledLike(c.seeding.spelling, c.cfg.Settings)})
 }
 
-// mayForm reports whether this node may form the cluster. It must be the first seed.
-// Either all other seeds are known to be in no cluster, or enough of them have been saying
-// so for long enough.
+// mayForm reports whether this node may form a new cluster. It must be the first seed, and one of
+// two conditions must hold: all other seeds are known to be in no cluster, or FormQuorum seeds have
+// been answering for SeedTimeout that they are in none.
 //
-// In the second case, a seed where no node runs doesn't count. If another seed can't be
-// asked, this may be a partition, with a living cluster on the other side. When such a
-// partition heals, the first seeds to answer may not know of the cluster yet, hence the
-// wait.
+// A seed that refuses the connection counts for the first condition, but not for the second. If
+// another seed is silent, there may be a partition, with a running cluster on the other side.
+// SeedTimeout is needed because, when such a partition heals, the first seeds to answer may not
+// know of that cluster yet.
 //
-// In any case this node first listens for ListenFor, since members of a cluster that has
-// lost its seeds check whether they are back.
+// In both cases, the node first waits for ListenFor, so that the members of an existing cluster can
+// find it and invite it.
 func (c *Core) mayForm() bool {
 	return c.seeding.first && c.enoughIdle() && !c.now.Before(c.seeding.since.Add(c.cfg.ListenFor)) && len(c.freshInviters()) == 0
 }
 
-// enoughIdle reports whether enough seeds are in no cluster.
+// enoughIdle reports whether enough seeds are known to be in no cluster for this node to form one;
+// see [Core.mayForm].
 func (c *Core) enoughIdle() bool {
 	idle, saySo := 0, 0
 	for _, s := range c.seeding.idle {
@@ -239,8 +248,8 @@ func (c *Core) enoughIdle() bool {
 	return !c.now.Before(c.seeding.enough.Add(c.cfg.SeedTimeout))
 }
 
-// formQuorum returns how many seeds, this node included, must say that they are in no
-// cluster.
+// formQuorum returns how many seeds, including this node, must answer that they are in no cluster
+// before one is formed without the remaining seeds.
 func (c *Core) formQuorum() int {
 	if n := max(c.seeding.seeds, 1); c.cfg.FormQuorum == 0 || c.cfg.FormQuorum > n {
 		return n
@@ -248,12 +257,14 @@ func (c *Core) formQuorum() int {
 	return c.cfg.FormQuorum
 }
 
-// maxCreated is the largest CreatedAfter. It leaves room for larger stamps.
+// maxCreated is the largest valid Config.CreatedAfter. It is below math.MaxInt64 so that computing
+// a later stamp can't overflow.
 const maxCreated = math.MaxInt64 - 1_000_000
 
 // form forms a new cluster with this node as its only member.
 func (c *Core) form() {
 	stamp := c.now.UnixNano()
+	// The random nanoseconds distinguish clusters that are formed at the same clock reading.
 	stamp = max(stamp-stamp%1000, c.cfg.CreatedAfter+1, 1) + c.cfg.Rand.Int64N(1000)
 	c.formed = c.now
 	c.enter(formed(c.me, stamp))
@@ -286,7 +297,8 @@ func (c *Core) enter(s State) {
 
 func (c *Core) receiveInitJoin(m InitJoin) {
 	if !c.joined() {
-		// A node that is about to join stays silent, which makes the sender wait.
+		// A node that has found a cluster and is about to join doesn't answer. A Nack could lead
+		// the sender to form a second cluster.
 		if m.Cluster == c.cfg.Cluster && c.seeding.phase != joinWaiting {
 			c.send(m.From, InitJoinNack{c.me.Node, c.seeding.first})
 		}
@@ -321,12 +333,13 @@ func (c *Core) receiveAck(m InitJoinAck) {
 		return
 	}
 	if why := preRelease(m.Settings, c.cfg.Settings); why != "" {
-		m.Clash = why // such a member names a setting that doesn't differ
+		m.Clash = why // a pre-release member blames a setting that doesn't really differ
 	}
 	if c.cfg.Compatibility != Ignore && c.cfg.onlySpelling(m) {
-		// The member has reported only its first objection. The next round asks it again.
+		// The member reports only the first conflict that it finds, so there may be real ones too.
+		// Ask it again in the next round, with its own spelling.
 		c.seeding.spelling = m.Settings
-		c.heardOf(m.From.Addr, inCluster)
+		c.recordSeedAnswer(m.From.Addr, inCluster)
 		return
 	}
 	// Check on this side too: each side may know settings that the other doesn't check.
@@ -342,17 +355,17 @@ func (c *Core) receiveAck(m InitJoinAck) {
 		c.end(Incompatible, m.From.Addr+" says: "+why)
 		return
 	}
-	c.heardOf(m.From.Addr, inCluster)
+	c.recordSeedAnswer(m.From.Addr, inCluster)
 	c.joinThrough(m.From)
 }
 
 func (c *Core) receiveNack(m InitJoinNack) {
 	if c.seeding.first && m.First && CompareAddr(m.From.Addr, c.me.Addr) < 0 {
 		// Both nodes consider themselves the first seed: the lower address wins.
-		c.heardOf(m.From.Addr, "believes to be the first seed, too: all nodes must list the same seed first")
+		c.recordSeedAnswer(m.From.Addr, "believes to be the first seed, too: all nodes must list the same seed first")
 		return
 	}
-	c.heardOf(m.From.Addr, idleToo)
+	c.recordSeedAnswer(m.From.Addr, idleToo)
 	c.seedIsIdle(m.From.Addr, true)
 }
 
@@ -364,8 +377,9 @@ func (c *Core) seedIsIdle(addr string, answeredItself bool) {
 	c.seeding.idle = append(c.seeding.idle, idleSeed{addr, c.now, answeredItself})
 }
 
-// refusedForGood ends a node that a cluster admitted but declared dead before the Welcome
-// arrived. This incarnation can never join.
+// refusedForGood shuts down a joining node that was admitted, but downed before its Welcome
+// arrived. This incarnation can never join. The refusing node, by, is only believed if it is a seed
+// or the member that this node asked.
 func (c *Core) refusedForGood(by Node) {
 	if by.Addr == c.seeding.target.Addr || slices.Contains(c.seeding.others, by.Addr) {
 		c.end(Evicted, by.Addr+" has declared this node dead before it could join")

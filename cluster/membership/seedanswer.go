@@ -7,25 +7,26 @@ import (
 	"time"
 )
 
-// answer is the latest answer of a seed, or why there was none.
+// answer describes a seed's latest response to this joining node, or why there was none. It is used
+// for logs and errors.
 type answer struct {
 	addr string
-	text string // "refuses the connection …"
-	told string // the text that was last logged
+	text string // the seed's response in words, such as "refuses the connection"
+	told string // description of the seed's response that was last logged
 
-	otherProtocol bool // no connection is possible with the seed's release
+	otherProtocol bool // the seed has no protocol version in common with this node
 }
 
 const (
 	noAnswer  = "doesn't answer"
 	idleToo   = "is in no cluster either"
 	inCluster = "is a member"
-	// silentAfter is the number of rounds after which silence counts as an answer.
+	// silentAfter is the number of unanswered requests after which a seed's silence is logged.
 	silentAfter = 3
 )
 
-// heardOf records the latest answer of a seed.
-func (c *Core) heardOf(addr, text string) {
+// recordSeedAnswer stores text as the description of the latest response from the seed at addr.
+func (c *Core) recordSeedAnswer(addr, text string) {
 	if c.joined() {
 		return
 	}
@@ -34,7 +35,8 @@ func (c *Core) heardOf(addr, text string) {
 	}
 }
 
-// answerOf returns the answer of a seed, or nil for another address.
+// answerOf returns the latest response of the seed at addr, or nil if addr isn't one of the other
+// seeds.
 func (s seeding) answerOf(addr string) *answer {
 	if i := slices.IndexFunc(s.answers, func(a answer) bool { return a.addr == addr }); i >= 0 {
 		return &s.answers[i]
@@ -42,8 +44,9 @@ func (s seeding) answerOf(addr string) *answer {
 	return nil
 }
 
-// tellAnswers logs the answers that have changed. It runs once per round of questions.
-func (c *Core) tellAnswers() {
+// logSeedAnswers logs each seed's response if it has changed since it was last logged. It runs once
+// per round of requests to the seeds.
+func (c *Core) logSeedAnswers() {
 	for i := range c.seeding.answers {
 		a := &c.seeding.answers[i]
 		if a.text == noAnswer && c.now.Before(c.seeding.since.Add(silentAfter*c.cfg.AskEvery)) || a.text == a.told {
@@ -96,7 +99,7 @@ func (c *Core) unanswered(in NoAnswer) {
 		}
 		return
 	}
-	c.heardOf(in.Addr, in.Why)
+	c.recordSeedAnswer(in.Addr, in.Why)
 	switch {
 	case in.Refused:
 		c.seedIsIdle(in.Addr, false)
@@ -107,8 +110,9 @@ func (c *Core) unanswered(in NoAnswer) {
 	}
 }
 
-// seedHasOtherProtocol ends this node once no seed is left that it could talk to. Until then
-// another seed may still let it in.
+// seedHasOtherProtocol records that the seed at addr has no protocol version in common with this
+// node. The node shuts down as [Incompatible] once that holds for all other seeds, unless a member
+// has recently invited it.
 func (c *Core) seedHasOtherProtocol(addr string) {
 	a := c.seeding.answerOf(addr)
 	if a == nil || c.seeding.phase != joinAsking {
@@ -121,16 +125,18 @@ func (c *Core) seedHasOtherProtocol(addr string) {
 	}
 }
 
-// seedIsSelf handles a seed address that leads to this node, which is known by another
-// address. It doesn't count as another seed. If it is the first one, no node can form a
-// cluster, and only a new configuration helps.
+// seedIsSelf handles a seed address that turns out to lead to this node, which advertises a
+// different address. That address is dropped from the list of other seeds. If it is the first seed,
+// however, no node can ever form the cluster, so this node shuts down after SeedTimeout with a
+// configuration error.
 func (c *Core) seedIsSelf(addr string) {
 	i := slices.Index(c.seeding.others, addr)
 	if c.seeding.phase != joinAsking || i < 0 {
 		return
 	}
 	if addr == c.cfg.Seeds[0] {
-		if !c.now.Before(c.seeding.begun.Add(c.cfg.SeedTimeout)) { // until then, another seed may turn out to be a member
+		// Wait for SeedTimeout first, because another seed may turn out to be in a cluster.
+		if !c.now.Before(c.seeding.begun.Add(c.cfg.SeedTimeout)) {
 			c.end(Incompatible, fmt.Sprintf("the first seed, %s, is this very node, which is known as %s: nobody can form the cluster; set Advertise to %s, or let all nodes list %s",
 				addr, c.me.Addr, addr, c.me.Addr))
 		}
@@ -148,7 +154,8 @@ type inviter struct {
 
 const maxInviters = 8
 
-// invitedBy asks a member that has invited this node, as if it were a seed.
+// invitedBy records an invitation from a member, and sends that member an [InitJoin] as if it were
+// a seed.
 func (c *Core) invitedBy(by Node) {
 	c.seeding.inviters = slices.DeleteFunc(c.seeding.inviters, func(i inviter) bool { return i.by.Addr == by.Addr })
 	if len(c.seeding.inviters) < maxInviters {

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// State is everything that a cluster knows about itself, and what members gossip. It is a
-// value, and states form a lattice: [Merge] turns any two views of one cluster into the
-// least state that contains both, so the order and number of merges don't matter.
+// State is the membership data that the members of a cluster gossip: the members, their
+// reachability, and recent removals. Its exported methods don't modify it. States form a lattice:
+// [Merge] combines any two states of one cluster into the least state that contains both, so the
+// order and number of merges don't matter.
 //
 // The zero State means no cluster.
 type State struct {
@@ -16,19 +17,19 @@ type State struct {
 	// different stamps belong to different clusters and must not be merged. 0 means no
 	// cluster.
 	Created int64
-	// LastUp is the largest up-number ever given or promised in this cluster.
+	// LastUp is the largest up-number that has ever been assigned or reserved in this cluster.
 	LastUp uint64
 	// Horizon is the time, in Unix nanoseconds, up to which tombstones have been cleared.
 	Horizon int64
-	// Closing says that the whole cluster is about to shut down: no node is admitted or
-	// becomes Up, and no work moves. It is never reset.
+	// Closing is true if the whole cluster is about to shut down. No node is then admitted or
+	// becomes Up, and no shards or singletons move. It is never reset.
 	Closing bool
 
-	members []Member // by node
-	seen    []Node   // by node; members that have seen exactly this value
+	members []Member // all members, sorted by node
+	seen    []Node   // members that have seen exactly this state (the seen table), sorted
 	reach   Reachability
 	clock   VClock
-	tombs   []Tombstone // by node
+	tombs   []Tombstone // tombstones of removed members, sorted by node
 }
 
 // Tombstone records the removal of an incarnation, so that old gossip can't bring it back.
@@ -37,14 +38,14 @@ type Tombstone struct {
 	// At is when the leader removed the node, in Unix nanoseconds.
 	At int64
 
-	// number is the removed member's up-number. If it never got one, given is false and
-	// number is the one it was promised.
+	// number is the removed member's up-number. If given is false, the number was only reserved for
+	// the member, and isn't known to have been assigned.
 	number uint64
 	given  bool
 }
 
-// claimOf returns the up-number that m has, or the one it was promised and may have been
-// given.
+// claimOf returns m's up-number and true if m has been assigned one. Otherwise it returns the
+// number that is reserved for m, and false.
 func claimOf(m Member) (number uint64, given bool) {
 	if m.UpNumber > 0 {
 		return m.UpNumber, true
@@ -57,8 +58,8 @@ func mergeTombstones(a, b Tombstone) Tombstone {
 	return a.claiming(b.number, b.given)
 }
 
-// claiming merges another up-number of the removed member into t. A given number takes
-// precedence over a promised one.
+// claiming returns t merged with another node's information about the removed member's up-number.
+// An assigned number (given is true) takes precedence over a reserved one.
 func (t Tombstone) claiming(number uint64, given bool) Tombstone {
 	switch {
 	case given && (!t.given || number < t.number):
@@ -86,8 +87,8 @@ func (s State) Member(n Node) (Member, bool) {
 	return s.members[i], true
 }
 
-// At returns the member at the address, whatever its incarnation. If there are several,
-// because merged views had each admitted one, it prefers one that isn't Down.
+// At returns the member at addr, whatever its incarnation, or false if there is none. If several
+// incarnations were admitted concurrently, it prefers one that isn't Down.
 func (s State) At(addr string) (Member, bool) {
 	var found Member
 	for _, m := range s.members {
@@ -98,7 +99,7 @@ func (s State) At(addr string) (Member, bool) {
 	return found, !found.IsZero()
 }
 
-// Seen reports whether n has seen exactly this value of the state.
+// Seen reports whether the member n is known to have seen exactly this version of the state.
 func (s State) Seen(n Node) bool {
 	_, ok := slices.BinarySearchFunc(s.seen, n, compareNodes)
 	return ok
@@ -106,14 +107,14 @@ func (s State) Seen(n Node) bool {
 
 func (s State) seenByAll() bool { return len(s.seen) == len(s.members) }
 
-// SeenBy returns the members that have seen exactly this value, ordered by node. The
-// caller must not change the slice.
+// SeenBy returns the members that are known to have seen exactly this version of the state, ordered
+// by node. The caller must not change the slice.
 func (s State) SeenBy() []Node { return s.seen }
 
 // Reachability returns which members report which others as unreachable.
 func (s State) Reachability() Reachability { return s.reach }
 
-// Clock returns how many changes by each member the state contains.
+// Clock returns the state's vector clock, which counts the changes made by each member.
 func (s State) Clock() VClock { return s.clock }
 
 // Tombstones returns the tombstones, ordered by node. The caller must not change the
@@ -145,10 +146,10 @@ func (s State) find(n Node) (int, bool) {
 	return slices.BinarySearchFunc(s.members, n, func(m Member, n Node) int { return m.Node.Compare(n) })
 }
 
-// Merge returns the least state that contains both a and b, which must be zero or views of
-// one cluster. It is commutative, associative and idempotent on the states that the
-// protocol makes. That includes the seen table: the result counts as seen by the members
-// that saw a value equal to it.
+// Merge returns the least state that contains both a and b, which must be zero or belong to the
+// same cluster. The result counts as seen only by the members that have seen an input equal to it.
+// Merge is commutative, associative and idempotent on the states that the protocol produces,
+// including their [State.SeenBy] sets.
 func Merge(a, b State) State {
 	if a.IsZero() {
 		return b
@@ -176,7 +177,8 @@ func Merge(a, b State) State {
 	return out
 }
 
-// recordRemoved reports whether m was removed, and records its up-number in the tombstone.
+// recordRemoved reports whether s has a tombstone for m. If so, it merges m's up-number into that
+// tombstone, in place.
 func (s State) recordRemoved(m Member) bool {
 	i, ok := slices.BinarySearchFunc(s.tombs, Tombstone{Node: m.Node}, compareTombstones)
 	if ok {
@@ -185,7 +187,8 @@ func (s State) recordRemoved(m Member) bool {
 	return ok
 }
 
-// forgetPromisers clears promisedBy where that node is no longer a member.
+// forgetPromisers clears each member's promisedBy field if the node that reserved its up-number is
+// no longer a member.
 func (s *State) forgetPromisers() {
 	gone := func(m Member) bool { return !m.promisedBy.IsZero() && !s.has(m.promisedBy) }
 	if !slices.ContainsFunc(s.members, gone) {
@@ -201,7 +204,7 @@ func (s *State) forgetPromisers() {
 
 func keepFirst(a, _ Node) Node { return a }
 
-// equalValue reports whether s and o are equal, ignoring their seen tables.
+// equalValue reports whether s and o are equal, ignoring which members have seen them.
 func (s State) equalValue(o State) bool {
 	return s.Created == o.Created && s.LastUp == o.LastUp && s.Horizon == o.Horizon && s.Closing == o.Closing &&
 		slices.EqualFunc(s.members, o.members, sameMember) &&
@@ -249,7 +252,7 @@ func (s State) with(m Member) State {
 
 // without returns s without n, and with a tombstone for it.
 func (s State) without(n Node, at int64) State {
-	// A tombstone within the horizon would be cleared at once.
+	// A tombstone dated at or before the horizon would be cleared by the next merge.
 	at = max(at, s.Horizon+1)
 	m, _ := s.Member(n)
 	number, given := claimOf(m)
@@ -262,7 +265,8 @@ func (s State) without(n Node, at int64) State {
 	return s
 }
 
-// declaredDead returns s after by has learned that the process of n is permanently gone.
+// declaredDead returns s with the member n marked as Down, and reported as Terminated by the member
+// by.
 func (s State) declaredDead(by, n Node) State {
 	m, _ := s.Member(n)
 	return s.withReach(s.reach.Change(by, n, Terminated)).apply(by, []Change{{Node: n, From: m.Status, To: Down}}, 0)
@@ -273,7 +277,8 @@ func (s State) withReach(r Reachability) State {
 	return s
 }
 
-// cleared returns s without the tombstones up to the horizon.
+// cleared returns s without the tombstones dated at or before horizon, and advances s.Horizon to
+// that time.
 func (s State) cleared(horizon int64) State {
 	s.Horizon = max(s.Horizon, horizon)
 	s.tombs = slices.DeleteFunc(slices.Clone(s.tombs), func(t Tombstone) bool { return t.At <= s.Horizon })
@@ -306,7 +311,7 @@ func (s State) overflow(limit int) int64 {
 	return stamps[len(stamps)-limit-1]
 }
 
-// unseen returns s without n in the seen table.
+// unseen returns s with n removed from the set of members that have seen it.
 func (s State) unseen(n Node) State {
 	s.seen = slices.DeleteFunc(slices.Clone(s.seen), func(o Node) bool { return o == n })
 	return s

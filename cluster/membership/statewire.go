@@ -15,7 +15,7 @@ const (
 	maxRecords    = 1 << 16
 )
 
-// digest returns a hash of s without its seen table.
+// digest returns a hash of s that doesn't depend on which members have seen s.
 func (s State) digest() uint64 {
 	h := fnv.New64a()
 	h.Write(appendState(nil, s, false))
@@ -30,16 +30,17 @@ func (s State) seenDigest() uint64 {
 	return h.Sum64()
 }
 
-// row is everything that a state contains about one member.
+// row combines a member with its entries in the other per-member lists of a [State], for encoding
+// and for computing deltas.
 type row struct {
 	Member
-	count   uint64 // number of changes, from the clock
-	version uint64 // of its reachability records
+	count   uint64 // the member's entry in the vector clock
+	version uint64 // version of the reachability records that the member has written
 	seen    bool
 }
 
-// rows returns the rows of all members. The clock, versions and seen table only contain
-// members, and in the same order, so one pass is enough.
+// rows returns a [row] for each member. One pass is enough, because the state's other lists contain
+// only members, in the same order.
 func (s State) rows() []row {
 	out := make([]row, len(s.members))
 	clock, versions, seen := s.clock.entries, s.reach.versions, s.seen
@@ -58,8 +59,9 @@ func (s State) rows() []row {
 	return out
 }
 
-// appendState appends the wire form of s. It writes the seen table, clock and versions as
-// fields of each member, since only members have entries there.
+// appendState appends the wire form of s to b. Vector clock entries, reachability versions and seen
+// flags are encoded as fields of each member. If withSeen is false, all seen flags are written as
+// false.
 func appendState(b []byte, s State, withSeen bool) []byte {
 	b = wire.AppendUint64(b, uint64(s.Created))
 	b = wire.AppendUvarint(b, s.LastUp)
@@ -113,8 +115,8 @@ func appendState(b []byte, s State, withSeen bool) []byte {
 	return b
 }
 
-// readState reads what appendState wrote, and rejects a state that breaks an invariant.
-// Errors stay in r.
+// readState decodes a state that appendState wrote. If the data is malformed or violates an
+// invariant, it records an error in r and returns the zero State.
 func readState(r *wire.Reader) State {
 	s := State{Created: int64(r.Uint64()), LastUp: r.Uvarint(), Horizon: int64(r.Uint64()), Closing: r.Bool()}
 	words := words{
@@ -143,7 +145,8 @@ func readState(r *wire.Reader) State {
 	return s
 }
 
-// words are the strings that members refer to by index.
+// words holds the string tables of an encoded state. Encoded members refer to their roles and
+// application version by index into these tables.
 type words struct{ roles, versions []string }
 
 func readMember(r *wire.Reader, s *State, words words) {

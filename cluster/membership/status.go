@@ -2,33 +2,33 @@ package membership
 
 import "fmt"
 
-// Status is the stage of a member's life. Later stages are larger, and a status never goes
-// back: when two views of a member meet, the larger wins.
+// Status is a stage in a member's lifecycle. Apart from Removed, later stages have larger values. A
+// status never moves backwards: when two views of a member are merged, the later status wins.
 type Status uint8
 
 // The statuses, in the order of a member's life.
 const (
-	// Removed is the zero value: the node isn't a member, or no longer. A removed node
-	// can't come back with the same UID.
+	// Removed, the zero value, is the status of a node that hasn't joined or has been removed. A
+	// removed node can't rejoin with the same UID.
 	Removed Status = iota
-	// Joining: admitted by one member, not yet confirmed by the leader.
+	// Joining means that a member has admitted the node, but the leader hasn't made it Up yet.
 	Joining
-	// WeaklyUp: allowed to work while some members can't be reached. The member counts for
-	// no quorum and hosts no singleton.
+	// WeaklyUp means that a joining member may start to work, although it can't become Up while
+	// other members are unreachable. It doesn't count for any quorum and hosts no singletons.
 	WeaklyUp
-	// Up: a full member.
+	// Up is the status of a full member.
 	Up
-	// PreparingForShutdown: like Up, while the whole cluster is about to shut down. This
-	// member knows, others may not yet.
+	// PreparingForShutdown replaces Up when a shutdown of the whole cluster has been announced.
+	// Some members may not know of the shutdown yet.
 	PreparingForShutdown
-	// ReadyForShutdown: like Up, and every member knows that the whole cluster is about to
-	// shut down. Nothing moves between nodes any more.
+	// ReadyForShutdown is the status of a full member once every member knows that the whole
+	// cluster is about to shut down. Shards and singletons no longer move.
 	ReadyForShutdown
-	// Leaving: asked to leave, but still working.
+	// Leaving means that the member was asked to leave, but is still active.
 	Leaving
-	// Exiting: handing over its remaining work before it stops.
+	// Exiting means that a leaving member is handing over its remaining work before it stops.
 	Exiting
-	// Down: declared dead. Final.
+	// Down means that the member was declared dead. It can only be removed afterwards.
 	Down
 )
 

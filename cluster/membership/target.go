@@ -6,21 +6,21 @@ import (
 )
 
 const (
-	// pushFanout is how many members a node tells in one push.
+	// pushFanout is the number of members to which a node sends a state change in one push.
 	pushFanout = 3
 	// unseenBias is how often, in percent, a periodic round picks a member that hasn't
 	// seen the state, if there is one.
 	unseenBias = 80
 )
 
-// pushesFor returns how many pushes a node makes for one piece of news in a cluster of n. A
-// rumour that every member passes on that often reaches nearly all of them; the periodic
-// rounds reach the rest.
+// pushesFor returns how many times a node pushes one state change in a cluster of n members. If
+// every member forwards the change that often, it reaches nearly all members, and the periodic
+// gossip rounds reach the rest.
 func pushesFor(n int) int { return bits.Len(uint(n))/2 + 2 }
 
-// gossipTargets returns the members that this node can reach. It ignores what other
-// members report about them: otherwise two members that can talk again might stay apart
-// forever.
+// gossipTargets returns the other members that this node's own failure detector considers
+// reachable. The reports of other members are ignored, because otherwise two members whose link has
+// recovered might never exchange gossip again.
 func gossipTargets(v View) []Member {
 	out := make([]Member, 0, len(v.members))
 	for _, m := range v.members {
@@ -50,7 +50,8 @@ func unseenTargets(v View, members []Member) []Member {
 	return out
 }
 
-// roundTarget picks the partner of one periodic round.
+// roundTarget picks a random member for a periodic gossip round, preferring members that haven't
+// seen the state. It returns false if no other member is reachable.
 func roundTarget(r *rand.Rand, v View) (Member, bool) {
 	all := gossipTargets(v)
 	if len(all) == 0 {

@@ -1,22 +1,23 @@
 package membership
 
-// past is an earlier or current value of the state.
+// past is one version of the membership state with its digest. It serves as the base of a [Delta].
 type past struct {
 	hash  uint64
-	state State // its seen table lists the members known to have had the value
+	state State // the version's content; its seen field lists the members known to have had it
 }
 
-// trail keeps the latest values that this node has sent to others. A member that has one
-// of them can be brought up to date with a difference.
+// trail keeps recent versions of the membership state that this node has shared with others. A
+// member that has one of them can be updated with a [Delta] instead of the whole state.
 type trail struct {
-	values []past // newest last
+	values []past // recent versions of the state, newest last
 }
 
-// maxTrail is the number of values kept. A member that is further behind gets the whole
-// state.
+// maxTrail is the number of earlier states that are kept as bases for deltas. A member that is
+// further behind is sent the whole state.
 const maxTrail = 16
 
-// add keeps a value. If it is already there, add only merges the seen tables.
+// add stores the state s under its digest hash, and evicts the oldest state if the trail is full.
+// If s is already stored, add only merges the sets of members that have seen it.
 func (h *trail) add(hash uint64, s State) {
 	if i := h.find(hash); i >= 0 {
 		s.seen = mergeSorted(s.seen, h.values[i].state.seen, compareNodes, keepFirst)
@@ -30,7 +31,7 @@ func (h *trail) add(hash uint64, s State) {
 	h.values = append(h.values, past{hash, s})
 }
 
-// find returns the index of a value, or -1 if it isn't kept.
+// find returns the index of the stored state whose digest is hash, or -1 if there is none.
 func (h *trail) find(hash uint64) int {
 	for i := len(h.values) - 1; i >= 0; i-- {
 		if h.values[i].hash == hash {
@@ -40,14 +41,15 @@ func (h *trail) find(hash uint64) int {
 	return -1
 }
 
-// held records that n has had the value with this digest.
+// held records that the member n has seen the stored state whose digest is hash.
 func (h *trail) held(hash uint64, n Node) {
 	if i := h.find(hash); i >= 0 {
 		h.values[i].state = h.values[i].state.seenBy(n)
 	}
 }
 
-// latestOf returns the newest value that n is known to have had.
+// latestOf returns the newest stored state that the member n is known to have seen, or false if
+// there is none.
 func (h *trail) latestOf(n Node) (past, bool) {
 	for i := len(h.values) - 1; i >= 0; i-- {
 		if h.values[i].state.Seen(n) {

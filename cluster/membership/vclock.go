@@ -7,22 +7,22 @@ import (
 // Ordering is the result of comparing two vector clocks.
 type Ordering int
 
-// The orderings.
+// The possible results of [VClock.Compare].
 const (
-	// Same: the clocks are equal.
+	// Same means that the two vector clocks are equal.
 	Same Ordering = iota
-	// Before: the other clock contains every change in this one, and more.
+	// Before means that the other vector clock contains every change in this one, and more.
 	Before
-	// After: this clock contains every change in the other, and more.
+	// After means that this vector clock contains every change in the other, and more.
 	After
-	// Concurrent: each clock contains changes that the other lacks.
+	// Concurrent means that each vector clock contains changes that the other lacks.
 	Concurrent
 )
 
 // VClock is a vector clock: it counts the changes by each node that a state contains. It
 // is a value, and its methods return new ones. The zero VClock contains no changes.
 type VClock struct {
-	entries []clockEntry // sorted by node, counts > 0
+	entries []clockEntry // change count of each node that has made changes, sorted by node
 }
 
 type clockEntry struct {
@@ -115,8 +115,8 @@ func compareHeads(a, b []clockEntry, i, j int) int {
 	return a[i].node.Compare(b[j].node)
 }
 
-// mergeSorted merges two sorted lists without duplicates. The function both combines two
-// equal elements into one.
+// mergeSorted merges the sorted, duplicate-free lists a and b into a new slice. For an element that
+// occurs in each list, it calls both to combine the two versions.
 func mergeSorted[E any](a, b []E, compare func(a, b E) int, both func(a, b E) E) []E {
 	out := make([]E, 0, len(a)+len(b))
 	i, j := 0, 0

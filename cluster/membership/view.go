@@ -8,15 +8,16 @@ type View struct {
 	State
 	// Self is the node whose view it is.
 	Self Node
-	// confirmed are the members that have reported the end of their exit. They no longer
-	// count, although the state still contains them.
+	// confirmed lists the members that have reported that they have finished exiting. They are
+	// still in the state, but are ignored for convergence and can't be the leader.
 	confirmed []Node
-	// accusations are the reachability records that count, see [State.accusations], and
-	// worst is the worst status they give each member, nil without records. Both are
-	// cached because they are read far more often than the state changes.
+	// accusations holds the reports of unreachability that are still relevant; see
+	// [State.accusations]. worst[i] is the worst status that they report for the i-th member, and
+	// worst is nil if there are no reports. Both are cached, because they are read far more often
+	// than the state changes.
 	accusations []Record
 	worst       []ReachStatus
-	// zone is the name of the viewing node's zone, and zones has the others.
+	// zone is the name of this node's own zone, and zones describes the other zones.
 	zone  string
 	zones []Zone
 }
@@ -38,8 +39,8 @@ func newView(s State, self Node, confirmed []Node) View {
 	return v
 }
 
-// SelfMember returns the viewing node as a member. Its status is Removed if it isn't one,
-// or no longer.
+// SelfMember returns the member entry of v.Self. If that node isn't a member, the entry has the
+// status Removed.
 func (v View) SelfMember() Member {
 	m, ok := v.Member(v.Self)
 	if !ok {
@@ -48,11 +49,12 @@ func (v View) SelfMember() Member {
 	return m
 }
 
+// done reports whether the member n has confirmed that it has finished exiting.
 func (v View) done(n Node) bool { return slices.Contains(v.confirmed, n) }
 
-// accusations returns the reachability records that count. It ignores the records of members that
-// will never withdraw them, since those must not block convergence: downed members, and Exiting
-// ones that can't be reached any more.
+// accusations returns the reports of unreachability that are still relevant. It omits reports by
+// downed members and by unreachable Exiting members. Those members will never withdraw their
+// reports, which would otherwise block convergence.
 func (s State) accusations() []Record {
 	records := without(s.reach.records, func(r Record) bool {
 		m, ok := s.Member(r.Observer)
@@ -74,12 +76,12 @@ func without(records []Record, drop func(Record) bool) []Record {
 	return slices.DeleteFunc(slices.Clone(records), drop)
 }
 
-// reaches reports whether no member that counts reports the i-th member as unreachable.
+// reaches reports whether the i-th member is reachable, meaning that v.accusations contains no
+// report about it.
 func (v View) reaches(i int) bool { return v.worst == nil || v.worst[i] == Reachable }
 
-// Unreachable returns the members that some member reports as unreachable, ordered by
-// node. Reports of downed members don't count, and the viewing node is never in the
-// result.
+// Unreachable returns the members that some member reports as unreachable, ordered by node. Reports
+// by downed members are ignored, and v.Self is never in the result.
 func (v View) Unreachable() []Member {
 	if v.worst == nil {
 		return nil
@@ -105,20 +107,21 @@ func (v View) AccusedBy(n Node) []Node {
 	return out
 }
 
-// Converged reports whether the leader may act: every unreachable member is Exiting or
-// Down, and every working member has seen exactly this state. While no member works (the
-// first ones are joining, or all others are exiting), every live member must have seen it.
-// Otherwise two new nodes that don't know each other could both consider themselves the
-// leader.
+// Converged reports whether the leader may act: every unreachable member is Exiting or Down, and
+// every active member has seen exactly this state.
+//
+// If there is no active member, for example because the first members are still joining, every
+// reachable member that isn't Down must have seen the state. Otherwise two new nodes that don't
+// know each other could both act as the leader.
 func (v View) Converged() bool {
 	for _, m := range v.Unreachable() {
 		if m.Status != Down && m.Status != Exiting && !v.done(m.Node) {
 			return false
 		}
 	}
-	nobodyWorks := !slices.ContainsFunc(v.members, Member.works)
+	noneActive := !slices.ContainsFunc(v.members, Member.isActive)
 	for i, m := range v.members {
-		must := m.works() || nobodyWorks && m.Status != Down && (m.Node == v.Self || v.reaches(i))
+		must := m.isActive() || noneActive && m.Status != Down && (m.Node == v.Self || v.reaches(i))
 		if must && !v.Seen(m.Node) && !v.done(m.Node) {
 			return false
 		}
@@ -126,12 +129,12 @@ func (v View) Converged() bool {
 	return true
 }
 
-func (m Member) works() bool { return m.Status.IsUp() || m.Status == Leaving }
+func (m Member) isActive() bool { return m.Status.IsUp() || m.Status == Leaving }
 
-// Leader returns the member that acts for the cluster, as this node sees it: the first
-// reachable working member in node order. If no member works, it is the first that is
-// weakly up, else joining, else exiting. The leader follows from the view and isn't
-// elected; in a partition each side has one.
+// Leader returns the leader in this view, or false if there is none. The leader is the reachable
+// active member with the lowest address. If there is no such member, a WeaklyUp member is chosen,
+// then a Joining one, then an Exiting one. The leader is derived from the view rather than elected,
+// so each side of a partition has its own.
 func (v View) Leader() (Member, bool) { return v.RoleLeader("") }
 
 // RoleLeader is like Leader, but only considers members with the role.
@@ -148,7 +151,8 @@ func (v View) RoleLeader(role string) (Member, bool) {
 	return best, !best.IsZero()
 }
 
-// leaderRank returns how well a status suits a leader; 0 is best.
+// leaderRank returns the priority of a member with the status s in the choice of the leader. The
+// lowest rank wins.
 func leaderRank(s Status) int {
 	switch s {
 	case Up, PreparingForShutdown, ReadyForShutdown, Leaving:
@@ -161,12 +165,12 @@ func leaderRank(s Status) int {
 	return 3
 }
 
-// Oldest returns the oldest working member of the role ("" for all), reachable or not. It
-// is the home of singletons and coordinators. Working means Up, Leaving, or waiting for
-// the shutdown of the whole cluster.
+// Oldest returns the oldest active member that has the role ("" for all), whether or not it is
+// reachable, or false if there is none. That member hosts the singletons and coordinators. Active
+// means Up, PreparingForShutdown, ReadyForShutdown or Leaving.
 func (v View) Oldest(role string) (Member, bool) {
 	oldest := v.byAge(func(m Member) bool {
-		return m.HasRole(role) && m.works()
+		return m.HasRole(role) && m.isActive()
 	})
 	if len(oldest) == 0 {
 		return Member{}, false

@@ -8,54 +8,67 @@ import (
 )
 
 const (
-	// rivalFor is how long a verdict must last before an established cluster gives way. A node that has woken
-	// from a pause speaks for a cluster that may have ended; downing stops that node sooner. The delay also
-	// keeps two clusters whose sizes change from both giving way.
+	// rivalFor is how long an established cluster must keep losing the comparison with another
+	// cluster of the same name before it shuts down. The other cluster may no longer exist, apart
+	// from one node that has woken from a pause; such a node downs itself within this time. The
+	// delay also keeps two clusters whose sizes are changing from both shutting down.
 	rivalFor = 30 * time.Second
-	// pollFor is how long a poll waits for silent members and for the journal.
+	// pollFor is the longest time that a [poll], the last check before a cluster shuts down in
+	// favour of another, waits for answers and for a fresh journal stamp.
 	pollFor = 2 * time.Second
-	// refusedFor is the pause after a poll has shown that the other cluster would refuse a member.
+	// refusedFor is how long this cluster waits before it again considers shutting down in favour
+	// of another cluster that would have refused one of its members.
 	refusedFor = time.Minute
 )
 
-// Always is the value of YieldFor for a cluster that gives way at once, whatever its age.
+// Always is a value for Config.YieldFor. With it, a cluster that must yield to an older cluster of
+// the same name shuts down at once, however long it has been running.
 const Always = time.Duration(1<<63 - 1)
 
-// verdict says why this cluster must give way to another cluster.
+// verdict is the result of comparing this cluster with another of the same name. It is either
+// stays, or the reason why this cluster must shut down.
 type verdict uint8
 
 const (
 	stays   verdict = iota
-	fenced          // the journal has seen a newer cluster
-	smaller         // see isMuchSmaller
+	fenced          // the journal holds a newer cluster's stamp, so it refuses this cluster's writes
+	smaller         // this cluster has far fewer members than the other; see isMuchSmaller
 	younger
 )
 
-// journal is what this node knows of the cluster's journal.
+// journal holds the result of the [JournalRead] inputs so far, which shows whether a newer cluster
+// has used this node's journal.
 type journal struct {
-	stamp  int64     // of the newest cluster that the journal has seen
-	readAt time.Time // zero: this node has no journal
+	stamp  int64     // newest cluster creation stamp found in the journal
+	readAt time.Time // when the journal's stamp was last read, or zero without a journal
 }
 
-// poll collects the settings of the members and of the other cluster, before this cluster ends. The question
-// is an [InitJoin], which every release answers.
+// poll is the last check before this cluster shuts down in favour of another. It collects the
+// settings of both clusters' members, to verify that they are compatible. It requests them with
+// [InitJoin], which every release answers.
 type poll struct {
-	rival   Invite // zero if this node's own journal has fenced the cluster
+	// rival is the other cluster's invitation that started the poll. It is zero if the poll started
+	// because this node's own journal has fenced the cluster.
+	rival   Invite
 	since   time.Time
 	awaited []Node
-	own     [][]Setting   // of this node and the members that have answered
-	theirs  []InitJoinAck // of the other cluster
-	leave   bool          // this node has been asked to leave meanwhile
+	own     [][]Setting   // settings of this node and of each member that has answered
+	theirs  []InitJoinAck // answers from members of the other cluster
+	leave   bool          // whether this node was asked to leave, and will do so after the poll
 
-	journalKey string // the setting of a journal that was ahead of the cluster at its first reading; may be ""
-	olderUser  Node   // an older member that has that setting; may be zero
+	// journalKey is the key of the setting that identifies the journal. It is only set if this
+	// node's very first read of the journal found a newer cluster's stamp.
+	journalKey string
+	// olderUser is an older member that also has a journal setting (journalKey), or zero. If there
+	// is one, that member decides whether the cluster has been fenced.
+	olderUser Node
 }
 
-// size returns the number of members that work and are reachable, and at least 1.
+// size returns the number of active, reachable members, but at least 1.
 func (c *Core) size() (n int) {
 	v := c.View()
 	for i, m := range v.members {
-		if m.works() && v.reaches(i) {
+		if m.isActive() && v.reaches(i) {
 			n++
 		}
 	}
@@ -65,8 +78,9 @@ func (c *Core) size() (n int) {
 // isMuchSmaller reports whether a cluster has at most half the members of another, and at least two fewer.
 func isMuchSmaller(size, other int) bool { return 2*size <= other && size+2 <= other }
 
-// compare returns the verdict on this cluster. The sender of the invitation gets the opposite verdict from the
-// same facts. Release 0.4 sends no size and decides by age, so sizes don't count against such a cluster.
+// compare decides whether this cluster should shut down in favour of the cluster that sent m, and
+// why. The other cluster reaches the opposite conclusion from the same data. Release 0.4 sends no
+// size and decides by age, so sizes are ignored if m comes from that release.
 func (c *Core) compare(m Invite) verdict {
 	switch {
 	case c.cfg.YieldFor < 0:
@@ -85,8 +99,10 @@ func (c *Core) compare(m Invite) verdict {
 	return stays
 }
 
-// gives reports whether this cluster must now give way to the known cluster of an invitation.
-func (c *Core) gives(m Invite) bool {
+// mustYield reports whether it is time for this cluster to shut down in favour of the cluster that
+// sent m. Unless this cluster is fenced or newly formed, it must have lost every comparison for
+// rivalFor. The other cluster must already be in c.otherClusters.
+func (c *Core) mustYield(m Invite) bool {
 	other, v := &c.otherClusters[c.otherClusterAt(m.Created)], c.compare(m)
 	if v == stays {
 		other.losing = time.Time{}
@@ -99,16 +115,18 @@ func (c *Core) gives(m Invite) bool {
 	return v == fenced || isNew && c.isYounger(m.Created, m.Age) || c.now.Sub(other.losing) >= rivalFor
 }
 
-// judge handles an invitation from another cluster.
+// judge handles an invitation from another cluster of the same name. If this cluster should shut
+// down in favour of the other, it starts a [poll] as the last check.
 func (c *Core) judge(m Invite) {
 	other := &c.otherClusters[c.otherClusterAt(m.Created)]
 	other.heardFrom(m.From)
-	if c.gives(m) && c.poll == nil && !c.now.Before(other.refusedUntil) {
+	if c.mustYield(m) && c.poll == nil && !c.now.Before(other.refusedUntil) {
 		c.startPoll(m, other.contacts)
 	}
 }
 
-// journalRead ends the cluster if the journal has fenced it.
+// journalRead records the stamp that was read from the journal. If the stamp shows that a newer
+// cluster has fenced this one, it starts a [poll], after which this cluster may shut down.
 func (c *Core) journalRead(in JournalRead) {
 	known := c.journal
 	c.journal = journal{max(in.Stamp, known.stamp), c.now}
@@ -134,7 +152,7 @@ func (c *Core) startPoll(rival Invite, contacts []Node) {
 	}
 }
 
-// polled takes an answer to the poll.
+// polled records the settings in m, if the running [poll] is waiting for an answer from m's sender.
 func (c *Core) polled(m InitJoinAck) {
 	p := c.poll
 	if p == nil || !slices.Contains(p.awaited, m.From) {
@@ -152,8 +170,9 @@ func (c *Core) polled(m InitJoinAck) {
 	}
 }
 
-// concludePoll ends the poll once all have answered. A node with a journal also waits for the next reading of the
-// stamp, because this cluster may have fenced the other one since the last reading.
+// concludePoll finishes the running [poll] once all nodes have answered or pollFor has passed, and
+// decides whether this cluster shuts down. A node with a journal also waits for a fresh read of the
+// journal's stamp, because this cluster may have fenced the other one since the last read.
 func (c *Core) concludePoll() {
 	p := c.poll
 	if p == nil || c.ended {
@@ -174,13 +193,16 @@ func (c *Core) concludePoll() {
 	}
 }
 
-// endFenced ends the cluster, unless this node's journal may not be the journal of the other members.
+// endFenced shuts the cluster down because this node's journal has fenced it. It only logs a
+// warning if the answers in p suggest that the other members use a different journal.
 func (c *Core) endFenced(p *poll) {
 	if why := c.conflict(c.cfg.Settings, p.own); why != "" {
 		c.warn("this node's journal has seen a newer cluster, but the other members go on, because their settings differ: %s", why)
 		return
 	}
-	if !p.olderUser.IsZero() { // if the two have one journal, that member ends the cluster after its next reading
+	// If both nodes share one journal, the older member shuts the cluster down after its own next
+	// read.
+	if !p.olderUser.IsZero() {
 		c.warn("this node's journal has seen a newer cluster, but may be a copy of the journal of %v, so the other members go on", p.olderUser)
 		return
 	}
@@ -188,7 +210,8 @@ func (c *Core) endFenced(p *poll) {
 		"after a restart, this node joins the newer cluster, or a new one", c.me.Node, stampText(c.journal.stamp), stampText(c.state.Created)))
 }
 
-// giveWay ends the cluster if the verdict still holds, and the other cluster would admit all members.
+// giveWay shuts this cluster down in favour of the cluster that sent p.rival, provided that this
+// cluster still loses the comparison and the other cluster would admit all its members.
 func (c *Core) giveWay(p *poll) {
 	m, at := p.rival, c.otherClusterAt(p.rival.Created)
 	v := c.compare(m)
@@ -205,7 +228,8 @@ func (c *Core) giveWay(p *poll) {
 	c.yield(m.From, m.Created, c.explain(v, m))
 }
 
-// explain returns a verdict in words.
+// explain returns the message that tells operators why this cluster shuts down in favour of the
+// cluster that sent m.
 func (c *Core) explain(v verdict, m Invite) string {
 	other := fmt.Sprintf("%v belongs to a cluster named %q", m.From, c.cfg.Cluster)
 	switch v {
@@ -241,7 +265,8 @@ func (c *Core) conflict(cluster []Setting, nodes [][]Setting) string {
 	return ""
 }
 
-// yield ends every member of this cluster.
+// yield tells all members to shut down in favour of the cluster with the stamp created, and then
+// shuts this node down as [Superseded].
 func (c *Core) yield(other Node, created int64, why string) {
 	for _, n := range c.others() {
 		c.send(n, MetOtherCluster{

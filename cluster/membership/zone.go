@@ -5,21 +5,22 @@ import (
 	"slices"
 )
 
-// Zone is what a node knows of another zone of its cluster. Each zone has members, a leader
-// and ages of its own, and decides by itself who is dead.
+// Zone describes another zone of the cluster, as this node knows it. Each zone has its own members,
+// leader and up-numbers, and makes its own downing decisions.
 type Zone struct {
 	// Name is the name of the zone; "" is the default one.
 	Name string
-	// State has the members of the zone as they see themselves. It is a few seconds old at
-	// most while the zone is reachable, and the last that was heard if it isn't.
+	// State is a copy of the zone's own membership state. While the zone is reachable, the copy is
+	// at most a few seconds old. Otherwise it is the last copy that was received.
 	State State
-	// Unreachable says that nobody in this zone has heard from the other for ten seconds.
+	// Unreachable is true if no node of the local zone has had news from this zone for ten seconds.
 	Unreachable bool
-	// CutOff has the members that this node can't reach, although it reaches other members of the zone.
+	// CutOff lists the zone's members that this node can't reach, although it reaches other members
+	// of the zone.
 	CutOff []Node
 }
 
-// View returns the zone as seen by one of its members.
+// View returns a view of the zone's membership state. The view's Self is the zero Node.
 func (z Zone) View() View { return ViewOf(z.State, Node{}) }
 
 // maxZoneSize is the maximum length of the name of a zone in bytes.
@@ -37,7 +38,7 @@ func ValidZone(name string) error {
 	return nil
 }
 
-// WithZones returns v with the name of its own zone, and what is known of the others.
+// WithZones returns a copy of v in which [View.Zone] returns own and [View.Zones] returns others.
 func (v View) WithZones(own string, others []Zone) View {
 	v.zone, v.zones = own, others
 	return v
@@ -51,8 +52,8 @@ func (v View) Zone() string { return v.zone }
 // returns nil if this node has never heard of another zone. The caller must not change the slice.
 func (v View) Zones() []Zone { return v.zones }
 
-// InZone returns the members of a zone as its own members see them; false if the zone is
-// unknown.
+// InZone returns a view of the members of the named zone, which may be this node's own zone. It
+// returns false if the zone is unknown.
 func (v View) InZone(name string) (View, bool) {
 	if name == v.zone {
 		return v, true
@@ -65,16 +66,16 @@ func (v View) InZone(name string) (View, bool) {
 }
 
 type (
-	// ZoneEvent says that something has happened in another zone.
+	// ZoneEvent wraps a membership event that occurred in another zone.
 	ZoneEvent struct {
 		Zone  string
 		Event Event
 	}
-	// UnreachableZone says that nobody in this zone has heard from the other one for ten
-	// seconds. Both go on by themselves, and nobody is declared dead for it. If the other one
-	// was shut down, it is no longer in [View.Zones].
+	// UnreachableZone reports that no node of the local zone has had news from Zone for ten
+	// seconds. Both zones keep running independently, and no member is downed as a result. If Zone
+	// is silent because it was shut down, it no longer appears in [View.Zones].
 	UnreachableZone struct{ Zone string }
-	// ReachableZone says that the zones can talk to each other, for the first time or again.
+	// ReachableZone reports that Zone has become reachable, for the first time or again.
 	ReachableZone struct{ Zone string }
 )
 
@@ -98,11 +99,12 @@ func zoneText(name string) string {
 	return "zone " + name
 }
 
-// maxObservers is how many members of each zone talk to the other zones.
+// maxObservers is the number of members in each zone that poll the other zones for their membership
+// state.
 const maxObservers = 5
 
-// Observers returns the members of the role ("" for all) that talk to the other zones, oldest
-// first: the five oldest that can be reached and aren't about to go.
+// Observers returns the five oldest members that have the role ("" for all), are reachable, and are
+// neither Exiting nor Down, oldest first. These members communicate with the other zones.
 func (v View) Observers(role string) []Node {
 	unreachable := v.Unreachable()
 	var out []Node
@@ -114,9 +116,10 @@ func (v View) Observers(role string) []Node {
 	return out
 }
 
-// Entrance returns a member of the role ("" for all) that takes messages for the zone: one
-// that is Up and that its zone can reach. Different keys spread over all such members. With
-// key 0 it is the oldest, which runs the singletons. It returns false if there is none.
+// Entrance selects a member to receive messages from other zones, or returns false if none is
+// eligible. A member is eligible if it has the role ("" for all), is Up, and is reachable within
+// its zone. Different values of key spread over all eligible members. Key 0 selects the oldest,
+// which runs the singletons.
 func (v View) Entrance(role string, key uint64) (Node, bool) {
 	var open []Member
 	for i, m := range v.members {

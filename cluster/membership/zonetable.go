@@ -10,15 +10,18 @@ import (
 )
 
 const (
-	// zoneAskEvery is the time between two rounds of questions about the other zones.
+	// zoneAskEvery is the interval at which a node polls for the state of the other zones.
 	zoneAskEvery = time.Second
-	// zoneSeekEvery is the same for zones and contacts that don't answer.
+	// zoneSeekEvery is the polling interval for unreachable zones, and for configured addresses
+	// that belong to no reachable zone.
 	zoneSeekEvery = 5 * time.Second
 	// zoneLostAfter is the silence after which a zone counts as unreachable.
 	zoneLostAfter = 10 * time.Second
-	// maxZones is how many other zones and contacts a table has.
+	// maxZones is the maximum number of other zones in a [ZoneTable], and also of its configured
+	// contact addresses.
 	maxZones = 64
-	// maxZoneRelays is how many nodes with news are remembered until the next round.
+	// maxZoneRelays is the maximum number of extra nodes that are polled in one round because they
+	// know of a zone that this node has no contact with.
 	maxZoneRelays = 8
 )
 
@@ -26,7 +29,7 @@ const (
 type ZoneConfig struct {
 	// Self is this node.
 	Self Node
-	// Zone is the name of its zone. Default "", which is a zone, too.
+	// Zone is the name of this node's zone. Default "", which is a valid zone name.
 	Zone string
 	// Contacts are addresses of nodes in other zones, at most 64.
 	Contacts []string
@@ -34,39 +37,43 @@ type ZoneConfig struct {
 	Rand *rand.Rand
 }
 
-// ZoneTable is what one node knows of the other zones of its cluster, as a value like [Core].
+// ZoneTable holds one node's copies of the membership states of the other zones. Like [Core], it is
+// a state machine without I/O.
 //
-// No zone ever changes the state of another. A node of another zone has a copy, and replaces
-// it as a whole by a later one. The oldest members of each zone ask those of the others once
-// a second, and all nodes ask the oldest of their own zone. Who knows of a zone that the
-// asker doesn't is asked back, so it is enough if one side knows an address of the other.
+// A node never edits the state of another zone; it only replaces its copy with a newer one. Once a
+// second, the oldest members of each zone poll the oldest members of the other zones, and every
+// node polls one of the oldest members of its own zone. If a request mentions a zone that the
+// receiver doesn't know, the receiver polls the sender in turn. It is therefore enough if one of
+// two zones is configured with an address of the other.
 type ZoneTable struct {
-	cfg        ZoneConfig
-	own        View
-	ownHash    uint64 // digest of own; 0: not computed
-	zones      []knownZone
-	contacts   []contact
-	zoneRelays []Node    // they know of a zone that this node doesn't hear from
-	due        time.Time // of the next round
-	begun      time.Time // when the first view came; questions count from then
-	farewell   bool      // the other zones must be told that this one is shutting down
+	cfg      ZoneConfig
+	own      View
+	ownHash  uint64 // cached digest of this zone's state, or 0 if not computed yet
+	zones    []knownZone
+	contacts []contact
+	// zoneRelays lists extra nodes to poll in the next round, because they know of a zone that is
+	// unknown or unreachable here.
+	zoneRelays []Node
+	due        time.Time // when the next polling round is due
+	begun      time.Time // when the first view arrived; ZoneQuestion.Sent is relative to this time
+	farewell   bool      // whether the other zones have yet to be told that this zone is shutting down
 }
 
 type knownZone struct {
 	Zone
-	hash  uint64    // digest of State
-	heard time.Time // when a member of the zone last said something
+	hash  uint64    // digest of the zone's state
+	heard time.Time // when the latest news from the zone originated
 	asked time.Time
 }
 
-// contact is an address in another zone.
+// contact is a configured address in another zone, with the time at which it was last polled.
 type contact struct {
 	addr  string
 	asked time.Time
 }
 
-// ZonesChanged says that a [ZoneTable] has changed. Gone has the nodes that their zones have
-// removed permanently.
+// ZonesChanged is the effect that reports a change in a [ZoneTable]. Zones is the new list of other
+// zones, and Gone lists the nodes that those zones have newly removed.
 type ZonesChanged struct {
 	Zones  []Zone
 	Events []Event
@@ -114,29 +121,31 @@ func (t *ZoneTable) Zones() []Zone {
 	return out
 }
 
-// ended reports whether the zone was shut down or forgotten: it is silent, and it has no members
-// that weren't about to go. Its state stays in the table, so that other nodes come to the same conclusion.
+// ended reports whether the zone was shut down or forgotten: it is unreachable, and all its
+// remaining members were about to stop. Its state stays in the table and is still passed on, so
+// that other nodes reach the same conclusion.
 func (z *knownZone) ended() bool { return z.Unreachable && closing(z.State) }
 
-// closing reports whether all members of a zone are about to go.
+// closing reports whether every member of s is about to stop: ReadyForShutdown, Leaving, Exiting or
+// Down.
 func closing(s State) bool {
 	return !slices.ContainsFunc(s.members, func(m Member) bool { return m.Status < ReadyForShutdown })
 }
 
-// SetView takes the current view of the node's own zone.
+// SetView gives the table the current view of this node's own zone.
 func (t *ZoneTable) SetView(now time.Time, v View) {
 	was := closing(t.own.State)
 	t.own, t.ownHash = v, 0
 	if !was && closing(v.State) && t.representsZone() {
-		t.farewell, t.due = true, now // the next question may come too late
+		t.farewell, t.due = true, now // this node may stop before the other zones poll it again
 	}
 	if t.begun.IsZero() {
 		t.begun, t.due = now, now
 	}
 }
 
-// Next returns when the next [ZoneTable.Tick] is due; the zero time means never. That is so
-// for all nodes of a cluster without zones.
+// Next returns when the next [ZoneTable.Tick] is due. It returns the zero time if none is needed,
+// which is always the case in a cluster without zones.
 func (t *ZoneTable) Next() time.Time {
 	if !t.active() {
 		return time.Time{}
@@ -144,20 +153,22 @@ func (t *ZoneTable) Next() time.Time {
 	return t.due
 }
 
-// active reports whether the node has to ask about other zones.
+// active reports whether this node must poll for the state of other zones: it is a member that
+// isn't Down, and the cluster uses zones.
 func (t *ZoneTable) active() bool {
 	status := t.own.SelfMember().Status
 	return status != Removed && status != Down && (t.cfg.Zone != "" || len(t.contacts)+len(t.zones)+len(t.zoneRelays) > 0)
 }
 
-// representsZone reports whether the node may speak for its zone. One that is still joining may not
-// know much of it.
+// representsZone reports whether this node may report its zone's state to other nodes. It must have
+// been Up, because a joining node's view may be incomplete, and it must not be Down.
 func (t *ZoneTable) representsZone() bool {
 	self := t.own.SelfMember()
 	return self.UpNumber > 0 && self.Status != Down
 }
 
-// Tick asks other nodes, if a round is due.
+// Tick runs a polling round if one is due. It marks silent zones as unreachable, and returns the
+// resulting effects and the requests to send.
 func (t *ZoneTable) Tick(now time.Time) (out []Effect) {
 	if !t.active() || now.Before(t.due) {
 		return nil
@@ -196,7 +207,7 @@ func (t *ZoneTable) announceEnd() (out []Effect) {
 	return out
 }
 
-// targets returns the nodes to ask in this round.
+// targets returns the nodes to send a [ZoneQuestion] to in this polling round.
 func (t *ZoneTable) targets(now time.Time) []Node {
 	out := t.zoneRelays
 	t.zoneRelays = nil
@@ -211,15 +222,16 @@ func (t *ZoneTable) targets(now time.Time) []Node {
 	return out
 }
 
-// crossZoneTargets returns a member of each other zone, and the contacts that belong to no zone that
-// answers.
+// crossZoneTargets returns the nodes of other zones to poll in this round: one member of each known
+// zone, and the configured addresses that belong to no reachable zone. These addresses and
+// unreachable zones are polled only once per zoneSeekEvery.
 func (t *ZoneTable) crossZoneTargets(now time.Time) (out []Node) {
 	answers := map[string]bool{}
 	for i := range t.zones {
 		z := &t.zones[i]
 		v := z.View()
 		who := v.Observers("")
-		if z.Unreachable || len(who) == 0 { // others may be the oldest by now
+		if z.Unreachable || len(who) == 0 { // the zone's oldest members may have changed, so try any member
 			who = nil
 			for _, m := range v.members {
 				who = append(who, m.Node)
@@ -242,7 +254,8 @@ func (t *ZoneTable) crossZoneTargets(now time.Time) (out []Node) {
 	return out
 }
 
-// marks returns which states this node has, its own zone's among them.
+// marks returns a [ZoneMark] for each zone state that this node holds, including the state of its
+// own zone.
 func (t *ZoneTable) marks() []ZoneMark {
 	out := []ZoneMark{{t.cfg.Zone, t.own.Created, t.valueHash()}}
 	for _, z := range t.zones {
@@ -258,7 +271,8 @@ func (t *ZoneTable) valueHash() uint64 {
 	return t.ownHash
 }
 
-// Asked answers a question, with the states that the asker doesn't have.
+// Asked handles the request q, and returns the effect that sends the reply. The reply includes the
+// zone states that the sender doesn't have yet.
 func (t *ZoneTable) Asked(now time.Time, q ZoneQuestion) []Effect {
 	if !t.representsZone() || q.From == t.cfg.Self {
 		return nil
@@ -271,16 +285,16 @@ func (t *ZoneTable) Asked(now time.Time, q ZoneQuestion) []Effect {
 		t.zoneRelays = append(t.zoneRelays, q.From)
 	}
 	a := ZoneAnswer{From: t.cfg.Self, To: q.From, Sent: q.Sent}
-	room := maxMembers
+	capacity := maxMembers
 	report := func(name string, silent time.Duration, s State, hash uint64) {
 		if name == q.Zone {
 			return
 		}
 		r := ZoneReport{Zone: name, Silent: silent, Created: s.Created}
 		if !slices.Contains(q.Known, ZoneMark{name, s.Created, hash}) {
-			room -= len(s.members)
-			if room < 0 {
-				return // in one of the next answers
+			capacity -= len(s.members)
+			if capacity < 0 {
+				return // the answer is full, so this state is left for a later one
 			}
 			r.State = s
 		}
@@ -293,10 +307,12 @@ func (t *ZoneTable) Asked(now time.Time, q ZoneQuestion) []Effect {
 	return []Effect{Send{q.From, a}}
 }
 
-// unasked is the Sent of an answer without a question: a zone that is shutting down says so.
+// unasked is the value of ZoneAnswer.Sent in an unsolicited answer, with which a zone announces
+// that it is shutting down.
 const unasked = -1
 
-// Told takes an answer.
+// Told updates the table from the answer a, and returns the effects to carry out. It ignores an
+// answer that arrives ten seconds or more after its request.
 func (t *ZoneTable) Told(now time.Time, a ZoneAnswer) []Effect {
 	sent := t.begun.Add(a.Sent)
 	if a.Sent == unasked {
@@ -309,8 +325,8 @@ func (t *ZoneTable) Told(now time.Time, a ZoneAnswer) []Effect {
 	known := len(t.zones)
 	for _, r := range a.Reports {
 		if r.Zone != t.cfg.Zone && (a.Sent != unasked || closing(r.State)) {
-			// What the other node knew when it answered, it can't have heard before that long
-			// ago. Counting from the question errs on the side of silence.
+			// r.Silent is relative to the unknown time at which the answer was sent. Using the time
+			// of the question instead can only make the news seem older than it is.
 			t.learn(&change, now, sent.Add(-r.Silent), r)
 		}
 	}
@@ -322,7 +338,9 @@ func (t *ZoneTable) Told(now time.Time, a ZoneAnswer) []Effect {
 	return out
 }
 
-// learn takes what was heard of a zone at a time, if it is later than what is known.
+// learn updates the table from the report r about one zone, unless the table has newer information.
+// heard is the time at which the report's information left that zone. The resulting events are
+// added to change.
 func (t *ZoneTable) learn(change *ZonesChanged, now, heard time.Time, r ZoneReport) {
 	i, ok := slices.BinarySearchFunc(t.zones, r.Zone, func(z knownZone, name string) int { return cmp.Compare(z.Name, name) })
 	switch {
@@ -343,7 +361,7 @@ func (t *ZoneTable) learn(change *ZonesChanged, now, heard time.Time, r ZoneRepo
 	}
 	alive := now.Sub(heard) < zoneLostAfter
 	if ok && r.Created != z.State.Created && (!alive || now.Sub(z.heard) < zoneLostAfter || r.State.IsZero()) {
-		return // the zone may have been formed anew, but only if the old one is silent
+		return // accept a newly formed zone only once its predecessor has gone silent
 	}
 	if !r.State.IsZero() && !r.State.outdatedBy(z.State) {
 		z.replace(change, r.State)
@@ -355,8 +373,9 @@ func (t *ZoneTable) learn(change *ZonesChanged, now, heard time.Time, r ZoneRepo
 	}
 }
 
-// outdatedBy reports whether s has no news for a node that knows o, or comes from a member that
-// is behind: one that hasn't heard that a member was removed, or that one became Up.
+// outdatedBy reports whether s is an older state of the same zone than o. That is the case if its
+// vector clock is behind, if it contains a member that o has removed, or if it doesn't know yet of
+// a member that has become Up in o.
 func (s State) outdatedBy(o State) bool {
 	return s.Created == o.Created && (s.clock.Compare(o.clock) == Before ||
 		slices.ContainsFunc(o.tombs, func(t Tombstone) bool { return s.has(t.Node) }) ||
@@ -383,8 +402,8 @@ func (t *ZoneTable) Forget(now time.Time, name string) []Effect {
 	return nil
 }
 
-// forgotten returns s with a tombstone for each member. Older tombstones are cleared, which says
-// that those nodes are gone as well.
+// forgotten returns s with every member replaced by a tombstone. Older tombstones are dropped; the
+// advanced Horizon tells receivers that those nodes are gone as well.
 func (s State) forgotten(now time.Time) State {
 	at := max(now.UnixNano(), s.Horizon+2)
 	out := State{Created: s.Created, LastUp: s.LastUp, Horizon: at - 1, Closing: true}
@@ -395,18 +414,19 @@ func (s State) forgotten(now time.Time) State {
 	return out
 }
 
-// isForgotten reports whether s comes from [ZoneTable.Forget]: no other state of a cluster is
-// without members.
+// isForgotten reports whether s was produced by [ZoneTable.Forget], which is the only source of
+// non-zero states without members.
 func (s State) isForgotten() bool { return !s.IsZero() && len(s.members) == 0 }
 
-// replace makes s the state of the zone, and notes what has changed.
+// replace makes s the state of the zone, and adds the resulting events and removed nodes to change.
 func (z *knownZone) replace(change *ZonesChanged, s State) {
 	before := z.State
 	for _, e := range Diff(ViewOf(before, Node{}), ViewOf(s, Node{})) {
 		change.Events = append(change.Events, ZoneEvent{z.Name, e})
 	}
 	for _, t := range s.tombs {
-		if !before.IsZero() && !before.Buried(t.Node) { // even if this node has never seen it as a member
+		// Report every new tombstone, even if this node never saw the removed node as a member.
+		if !before.IsZero() && !before.Buried(t.Node) {
 			change.Gone = append(change.Gone, t.Node)
 		}
 	}

@@ -9,22 +9,23 @@ import (
 )
 
 type (
-	// ZoneQuestion asks what a node knows of the zones of its cluster.
+	// ZoneQuestion asks a node for the membership states of all zones that it knows.
 	ZoneQuestion struct {
 		From Node
 		// Zone is the sender's zone.
 		Zone string
-		// Sent is when the question was sent, counted from a moment that only the sender knows.
-		// The answer repeats it.
+		// Sent is the time at which the question was sent, relative to a starting point that only
+		// the sender knows. The answer echoes it, so that the sender can tell how old the answer
+		// is.
 		Sent time.Duration
-		// Known are the states that the sender has.
+		// Known identifies the zone states that the sender already has, which the answer can omit.
 		Known []ZoneMark
 	}
-	// ZoneMark names a state of a zone.
+	// ZoneMark identifies one version of a zone's membership state.
 	ZoneMark struct {
 		Zone    string
 		Created int64
-		Value   uint64 // its digest
+		Value   uint64 // digest of the zone's state
 	}
 	// ZoneAnswer answers a [ZoneQuestion].
 	ZoneAnswer struct {
@@ -32,13 +33,14 @@ type (
 		Sent     time.Duration
 		Reports  []ZoneReport
 	}
-	// ZoneReport says what the sender knows of a zone.
+	// ZoneReport is the part of a [ZoneAnswer] that describes one zone.
 	ZoneReport struct {
 		Zone string
-		// Silent is how long ago a member of the zone last said something.
+		// Silent is the age of the sender's latest news from the zone. It is 0 for the sender's own
+		// zone.
 		Silent  time.Duration
 		Created int64
-		// State is the state of the zone; zero if the receiver has it.
+		// State is the zone's membership state, or the zero State if the receiver already has it.
 		State State
 	}
 )
@@ -112,7 +114,8 @@ func (m *ZoneAnswer) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// readZones reads how many zones follow.
+// readZones reads and validates the length of a list of zones, whose entries take at least sizeMin
+// bytes each.
 func readZones(r *wire.Reader, sizeMin int) int {
 	n := r.Count(sizeMin)
 	if n > maxZones+1 {
