@@ -7,18 +7,19 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// assessment is a node's evaluation of one view: which members can't talk, and which ones
-// the strategy would keep. Comparing two assessments shows whether a change is a reason to
-// wait longer.
+// assessment is a node's evaluation of one view: which links are broken, and which members the
+// strategy would keep. The resolver compares successive assessments to decide whether a change
+// should postpone the downing decision.
 type assessment struct {
-	graph         *graph
-	pairs         [][2]membership.Node // broken pairs of members that count
-	counted       []membership.Node    // members that count
-	downed        int                  // number of members declared dead but not removed yet
-	decision      Decision
-	survivors     []membership.Node // members that count and would survive
-	loses         bool              // the viewing node counts and would not survive
-	cannotSurvive bool              // it would not survive whichever other links broke
+	graph     *graph
+	pairs     [][2]membership.Node // broken links between active members, sorted
+	counted   []membership.Node    // active members, sorted by node
+	downed    int                  // number of members declared dead but not removed yet
+	decision  Decision
+	survivors []membership.Node // active members that the strategy would keep
+	loses     bool              // whether this node is active and would be downed
+	// cannotSurvive is true if this node would be downed no matter which further links broke.
+	cannotSurvive bool
 }
 
 // assess returns the assessment of a view. It only asks the strategy if something has
@@ -54,9 +55,8 @@ func (r *Resolver) assess(v membership.View) assessment {
 	return s
 }
 
-// cannotSurvive reports whether the strategy would down the viewing node even in the best case:
-// it can still talk to all members it reaches now, and no other members can talk to each
-// other.
+// cannotSurvive reports whether the strategy would down v.Self even in the best case for that node:
+// its own group stays fully connected, and all other members lose all their links.
 func (r *Resolver) cannotSurvive(g *graph, v membership.View) bool {
 	self := slices.IndexFunc(g.members, func(m membership.Member) bool { return m.Node == v.Self })
 	own, ok := g.largest([]int{self}, nil)
@@ -75,17 +75,19 @@ func (r *Resolver) cannotSurvive(g *graph, v membership.View) bool {
 	return slices.Contains(r.strategy.Decide(best).Down, v.Self)
 }
 
-// equal reports whether two views look the same to a strategy.
+// equal reports whether s and o have the same members, statuses and broken links, so that a
+// strategy would treat them alike.
 func (s assessment) equal(o assessment) bool {
 	return s.downed == o.downed && slices.Equal(s.pairs, o.pairs) &&
 		slices.EqualFunc(s.graph.members, o.graph.members, func(a, b membership.Member) bool { return a.Node == b.Node && a.Status == b.Status })
 }
 
-// delays reports whether the changes since before are a reason to restart the wait. A node
-// that would survive waits until nothing changes among the members that count. A node that
-// would lose must not decide later than the surviving side, which doesn't hear of changes
-// on the losing side. So the losing side only considers changes between the survivors and
-// the rest, which the survivors see as well.
+// delays reports whether the changes from the assessment before to s should restart the wait for a
+// downing decision.
+//
+// A node that would survive restarts the wait whenever the active members or their links change. A
+// node that would be downed must not decide later than the survivors, which can't see changes
+// within the losing side. It therefore considers only changes that involve a survivor.
 func (s assessment) delays(before assessment, g *graph) bool {
 	if !s.loses || !before.loses {
 		return !slices.Equal(s.pairs, before.pairs) || !slices.Equal(s.counted, before.counted)
@@ -99,8 +101,10 @@ func (s assessment) delays(before assessment, g *graph) bool {
 		slices.ContainsFunc(s.survivors, joined)
 }
 
-// leavesBehind reports whether the next view downs all members that count at once, but not the viewing node. The member that
-// decided so didn't know that node yet. Some of the downed members may never hear of the decision, and keep running.
+// leavesBehind reports whether s had at least two active members, and all of them are Down or
+// removed in the view next. If this node isn't Down itself, the deciding member didn't know of it
+// yet. It must then stop too, because some of the downed members may never learn of the decision
+// and keep running.
 func (s assessment) leavesBehind(next membership.View) bool {
 	downed := false
 	for _, n := range s.counted {
@@ -113,12 +117,13 @@ func (s assessment) leavesBehind(next membership.View) bool {
 	return downed && len(s.counted) > 1
 }
 
-// keepsLosing reports whether the viewing node loses to other members as before, and no link has recovered.
+// keepsLosing reports whether this node is on the losing side in both before and s, while another
+// side survives and no link has recovered.
 func (s assessment) keepsLosing(before assessment) bool {
 	return s.loses && before.loses && len(s.survivors) > 0 && len(s.graph.recovered(before)) == 0
 }
 
-// recovered returns the pairs that couldn't talk before and can now.
+// recovered returns the links that were broken in before and are intact in g.
 func (g *graph) recovered(before assessment) [][2]membership.Node {
 	var out [][2]membership.Node
 	now := g.pairs()
@@ -143,7 +148,7 @@ func (g *graph) has(n membership.Node) bool {
 	return ok
 }
 
-// counted returns the members that count.
+// counted returns the members that the strategy counts: the active members with the graph's role.
 func (g *graph) counted() []membership.Node {
 	var out []membership.Node
 	for i, m := range g.members {

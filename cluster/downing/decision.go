@@ -7,23 +7,23 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Verdict is the kind of a decision.
+// Verdict is the kind of a downing [Decision].
 type Verdict uint8
 
-// The verdicts.
+// The kinds of downing decision.
 const (
-	// Nothing: no member has to go down.
+	// Nothing means that no member has to be downed.
 	Nothing Verdict = iota
-	// DownOthers: the deciding node's side survives, and all others are downed.
+	// DownOthers means that the deciding node's side survives, and all other members are downed.
 	DownOthers
-	// DownOwn: another side survives, and the deciding node is among the downed.
+	// DownOwn means that another side survives, and the deciding node is among the downed members.
 	DownOwn
-	// DownAll: no member survives, possibly because it can't be determined who should.
+	// DownAll means that all members are downed, for example because no side can safely be chosen.
 	DownAll
-	// AskLease: the deciding node's side survives if it gets the cluster's lease, and goes
-	// down otherwise.
+	// AskLease means that the deciding node must request the cluster's lease. Its side survives if
+	// the lease is granted, and is downed otherwise.
 	AskLease
-	// FreeLease: the cluster's lease is no longer needed.
+	// FreeLease means that the node should release the cluster's lease, which it no longer needs.
 	FreeLease
 )
 
@@ -46,8 +46,9 @@ func (v Verdict) String() string {
 	return fmt.Sprintf("verdict %d", uint8(v))
 }
 
-// Decision says which members to declare dead. The zero Decision names none. A node that carries
-// one out publishes it in its system, for actor.Subscribe.
+// Decision specifies which members to declare dead. The zero Decision downs nobody. A node that
+// carries out a decision also publishes it in its actor system, where actors can receive it with
+// actor.Subscribe.
 type Decision struct {
 	Verdict Verdict
 	// Down are the members to declare dead, ordered by node. None of them is already Down
@@ -69,6 +70,8 @@ func (d Decision) String() string {
 	return fmt.Sprintf("%v [%s]: %s", d.Verdict, strings.Join(names, " "), d.Why)
 }
 
+// survive returns the decision that keeps each member i for which set[i] is true, and downs the
+// rest.
 func (g *graph) survive(set []bool, why string) Decision {
 	d := Decision{Verdict: DownOwn, Why: why}
 	for i, m := range g.members {

@@ -7,10 +7,13 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// StepEnded is [Resolver.Step] for members whose processes are proven to have ended. The result downs those members at
-// once if the strategy would down no other member. Otherwise the result is the zero Decision, and the usual wait
-// holds: proof never makes a node go down sooner. Under [LeaseMajority], the lease is requested once for each group of
-// members, and a refusal has no consequence.
+// StepEnded decides about the members in ended, for which there is proof of death. It returns a
+// decision to down them at once, provided that the strategy would down no other member. Otherwise
+// it returns the zero Decision, and the usual wait of [Resolver.Step] applies, so a proof never
+// causes a running node to be downed sooner.
+//
+// Under [LeaseMajority], the lease is requested once for each set of dead members. If that request
+// is refused, nobody is downed.
 func (r *Resolver) StepEnded(v membership.View, ended []membership.Node) Decision {
 	d := r.decideEnded(v, ended)
 	if d.Verdict != AskLease {
@@ -28,8 +31,9 @@ func (r *Resolver) StepEnded(v membership.View, ended []membership.Node) Decisio
 	return d
 }
 
-// decideEnded returns the decision that the leader would make once all members had reported the ended members, or
-// the zero Decision unless that decision downs only ended members.
+// decideEnded returns the decision that the strategy would make if every member had already
+// reported the dead members in ended as unreachable. It returns the zero Decision if this node
+// wouldn't be the leader, or if the decision would down any other member.
 func (r *Resolver) decideEnded(v membership.View, ended []membership.Node) Decision {
 	undecided := func(n membership.Node) bool {
 		m, ok := v.Member(n)
@@ -64,7 +68,8 @@ func (r *Resolver) decideEnded(v membership.View, ended []membership.Node) Decis
 	return d
 }
 
-// answerEnded handles the answer to a request of [Resolver.StepEnded].
+// answerEnded handles the outcome of a lease request made by [Resolver.StepEnded]. If the lease was
+// granted and the decision still holds in v, it downs the members with proof of death.
 func (r *Resolver) answerEnded(v membership.View, answer LeaseAnswer) Decision {
 	ended := r.lease.ended
 	r.lease.phase, r.lease.ended = leaseNone, nil

@@ -6,27 +6,33 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// graph says which members can talk to each other. It contains the members that can still
-// be downed, which are neither Down nor Exiting. A pair is broken if either member reports
-// the other as unreachable. A report only breaks a pair that includes the reporter. So
-// reports by members that end up on the other side of a partition do no harm, however late
-// or wrong they are.
+// graph records which pairs of members can communicate. It contains the members that can still be
+// downed: those that are neither Down nor Exiting.
+//
+// The link between two members is broken if either reports the other as unreachable. A report thus
+// only affects a link of the reporter itself, so reports from the other side of a partition can't
+// divide this side, however late or wrong they are.
 type graph struct {
-	view    membership.View // the view it was made from
+	view    membership.View // view from which the graph was built
 	self    membership.Node
-	members []membership.Member // by node
-	broken  [][]int             // by member: the others in its broken pairs, sorted
-	counts  []bool              // by member: whether it counts in the decision
-	downed  []membership.Member // declared dead but not removed yet, so the other side may not know
+	members []membership.Member // members that are neither Down nor Exiting, sorted by node
+	// broken[i] lists the indexes of the members to which member i has a broken link, sorted.
+	broken [][]int
+	// counts[i] is true if member i is active and has the strategy's role, and so adds to the size
+	// of its side.
+	counts []bool
+	// downed lists the members that are Down but not removed yet. The other side of a partition may
+	// still count them.
+	downed []membership.Member
 }
 
-// maxSearch limits the steps of the search for the largest group. Beyond it, the survivors
-// can't be determined. A clean partition takes two steps, whatever its size, and ten
-// unrelated broken links take about a thousand.
+// maxSearch limits the steps of the search for the largest fully connected group of members. If it
+// is exceeded, the strategies down all members. A clean partition takes two steps, whatever its
+// size, and ten unrelated broken links take about a thousand.
 const maxSearch = 1 << 17
 
-// newGraph returns the graph of a view. A member of the role ("" for all) counts if it is
-// Up, Leaving, or waiting for the shutdown of the whole cluster.
+// newGraph builds the connectivity graph of v. Only active members that have the role ("" for all)
+// count towards the size of a side.
 func newGraph(v membership.View, role string) *graph {
 	g := &graph{view: v, self: v.Self}
 	at := map[membership.Node]int{}
@@ -57,25 +63,26 @@ func newGraph(v membership.View, role string) *graph {
 	return g
 }
 
-// isOf reports whether g is still valid for v. It only compares what is cheap to compare,
-// and may return false for an equal view. Views come with every message, and rarely
-// contain anything new.
+// isOf reports whether g is still valid for v. It is called for every message, and the view has
+// rarely changed, so it only compares the identity of slices. It may therefore return false for an
+// equal view.
 func (g *graph) isOf(v membership.View) bool {
 	return g != nil && g.self == v.Self && sameList(g.view.Members(), v.Members()) &&
 		sameList(g.view.Reachability().Records(), v.Reachability().Records())
 }
 
-// sameList reports whether a and b are the same slice. Neither may be modified.
+// sameList reports whether a and b have the same length and start at the same address. The slices
+// must be immutable for this to show that nothing has changed.
 func sameList[E any](a, b []E) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// whole reports whether no pair is broken.
+// whole reports whether all links between the members are intact.
 func (g *graph) whole() bool {
 	return !slices.ContainsFunc(g.broken, func(b []int) bool { return len(b) > 0 })
 }
 
-// pairs returns the broken pairs of members that count, sorted.
+// pairs returns the broken links between counted members (active, with the graph's role), sorted.
 func (g *graph) pairs() [][2]membership.Node {
 	var out [][2]membership.Node
 	for i, others := range g.broken {
@@ -98,7 +105,8 @@ func (g *graph) allMembers() []bool {
 	return all
 }
 
-// weight returns how many members of the set count.
+// weight returns the number of counted members (active, with the graph's role) in set, which is
+// indexed like g.members.
 func (g *graph) weight(set []bool) int {
 	n := 0
 	for i, in := range set {
@@ -109,32 +117,34 @@ func (g *graph) weight(set []bool) int {
 	return n
 }
 
-// lowest returns the index of the first member, in node order, that counts, or -1 if none
-// does.
+// lowest returns the index of the counted member (active, with the graph's role) that has the
+// lowest address, or -1 if there is none.
 func (g *graph) lowest() int { return slices.Index(g.counts, true) }
 
-// class is a group of members that have broken pairs with exactly the same others. They
-// survive or go down together.
+// class is a group of members whose broken links lead to exactly the same members. They survive or
+// are downed together, so the search for the survivors treats them as one unit.
 type class struct {
 	members  []int
 	weight   int
-	conflict []bool // by class
+	conflict []bool // conflict[i] is true if this class has broken links to class i
 }
 
-// largest returns the group that has the most members that count, and in which every pair
-// can talk. Ties go to the group with the lowest address among members that count, then to
-// the larger group, then to the one with the lowest address of all. The result depends
-// only on the graph, so it is the same on every node. The group contains all members in
-// must, which may not have broken pairs with each other, and none in not. largest returns
-// false if the search takes too long.
+// largest returns the fully connected group with the most counted members (active, with the graph's
+// role), as a set indexed like g.members. The group includes the member indexes in must, which have
+// to be connected to each other, and excludes those in not. largest returns false if the search
+// exceeds maxSearch.
+//
+// Ties go to the group with the lowest address among the counted members, then to the larger group,
+// then to the group with the lowest address overall. The result depends only on the graph, so it is
+// the same on every node.
 func (g *graph) largest(must, not []int) ([]bool, bool) {
 	s := &search{g: g, classes: g.classes(must, not)}
 	s.run(0, make([]bool, len(s.classes)), make([]bool, len(s.classes)), 0)
 	return s.best, s.steps <= maxSearch && s.best != nil
 }
 
-// classes groups the members that may be in the result. It leaves out those that have a
-// broken pair with a member in must.
+// classes groups members that have identical broken links, as input for [graph.largest]. It omits
+// the members in not, and those that have a broken link to a member in must.
 func (g *graph) classes(must, not []int) []*class {
 	out := make(map[int]bool, len(g.members))
 	for _, i := range not {
@@ -174,12 +184,12 @@ func (g *graph) classes(must, not []int) []*class {
 	return classes
 }
 
-// search finds the best set of classes without a conflict, by trying each class in and
-// out.
+// search is a branch-and-bound search for the largest fully connected group of members. It tries
+// including and excluding each [class].
 type search struct {
 	g       *graph
 	classes []*class
-	best    []bool // by member
+	best    []bool // best group found so far, indexed like graph.members
 	weight  int
 	steps   int
 }
@@ -200,6 +210,8 @@ func (s *search) run(at int, in, barred []bool, weight int) {
 		s.offer(in, weight)
 		return
 	}
+	// Prune a branch that can't reach the best weight. A branch that can equal it may still win the
+	// tie.
 	if s.best != nil && weight+s.rest(at, barred) < s.weight {
 		return
 	}
@@ -214,7 +226,8 @@ func (s *search) run(at int, in, barred []bool, weight int) {
 	s.run(at+1, without, barredWithout, weight)
 }
 
-// free reports whether a class has no conflict with any class that isn't barred.
+// free reports whether the class with the index at is connected to every class that the search
+// hasn't excluded (barred).
 func (s *search) free(at int, barred []bool) bool {
 	for j, c := range s.classes[at].conflict {
 		if c && !barred[j] {
@@ -248,7 +261,8 @@ func (s *search) offer(in []bool, weight int) {
 	}
 }
 
-// better reports whether a wins over b, which has the same weight.
+// better breaks a tie between two groups with equally many counted members, and reports whether a
+// wins over b. See [graph.largest] for the rules.
 func (g *graph) better(a, b []bool) bool {
 	sizeA, sizeB, first := 0, 0, -1
 	for i := range a {

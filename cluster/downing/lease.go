@@ -9,14 +9,15 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// LeaseMajority keeps the side that gets the cluster's lease, which at most one side can.
-// The side with the majority asks first and usually wins, but if all of it is dead, the
-// rest carries on. The strategy needs a store that all nodes can reach, even during a
-// partition: a side that can't reach it goes down.
+// LeaseMajority keeps the side of a partition that acquires the cluster's lease, which at most one
+// side can do. The majority requests the lease first and usually wins, but a minority survives if
+// the whole majority has crashed. All nodes must be able to reach the lease store even during a
+// partition, because a side that can't reach it downs itself.
 type LeaseMajority struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
-	// Role, if not empty, means that only members with this role count.
+	// Role, if not empty, restricts the members that count towards the size of a side to those with
+	// this role.
 	Role string
 	// MinorityDelay is how much later than the majority a smaller side asks for the lease.
 	// Default [MinorityDelay]. With a lower value, a minority is more likely to overtake a
@@ -48,16 +49,16 @@ func (s LeaseMajority) minorityDelay() time.Duration {
 }
 func (s LeaseMajority) releaseAfter() time.Duration { return cmp.Or(s.ReleaseAfter, ReleaseAfter) }
 
-// Decide implements Strategy. The largest group, on which nodes with equal views agree,
-// asks for the lease first. A node outside it asks for the largest group without any
-// member of the first.
+// Decide implements Strategy. If links are broken, it normally returns [AskLease] for this node's
+// side. That side is the largest fully connected group, if this node belongs to it. Otherwise it is
+// the largest group that contains this node and no member of that first group.
 func (s LeaseMajority) Decide(v membership.View) Decision {
 	d, _ := s.decide(v)
 	return d
 }
 
-// decide also returns the group that asks before the viewing node's side, or nil if that
-// side asks first.
+// decide implements [LeaseMajority.Decide]. The extra result, first, lists the members of the group
+// that may request the lease before this node's side. It is nil if this node's side goes first.
 func (s LeaseMajority) decide(v membership.View) (d Decision, first []membership.Node) {
 	g := newGraph(v, s.Role)
 	if g.whole() {
@@ -85,7 +86,7 @@ func (s LeaseMajority) decide(v membership.View) (d Decision, first []membership
 			d.Otherwise = append(d.Otherwise, g.members[i].Node)
 		}
 	}
-	if g.weight(set) == 0 { // no member of this side counts, so it can't go on alone
+	if g.weight(set) == 0 { // a side without any counted member must not continue alone
 		return Decision{Verdict: DownOwn, Down: d.Otherwise, Why: "nobody on this side has a say"}, nil
 	}
 	return d, first
@@ -95,21 +96,27 @@ type leasePhase uint8
 
 const (
 	leaseNone  leasePhase = iota
-	leaseLater            // waiting, so that another node can ask first
-	leaseAsked            // waiting for the answer
+	leaseLater            // the lease request is delayed, so that another node can go first
+	leaseAsked            // the lease has been requested, and the answer is pending
 	leaseHeld
 )
 
 // leasing tracks a node's use of the cluster's lease.
 type leasing struct {
-	phase   leasePhase
-	at      time.Time // with leaseLater, when to ask; with leaseHeld, when to give the lease back
+	phase leasePhase
+	// at is the time to request the lease in the phase leaseLater, and the time to release it in
+	// the phase leaseHeld.
+	at      time.Time
 	release time.Duration
-	awaited []membership.Node // members declared dead while holding the lease, and not removed yet
-	ended   []membership.Node // with leaseAsked, the members of a request by [Resolver.StepEnded]
+	// awaited lists the members that this node has downed under the lease and that haven't been
+	// removed yet. The lease is kept until they have been.
+	awaited []membership.Node
+	// ended lists the members with proof of death for which [Resolver.StepEnded] has made the
+	// pending lease request. It is nil for other requests.
+	ended []membership.Node
 }
 
-// next returns when the lease can be given back.
+// next returns when the lease should be released, or the zero time if no release is scheduled.
 func (l *leasing) next() time.Time {
 	if l.phase == leaseHeld {
 		return l.at
@@ -140,7 +147,7 @@ func (l *leasing) ask(now time.Time, s Strategy, v membership.View, leads bool) 
 	return true
 }
 
-// giveUp stops waiting when all links have recovered.
+// giveUp cancels a delayed lease request, for example because all links have recovered.
 func (l *leasing) giveUp() {
 	if l.phase == leaseLater {
 		*l = leasing{}
@@ -174,7 +181,8 @@ type LeaseAnswer struct {
 	holder  string
 }
 
-// The possible answers. Use Refused as well if no answer came.
+// The outcomes of a lease request, for [Resolver.Answer]. Use Refused also if the store didn't
+// answer.
 var (
 	Granted = LeaseAnswer{granted: true}
 	Refused = LeaseAnswer{}
@@ -184,10 +192,12 @@ var (
 // [membership.Node.String].
 func RefusedFor(holder string) LeaseAnswer { return LeaseAnswer{holder: holder} }
 
-// Answer handles the answer to an AskLease decision, and returns what the node must carry
-// out now. The view may have changed since the request. A node doesn't go down if another
-// node on its own side has the lease: two nodes can both consider themselves the leader if
-// members of the other side have reported one of them as unreachable.
+// Answer handles the outcome of the lease request that followed an AskLease decision, and returns
+// the decision to carry out. v is the current view, which may have changed since the request.
+//
+// A refusal doesn't down this node if another node on its own side holds the lease. Two nodes of
+// one side can both act as the leader, if members of the other side have reported one of them as
+// unreachable.
 func (r *Resolver) Answer(now time.Time, v membership.View, answer LeaseAnswer) Decision {
 	if r.lease.phase != leaseAsked {
 		return Decision{}

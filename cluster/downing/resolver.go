@@ -13,20 +13,26 @@ import (
 //
 // Resolver is for Troupe's own packages. It keeps working, but programs don't need it.
 type Resolver struct {
-	strategy   Strategy
-	seen       assessment
-	began      time.Time // when the first pair broke
-	stable     time.Time // when a decision is due; zero: no pair is broken
-	unseenAt   time.Time // the latest change that restarts the wait once a survivor has seen it; zero: none
-	selfDownAt time.Time // when this node goes down whatever else changes; zero: it may still survive
-	unstable   time.Time // when the wait ends if links keep changing
-	flapped    bool      // a link has recovered since the first change
-	history    history   // of this wait
-	due        bool      // a decision is due, but another node must make it
+	strategy Strategy
+	seen     assessment
+	began    time.Time // when this node saw the first broken link of the current fault
+	stable   time.Time // when the downing decision is due, or zero if no link is broken
+	// unseenAt is the time of the latest change that this losing node has seen but the surviving
+	// side hasn't, or zero. Once a survivor has seen it, the wait for a decision restarts from that
+	// time.
+	unseenAt time.Time
+	// selfDownAt is the time at which this node downs itself even if the view keeps changing. It is
+	// zero while the node may still survive.
+	selfDownAt time.Time
+	unstable   time.Time // deadline for a decision if links keep breaking and recovering
+	flapped    bool      // whether a link has recovered during the wait for a decision
+	history    history   // all links that were broken during the wait for a decision
+	due        bool      // a downing decision is due, but this node isn't the one to make it
 	lease      leasing
-	askedFor   []membership.Node // the ended members for which the lease was last requested
-	// fresh has the members that are cut off but don't count, and since when.
-	fresh map[membership.Node]time.Time
+	askedFor   []membership.Node // members with proof of death for which the lease was last requested
+	// cutOffJoiners maps each Joining or WeaklyUp member that has a broken link to the time since which it
+	// has had one.
+	cutOffJoiners map[membership.Node]time.Time
 }
 
 // NewResolver returns a resolver that hasn't seen any view yet.
@@ -48,7 +54,7 @@ func earliest(a, b time.Time) time.Time {
 
 func (r *Resolver) nextDecision() time.Time {
 	if r.lease.phase == leaseAsked || r.due && !r.flapped {
-		return time.Time{} // the answer, or becoming the leader, triggers the next step
+		return time.Time{} // the lease's answer or a new view triggers the next step
 	}
 	at := earliest(r.stable, r.selfDownAt)
 	if r.lease.phase == leaseLater && at.Before(r.lease.at) {
@@ -60,10 +66,11 @@ func (r *Resolver) nextDecision() time.Time {
 	return at
 }
 
-// Step handles the current view and returns a decision that the node must carry out now:
-// it declares all members in Down dead, itself last. Only the leader, as this node sees
-// it, decides to down others. But each member that counts decides on its own to go down
-// with its side, since the leader may be dead or cut off by then.
+// Step handles the current view, and returns the decision that this node must carry out, or the
+// zero Decision. The caller declares all members in Decision.Down dead, itself last.
+//
+// Only the leader in this node's view decides to down another side. However, every active member of
+// a losing side decides for itself to go down, because its leader may be dead or cut off by then.
 func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	if r.lease.free(now, v) {
 		return Decision{Verdict: FreeLease, Why: "the members declared dead have been gone for long enough"}
@@ -79,9 +86,9 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 		r.reset()
 		return Decision{}
 	}
-	r.noteFresh(now, g)
+	r.trackCutOffJoiners(now, g)
 	if r.lease.phase == leaseAsked {
-		return Decision{} // wait for the answer
+		return Decision{} // wait for the answer to the lease request
 	}
 	timing := r.strategy.Timing()
 	if r.stable.IsZero() {
@@ -108,12 +115,18 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	return r.decide(now, v)
 }
 
-// firstReports is the part of StableAfter in which the first reports about one fault arrive.
+// firstReports is a divisor: the initial reports about one network fault are expected within
+// StableAfter/firstReports. In that period, they restart the wait for a decision even on a losing
+// node.
 const firstReports = 5
 
-// prolong restarts the wait after a change. A losing node restarts only when a survivor has seen the change,
-// because the survivors decide without the reports that don't reach them. In a large cluster, a node that is cut off
-// monitors further members whenever it has reported the previous ones, and would otherwise outlive the removal margin.
+// prolong restarts the wait for a downing decision if the view has changed in a relevant way since
+// the assessment before.
+//
+// A losing node restarts the wait only once a survivor has seen the change, because the survivors
+// don't wait for reports that never reach them. This matters in a large cluster, where an isolated
+// node keeps picking new members to monitor and reporting them as unreachable. If each report
+// restarted its wait, the node would still be running after the removal margin.
 func (r *Resolver) prolong(now time.Time, v membership.View, before assessment) {
 	wait := r.strategy.Timing().stableAfter(len(r.seen.counted))
 	if r.stable.IsZero() || r.seen.delays(before, r.seen.graph) {
@@ -127,8 +140,10 @@ func (r *Resolver) prolong(now time.Time, v membership.View, before assessment) 
 	}
 }
 
-// endInstability decides about links that have kept breaking and recovering. A member of a majority
-// that was connected throughout downs nobody, and waits as after a new fault. Every other member stops.
+// endInstability decides what to do when links have kept breaking and recovering for too long. If
+// this node belongs to a majority that was connected throughout, it downs nobody and starts a new
+// wait. A node outside that majority downs itself. If there is no such majority, all members are
+// downed.
 func (r *Resolver) endInstability(now time.Time, v membership.View) Decision {
 	outside, steady := r.history.steadyMajority(r.strategy, v)
 	switch {
@@ -141,7 +156,8 @@ func (r *Resolver) endInstability(now time.Time, v membership.View) Decision {
 	return Decision{}
 }
 
-// decide makes the decision that is due, if it is up to this node.
+// decide returns the downing decision that has become due. It returns the zero Decision if another
+// node is responsible, or if this node must wait before it requests the lease.
 func (r *Resolver) decide(now time.Time, v membership.View) Decision {
 	d, leads := r.seen.decision, responsible(v)
 	switch {
@@ -153,35 +169,36 @@ func (r *Resolver) decide(now time.Time, v membership.View) Decision {
 		return Decision{}
 	}
 	if now.Before(r.stable) {
-		// This node can't survive. What becomes of the others is still open, also of those that
-		// would go down with it by now.
+		// The view isn't stable yet. It is certain that this node can't survive, but the outcome
+		// for all other members may still change, so down only this node.
 		d.Down = []membership.Node{v.Self}
 	}
-	// The effect will show in later views. If there is none, decide again.
+	// Restart the wait, so that the decision is repeated if later views show that it had no effect.
 	r.restart(now, len(r.seen.counted))
 	if d.Verdict == DownOthers {
 		d.Down = slices.DeleteFunc(slices.Clone(d.Down), func(n membership.Node) bool {
-			since, fresh := r.fresh[n]
-			return fresh && now.Before(since.Add(r.strategy.Timing().stableAfter(len(r.seen.counted))))
+			since, joiner := r.cutOffJoiners[n]
+			return joiner && now.Before(since.Add(r.strategy.Timing().stableAfter(len(r.seen.counted))))
 		})
 	}
 	return d
 }
 
-// noteFresh records since when members that don't count have been cut off. They don't
-// delay a decision, but they must not be downed any sooner than other members.
-func (r *Resolver) noteFresh(now time.Time, g *graph) {
-	fresh := map[membership.Node]time.Time{}
+// trackCutOffJoiners records since when each Joining or WeaklyUp member has had a broken link. Such
+// members don't delay a decision, but each of them is still allowed StableAfter to recover before
+// it is downed.
+func (r *Resolver) trackCutOffJoiners(now time.Time, g *graph) {
+	cutOffJoiners := map[membership.Node]time.Time{}
 	for i, m := range g.members {
 		if g.counts[i] || len(g.broken[i]) == 0 {
 			continue
 		}
-		fresh[m.Node] = now
-		if since, known := r.fresh[m.Node]; known {
-			fresh[m.Node] = since
+		cutOffJoiners[m.Node] = now
+		if since, known := r.cutOffJoiners[m.Node]; known {
+			cutOffJoiners[m.Node] = since
 		}
 	}
-	r.fresh = fresh
+	r.cutOffJoiners = cutOffJoiners
 }
 
 func (r *Resolver) restart(now time.Time, members int) {
@@ -192,11 +209,12 @@ func (r *Resolver) restart(now time.Time, members int) {
 
 func (r *Resolver) reset() {
 	r.stable, r.unstable, r.flapped, r.due = time.Time{}, time.Time{}, false, false
-	r.fresh, r.selfDownAt, r.unseenAt, r.history = nil, time.Time{}, time.Time{}, nil
+	r.cutOffJoiners, r.selfDownAt, r.unseenAt, r.history = nil, time.Time{}, time.Time{}, nil
 	r.lease.giveUp()
 }
 
-// responsible reports whether the viewing node decides for those it can talk to.
+// responsible reports whether v.Self makes the downing decisions for its side: it is the leader,
+// and isn't still Joining.
 func responsible(v membership.View) bool {
 	leader, ok := v.Leader()
 	return ok && leader.Node == v.Self && leader.Status != membership.Joining

@@ -6,10 +6,11 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// history has the pairs of members that were broken at any time since a wait began, sorted.
+// history is the sorted set of links that have been broken at any time during the current wait for
+// a downing decision.
 type history [][2]membership.Node
 
-// with returns h and the pairs that are broken now.
+// with returns the sorted union of h and the links in broken.
 func (h history) with(broken [][2]membership.Node) history {
 	var added history
 	for _, p := range broken {
@@ -23,14 +24,15 @@ func (h history) with(broken [][2]membership.Node) history {
 	return slices.SortedFunc(slices.Values(append(added, h...)), comparePairs)
 }
 
-// steadyMajority decides as if no link had recovered during the wait. It returns the members that the
-// strategy would down then, or false unless the others are a majority that may carry on.
-// docs/decisions/0012-partition-survivors.md has the safety argument.
+// steadyMajority looks for a majority that stayed connected while other links were flapping. It
+// applies the strategy s as if all links in h were still broken, and returns the members that s
+// would down. ok is false unless the remaining members are a majority that may safely continue. See
+// docs/decisions/0012-partition-survivors.md for the safety argument.
 func (h history) steadyMajority(s Strategy, v membership.View) (outside []membership.Node, ok bool) {
 	switch s.(type) {
 	case KeepMajority, StaticQuorum, KeepOldest:
 	default:
-		return nil, false // another side may win without sharing a member with the majority
+		return nil, false // with other strategies, a side that is disjoint from the majority may win
 	}
 	worst := membership.ViewOf(membership.Assemble(v.Created, v.Members(), h...), v.Self)
 	d := s.Decide(worst)

@@ -12,8 +12,7 @@ import (
 // must give equal decisions on all nodes. Every node of a cluster must have the same
 // strategy with the same settings; a node that differs is refused when it joins.
 type Strategy interface {
-	// Decide returns which members to declare dead. The view has been stable for long
-	// enough.
+	// Decide returns the members to declare dead if the view v remains stable for long enough.
 	Decide(v membership.View) Decision
 	// Timing returns how long to wait before a decision.
 	Timing() Timing
@@ -23,22 +22,22 @@ type Strategy interface {
 	String() string
 }
 
-// Timing says how long to wait before a decision. The zero Timing suits most clusters.
+// Timing specifies how long to wait before a downing decision. The zero Timing suits most clusters.
 type Timing struct {
-	// StableAfter is how long nothing must have changed before a decision. Default 0: it
-	// depends on the size of the cluster, with 5 s up to 10 members, 7 s up to 50, 10 s up
-	// to 100, and 15 s beyond. With a higher value, dead members are replaced later; with
-	// a lower one, the two sides of a partition are more likely to decide before they know
-	// all of it. It must be longer than the longest pause of a process.
+	// StableAfter is how long membership and reachability must be unchanged before a downing
+	// decision. Default 0: it depends on the size of the cluster, with 5 s up to 10 members, 7 s up
+	// to 50, 10 s up to 100, and 15 s beyond. With a higher value, dead members are replaced later;
+	// with a lower one, the two sides of a partition are more likely to decide before they have
+	// detected all broken links. It must be longer than the longest pause of a process.
 	StableAfter time.Duration
-	// UnstableFor is how long links may keep breaking and recovering beyond StableAfter,
-	// counted from the first change, before the members go down, except for a majority that
-	// was connected throughout. Default 0: three quarters of StableAfter.
-	// Negative: never. A higher value tolerates a flapping network for longer.
+	// UnstableFor limits how long links that keep breaking and recovering can postpone a downing
+	// decision. When StableAfter plus UnstableFor has passed since the first change, all members
+	// are downed, except for a majority that was connected throughout. Default 0: three quarters of
+	// StableAfter. Negative: never. A higher value tolerates a flapping network for longer.
 	UnstableFor time.Duration
 }
 
-// OrDefaults returns t with the defaults for a cluster of that size filled in.
+// OrDefaults returns t with the defaults filled in, for a cluster with the given number of members.
 func (t Timing) OrDefaults(members int) Timing {
 	unstable := t.unstableAfter(members) - t.stableAfter(members)
 	if t.UnstableFor < 0 {
@@ -78,7 +77,8 @@ func (t Timing) unstableAfter(members int) time.Duration {
 type KeepMajority struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
-	// Role, if not empty, means that only members with this role count.
+	// Role, if not empty, restricts the members that count towards the majority to those with this
+	// role.
 	Role string
 }
 
@@ -108,7 +108,7 @@ func (s KeepMajority) Decide(v membership.View) Decision {
 		return g.downAll(fmt.Sprintf("no side has a majority of %d", g.total()))
 	}
 	d := g.survive(set, fmt.Sprintf("%d of %d can all talk to each other", own, g.total()))
-	if d.Verdict == DownOthers && !s.holdsWhenWorse(g, set) {
+	if d.Verdict == DownOthers && !s.survivesWorstCase(g, set) {
 		return g.downAll("the other side may have seen members go up or leave, and have the majority then")
 	}
 	return d
@@ -118,11 +118,11 @@ func majority(own, others int, lowest bool) bool {
 	return own > others || own == others && lowest
 }
 
-// holdsWhenWorse reports whether a majority is still one if only one of the sides has seen
-// the latest changes. A member that is leaving here may be gone on the other side, and a
-// joining one may be Up there. A member that is Down here may still count there: only its
-// removal proves that all members know.
-func (s KeepMajority) holdsWhenWorse(g *graph, set []bool) bool {
+// survivesWorstCase reports whether the group set keeps its majority even if the other side of the
+// partition has seen different status changes. A member that is Leaving here may already be gone
+// there, and a Joining member may be Up there. A member that is Down here may still count there,
+// because only its removal proves that all members know.
+func (s KeepMajority) survivesWorstCase(g *graph, set []bool) bool {
 	own, others, lowest := 0, 0, -1
 	for i, m := range g.members {
 		counted := m.HasRole(s.Role)
@@ -155,9 +155,10 @@ func (s KeepMajority) holdsWhenWorse(g *graph, set []bool) bool {
 type StaticQuorum struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
-	// Size is the quorum, at least 1.
+	// Size is the number of members that a side needs in order to survive, at least 1.
 	Size int
-	// Role, if not empty, means that only members with this role count.
+	// Role, if not empty, restricts the members that count towards the quorum to those with this
+	// role.
 	Role string
 }
 
@@ -194,12 +195,12 @@ func (s StaticQuorum) Decide(v membership.View) Decision {
 type KeepOldest struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
-	// EvenIfAlone keeps the oldest member even if it is cut off from all others and there
-	// are at least two of them. By default it goes down in that case: otherwise a crash of
-	// the oldest member would take down all others.
+	// EvenIfAlone keeps the oldest member even if it is cut off from all other members. By default,
+	// an isolated oldest member is downed if there are at least two others, because its crash would
+	// otherwise take down the whole cluster.
 	EvenIfAlone bool
-	// Role, if not empty, means that only members with this role count, and the oldest of
-	// them decides.
+	// Role, if not empty, restricts the strategy to members with this role, so that the side with
+	// the oldest of them survives.
 	Role string
 }
 
@@ -231,14 +232,16 @@ func (s KeepOldest) Decide(v membership.View) Decision {
 		return g.downAll("too many broken links to tell who should survive")
 	}
 	d := g.survive(set, why)
-	if d.Verdict == DownOthers && !s.holdsWhenWorse(g, set) {
+	if d.Verdict == DownOthers && !s.survivesWorstCase(g, set) {
 		return g.downAll("the other side may have seen members go up or leave, and decide otherwise")
 	}
 	return d
 }
 
-// holdsWhenWorse is the counterpart of KeepMajority.holdsWhenWorse.
-func (s KeepOldest) holdsWhenWorse(g *graph, set []bool) bool {
+// survivesWorstCase reports whether the group set still wins if the other side of the partition has
+// seen different status changes, and may therefore regard another member as the oldest, or the
+// oldest as isolated.
+func (s KeepOldest) survivesWorstCase(g *graph, set []bool) bool {
 	stays := func(i int) bool { return g.counts[i] && g.members[i].Status != membership.Leaving }
 	oldest := g.oldest(stays)
 	if oldest < 0 || slices.ContainsFunc(g.downed, func(m membership.Member) bool { return m.Older(g.members[oldest]) }) {
@@ -274,8 +277,8 @@ func (g *graph) oldest(keep func(int) bool) int {
 	return best
 }
 
-// All downs all members as soon as any of them is cut off. It is for small clusters that
-// restart quickly and must never split in two.
+// All downs all members if any of them stays unreachable for StableAfter. It is for small clusters
+// that restart quickly and must never split in two.
 type All struct {
 	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
@@ -314,8 +317,8 @@ func (t Timing) String() string {
 	return fmt.Sprintf("stable-after=%v unstable-for=%v", t.StableAfter, t.UnstableFor)
 }
 
-// among names the role that counts, for the String of a strategy, without quotes: they would
-// come out escaped in a log line.
+// among formats role for a strategy's String method, or returns "" if role is empty. It uses no
+// quotes, because they would be escaped in log lines.
 func among(role string) string {
 	if role == "" {
 		return ""
