@@ -11,40 +11,46 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// roundEvery is the time between two rounds of questions.
+// roundEvery is the interval at which the auditor asks the members which singletons and shards they
+// run.
 const roundEvery = 10 * time.Second
 
 const actorName = "audit"
 
-// Claim says that this node runs something.
+// Claim is a node's statement to the audit that it runs a singleton or a shard.
 type Claim struct {
-	// Shard is the number of the shard; -1 if there are no shards.
+	// Shard is the number of the shard, or -1 for a component without shards, such as a singleton.
 	Shard int
-	// Epoch is the epoch under which the node runs it. Each grant must have its own.
+	// Epoch is the epoch under which the node runs the singleton or shard. Each period of ownership
+	// must have a different epoch.
 	Epoch actor.Epoch
 }
 
-// Audit is this node's part in the audit. All methods are safe for concurrent use.
+// Audit is one node's instance of the check for singletons and shards that run on two nodes at
+// once. All methods are safe for concurrent use.
 type Audit struct {
 	sys  *actor.System
 	self membership.Node
 	view func() membership.View
 
 	found atomic.Uint64
-	core  core // owned by the actor's turn; it outlives a restart
+	// core compares the members' answers. Only the auditor actor uses it, but it is stored here so
+	// that it survives a restart of that actor.
+	core core
 
 	mu      sync.Mutex
 	sources []source
 }
 
-// source reports the claims on one thing.
+// source is a component registered with [Audit.Add]: its name, and the function that returns the
+// parts of it that this node runs.
 type source struct {
 	what   string
 	claims func() []Claim
 }
 
-// Start makes a node take part, given a function that returns its current view. Package
-// cluster calls it. It fails if the system is stopping.
+// Start starts the audit on the node self. The function view must return the node's current view.
+// Package cluster calls Start, which fails if the system is stopping.
 //
 // Start is for Troupe's own packages. It keeps working, but programs don't need it.
 func Start(sys *actor.System, self membership.Node, view func() membership.View) (*Audit, error) {
@@ -55,10 +61,10 @@ func Start(sys *actor.System, self membership.Node, view func() membership.View)
 	return a, nil
 }
 
-// Add makes the audit compare who owns what, such as "singleton clerk". All nodes must use
-// the same name. The function returns what this node owns at the moment. It is called every
-// ten seconds on a goroutine of the audit, so it must be safe for concurrent use and must
-// not block.
+// Add registers a component with the audit. The parameter what is its name, such as "singleton
+// clerk", and must be the same on all nodes. The function claims returns the singleton or shards
+// that this node currently runs. It is called every ten seconds on a goroutine of the audit, so it
+// must be safe for concurrent use and must not block.
 //
 // Add is for Troupe's own packages. It keeps working, but programs don't need it.
 func (a *Audit) Add(what string, claims func() []Claim) {
@@ -67,11 +73,12 @@ func (a *Audit) Add(what string, claims func() []Claim) {
 	a.sources = append(a.sources, source{what, claims})
 }
 
-// Found returns how many double claims this node has found as the auditor.
+// Found returns how often this node, as the auditor, has found a singleton or shard running on two
+// nodes.
 func (a *Audit) Found() uint64 { return a.found.Load() }
 
-// reports returns this node's answer to a question: a message for each thing of which it
-// owns something, and more if it owns very many shards.
+// reports returns this node's answers for the given audit round: one message for each component of
+// which it runs a part, or several if it runs more than maxReport shards.
 func (a *Audit) reports(round uint64) (all []report) {
 	a.mu.Lock()
 	sources := slices.Clone(a.sources)
@@ -84,8 +91,8 @@ func (a *Audit) reports(round uint64) (all []report) {
 	return all
 }
 
-// auditor is the actor that every node has for the audit. The one on the oldest member
-// asks, all answer.
+// auditor is the audit's actor, which runs on every node and reports the node's singletons and
+// shards. On the oldest member, it also requests and compares the reports of all members.
 type auditor struct{ *Audit }
 
 type tick struct{}
@@ -110,7 +117,8 @@ func (a auditor) Receive(ctx *actor.Context) {
 	}
 }
 
-// round ends a round and begins the next one, if this node is the auditor.
+// round reports the duplicates found in the finished audit round, and sends the questions of the
+// next round. On any node but the oldest member, it only discards the collected state.
 func (a auditor) round(ctx *actor.Context) {
 	v := a.view()
 	oldest, _ := v.Oldest("")
@@ -137,7 +145,7 @@ func (a auditor) round(ctx *actor.Context) {
 	}
 }
 
-// reachable returns the nodes that take part: they are Up and can be reached.
+// reachable returns the members that are audited: those that are Up and reachable.
 func reachable(v membership.View) (nodes []membership.Node) {
 	unreachable := v.Unreachable()
 	for _, m := range v.Members() {

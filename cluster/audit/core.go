@@ -11,34 +11,38 @@ import (
 )
 
 const (
-	// alarmAfter is how long two nodes must run the same thing before it is an alarm. A singleton that
-	// notices an older one and stops again may take some seconds.
+	// alarmAfter is how long two nodes must run the same singleton or shard before the audit
+	// reports it. The delay allows for a duplicate singleton that detects an older instance, and
+	// takes some seconds to stop.
 	alarmAfter = 30 * time.Second
-	// maxAlarms limits the alarms of one round. The others follow in later rounds.
+	// maxAlarms is the maximum number of duplicates that one audit round reports. Further
+	// duplicates are reported in later rounds.
 	maxAlarms = 10
-	// maxClaims limits what the auditor compares in one round.
+	// maxClaims is the maximum number of ownership claims that the auditor compares in one round.
+	// Further claims are ignored.
 	maxClaims = 1 << 20
 )
 
-// Owner is a node that runs something under an epoch.
+// Owner is a node that runs a singleton or shard, together with the epoch of its ownership.
 type Owner struct {
 	Node  membership.Node
 	Epoch actor.Epoch
 }
 
-// ClaimedTwice says that two nodes run the same singleton or shard. It is published on the
-// system of the auditor, the oldest member; see [actor.Subscribe].
+// ClaimedTwice reports that two nodes run the same singleton or shard. It is published in the actor
+// system of the oldest member; see [actor.Subscribe].
 type ClaimedTwice struct {
-	// What has two owners, such as "singleton clerk" or "sharding counter".
+	// What names the component that has two owners, such as "singleton clerk" or "sharding
+	// counter".
 	What string
-	// Shard is the number of the shard; -1 if there are no shards.
+	// Shard is the number of the shard, or -1 for a component without shards, such as a singleton.
 	Shard int
-	// Older is the owner with the older epoch. Journals and guards refuse what it writes,
-	// once Newer has written.
+	// Older and Newer are the two owners, ordered by epoch. Once Newer has written, journals and
+	// fencing guards refuse the writes of Older.
 	Older, Newer Owner
 }
 
-// String names what is claimed, and both owners.
+// String describes the duplicated singleton or shard and both its owners.
 func (c ClaimedTwice) String() string {
 	what := c.What
 	if c.Shard >= 0 {
@@ -48,13 +52,14 @@ func (c ClaimedTwice) String() string {
 		what, c.Older.Node, c.Older.Epoch, c.Newer.Node, c.Newer.Epoch)
 }
 
-// core compares the claims of all nodes, round by round. A grant has one epoch, begins
-// once and ends once. So if an owner makes the same claim in two rounds, it has also made
-// it in between, and the answers needn't be of the same moment.
+// core compares the ownership claims of all nodes, round by round. Each epoch belongs to one
+// uninterrupted period of ownership, so a node that reports the same epoch in two rounds was also
+// the owner in between. Overlaps can therefore be proved although the nodes answer at different
+// times.
 type core struct {
 	round  uint64
-	began  time.Time // when the nodes were asked in this round
-	claims []claimed // heard in this round
+	began  time.Time // when the questions of the current audit round were sent
+	claims []claimed // ownership claims received in the current audit round
 	open   map[ClaimedTwice]suspicion
 }
 
@@ -64,12 +69,15 @@ type claimed struct {
 	Owner
 }
 
+// suspicion tracks a singleton or shard that two nodes have claimed in every recent round. told is
+// set once it has been reported.
 type suspicion struct {
-	since time.Time // both claims were made before
+	since time.Time // end of the first audit round in which both nodes claimed ownership
 	told  bool
 }
 
-// receiveReport takes an answer. Those to earlier rounds are ignored: what they say may be over.
+// receiveReport adds the claims in r to the current round. It ignores a report for an earlier
+// round, because the sender may have stopped being the owner since.
 func (c *core) receiveReport(r report) {
 	if r.Round != c.round {
 		return
@@ -79,8 +87,9 @@ func (c *core) receiveReport(r report) {
 	}
 }
 
-// next ends a round and begins another. It returns the new alarms. Claims of nodes that
-// don't count any more are ignored.
+// next finishes the current audit round and begins another. It returns the duplicates that have
+// lasted for alarmAfter and haven't been reported yet. It ignores the claims of nodes for which
+// counts returns false.
 func (c *core) next(now time.Time, counts func(membership.Node) bool) (alarms []ClaimedTwice) {
 	open := map[ClaimedTwice]suspicion{}
 	for _, twice := range c.compare(counts) {
@@ -88,6 +97,8 @@ func (c *core) next(now time.Time, counts func(membership.Node) bool) (alarms []
 		if !known {
 			s.since = now
 		}
+		// The first claims were made before s.since, and the latest ones after c.began, so both
+		// nodes were owners throughout that interval.
 		if !s.told && c.began.Sub(s.since) >= alarmAfter && len(alarms) < maxAlarms {
 			s.told = true
 			alarms = append(alarms, twice)
@@ -99,7 +110,8 @@ func (c *core) next(now time.Time, counts func(membership.Node) bool) (alarms []
 	return alarms
 }
 
-// compare returns what more than one node has claimed in this round, in order.
+// compare returns the singletons and shards that more than one node has claimed in this round,
+// sorted by name and shard. It ignores nodes for which counts returns false.
 func (c *core) compare(counts func(membership.Node) bool) (found []ClaimedTwice) {
 	claims := slices.DeleteFunc(c.claims, func(x claimed) bool { return !counts(x.Node) })
 	slices.SortFunc(claims, func(a, b claimed) int {
@@ -114,6 +126,6 @@ func (c *core) compare(counts func(membership.Node) bool) (found []ClaimedTwice)
 	return found
 }
 
-// reset forgets everything, because another node is the auditor. Late answers still don't
-// count.
+// reset discards all collected claims when this node isn't the auditor. It advances the round
+// number, so that late answers are still ignored.
 func (c *core) reset() { *c = core{round: c.round + 1} }

@@ -1,28 +1,35 @@
 // Package audit detects singletons and shards that run on two nodes at the same time. Every node of
-// a cluster takes part; there is nothing to configure.
-//
-// # Guarantees
-//
-//   - Two reachable members that run the same singleton or shard for half a minute are found within
-//     another half minute. The auditor logs an error with both owners, publishes a [ClaimedTwice],
-//     and counts it.
-//   - No hand-over causes an alarm, however long it takes, and neither does a late answer or a node
-//     that leaves. An alarm requires proof: one owner has given the same answer both before and
-//     after the other owner's answer.
-//   - The audit changes nothing, and costs each node one small message every ten seconds.
-//
-// # Limits
-//
-// The auditor is the oldest member, and asks only members. The auditor can't see an owner on the
-// other side of a partition or in another cluster. Epochs make such owners harmless: see package
-// fencing.
+// a cluster takes part, and there is nothing to configure. The oldest member acts as the auditor:
+// it periodically asks the members what they run, and compares the answers.
 //
 // # Tour
 //
 // cluster.Cluster.Audit returns the Audit of a node. [Start] and [Audit.Add] are exported for
 // Troupe's own packages: package cluster starts the audit, and packages singleton and sharding
-// report what they run. Both functions keep working like every other exported name, but get no
-// new features.
+// report what they run. Both functions keep working like every other exported name, but get no new
+// features.
+//
+// # Guarantees
+//
+//   - If two reachable members run the same singleton or shard for half a minute, that is detected
+//     within another half minute. The auditor logs an error with both owners, publishes a
+//     [ClaimedTwice], and counts it.
+//   - A slow hand-over, a late answer or a leaving node never causes a false alarm. An alarm
+//     requires proof of an overlap: one owner has reported the same ownership both before and after
+//     the other owner's report.
+//   - The audit only observes, and costs each node one small message every ten seconds.
+//
+// # Limits
+//
+// The auditor asks only reachable members, so it can't see an owner on the other side of a
+// partition or in another cluster. Epochs make such owners harmless; see package fencing.
 package audit
 
-// Read core.go (the comparison as a value), audit.go, wire.go.
+// Design
+//
+// Every node runs an auditor actor, which answers questions from the sources registered with
+// Audit.Add. On the oldest member, the actor also sends the questions, and passes the answers to
+// core, a state machine without I/O. Answers carry the number of their round, and late ones are
+// dropped. Audit.mu guards only the list of sources, and isn't held while they are called.
+//
+// Start reading with core.go, then audit.go.

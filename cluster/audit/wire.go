@@ -9,13 +9,14 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// maxReport is how many claims a message has at most.
+// maxReport is the maximum number of ownership claims in one report message.
 const maxReport = 4096
 
 type (
-	// question asks a node what it owns.
+	// question asks a node which singletons and shards it runs.
 	question struct{ Round uint64 }
-	// report is an answer, or a part of it.
+	// report answers a [question] with the sender's ownership claims for one component. A long list
+	// is split over several reports.
 	report struct {
 		From   membership.Node
 		Round  uint64
@@ -42,8 +43,8 @@ func (m *question) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the node, the round, the name, and the claims: the shard plus one, and
-// the epoch.
+// AppendWire appends the wire form of m. Shard numbers are incremented by one, so that -1 can be
+// encoded as an unsigned integer.
 func (m report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(m.From.Append(b), m.Round)
 	b = wire.AppendUvarint(wire.AppendString(b, m.What), uint64(len(m.Claims)))

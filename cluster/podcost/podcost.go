@@ -18,16 +18,16 @@ import (
 
 // Config configures [Start]. Pod and Cost are required.
 type Config struct {
-	// Pod is the name of this pod. Kubernetes also gives it to the host, unless the pod uses
-	// the network of its machine: see os.Hostname.
+	// Pod is the name of this pod. It equals os.Hostname, unless the pod uses the host network.
 	Pod string
-	// Cost returns what it costs to lose this node, such as how many shards it has. Pods with
-	// a lower cost are removed first; a pod without one costs 0. It must not block.
+	// Cost returns the cost of losing this node, such as the number of its shards. Pods with a
+	// lower cost are removed first, and a pod without the annotation has the cost 0. Cost must not
+	// block.
 	Cost func() int
-	// Every is the time between two looks at the cost. Default 1 min. With a shorter time,
-	// the annotation is less often out of date, and the Kubernetes API has more to do.
+	// Every is the interval at which Cost is called and the annotation is updated. Default 1 min. A
+	// shorter interval keeps the annotation more current, but puts more load on the Kubernetes API.
 	Every time.Duration
-	// Namespace is where the pod is. Default: that of the service account.
+	// Namespace is the Kubernetes namespace of the pod. Default: that of the service account.
 	Namespace string
 	// API is the address of the Kubernetes API. Default: the one that Kubernetes sets in each
 	// container, in KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.
@@ -38,8 +38,9 @@ type Config struct {
 	Account string
 }
 
-// Start keeps the annotation of this pod up to date until sys stops. It returns an error if a
-// field is missing or the files of the service account are, and doesn't wait for the API.
+// Start keeps this pod's deletion cost annotation up to date in the background, until sys stops. It
+// returns an error if a required field of cfg or the files of the service account are missing. It
+// doesn't wait for the Kubernetes API.
 func Start(sys *actor.System, cfg Config) error {
 	if cfg.Pod == "" || cfg.Cost == nil || cfg.Every < 0 {
 		return errors.New("pod deletion cost: set Pod and Cost, and no negative time in Every")
@@ -52,39 +53,42 @@ func Start(sys *actor.System, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	pid.Tell(look{}) // the annotation belongs to the pod, and may be that of an earlier process
+	pid.Tell(refresh{}) // write at once: the pod may still have an earlier process's annotation
 	return nil
 }
 
 // retryFor is how long a write of the annotation is retried.
 const retryFor = 30 * time.Second
 
-// look makes the annotator compare the cost with the annotation.
-type look struct{}
+// refresh tells the annotator to compute the cost, and to update the pod's annotation if the cost
+// has changed.
+type refresh struct{}
 
 // annotator is the actor that writes the annotation.
 type annotator struct {
 	cfg     Config
 	api     *platform.Kubernetes
 	written int
-	known   bool // the annotation says written; false at the start, and after a write whose outcome is unknown
-	busy    bool // a request is under way
-	failed  bool // so did the last one
+	// known is true if the pod's annotation is known to equal the written field. It is false at the
+	// start and after a failed write.
+	known  bool
+	busy   bool // whether a write of the annotation is in progress
+	failed bool // whether the last write failed; suppresses repeated warnings
 }
 
 func (a *annotator) PreStart(ctx *actor.Context) error {
-	ctx.Every(cmp.Or(a.cfg.Every, time.Minute), look{})
+	ctx.Every(cmp.Or(a.cfg.Every, time.Minute), refresh{})
 	return nil
 }
 
 func (a *annotator) PostStop(*actor.Context) { a.api.Close() }
 
 func (a *annotator) Receive(ctx *actor.Context) {
-	if _, ok := ctx.Message().(look); !ok {
+	if _, ok := ctx.Message().(refresh); !ok {
 		ctx.Unhandled()
 		return
 	}
-	cost := min(max(a.cfg.Cost(), math.MinInt32), math.MaxInt32) // the range of the annotation
+	cost := min(max(a.cfg.Cost(), math.MinInt32), math.MaxInt32) // the annotation must fit an int32
 	if a.busy || a.known && cost == a.written {
 		return
 	}

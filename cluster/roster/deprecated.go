@@ -5,12 +5,12 @@ import (
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
-// Roster keeps the hosts of a role by age, and the hosts that have gone recently.
+// Roster tracks the members that have a role, ordered by age, and those that were recently removed.
 //
 // Deprecated: Use package singleton or sharding, or read the members from a membership.View.
 type Roster = roster.Roster
 
-// Gone is a host that has gone.
+// Gone describes a host that has been removed from the cluster.
 //
 // Deprecated: Use package singleton or sharding, or read the members from a membership.View.
 type Gone = roster.Gone

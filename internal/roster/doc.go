@@ -1,20 +1,19 @@
-// Package roster keeps what a singleton or a shard coordinator has to know about the
-// membership: the hosts of a role, from the oldest to the youngest, and the hosts that
-// have gone recently.
+// Package roster tracks the membership information that singletons and shard coordinators need: the
+// hosts of a role, from the oldest to the youngest, and the hosts that were recently removed.
 //
 // # Guarantees
 //
-//   - Hosts are ordered by age, and the order is the same on every node that has seen the
-//     same members. A new host never comes before an existing one.
-//   - A host that disappears is remembered together with the time since which it counts
-//     as gone: when it was first seen Down, or else when it was first missing. Its
-//     successor waits for a margin from then on, unless the host's process is proven to have ended.
-//   - A Roster is a value driven by its owner: no clock, no lock, no goroutine. Its size
-//     is bounded by the members present and those gone recently.
+//   - Hosts are ordered by age, and the order is the same on every node that has seen the same
+//     members. A new host never sorts before an existing one.
+//   - A removed host is remembered with the time at which it was first seen Down or, failing that,
+//     first found missing. Its successor waits for the removal margin from that time, unless there
+//     is proof of death.
+//   - A Roster has no clock, lock or goroutine. Its size is bounded by the number of current and
+//     recently removed members.
 //
 // # Duties
 //
-// Call [Roster.Update] for every change of the membership, with times that never go back.
-// A node that joins knows nothing about hosts that had gone before: before replacing
-// anything, ask [Roster.Knows].
+// Call [Roster.Update] for every change of the membership, with times that never decrease. A node
+// doesn't know the hosts that were removed before it joined, so check [Roster.Knows] before taking
+// over a singleton or shard.
 package roster

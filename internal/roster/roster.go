@@ -8,25 +8,26 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// rememberFor is how long a host that is gone is remembered at most. Margins are a few
-// seconds; this only limits memory.
+// rememberFor is how long a removed host is remembered. It only bounds memory use, since removal
+// margins last just a few seconds.
 const rememberFor = 15 * time.Minute
 
 // Gone is a host that is no longer a member.
 type Gone struct {
 	// Member is the host as last seen.
 	membership.Member
-	// Since is the time since which the host counts as gone.
+	// Since is the time from which the host's removal margin is measured: when it was first seen
+	// Down or, failing that, first found missing.
 	Since time.Time
 }
 
-// Roster follows the hosts of one role. Make one with [New]. It is not safe
-// for concurrent use.
+// Roster tracks the current and recently removed hosts of one role. Create one with [New]. It is
+// not safe for concurrent use.
 type Roster struct {
 	role   string
 	self   membership.Node
-	joined time.Time // zero: this node was never a member
-	whole  bool      // this node has seen every member that became Up before it
+	joined time.Time // when this node became a member, or zero if it never has
+	whole  bool      // whether this node has seen every member that became Up before it
 	upTo   uint64
 
 	selfMember membership.Member
@@ -34,7 +35,7 @@ type Roster struct {
 	hosts      []membership.Member
 	downSince  map[membership.Node]time.Time
 	gone       []Gone
-	isEnded    func(membership.Node) bool // nil: no process is known to have ended
+	isEnded    func(membership.Node) bool // reports whether a node has proof of death; may be nil
 }
 
 // New returns an empty roster of the members with the role, as seen by self. The role ""
@@ -47,15 +48,14 @@ func New(role string, self membership.Node) *Roster {
 	}
 }
 
-// SetEnded gives a roster the function that says whether the process of a node is proven to have ended. Such a
-// host needs no margin.
+// SetEnded sets the function with which r checks whether there is proof of death for a node. The
+// removal margin doesn't apply to such a host.
 func SetEnded(r *Roster, isEnded func(membership.Node) bool) { r.isEnded = isEnded }
 
-// HasEnded reports whether the process of a node is proven to have ended.
+// HasEnded reports whether there is proof of death for the node n.
 func HasEnded(r *Roster, n membership.Node) bool { return r.isEnded != nil && r.isEnded(n) }
 
-// Clone returns a roster that shares nothing with r, so that a reader can keep one while
-// the other is updated.
+// Clone returns an independent copy of r, which a reader can keep while r is updated.
 func (r *Roster) Clone() *Roster {
 	c := *r
 	c.present, c.downSince = maps.Clone(r.present), maps.Clone(r.downSince)
@@ -63,8 +63,8 @@ func (r *Roster) Clone() *Roster {
 	return &c
 }
 
-// Update takes the current members of the cluster, in any order. It doesn't keep the
-// slice.
+// Update brings the roster up to date with members, the current members of the cluster in any
+// order. It doesn't retain the slice.
 func (r *Roster) Update(now time.Time, members []membership.Member) {
 	before := r.hosts
 	clear(r.present)
@@ -135,16 +135,16 @@ func (r *Roster) SelfEnded() bool {
 	return !r.joined.IsZero() && (r.selfMember.Status == membership.Removed || r.selfMember.Status == membership.Down)
 }
 
-// Knows reports whether this node knows every host that has gone within the last margin.
-// A host may have gone just before this node joined. This node can rule that out if it
-// has seen a member for every up-number below its own, as in a cluster that has just
-// formed; otherwise, only after it has been a member for the margin.
+// Knows reports whether the roster is certain to include every host that was removed within margin
+// before now. A new member may have missed a removal just before it joined. Knows therefore returns
+// true only once this node has been a member for margin, or if it has seen a member for every
+// up-number below its own, as in a newly formed cluster.
 func (r *Roster) Knows(now time.Time, margin time.Duration) bool {
 	return r.whole || !r.joined.IsZero() && now.Sub(r.joined) >= margin
 }
 
-// UpTo returns the largest up-number seen, which tells how current this node's knowledge
-// is: of two nodes, the one with the larger value knows every host that the other can
+// UpTo returns the largest up-number that this node has seen. It indicates how current the roster
+// is: a node with a larger value has learned of all hosts that a node with a smaller value can
 // know.
 func (r *Roster) UpTo() uint64 { return r.upTo }
 
@@ -205,7 +205,8 @@ func (r *Roster) Candidates() []membership.Node {
 	return nodes
 }
 
-// Gone returns the hosts that have gone within the last margin and may still be running, oldest first.
+// Gone returns the removed hosts that may still be running, oldest first: those for which margin
+// hasn't elapsed at now, and for which there is no proof of death.
 func (r *Roster) Gone(now time.Time, margin time.Duration) []Gone {
 	var fresh []Gone
 	for _, g := range r.gone {

@@ -14,15 +14,15 @@ import (
 const (
 	// probeEvery is the minimum time between two probes of one node.
 	probeEvery = 250 * time.Millisecond
-	// refreshAfter is the age of an answer at which the node is probed again.
+	// refreshAfter is how long after a node's last answer the applicant may probe it again.
 	refreshAfter = 2 * time.Second
-	// validFor is how long an answer or a roster counts.
+	// validFor is how long the answer to a probe, or a [Roster], remains valid.
 	validFor = 5 * time.Second
 	// warnAfter is how long the members may take to answer before the applicant logs a warning.
 	warnAfter = 1500 * time.Millisecond
 	// warnEvery is the minimum time between two warnings.
 	warnEvery = 10 * time.Second
-	// maxNamed limits the members that an explanation names.
+	// maxNamed is the maximum number of unresponsive members that a warning or error lists.
 	maxNamed = 5
 )
 
@@ -30,14 +30,16 @@ const (
 type Input interface{ input() }
 
 type (
-	// Request says that the membership protocol asks the member To to admit this node.
+	// Request passes the applicant a join request that the membership protocol wants to send to the
+	// member To.
 	Request struct {
 		To   membership.Node
 		Join membership.Join
 	}
-	// PlainAck says that a node without a gate has answered a probe.
+	// PlainAck reports that From has answered a probe with an ordinary heartbeat reply. This shows
+	// that it runs release 0.4, which lacks the admission protocol.
 	PlainAck struct{ From membership.Node }
-	// NotConnected says why a connection has failed.
+	// NotConnected reports that a connection to Addr has failed, for the reason Why.
 	NotConnected struct{ Addr, Why string }
 )
 
@@ -51,14 +53,16 @@ func (ProbeAck) input()     {}
 type Effect interface{ effect() }
 
 type (
-	// Probe sends a probe to a node.
+	// Probe tells the owner to send a heartbeat to the node To, in order to test the connection.
 	Probe struct{ To membership.Node }
-	// Send sends a message of this package, or the plain request, to a member.
+	// Send tells the owner to send Message to the member To. It is a message of this package or a
+	// bare [membership.Join].
 	Send struct {
 		To      membership.Node
 		Message any
 	}
-	// Refer says that all members have answered, and that the next [Request] should go to the member To at once.
+	// Refer reports that all members have answered the probes. The owner should make the membership
+	// protocol resend its join request at once, to the member To.
 	Refer struct{ To membership.Node }
 	// Warning is a log message about a problem.
 	Warning struct{ Text string }
@@ -69,36 +73,39 @@ func (Send) effect()    {}
 func (Refer) effect()   {}
 func (Warning) effect() {}
 
-// Applicant is a joining node's side of the protocol. The zero Applicant is ready for use.
+// Applicant is the joining node's side of the admission protocol: it probes the members and sends
+// the [Application]. The zero Applicant is ready for use.
 type Applicant struct {
-	now time.Time // of the current step
-	out []Effect  // of the current step
+	now time.Time // time passed to the current call of Step
+	out []Effect  // effects collected during the current call of Step
 
 	request  Request
 	awaits   awaited
-	members  []membership.Node // of the latest roster
+	members  []membership.Node // members that this node must reach, from the latest Roster
 	rosterAt time.Time
 	peers    map[membership.Node]peer
 
-	since    time.Time // of the first roster
-	warning  string    // the latest that was logged
+	since    time.Time // when the first Roster arrived
+	warning  string    // text of the last warning that was logged
 	warnedAt time.Time
 }
 
-// awaited says whose answers the applicant needs for its next step.
+// awaited indicates which nodes must answer their probes before the applicant can continue.
 type awaited uint8
 
 const (
-	awaitsNobody  awaited = iota
-	awaitsTarget          // the answer shows whether the target of the request has a gate
-	awaitsMembers         // of the latest roster
+	awaitsNobody awaited = iota
+	// awaitsTarget waits for the member that is to receive the join request. Its answer shows
+	// whether it supports the admission protocol.
+	awaitsTarget
+	awaitsMembers // waiting for answers from all members in the latest Roster
 )
 
 // peer is the state of a node that the applicant probes.
 type peer struct {
 	probed, answered time.Time
 	hasGate          bool
-	failure          string // why the latest connection has failed
+	failure          string // why the last attempt to connect to the node failed
 }
 
 // Step handles one input and returns the effects to carry out.
@@ -164,17 +171,19 @@ func (a *Applicant) notConnected(in NotConnected) {
 	}
 }
 
-// forgetFormerPeers bounds the memory of an applicant that waits while members come and go.
+// forgetFormerPeers discards the nodes that haven't been probed for a minute. This bounds the
+// memory of an applicant that waits for a long time while the members change.
 func (a *Applicant) forgetFormerPeers() {
 	maps.DeleteFunc(a.peers, func(_ membership.Node, p peer) bool { return a.now.Sub(p.probed) > time.Minute })
 }
 
-// isSilent reports whether n has no answer that counts.
+// isSilent reports whether n hasn't answered a probe within the last validFor.
 func (a *Applicant) isSilent(n membership.Node) bool {
 	return !a.now.Before(a.peers[n].answered.Add(validFor))
 }
 
-// advance takes the next step once the awaited nodes have answered.
+// advance sends the application once its receiver has answered a probe, or emits [Refer] once all
+// members have answered.
 func (a *Applicant) advance() {
 	switch {
 	case a.awaits == awaitsTarget && !a.isSilent(a.request.To):
@@ -186,7 +195,8 @@ func (a *Applicant) advance() {
 	}
 }
 
-// application returns the request in the form that its target understands.
+// application returns the join request to send: an [Application], or a bare Join if the receiver
+// doesn't support the admission protocol.
 func (a *Applicant) application() any {
 	if !a.peers[a.request.To].hasGate {
 		return a.request.Join
@@ -209,7 +219,8 @@ func (a *Applicant) oldestGate() membership.Node {
 	return a.request.To
 }
 
-// Obstacle returns which members keep this node out of the cluster, and the fix, or "" if no member does.
+// Obstacle returns a message for operators that lists the members that this joining node can't
+// reach, and suggests a remedy. It returns "" if there are none.
 func (a *Applicant) Obstacle(now time.Time) string {
 	if !now.Before(a.rosterAt.Add(validFor)) {
 		return ""
@@ -228,7 +239,7 @@ func (a *Applicant) Obstacle(now time.Time) string {
 
 const fix = "check that firewalls and routes allow connections in both directions between the joining node and the advertised address of each member"
 
-// abridged returns the first entries of a list of members.
+// abridged shortens members to maxNamed entries, followed by a note on how many were omitted.
 func abridged(members []string) []string {
 	if more := len(members) - maxNamed; more > 0 {
 		return append(members[:maxNamed:maxNamed], fmt.Sprintf("and so on for %d more members", more))
@@ -236,7 +247,8 @@ func abridged(members []string) []string {
 	return members
 }
 
-// warn logs a lasting obstacle, and each later change of it.
+// warn logs which members this node can't reach, once the problem has lasted for warnAfter. It logs
+// again when the details change, at most once per warnEvery.
 func (a *Applicant) warn() {
 	obstacle := a.Obstacle(a.now)
 	if obstacle == "" || obstacle == a.warning || a.now.Before(a.since.Add(warnAfter)) || a.now.Before(a.warnedAt.Add(warnEvery)) {

@@ -1,23 +1,34 @@
-// Package admission keeps a node out of a cluster until the node has exchanged heartbeats with every member.
-// A member that reaches only some of the others blocks convergence and takes part in downing, so it can
-// stop healthy members. A node that isn't a member yet can do neither.
+// Package admission keeps a node out of a cluster until the node has exchanged heartbeats with
+// every member. A member that reaches only some of the others blocks convergence and takes part in
+// downing, so it can cause healthy members to be downed. A node that isn't a member yet can do
+// neither.
 //
-// The protocol carries the Join request of package membership. The [Applicant] sends the request in an
-// [Application], which names the nodes that have answered its probes. If a member is missing there, the [Gate]
-// of the receiver answers with a [Roster]. The applicant probes the nodes of the roster, and then applies to the
-// oldest member. One gate thus sees all concurrent applications, and of two applicants that can't reach each
-// other only the first is admitted.
+// The protocol wraps the Join request of package membership. The joining node, the [Applicant],
+// sends the request in an [Application], which lists the nodes that have answered its probes. If a
+// member is missing from the list, the receiver's [Gate] answers with a [Roster] of the members.
+// The applicant probes them, and then applies to the oldest member. One gate thus sees all
+// concurrent applications, and if two applicants can't reach each other, only the first is
+// admitted.
 //
 // # Guarantees
 //
-//   - A gate admits an applicant only if every reachable member in the gate's view has recently answered
-//     the applicant. Members that are Exiting or Down don't count.
-//   - An applicant that has to wait names the silent members, and is admitted once they answer.
-//   - A probe is a heartbeat, which nodes of release 0.4 answer too. A member of that release has no gate: it
-//     gets the plain request, and admits the applicant without a check.
-//   - A node of release 0.4 sends the plain request. The receiver's [Sponsor] admits that node once every
-//     reachable member of a later release has exchanged heartbeats with it.
-//   - Equal inputs give equal effects. The protocol has no timer: the membership protocol repeats its request.
+//   - A gate admits an applicant only if every reachable member in the gate's view has recently
+//     answered the applicant. Members that are Exiting or Down are exempt.
+//   - An applicant that has to wait reports which members don't answer, and is admitted once they
+//     do.
+//   - A probe is a heartbeat, which nodes of release 0.4 answer too. A member of that release has
+//     no gate, so it is sent a bare Join, and admits the applicant without a check.
+//   - A joining node of release 0.4 sends a bare Join. The receiver's [Sponsor] admits that node
+//     once every reachable member of a later release has exchanged heartbeats with it.
+//   - The protocol is deterministic. It needs no timer, because the membership protocol repeats its
+//     join request.
 package admission
 
-// Reading order: message.go, gate.go, applicant.go, sponsor.go.
+// Design
+//
+// Applicant, Gate and Sponsor are protocol cores without locks, which the cluster daemon drives.
+// Each application carries all the evidence that a gate needs, so an applicant can switch to
+// another member at any time. Answers to probes expire after validFor, so a link that worked only
+// in the past doesn't count. Sponsor exists only for compatibility with release 0.4.
+//
+// Start reading with gate.go, then applicant.go.

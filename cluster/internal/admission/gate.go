@@ -14,7 +14,8 @@ const (
 	applicantFor = 2 * time.Second
 )
 
-// Gate is a member's side of the protocol. The zero Gate is ready for use.
+// Gate is a member's side of the admission protocol: it checks that a joining node has reached all
+// members. The zero Gate is ready for use.
 type Gate struct{ waiting []waiting }
 
 type waiting struct {
@@ -22,8 +23,9 @@ type waiting struct {
 	until time.Time
 }
 
-// Step decides about an application. If the applicant has passed, the membership protocol gets the request.
-// Otherwise the applicant gets the roster.
+// Step checks whether the sender of m has reached all required members of v. If passed is true, the
+// caller hands the join request to the membership protocol. Otherwise it sends roster, the list of
+// nodes to probe, to the applicant.
 func (g *Gate) Step(now time.Time, v membership.View, m Application) (roster Roster, passed bool) {
 	from := m.Join.From
 	g.waiting = slices.DeleteFunc(g.waiting, func(w waiting) bool { return w.node.Addr == from.Addr || now.After(w.until) })
@@ -47,7 +49,8 @@ func (g *Gate) Step(now time.Time, v membership.View, m Application) (roster Ros
 	return roster, false
 }
 
-// isKnown reports whether an applicant has missed the outcome of an earlier request.
+// isKnown reports whether applicant is already a member or has been removed. Such a node has missed
+// the outcome of an earlier join request, and needs no new check.
 func isKnown(v membership.View, applicant membership.Node) bool {
 	_, member := v.Member(applicant)
 	return member || v.Buried(applicant)
@@ -68,7 +71,9 @@ func required(v membership.View, applicant membership.Node) (nodes []membership.
 	return nodes
 }
 
-// compareGates orders members by age, but puts a leaving member behind those that are Up, because it soon admits nobody.
+// compareGates orders members by their suitability for admitting a node: members that are Up come
+// first, and within each group the oldest. A leaving member ranks lower, because it will soon stop
+// admitting nodes.
 func compareGates(a, b membership.Member) int {
 	switch {
 	case a.Status.IsUp() == b.Status.IsUp():

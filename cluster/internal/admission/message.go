@@ -13,29 +13,33 @@ type (
 	// Application asks a member to admit the sender.
 	Application struct {
 		Join membership.Join
-		// Reached has the UIDs of the nodes that have recently answered the sender's probes.
+		// Reached lists the UIDs of the nodes that have recently answered the sender's probes.
 		Reached []uint64
 	}
-	// Roster answers an application that lacks a member.
+	// Roster is the reply to an [Application] whose sender hasn't reached all members yet. It lists
+	// the nodes to probe.
 	Roster struct {
 		From membership.Node
-		// Members are the nodes that the applicant must reach. The first of them that has a gate admits.
+		// Members lists the nodes that the applicant must reach. The applicant then applies to the
+		// first of them that supports the admission protocol.
 		Members []membership.Node
-		// Applicants may be members by the time of the next application. Probing them in advance
-		// saves a round for each of them when many nodes start together.
+		// Applicants lists other joining nodes, which may be members by the time of the next
+		// application. When many nodes start together, probing them in advance saves one round trip
+		// for each.
 		Applicants []membership.Node
 	}
-	// ProbeAck answers a probe, and shows that the sender has a gate.
+	// ProbeAck is the answer to a probe from a node that supports the admission protocol.
 	ProbeAck struct{ From membership.Node }
 	// Inquiry asks a member to probe Subject.
 	Inquiry struct{ From, Subject membership.Node }
-	// Witness answers an inquiry: Subject has answered the sender's probe.
+	// Witness is the reply to an [Inquiry]. It confirms that Subject has answered the sender's
+	// probe.
 	Witness struct{ From, Subject membership.Node }
 )
 
 // Register registers all messages with reg, under their names on the wire.
 func Register(reg *codec.Registry) error {
-	size := codec.MaxSize(4 << 20) // thousands of members
+	size := codec.MaxSize(4 << 20) // large enough for thousands of members
 	return errors.Join(
 		codec.Register[Application](reg, "troupe.cluster.Application.v1", codec.PermissionMember, codec.Control, size),
 		codec.Register[Roster](reg, "troupe.cluster.Roster.v1", codec.PermissionMember, codec.Control, size),

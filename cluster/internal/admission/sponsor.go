@@ -12,7 +12,8 @@ import (
 // SponsorInput is an event for a [Sponsor]: a [PlainJoin], an [Inquiry], a [Witness] or a [PlainAck].
 type SponsorInput interface{ sponsorInput() }
 
-// PlainJoin is the request of a node that doesn't probe the members.
+// PlainJoin carries the join request of a node of release 0.4, which doesn't probe the members
+// itself.
 type PlainJoin struct{ Join membership.Join }
 
 func (PlainJoin) sponsorInput() {}
@@ -20,7 +21,8 @@ func (Inquiry) sponsorInput()   {}
 func (Witness) sponsorInput()   {}
 func (PlainAck) sponsorInput()  {}
 
-// Decision passes a request to the membership protocol, which admits the node only if it has passed.
+// Decision tells the owner to hand a join request to the membership protocol. The node may only be
+// admitted if Passed is true.
 type Decision struct {
 	Join   membership.Join
 	Passed bool
@@ -28,20 +30,23 @@ type Decision struct {
 
 func (Decision) effect() {}
 
-// Sponsor checks a node of release 0.4 in the opposite direction: it asks every member to probe the node.
-// Members of that release can't be asked, and are skipped. The zero Sponsor is ready for use.
+// Sponsor performs the admission check on behalf of a joining node of release 0.4, which can't
+// probe the members itself. It asks every member to probe the node instead. Members of release 0.4
+// don't understand that request, and are skipped. The zero Sponsor is ready for use.
 type Sponsor struct {
 	candidates []candidate
-	inquiries  []inquiry // of other sponsors, until the subject answers
+	inquiries  []inquiry // requests to probe a joining node, kept until that node answers
 	warnedAt   time.Time
 }
 
-// candidate is a node that has sent the plain request to this member.
+// candidate is a joining node of release 0.4 whose admission check this member is performing.
 type candidate struct {
-	join    membership.Join
-	since   time.Time
-	until   time.Time
-	settled map[membership.Node]time.Time // when a member has reached the node, or was found to have no gate
+	join  membership.Join
+	since time.Time
+	until time.Time
+	// settled records when each member confirmed that it reaches the joining node, or turned out to
+	// run release 0.4 and so to be exempt.
+	settled map[membership.Node]time.Time
 }
 
 type inquiry struct {
@@ -110,7 +115,9 @@ func (s *Sponsor) inquired(now time.Time, m Inquiry) []Effect {
 	return []Effect{Probe{m.Subject}}
 }
 
-// answered handles the answer of a node without a gate, which is the subject of an inquiry or a member.
+// answered handles the answer to a probe from a node of release 0.4. If the node is joining, the
+// members that inquired about it are sent a [Witness]. If it is a member, it is exempted from the
+// running admission checks.
 func (s *Sponsor) answered(now time.Time, v membership.View, from membership.Node) (out []Effect) {
 	s.inquiries = slices.DeleteFunc(s.inquiries, func(i inquiry) bool {
 		if i.Subject == from {
@@ -137,7 +144,8 @@ func (c candidate) settle(now time.Time, v membership.View, n membership.Node) {
 	}
 }
 
-// missing returns the members that the candidate still waits for.
+// missing returns the required members that haven't recently confirmed that they can reach the
+// joining node c.
 func (c candidate) missing(now time.Time, v membership.View) []membership.Node {
 	return slices.DeleteFunc(required(v, c.join.From), func(n membership.Node) bool { return now.Before(c.settled[n].Add(validFor)) })
 }

@@ -1,8 +1,9 @@
-// Package kubernetestest tests what Troupe has for Kubernetes: discovery in cluster/bootstrap, the
-// leases of cluster/lease/kubernetes, cluster/podcost, and the manifests in deploy/kubernetes. It is
-// a module of its own, so that users of Troupe don't pull in the types of the Kubernetes API.
+// Package kubernetestest tests Troupe's Kubernetes support: discovery in cluster/bootstrap, the
+// leases of cluster/lease/kubernetes, cluster/podcost, and the manifests in deploy/kubernetes. It
+// is a separate module, so that users of Troupe don't depend on the Kubernetes API types.
 //
-// Some tests compare manifests, requests, and the answers that other tests imitate with these
-// types. TestControlPlane uses a real Kubernetes API with its controllers, and plays the part of the
-// machines. Without the programs of Kubernetes it is skipped, and says what to install.
+// Some tests validate the manifests, Troupe's requests and the mock responses of other tests
+// against those types. TestControlPlane runs a real Kubernetes API server with its controllers, and
+// simulates the worker machines. If the Kubernetes binaries are missing, it is skipped with a
+// message that explains what to install.
 package kubernetestest

@@ -5,13 +5,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// SizeMin is a lower bound for the bytes of a node: its UID.
+// SizeMin is a lower bound for the size of an encoded node, in bytes: the size of its UID.
 const SizeMin = 8
 
 // Append appends a node, prefixed with its length.
 func Append(b []byte, n membership.Node) []byte { return wire.AppendBytes(b, n.Append(nil)) }
 
-// Read reads what [Append] has written.
+// Read decodes a node that [Append] has encoded. Errors are recorded in r.
 func Read(r *wire.Reader) membership.Node {
 	n, _, err := membership.DecodeNode(r.Bytes())
 	if err != nil && r.Err() == nil {
@@ -29,7 +29,7 @@ func AppendList(b []byte, nodes []membership.Node) []byte {
 	return b
 }
 
-// ReadList reads what [AppendList] has written.
+// ReadList decodes a list of nodes that [AppendList] has encoded. Errors are recorded in r.
 func ReadList(r *wire.Reader) (nodes []membership.Node) {
 	for range r.Count(SizeMin) {
 		nodes = append(nodes, Read(r))

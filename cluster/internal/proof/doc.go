@@ -1,15 +1,19 @@
-// Package proof decides when the process of a member is proven to have ended.
+// Package proof decides when there is proof of death for a member: sufficient evidence that its
+// process has exited.
 //
-// A monitor whose lifeline to a member has ended sends a [Notice] to all members. Each member counts the notices
-// by itself. Proof travels outside the gossip, so nodes of release 0.5 and nodes without the setting take no part,
-// and proof outlasts the member's removal.
+// A monitor whose lifeline to a member has closed sends a [Notice] to all members, and each member
+// counts the notices in its own [Tally]. Notices are sent separately from gossip. Nodes of release
+// 0.5 and nodes without Config.ProofOfDeath therefore take no part, and a proof remains valid after
+// the member's removal.
 //
 // # Guarantees
 //
-//   - A member is proven dead only when all its remaining monitors have sent a notice, and at least one monitor
-//     remains. Monitors that aren't Up or Leaving don't remain, nor do monitors that are proven dead together with the member.
-//   - A lost notice only delays the proof: notices are repeated while their subject is a member.
-//   - Equal inputs give equal effects.
+//   - A member is proven dead only when it has at least one eligible monitor, and all its eligible
+//     monitors have sent a notice. A monitor is eligible if it is an active member, and isn't
+//     itself proven dead together with the member.
+//   - A lost notice only delays the proof, because notices are repeated until the dead node has
+//     been removed.
+//   - The protocol is deterministic.
 package proof
 
-// Reading order: message.go, tally.go.
+// Start reading with message.go, then tally.go.

@@ -7,10 +7,12 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Notice says that the sender's lifeline to Subject has ended.
+// Notice reports that the sender's lifeline to Subject has closed, which suggests that Subject's
+// process has exited.
 type Notice struct {
 	From, Subject membership.Node
-	// Proven says instead that the sender has the notices of all monitors, and downs Subject.
+	// Proven is true if the notice announces a complete proof instead of one closed lifeline: all
+	// monitors have reported Subject, and the sender is downing it.
 	Proven bool
 }
 

@@ -12,21 +12,22 @@ type Settings struct {
 	Self membership.Node
 	// MonitoredBy is the number of monitors of each member.
 	MonitoredBy int
-	// RepeatEvery is the time between two notices about one member.
+	// RepeatEvery is the interval at which this node repeats its [Notice] about a closed lifeline.
 	RepeatEvery time.Duration
 }
 
-// Input is a [Notice] or one of the types below.
+// Input is an event for [Tally.Step]: a [Notice] or one of the types below.
 type Input interface{ input() }
 
 type (
-	// ViewChanged has this node's current view.
+	// ViewChanged passes this node's current view to the tally.
 	ViewChanged struct{ View membership.View }
-	// LifelineEnded says that this node's lifeline to a member has ended without notice.
+	// LifelineEnded reports that this node's lifeline to the member Node has closed unannounced.
 	LifelineEnded struct{ Node membership.Node }
-	// Downing says that this node downs members because they are proven dead.
+	// Downing reports that this node is downing Nodes because they are proven dead. The tally then
+	// announces the proof to all members.
 	Downing struct{ Nodes []membership.Node }
-	// Tick says that time has passed; see [Tally.Next].
+	// Tick lets the tally repeat its notices. Pass it at the time that [Tally.Next] returns.
 	Tick struct{}
 )
 
@@ -36,7 +37,7 @@ func (LifelineEnded) input() {}
 func (Downing) input()       {}
 func (Tick) input()          {}
 
-// Effect is one of the types below.
+// Effect is an action that the owner of a [Tally] must carry out: [Send] or [Proven].
 type Effect interface{ effect() }
 
 type (
@@ -45,14 +46,16 @@ type (
 		To     membership.Node
 		Notice Notice
 	}
-	// Proven says that the process of a node has ended. The node may have been removed already.
+	// Proven reports that the process of Node is proven to have exited. The node may already have
+	// been removed.
 	Proven struct{ Node membership.Node }
 )
 
 func (Send) effect()   {}
 func (Proven) effect() {}
 
-// Tally counts the notices on one node. It is not safe for concurrent use.
+// Tally collects the monitors' reports of closed lifelines on one node, and decides when a member
+// is proven dead. It is not safe for concurrent use.
 type Tally struct {
 	Settings
 	view     membership.View
@@ -61,11 +64,13 @@ type Tally struct {
 	effects  []Effect
 }
 
-// subject is a member about which a notice has arrived.
+// subject holds the evidence about a member that at least one [Notice] has reported as dead.
 type subject struct {
-	node     membership.Node
-	monitors []membership.Node // at the time of the first notice: later monitors have had no lifeline
-	noticed  []membership.Node // the senders of notices
+	node membership.Node
+	// monitors lists the member's monitors at the time of the first notice. Nodes that become
+	// monitors later never had a lifeline to it, and so can't report it.
+	monitors []membership.Node
+	noticed  []membership.Node // nodes that have reported a closed lifeline to the member
 	proven   bool
 }
 
@@ -119,7 +124,7 @@ func (t *Tally) receive(m Notice) {
 		return
 	}
 	if t.status(m.Subject) == membership.Removed {
-		if m.Proven && t.view.Buried(m.Subject) { // the gossip has overtaken the notice
+		if m.Proven && t.view.Buried(m.Subject) { // the gossip about the removal arrived first
 			t.effects = append(t.effects, Proven{m.Subject})
 		}
 		return
@@ -133,13 +138,16 @@ func (t *Tally) receive(m Notice) {
 	}
 }
 
-// subjectOf returns the record of a member, which it adds if necessary.
+// subjectOf returns the entry that collects the notices about the member n, and creates it if
+// necessary.
 func (t *Tally) subjectOf(n membership.Node) *subject {
 	if i := slices.IndexFunc(t.subjects, func(s *subject) bool { return s.node == n }); i >= 0 {
 		return t.subjects[i]
 	}
 	s := &subject{node: n}
-	ring := membership.Assemble(t.view.Created, t.view.Members()) // without reports, which add temporary monitors
+	// Leave out the reachability records, because unreachable members cause additional, temporary
+	// monitors.
+	ring := membership.Assemble(t.view.Created, t.view.Members())
 	for _, m := range t.view.Members() {
 		if slices.Contains(membership.HeartbeatTargets(membership.ViewOf(ring, m.Node), t.MonitoredBy), n) {
 			s.monitors = append(s.monitors, m.Node)
@@ -149,8 +157,9 @@ func (t *Tally) subjectOf(n membership.Node) *subject {
 	return s
 }
 
-// conclude proves the largest group of subjects whose monitors outside the group have all sent a notice. Processes that
-// end together, as on one machine, can't send notices about each other.
+// conclude marks members as proven dead. It finds the largest group of reported members for which
+// all monitors outside the group have sent a notice. Groups are needed because processes that exit
+// together, for example on one machine, can't report each other.
 func (t *Tally) conclude() {
 	group := slices.Clone(t.subjects)
 	for {
@@ -165,7 +174,8 @@ func (t *Tally) conclude() {
 	}
 }
 
-// isUnanimous reports whether monitors remain outside the group, and all have sent a notice about s.
+// isUnanimous reports whether s has at least one active monitor outside group, and all such
+// monitors have sent a notice about s.
 func (t *Tally) isUnanimous(s *subject, group []*subject) bool {
 	remaining := 0
 	for _, n := range s.monitors {

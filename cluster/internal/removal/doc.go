@@ -1,22 +1,35 @@
-// Package removal delays the removal of a downed member that may still be running.
+// Package removal delays the removal of a downed member that may still be running. This also delays
+// the failover, because shards and singletons start elsewhere only after the removal.
 //
-// The removal margin assumes that the member lost all its links at once, and has therefore waited as long as
-// the survivors. If its links broke one after another, the member's own wait began later. So the leader asks all
-// members when they last answered a heartbeat of the downed member, and treats the latest answer as the start of a clean partition.
-// Downed members can't be asked, so their own heartbeats count for the downed members that they still reached.
-// Shards and singletons start elsewhere only after the removal.
+// The removal margin assumes that the member lost all its links at once, so that it downs itself at
+// about the same time as the survivors down it. If its links broke one after another, it may stop
+// much later. The leader therefore asks all members when they last answered a heartbeat from the
+// downed member, and waits as if a partition had begun at the latest of those times. Other downed
+// members can't be asked. Each of them is assumed to have answered until its own last heartbeat,
+// unless its link to the member broke earlier.
 //
 // # Guarantees
 //
-//   - A downed member with a broken link stays in the membership until it has confirmed that it is stopping, or the
-//     margin of a partition at its last reported contact is over. The removal comes earlier if the running margin covers
-//     that time. This also holds under a leader that has joined meanwhile.
-//   - A member without a broken link is expected to learn of the decision, and isn't retained.
-//   - A member that has crashed or was cut off cleanly is removed after one round trip, also if an operator downs it early, unless
-//     one of its links had broken before, such as the link to a member that crashed earlier.
-//   - A member that doesn't answer the leader, such as a node of release 0.5, delays the removal by at most
-//     [Settings].AnswerWithin. The member's contacts then remain unknown.
-//   - Equal inputs give equal effects.
+//   - A downed member with a broken link isn't removed until it has confirmed that it is stopping,
+//     or until it must have stopped, judging by its last reported contact. It is removed earlier if
+//     the normal removal margin covers the remaining time. This also holds under a leader that has
+//     joined in the meantime.
+//   - The removal of a member without a broken link isn't delayed, because that member is expected
+//     to learn that it was downed.
+//   - A member that has crashed or lost all links at once is removed after one round trip, even if
+//     an operator downs it early. The exception is a member that already had a broken link, for
+//     example to a member that crashed earlier.
+//   - A member that doesn't answer the leader, such as a node of release 0.5, delays the removal by
+//     at most [Settings].AnswerWithin. Its contacts with the downed member then remain unknown.
+//   - The protocol is deterministic.
 package removal
 
-// Reading order: message.go, guard.go, downed.go.
+// Design
+//
+// Guard is a protocol core without locks, which the cluster daemon drives on every node. It tracks
+// each downed member through the phases following, asking, waiting and released. Its Retain effect
+// tells the membership core which members it must not remove. Every member is on that list until it
+// has been released, so a removal can't overtake the guard. Reports carry durations rather than
+// times, so the nodes' clocks needn't agree.
+//
+// Start reading with guard.go, then downed.go.

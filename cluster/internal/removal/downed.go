@@ -7,31 +7,36 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// phase is how far the removal of a downed member has come on this node. Phases only advance.
+// phase is the progress of a downed member's removal on this node. It only moves forward.
 type phase uint8
 
 const (
-	following phase = iota // another node is the leader
-	asking                 // this node waits for reports
-	waiting                // the member may still be running
-	released               // the member may be removed
+	following phase = iota // this node only tracks the downed member, because it isn't the leader
+	asking                 // the leader is collecting the last contacts with the downed member
+	waiting                // the removal is delayed, because the member may still be running
+	released               // the downed member may be removed
 )
 
 // downed is a member that is Down and not removed yet.
 type downed struct {
 	node  membership.Node
 	phase phase
-	due   time.Time // when the phase ends; zero: not by time
+	due   time.Time // deadline of the current phase, or zero if it has none
 
-	downAt      time.Time     // when this node saw the member become Down; zero: before this node joined
-	brokenAt    time.Time     // since when this node has known of a broken link of the member
-	stableAfter time.Duration // the wait of the downing strategy
-	indirectAt  time.Time     // this node's latest contact through another downed member; zero: none
-	heardAt     time.Time     // the latest contact that a survivor has reported; zero: none
-	awaited     []membership.Node
+	// downAt is when this node saw the member become Down. It is zero if the member was already
+	// Down when this node joined.
+	downAt      time.Time
+	brokenAt    time.Time     // when this node first saw one of the member's links broken
+	stableAfter time.Duration // the downing strategy's StableAfter for this cluster size
+	// indirectAt is the latest time at which another downed member may have answered this member's
+	// heartbeats, or zero.
+	indirectAt time.Time
+	heardAt    time.Time // latest contact with the member that a survivor reported, or zero
+	awaited    []membership.Node
 }
 
-// newDowned begins to follow a member that has become Down since the view before.
+// newDowned returns the tracking state for the member m, which has just become Down. before is the
+// previous view.
 func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.View) *downed {
 	members := max(counted(before), counted(g.view)+1)
 	d := &downed{node: m.Node, stableAfter: g.Timing.OrDefaults(members).StableAfter, indirectAt: g.indirectContact(m.Node)}
@@ -43,15 +48,18 @@ func (g *Guard) newDowned(now time.Time, m membership.Member, before membership.
 			d.brokenAt = l.since
 		}
 	}
-	// A member that was never Up has hosted nothing. A member without a broken link learns of the decision.
+	// No delay is needed for a member that was never Up, because it has hosted nothing, or for a
+	// member without a broken link, because it will learn that it was downed.
 	if m.UpNumber == 0 || d.brokenAt.IsZero() {
 		d.phase = released
 	}
 	return d
 }
 
-// indirectContact returns until when a downed member may have been answered by another one; zero: never. Downed members
-// can't be asked, so each counts as a contact until its last heartbeat to this node, or until the link between the two broke.
+// indirectContact returns the latest time at which another downed member may have answered a
+// heartbeat from the downed member n, or the zero time if none may have. Downed members can't be
+// asked. Each is therefore assumed to have answered n until its own last heartbeat to this node, or
+// until its link to n broke, whichever was earlier.
 func (g *Guard) indirectContact(n membership.Node) (last time.Time) {
 	for _, other := range g.view.Members() {
 		if other.Status != membership.Down || other.Node == n {
@@ -83,7 +91,7 @@ func counted(v membership.View) (n int) {
 	return n
 }
 
-// add takes a report about the member.
+// add records r, a survivor's report of its last contact with the downed member.
 func (d *downed) add(now time.Time, r Report) {
 	d.awaited = slices.DeleteFunc(d.awaited, func(n membership.Node) bool { return n == r.From })
 	if at := now.Add(-r.Silence); r.Heard && at.After(d.heardAt) {
@@ -91,13 +99,16 @@ func (d *downed) add(now time.Time, r Report) {
 	}
 }
 
-// advance moves a downed member through all phases whose conditions are met.
+// advance moves the removal of the downed member d forward as far as possible: it queries the
+// survivors if this node is the leader, and then either allows the removal or sets the time for it.
 func (g *Guard) advance(now time.Time, d *downed) {
 	if d.phase == released {
 		return
 	}
 	if at, confirmed := g.stopping[d.node]; confirmed {
-		g.wait(now, d, at.Add(g.Margin-g.Skew)) // the rest of the margin is the time for stopping
+		// The member has already begun to stop, so the part of the margin that covers a late
+		// decision (Skew) isn't needed.
+		g.wait(now, d, at.Add(g.Margin-g.Skew))
 		return
 	}
 	if leader, ok := g.view.Leader(); d.phase == following && ok && leader.Node == g.Self {
@@ -106,14 +117,17 @@ func (g *Guard) advance(now time.Time, d *downed) {
 	if d.phase == following || d.phase == asking && len(d.awaited) > 0 && now.Before(d.due) {
 		return
 	}
-	if d.brokenAt.After(g.joinedAt) && !d.heardAt.After(d.brokenAt.Add(-g.Pause)) { // all links broke together
+	// If nobody has heard from the member since its first link failed, all its links broke
+	// together, and the normal removal margin is enough.
+	if d.brokenAt.After(g.joinedAt) && !d.heardAt.After(d.brokenAt.Add(-g.Pause)) {
 		d.phase, d.due = released, time.Time{}
 		return
 	}
 	g.wait(now, d, d.heardAt.Add(g.Pause+d.stableAfter+g.Margin))
 }
 
-// ask sends a query to all survivors. Only the members that count are awaited: the others may be about to end.
+// ask asks all survivors when they last had contact with the downed member d. Only the answers of
+// active members are awaited, because the other members may be about to stop.
 func (g *Guard) ask(now time.Time, d *downed) {
 	d.phase, d.due = asking, now.Add(g.AnswerWithin)
 	d.add(now, g.report(now, d.node))
@@ -128,7 +142,8 @@ func (g *Guard) ask(now time.Time, d *downed) {
 	}
 }
 
-// wait releases a member at the time when it has stopped, or at once if the removal margin covers that time.
+// wait delays the removal of d until stopped, the time by which the member must have stopped. It
+// allows the removal at once if that time has passed or falls within the normal removal margin.
 func (g *Guard) wait(now time.Time, d *downed, stopped time.Time) {
 	if !now.Before(stopped) || !stopped.After(d.downAt.Add(g.Margin)) {
 		d.phase, d.due = released, time.Time{}

@@ -8,30 +8,34 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Settings describe how soon a member that is cut off stops itself.
+// Settings configures a [Guard]. Its durations determine how soon a member that is cut off stops
+// itself.
 type Settings struct {
 	Self membership.Node
-	// Pause is the silence that the failure detector accepts, and Timing the wait of the downing strategy.
+	// Pause is the silence that the failure detector tolerates. Timing specifies how long the
+	// downing strategy then waits before it decides.
 	Pause  time.Duration
 	Timing downing.Timing
 	// Skew is how much later than the survivors the losing side of a clean partition may decide. Margin is the
 	// default removal margin, which is at least Skew.
 	Skew, Margin time.Duration
-	// AnswerWithin is how long the leader waits for reports.
+	// AnswerWithin is how long the leader waits for the members to report their last contact with a
+	// downed member.
 	AnswerWithin time.Duration
-	// LastHeartbeat returns when this node last answered a heartbeat of a member; zero: never.
+	// LastHeartbeat returns when this node last answered a heartbeat from the given member, or the
+	// zero time if it never has.
 	LastHeartbeat func(membership.Node) time.Time
 }
 
-// Input is a [Query], a [Report], or one of the types below.
+// Input is an event for [Guard.Step]: a [Query], a [Report], or one of the types below.
 type Input interface{ input() }
 
 type (
-	// ViewChanged has this node's current view.
+	// ViewChanged passes this node's current view to the guard.
 	ViewChanged struct{ View membership.View }
-	// Stopped says that a member is known to have stopped.
+	// Stopped reports that the member Node is known to have stopped.
 	Stopped struct{ Node membership.Node }
-	// Tick says that time has passed; see [Guard.Next].
+	// Tick lets the guard handle expired deadlines. Pass it at the time that [Guard.Next] returns.
 	Tick struct{}
 )
 
@@ -41,7 +45,7 @@ func (ViewChanged) input() {}
 func (Stopped) input()     {}
 func (Tick) input()        {}
 
-// Effect is one of the types below.
+// Effect is an action that the owner of a [Guard] must carry out: [Send], [Retain] or [Delayed].
 type Effect interface{ effect() }
 
 type (
@@ -50,9 +54,11 @@ type (
 		To      membership.Node
 		Message Input
 	}
-	// Retain has all members that this node must not remove if they are Down.
+	// Retain lists all members that this node must not remove yet, even if they are Down. It
+	// replaces the previous list.
 	Retain struct{ Nodes []membership.Node }
-	// Delayed reports that the removal of a member has to wait, for the log.
+	// Delayed reports that the removal of Node is postponed to the time Until. The owner only logs
+	// it.
 	Delayed struct {
 		Node  membership.Node
 		Until time.Time
@@ -63,20 +69,24 @@ func (Send) effect()    {}
 func (Retain) effect()  {}
 func (Delayed) effect() {}
 
-// Guard is one node's part of the protocol. Every node follows the broken links, because any node may become the
-// leader. A Guard is not safe for concurrent use.
+// Guard decides on one node when downed members may be removed. Only the leader removes members,
+// but every node tracks the broken links, because any node may become the leader. A Guard is not
+// safe for concurrent use.
 type Guard struct {
 	Settings
-	view     membership.View
-	joinedAt time.Time                     // when this node got its first view, whose reports are of unknown age
-	broken   []link                        // as in the view's records
+	view membership.View
+	// joinedAt is when this node received its first view. Links that were broken in that view may
+	// have broken at any earlier time.
+	joinedAt time.Time
+	broken   []link                        // currently broken links, sorted by observer and then subject
 	downed   []*downed                     // the members of the view that are Down
-	stopping map[membership.Node]time.Time // when the stop of a member was confirmed
+	stopping map[membership.Node]time.Time // when each member was confirmed to be stopping
 	retained []membership.Node
 	effects  []Effect
 }
 
-// link is a report that one member can't reach another.
+// link records that the member observer can't reach the member subject, and since when this node
+// has known that.
 type link struct {
 	observer, subject membership.Node
 	since             time.Time
@@ -140,8 +150,9 @@ func (g *Guard) setView(now time.Time, v membership.View) {
 	}
 }
 
-// followLinks records since when each report of the view has existed. A report of termination doesn't count: the
-// member has either stopped, or reports the observer in turn.
+// followLinks updates g.broken from the current view, and keeps the time at which each broken link
+// was first seen. A new record with the status Terminated is ignored: its subject has either
+// stopped, or will itself report the observer as unreachable.
 func (g *Guard) followLinks(now time.Time) {
 	var broken []link
 	for _, r := range g.view.Reachability().Records() {
@@ -177,7 +188,8 @@ func (g *Guard) find(n membership.Node) *downed {
 	return g.downed[i]
 }
 
-// report returns what this node knows about a member.
+// report returns a [Report] of this node's last contact with subject, and of whether subject is
+// known to be stopping.
 func (g *Guard) report(now time.Time, subject membership.Node) Report {
 	r := Report{From: g.Self, Subject: subject}
 	_, r.Stopping = g.stopping[subject]
@@ -203,7 +215,7 @@ func (g *Guard) receive(now time.Time, r Report) {
 	}
 }
 
-// confirm records the stop of a member, and passes the news to the leader.
+// confirm records that the member n is stopping or has stopped, and informs the leader.
 func (g *Guard) confirm(now time.Time, n membership.Node) {
 	if _, known := g.stopping[n]; known || g.status(n) == membership.Removed {
 		return
@@ -214,8 +226,9 @@ func (g *Guard) confirm(now time.Time, n membership.Node) {
 	}
 }
 
-// retain reports the members that must not be removed yet. Members are among them before they are downed, because
-// the leader may learn of a decision and remove a member in one step.
+// retain emits a [Retain] effect if the set of members that must not be removed has changed. The
+// set includes all members that aren't Down yet, because the leader's membership core could
+// otherwise learn of a downing and remove the member in a single step.
 func (g *Guard) retain() {
 	var nodes []membership.Node
 	for _, m := range g.view.Members() {

@@ -13,15 +13,17 @@ import (
 type (
 	// Query asks a member about its last contact with Subject.
 	Query struct{ From, Subject membership.Node }
-	// Report answers a query. A report that confirms a stop is also sent unasked: by Subject to the members that
-	// it monitors, and by those members to the leader.
+	// Report answers a [Query] with the sender's last contact with Subject. A report with Stopping
+	// set is also sent without a query: by Subject to the members that it monitors, and by those
+	// members to the leader.
 	Report struct {
 		From, Subject membership.Node
-		// Heard says that the sender has answered a heartbeat of Subject, or of a downed member that still reached
-		// Subject. Silence is the time since the latest such answer.
+		// Heard is true if the sender has answered a heartbeat from Subject, or from a downed
+		// member that could still reach Subject. Silence is the time since the latest such answer.
 		Heard   bool
 		Silence time.Duration
-		// Stopping says that Subject knows that it is no longer a member.
+		// Stopping is true if Subject knows that it is no longer a member, and is therefore
+		// stopping.
 		Stopping bool
 	}
 )
