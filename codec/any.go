@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// packedTyped is the msgpack extension for a value of a registered type in a field of type
-// any. Its content is what Registry.Append writes.
+// packedTyped is the msgpack extension type that wraps a value of a registered type in a field of
+// type any. The extension contains the wire name and the body, as written by [Registry.Append].
 const packedTyped = 84
 
 // simpleKinds are the key and element types of the maps that a field of type any may
@@ -28,9 +28,9 @@ var simpleKinds = func() map[string]reflect.Type {
 	return all
 }()
 
-// simpleMap returns the map type with that name: a simple key type and a simple element
-// type or any. There are only a few, so bytes from outside can't create types without
-// limit.
+// simpleMap returns the map type for a name such as "map[int]string", or nil if the name isn't
+// allowed. The key type must be in simpleKinds, and the element type too, unless it is any. That
+// keeps untrusted input from creating an unlimited number of types.
 func simpleMap(name string) reflect.Type {
 	key, elem, ok := strings.Cut(strings.TrimPrefix(name, "map["), "]")
 	k, e := simpleKinds[key], simpleKinds[elem]
@@ -43,8 +43,9 @@ func simpleMap(name string) reflect.Type {
 	return reflect.MapOf(k, e)
 }
 
-// simpleMapName returns the name by which simpleMap finds a map type, or an empty text if
-// it can't. Elements of other than simple types are encoded as any.
+// simpleMapName returns the name under which the unregistered map type typ is encoded, such as
+// "map[int]string", or "" if typ needs registration. An element type that isn't in simpleKinds is
+// encoded as any. simpleMap is the inverse.
 func simpleMapName(typ reflect.Type) string {
 	if typ.Kind() != reflect.Map || typ.Name() != "" || simpleKinds[typ.Key().String()] != typ.Key() {
 		return ""
@@ -56,9 +57,8 @@ func simpleMapName(typ reflect.Type) string {
 	return "map[" + typ.Key().String() + "]" + elem
 }
 
-// any writes the value of a field of type any. Values that are encoded by their kind arrive
-// as one of the types listed in the package documentation; the types of all others must be
-// registered.
+// any encodes v, the value in a field of type any. Times and built-in types need no registration,
+// and decode to the types listed in the package documentation. All other types must be registered.
 func (w *packWriter) any(reg *Registry, v reflect.Value) error {
 	typ := v.Type()
 	if typ == reflect.TypeFor[time.Time]() {
@@ -88,7 +88,7 @@ func (w *packWriter) any(reg *Registry, v reflect.Value) error {
 	return w.typed(reg, v)
 }
 
-// anyOf is any for a value that may be nil.
+// anyOf encodes the value in a field of type any, like [packWriter.any], but also accepts nil.
 func (w *packWriter) anyOf(reg *Registry, value any) error {
 	if value == nil {
 		w.buf = append(w.buf, packedNil)
@@ -196,9 +196,9 @@ func (r *Registry) knows(typ reflect.Type) bool {
 	return ok
 }
 
-// Widener is implemented by generic types such as actor.Ref[M]. The encoding of a field of
-// type any can't name the type argument, so such values are sent, and arrive, as what Wide
-// returns.
+// Widener is implemented by generic types such as actor.Ref[M] that have a non-generic equivalent.
+// When such a value is in a field of type any, the encoding can't record its type argument. So the
+// result of Wide is sent instead, and the receiver decodes that.
 type Widener interface {
 	// Wide returns a value of a registered type in place of this one.
 	Wide() any
@@ -269,7 +269,8 @@ func (r *packReader) anyMap(reg *Registry, n int) (any, error) {
 	return m, nil
 }
 
-// anyTyped reads a value together with its name.
+// anyTyped decodes the msgpack extension that holds a type name and a value of that type, for a
+// field of type any.
 func (r *packReader) anyTyped(reg *Registry) (any, error) {
 	head := r.off
 	n, ok := r.sized(0, 0, 0xc7, 0xc8)

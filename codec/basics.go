@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// basics returns the table that every registry begins with: simple types under short names.
+// basics returns the initial table of every registry. It contains the basic types, such as string,
+// int and time.Time, under short names.
 func basics() *table {
 	tab := &table{byType: map[reflect.Type]*Type{}, byName: map[string]*Type{}}
 	basic(tab, "string", func(b []byte, v string) []byte { return append(b, v...) },
@@ -82,8 +83,8 @@ func unsigned[T ~uint | ~uint8 | ~uint16 | ~uint32 | ~uint64](tab *table, name s
 		})
 }
 
-// appendTime preserves every instant that time.Time can hold, which Unix nanoseconds would
-// not. The location is lost.
+// appendTime appends t as Unix seconds and nanoseconds, without its location. A single count of
+// nanoseconds couldn't represent every time.Time.
 func appendTime(b []byte, t time.Time) []byte {
 	b = wire.AppendVarint(b, t.Unix())
 	return wire.AppendUvarint(b, uint64(t.Nanosecond()))

@@ -16,8 +16,8 @@ type Change struct {
 	Type, Field string
 	// What explains the change and its effect.
 	What string
-	// Breaks says that earlier messages or stored data can no longer be decoded, or decode
-	// to something else.
+	// Breaks indicates that earlier messages or stored data can no longer be decoded, or decode to
+	// a different value.
 	Breaks bool
 }
 
@@ -157,7 +157,8 @@ func (t *schemaType) fieldChanges(was *schemaType, note func(field string, break
 		switch {
 		case !had:
 			note(name, positional, "new, %s: zero in older messages", after.Kind)
-		case !has && !positional && was.isEmptyStruct(before): // held no data; schemas used to list markers
+		// An empty struct held no data, but older schemas list it.
+		case !has && !positional && was.isEmptyStruct(before):
 		case !has:
 			note(name, positional, "gone: its values (%s) are ignored", before.Kind)
 		case before.Kind != after.Kind:

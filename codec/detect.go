@@ -11,18 +11,22 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// Most legacy payloads either mean the same in the current dialect or fail in it, and
-// Type.retry then reads them. The decoders here recognize the values that would be read
-// without an error, but wrongly: those of types whose methods the dialects choose differently.
+// This file detects payloads in the legacy dialect, which release 0.1 wrote. Most of them either
+// decode correctly in the current dialect, or fail and are then decoded by Type.retry. The decoders
+// here catch the remaining values, which would decode without an error but incorrectly, because the
+// two dialects choose different encoding methods of their type.
 
-// foundLegacy ends the decoding of a body that has turned out to be in the legacy dialect.
+// foundLegacy records that the body is in the legacy dialect. It returns the error that aborts
+// decoding, so that Type.retry starts again in that dialect.
 func (r *packReader) foundLegacy() error {
 	r.verdict = errLegacyForm
 	return errLegacyForm
 }
 
-// detectingInterned returns the plan of a field. With the option intern, the legacy dialect
-// wrote a string type as a plain string even if it had methods.
+// detectingInterned returns p, the plan for field f, extended if necessary to detect legacy
+// payloads. If f has the tag option intern, the legacy dialect wrote a plain string even if f's
+// string type has encoding methods. A plain string in such a field therefore identifies the payload
+// as legacy.
 func detectingInterned(f field, p *plan) *plan {
 	if !f.intern || f.typ.Kind() != reflect.String {
 		return p
@@ -45,10 +49,13 @@ func legacyIfString(dec func(*packReader, reflect.Value) error) func(*packReader
 	}
 }
 
-// writesBin reports whether the values of a format are msgpack's bin.
+// writesBin reports whether the output of f's encoding methods is wrapped in a msgpack bin value.
+// Only msgpack's own methods write their output directly.
 func (f *format) writesBin() bool { return f != &msgpackFormat && f != &marshalFormat }
 
-// detecting returns the decoder for p, whose type encodes itself with own.
+// detecting returns p's decoder, extended to detect legacy payloads if the legacy dialect encoded
+// p's type differently. own is the pair of encoding methods that the current dialect uses for the
+// type.
 func detecting(p *plan, own *pair) func(*packReader, reflect.Value) error {
 	old, dec := legacyFormat(p.typ), p.dec
 	byKind := !encodesItself(p.typ, "msgpack")
@@ -68,13 +75,14 @@ func detecting(p *plan, own *pair) func(*packReader, reflect.Value) error {
 	return dec
 }
 
-// ambiguous decodes a type whose values may have the same msgpack format in both dialects,
-// but different content. A value belongs to the dialect that would write the same bytes again;
-// if both would, or neither, it belongs to the current dialect.
+// ambiguous decodes a type whose values may have the same msgpack type in the current and the
+// legacy dialect, but different content. It identifies the dialect by decoding and re-encoding the
+// value, and checking which dialect reproduces the input. If both or neither do, it assumes the
+// current dialect.
 type ambiguous struct {
 	current *plan
 	legacy  func() *plan
-	bin     bool // the current dialect writes only bin
+	bin     bool // whether the current dialect always writes the type as msgpack bin
 }
 
 func (a *ambiguous) unpack(r *packReader, v reflect.Value) error {
@@ -107,14 +115,17 @@ func (a *ambiguous) unpack(r *packReader, v reflect.Value) error {
 	return err
 }
 
-// isLegacy decides about a value that the current dialect has failed to decode, or would write
-// differently, as again. The latter also happens if a method's format has changed since.
+// isLegacy reports whether the encoded value stored was written in the legacy dialect. It is called
+// if the current dialect couldn't decode the value (failed), or re-encoded it to different bytes
+// (again). Different bytes alone aren't proof, because the user may have changed the type's
+// encoding method since.
 func isLegacy(current, legacy trial, stored, again []byte, failed bool) bool {
 	old := legacy.decode(stored)
 	if !old.IsValid() {
 		return false
 	}
-	// A plain []byte reproduces any bytes, which is no evidence.
+	// A legacy encoding as a plain []byte reproduces any input, so a successful round trip would
+	// prove nothing. Test for that with deliberately altered input.
 	arbitrary := asBin(append(slices.Clone(contentOf(stored)), 0x00, 0xff))
 	selective := !bytes.Equal(legacy.recode(arbitrary), arbitrary)
 	switch {
@@ -128,8 +139,9 @@ func isLegacy(current, legacy trial, stored, again []byte, failed bool) bool {
 	was, is := slices.Clone(contentOf(stored)), contentOf(again)
 	for i := range min(len(was), len(is)) {
 		if was[i] != is[i] {
-			// Either the current method understands this byte, as it would an older version
-			// number, or it ignores the byte, which would then be lost.
+			// Flip the first differing byte. If the result doesn't change, the current method
+			// ignores that byte and would lose data, so the value must be legacy. Otherwise the
+			// method understands the byte, for example as an older version number.
 			was[i] ^= 0xff
 			return bytes.Equal(current.recode(asBin(was)), again)
 		}
@@ -137,7 +149,8 @@ func isLegacy(current, legacy trial, stored, again []byte, failed bool) bool {
 	return false // fields were added at the end, or removed from it
 }
 
-// contentOf returns the bytes in a value of the format bin, and nil for other values.
+// contentOf returns the bytes inside an encoded msgpack bin value, or nil if value has another
+// msgpack type.
 func contentOf(value []byte) []byte {
 	if len(value) == 0 || !msgpcode.IsBin(value[0]) {
 		return nil
@@ -148,14 +161,15 @@ func contentOf(value []byte) []byte {
 
 func asBin(content []byte) []byte { return append(appendBytesLen(nil, len(content)), content...) }
 
-// trial tries a dialect on one value.
+// trial decodes and encodes single values in one fixed [Dialect], to test whether a stored value
+// was written in that dialect.
 type trial struct {
 	packers *packers
 	plan    *plan
 	scope   Scope
 }
 
-// decode returns the zero Value if it fails.
+// decode decodes value in the trial's dialect. It returns the zero Value after an error or a panic.
 func (t trial) decode(value []byte) reflect.Value {
 	v := reflect.New(t.plan.typ).Elem()
 	if recovered(func() error { return t.packers.unpack(t.scope, value, t.plan, v) }) != nil {
@@ -164,7 +178,7 @@ func (t trial) decode(value []byte) reflect.Value {
 	return v
 }
 
-// encode appends v to b. It returns nil if it fails.
+// encode appends v to b in the trial's dialect. It returns nil after an error or a panic.
 func (t trial) encode(b []byte, v reflect.Value) []byte {
 	if !v.IsValid() || recovered(func() (err error) {
 		b, err = t.packers.pack(t.scope, b, math.MaxInt32, t.plan.enc, v)
@@ -177,7 +191,8 @@ func (t trial) encode(b []byte, v reflect.Value) []byte {
 
 func (t trial) recode(value []byte) []byte { return t.encode(nil, t.decode(value)) }
 
-// recovered calls a user's method, which may panic on the bytes of the other dialect.
+// recovered runs call, and converts a panic into an error. A user's decoding method may panic when
+// it is tried on bytes of the wrong dialect.
 func recovered(call func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

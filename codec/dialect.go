@@ -9,18 +9,20 @@ import (
 	"sync"
 )
 
-// Dialect is the option that says which of the two generations of the built-in encodings a
-// type uses. Payloads don't name their dialect. Without this option, a type is written in
-// the current dialect, and the dialect of each payload is detected when it is read.
+// Dialect is a registration option that selects the version of the built-in encodings for a type:
+// the current one, or the legacy one that release 0.1 used. Payloads don't record their dialect.
+// Without this option, a type is written in the current dialect, and the dialect of each payload is
+// detected when it is read.
 type Dialect uint8
 
 const (
-	// DialectCurrent turns detection off. Use it for a type that was never stored in the
-	// legacy dialect, if the dialects are ambiguous for one of its fields.
+	// DialectCurrent always reads a type in the current dialect, without trying to detect legacy
+	// payloads. Use it if the type was never stored in the legacy dialect, and the encoding of one
+	// of its fields could be mistaken for that dialect.
 	DialectCurrent Dialect = 1 + iota
-	// DialectLegacy writes and reads a type as release 0.1 did. [Register] then accepts
-	// what that commit accepted, including types that lose data: unexported fields are
-	// dropped, for example. Use it to keep a type whose values are already stored.
+	// DialectLegacy writes and reads a type as release 0.1 did. [Register] then accepts all types
+	// that release 0.1 accepted, including types that lose data: unexported fields are dropped, for
+	// example. Use it to keep a type whose values are already stored.
 	DialectLegacy
 )
 
@@ -32,14 +34,15 @@ func (d Dialect) apply(t *Type) error {
 	return nil
 }
 
-// WithDialect returns a scope for decoding payloads whose dialect is known, so that it isn't
-// detected. A type that was registered with a [Dialect] keeps that dialect.
+// WithDialect returns a copy of s that decodes payloads in dialect d instead of detecting their
+// dialect. A type that was registered with a [Dialect] keeps that dialect.
 func (s Scope) WithDialect(d Dialect) Scope {
 	s.nesting = uint16(d)<<8 | s.nesting&0xff
 	return s
 }
 
-// These errors stop a decoder that finds evidence of the other dialect.
+// A decoder returns one of these errors when it finds that the payload isn't in the dialect that it
+// is decoding.
 var (
 	errLegacyForm  = errors.New("the value is in the legacy dialect")
 	errCurrentForm = errors.New("the value is in the current dialect")
@@ -50,8 +53,9 @@ type conclusive struct{ error }
 
 func (c conclusive) Unwrap() error { return c.error }
 
-// retry decodes a body in the legacy dialect, after the current dialect has failed with
-// first. Nested payloads aren't retried again, so the work doesn't double with each level.
+// retry decodes body in the legacy dialect, after the current dialect has failed with the error
+// first. It fixes the dialect for nested payloads too, because retrying each of them would double
+// the work at every level.
 func (t *Type) retry(s Scope, body []byte, first error) (any, error) {
 	if _, stop := first.(conclusive); stop {
 		return nil, first
@@ -61,6 +65,7 @@ func (t *Type) retry(s Scope, body []byte, first error) (any, error) {
 	case err == nil:
 		return msg, nil
 	case first == errLegacyForm && errors.Is(err, errCurrentForm):
+		// Each decoder found signs of the other dialect. Use the current one, with detection off.
 		return t.dec(s.WithDialect(DialectCurrent), body)
 	case first == errLegacyForm, errors.Is(err, errInternTag):
 		return nil, err
@@ -82,12 +87,13 @@ func chooseDialects(reg *Registry, t *Type) error {
 		return err
 	case t.dialect == DialectCurrent:
 		dec := t.dec
-		t.dec, t.place = func(s Scope, body []byte) (any, error) { return dec(s.WithDialect(DialectCurrent), body) }, nil
+		t.dec, t.newDecoder = func(s Scope, body []byte) (any, error) { return dec(s.WithDialect(DialectCurrent), body) }, nil
 		return nil
 	case t.id == IDWire || old.by != nil:
 		return nil // the same in both dialects
 	}
-	_ = chooseLegacy(reg, &old) // if it fails, the type has changed since; its old fields are still read
+	// An error means that the type has changed since release 0.1; its old fields are still read.
+	_ = chooseLegacy(reg, &old)
 	switch {
 	case old.id == IDBinary && t.id != IDBinary:
 		t.legacy = reproducing(&old)
@@ -99,7 +105,8 @@ func chooseDialects(reg *Registry, t *Type) error {
 	return nil
 }
 
-// reproducing returns a decoder that accepts only bodies that t would write itself.
+// reproducing returns a strict decoder for t, which accepts a body only if re-encoding the decoded
+// value yields the same bytes.
 func reproducing(t *Type) func(Scope, []byte) (any, error) {
 	return func(s Scope, body []byte) (any, error) {
 		msg, err := t.dec(s, body)
@@ -113,8 +120,8 @@ func reproducing(t *Type) func(Scope, []byte) (any, error) {
 	}
 }
 
-// chooseLegacy is choose for the legacy dialect, which takes any methods that a type has,
-// promoted or not.
+// chooseLegacy selects the encoding of t by the rules of the legacy dialect. Unlike [choose], it
+// also uses encoding methods that are promoted from any embedded field.
 func chooseLegacy(reg *Registry, t *Type) error {
 	if t.goType.Kind() == reflect.Interface {
 		return choose(reg, t)
@@ -149,7 +156,8 @@ func chooseLegacySerializer(reg *Registry, t *Type, s Serializer) error {
 	return chooseSerializer(reg, t, s, inLegacyDialect(s))
 }
 
-// legacyJSON is package encoding/json without the checks for lost data.
+// legacyJSON is the JSON serializer of the legacy dialect. Unlike [JSON], it accepts types that
+// lose data.
 type legacyJSON struct{ jsonOf }
 
 func (legacyJSON) Check(typ reflect.Type) error { return checkLegacy(typ, "json") }
@@ -161,7 +169,7 @@ func inLegacyDialect(s Serializer) Serializer {
 	return s
 }
 
-// chooseLegacyMsgpack leaves the encoding of a type to the msgpack library.
+// chooseLegacyMsgpack sets up t to be encoded by the msgpack library, as in release 0.1.
 func chooseLegacyMsgpack(reg *Registry, t *Type) error {
 	typ, sizeMax := t.goType, t.sizeMax
 	if err := checkLegacy(typ, "msgpack"); err != nil {

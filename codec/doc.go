@@ -1,49 +1,57 @@
-// Package codec serializes messages and events under stable type names. A program registers each
-// type that is sent to another node or stored; the default encoding is msgpack.
+// Package codec serializes messages and events under stable type names, called wire names. A
+// program registers each type that is sent to another node or stored; the default encoding is
+// msgpack.
 //
-// # Guarantees
+// # Usage
 //
-//   - A type is encoded under its registered name, never under its Go name. Moving a type
-//     to another package breaks neither messages nor a journal.
-//   - A value of a registered type comes back equal, or encoding it fails. [Register]
-//     refuses types that would lose data, and says why. The exceptions are listed below.
-//   - A number that doesn't fit into the receiving field is an error.
-//   - Untrusted input can't make decoding panic, overflow the stack, or allocate more than in
-//     proportion to their length: lengths are checked against the remaining bytes, and nesting is
-//     limited to [MaxDepth]. These limits also apply to the decoder that a DecodeMsgpack method
-//     receives, with either supported version of the msgpack library.
-//   - Stored payloads stay readable. Payloads in the legacy [Dialect] are detected.
-//   - Conflicting type names or encoding ids are errors at registration.
-//   - A panic in an encoding or decoding method becomes an error.
-//   - A [Registry] is safe for concurrent use, and look-ups take no lock.
+// Register a group of types with [RegisterAll] and [Named], or a single type with [Register].
+// Registration selects the first of these encodings that applies to the type:
 //
-// # Duties
-//
-//   - Register every type that leaves the process, once for each system, before it is first
-//     sent. Sending an unregistered type fails with an [UnregisteredError].
-//   - A type registered as T is sent as T. To send pointers, register *T.
-//   - Never change a name. Add fields freely, since structs are encoded as maps of field
-//     names; rename types with [Alias]; give a type that changes in other ways a new name.
-//   - A decoding method must not retain its input.
-//   - An UnmarshalMsgpack method must check lengths itself: msgpack.Unmarshal trusts the lengths
-//     inside extensions. DecodeMsgpack has no such duty.
-//
-// # Tour
-//
-// [RegisterAll] registers the messages of a protocol, each given by [Named]. [Register] decides how
-// a type is encoded. The first of these encodings that applies is used:
-//
-//   - the serializer in its option [WithSerializer], such as [JSON] or [Raw]
+//   - the serializer in the option [WithSerializer], such as [JSON] or [Raw]
 //   - the type's own [Appender] and [Decoder] methods
 //   - a [Serializer] given to [Registry.Use], such as the one in package codec/protobuf
 //   - encoding.BinaryAppender and encoding.BinaryUnmarshaler
 //   - msgpack, with field tags such as `msgpack:"name,omitempty"`
 //
-// Simple types such as string, int and []byte are registered from the start.
-// [Registry.Encode] and [Registry.Decode] keep name and body apart, for envelopes and
-// journals. [Registry.Append] and [Registry.Read] nest a value of any registered type in
-// another message. [Scope] carries what refs inside messages need, even through msgpack
-// ([ScopeOfEncoder], [ScopeOfDecoder]).
+// Basic types such as string, int and []byte are always registered.
+//
+// The encoded bytes of a value, without its wire name, are called its body. [Registry.Encode] and
+// [Registry.Decode] handle the name and the body separately, as network envelopes and journals do.
+// [Registry.Append] and [Registry.Read] combine them, to nest a value of any registered type in
+// another message. A [Scope] gives encoding methods the actor system that is needed to resolve
+// refs; msgpack methods obtain it with [ScopeOfEncoder] and [ScopeOfDecoder].
+//
+// [Registry.Schema] describes all registered types, and [Changes] reports which differences between
+// two releases break messages or stored data. A [Permission] restricts which nodes may send a type.
+// [NewError] and [RegisterError] give errors names, so that errors.Is works on other nodes.
+//
+// # Guarantees
+//
+//   - A type is encoded under its registered name, never under its Go name. Moving a type to
+//     another package breaks neither messages nor a journal.
+//   - A value of a registered type either decodes to an equal value, or fails to encode. [Register]
+//     refuses types that would lose data, with an error that explains why. The exceptions are
+//     listed below.
+//   - A number that doesn't fit into the receiving field is an error.
+//   - Untrusted input can't make decoding panic, overflow the stack, or allocate out of proportion
+//     to the input's length: lengths are checked against the remaining bytes, and nesting is
+//     limited to [MaxDepth]. These limits also apply to the decoder that a DecodeMsgpack method
+//     receives, with either supported version of the msgpack library.
+//   - Stored payloads stay readable. Payloads in the legacy [Dialect] are detected.
+//   - Conflicting type names or encoding ids are errors at registration.
+//   - A panic in an encoding or decoding method becomes an error.
+//   - A [Registry] is safe for concurrent use, and look-ups acquire no lock.
+//
+// # Duties
+//
+//   - Register every type that leaves the process, once for each system, before it is first sent.
+//     Sending an unregistered type fails with an [UnregisteredError].
+//   - A type registered as T is sent as T. To send pointers, register *T.
+//   - Never change a name. Add fields freely, since structs are encoded as maps of field names;
+//     rename types with [Alias]; give a type that changes in other ways a new name.
+//   - A decoding method must not retain its input.
+//   - An UnmarshalMsgpack method must check lengths itself, because msgpack.Unmarshal trusts the
+//     lengths inside extensions. A DecodeMsgpack method needn't check them.
 //
 // # What changes in a round trip
 //
@@ -55,17 +63,35 @@
 //
 // In msgpack, a field of type any arrives as nil, bool, int64 (or uint64 if it is larger), float64,
 // string, []byte, time.Time, []any for slices and arrays, or map[string]any for maps with string
-// keys. Maps with other simple keys keep their key type. A value of a registered type, such as a
-// struct or a ref, keeps its type and needs the type's permissions; a ref for one type of message
-// arrives as a PID ([Widener]). Anything else, errors included, fails with an [UnregisteredError]
-// when it is sent. A nil slice or map arrives as nil.
-//
-// [Registry.Schema] describes all registered types, and [Changes] reports which differences
-// between two releases break messages or stored data. A [Permission] is what a sender on
-// another node needs to send a type. [NewError] and [RegisterError] give errors names, so
-// that errors.Is works on other nodes.
+// keys. Maps with boolean or numeric keys keep their key type. A value of a registered type, such
+// as a struct or a ref, keeps its type, and its sender needs that type's permissions. A typed
+// actor.Ref arrives as an actor.PID (see [Widener]). Anything else, errors included, fails with an
+// [UnregisteredError] when it is sent. A nil slice or map arrives as nil.
 package codec
 
-// Reading order: registry, register, protocol, method, nest, field, plan,
-// pack, unpack, flat, map, any, msgpack, guard, lend, basics, serializer, json, jsontype,
-// dialect, detect, legacy, legacyfield, intern, permission, schema, change, errors, errorname.
+// Design
+//
+// Stored events outlive the code that wrote them, and received bytes may be hostile. So the package
+// rejects types that would lose data when they are registered, and validates input before it
+// decodes.
+//
+// Registration analyses a Go type once, and stores its encoding and decoding functions in an
+// immutable Type. A Registry publishes its types in a copy-on-write table. Readers load the table
+// atomically, and registerMu serialises the writers.
+//
+// The package implements msgpack itself. A planner builds a tree of plans, one for each Go type in
+// the message, which write to a packWriter and read from a packReader. Simple structs also have a
+// flatPlan, a fast path that falls back to the general plan on anything unexpected. The msgpack
+// library is used only for users' msgpack methods and for the legacy dialect.
+//
+// The main invariant is that a body has passed checkStructure before a general plan reads it. Every
+// announced length is then known to be within the body, so the functions in unpack.go don't check
+// lengths again. When the library reads a value, the packReader confines it to that value and
+// checks its lengths and stack depth (library.go).
+//
+// Release 0.1 let the library encode everything; that format is the legacy dialect. Payloads don't
+// record their dialect. Decoding tries the current dialect, and Type.retry falls back to the legacy
+// one after an error. detect.go recognises the legacy values that would otherwise decode without an
+// error but to the wrong value.
+//
+// Start reading with registry.go, then register.go and plan.go.

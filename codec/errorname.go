@@ -62,7 +62,8 @@ func NewError(name, text string) error {
 	return &namedError{name: name[:min(len(name), maxErrorName)], text: text}
 }
 
-// namedError equals every other namedError with the same name.
+// namedError is the error type of [NewError]. errors.Is matches any two namedErrors with the same
+// name.
 type namedError struct{ name, text string }
 
 func (e *namedError) Error() string { return e.text }
@@ -73,7 +74,8 @@ func (e *namedError) Is(target error) bool {
 	return ok && other.name == e.name
 }
 
-// ErrorNames returns the sorted names of all named errors in err.
+// ErrorNames returns the sorted names of all errors in err's tree that were created with [NewError]
+// or registered with [RegisterError].
 func (r *Registry) ErrorNames(err error) []string {
 	names := ownNames(err, nil)
 	if known := opaque.Load(&r.errors); known != nil {

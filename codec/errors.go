@@ -14,7 +14,7 @@ var (
 	ErrClash = errors.New("registration clash")
 	// ErrMalformed means that bytes are not the encoding of the type they claim to be.
 	ErrMalformed = errors.New("malformed message")
-	// ErrTooLarge means that a body is larger than its type allows.
+	// ErrTooLarge means that an encoded value exceeds the [MaxSize] of its type.
 	ErrTooLarge = errors.New("message too large")
 	// ErrTooDeep means that a message nests deeper than [MaxDepth].
 	ErrTooDeep = errors.New("message nested too deep")
@@ -22,11 +22,12 @@ var (
 	ErrDenied = errors.New("message not permitted")
 )
 
-// DeniedError says which permissions the sender of a message lacks. It matches [ErrDenied].
+// DeniedError reports that a message wasn't decoded because its sender lacks a [Permission]. It
+// matches [ErrDenied].
 type DeniedError struct {
-	// Name is the name of the type.
+	// Name is the wire name of the type that was refused.
 	Name string
-	// Lacking are the missing permissions.
+	// Lacking is the set of permissions that the type requires and the sender doesn't have.
 	Lacking Permission
 }
 
@@ -38,8 +39,8 @@ func (e *DeniedError) Error() string {
 // Unwrap returns [ErrDenied].
 func (e *DeniedError) Unwrap() error { return ErrDenied }
 
-// UnregisteredError says which type or name a registry doesn't know, and how to fix it. It
-// matches [ErrUnregistered].
+// UnregisteredError reports a Go type or a wire name that isn't in the registry. Its text explains
+// how to register the type. It matches [ErrUnregistered].
 type UnregisteredError struct {
 	// Type is the Go type that couldn't be encoded; nil if a name couldn't be decoded.
 	Type reflect.Type

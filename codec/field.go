@@ -11,15 +11,17 @@ import (
 // field is a field of a struct as encoded in msgpack.
 type field struct {
 	name, alias string
-	head        []byte // the encoded name
+	head        []byte // the field's name, already encoded as a msgpack string
 	goName      string
 	typ         reflect.Type
-	index       []int // path from the outermost struct
+	index       []int // field indexes from the outermost struct down to this field
 	omitEmpty   bool
-	intern      bool // has the tag option intern, which only the legacy dialect applies
-	pointers    bool // the path contains embedded pointers, which may be nil
-	// marker is an embedded struct without fields, such as actor.Returns. It has a position in an
-	// array, but isn't written to a map. Decoders accept it in both.
+	// intern is set if the field has the tag option intern, which affects only the legacy dialect.
+	intern   bool
+	pointers bool // whether the field is reached through an embedded pointer
+	// marker is set if the field is an embedded empty struct, such as actor.Returns, in a struct
+	// that is encoded as a map. Such a field isn't written, but decoders accept it. In a struct
+	// that is encoded as an array, the field keeps its position and marker is false.
 	marker bool
 }
 
@@ -48,12 +50,14 @@ func fieldsOf(typ reflect.Type, path string) (list []field, asArray bool, err er
 	return list, c.asArray, nil
 }
 
+// fieldCollector lists the encoded fields of a struct, and detects duplicate names and unexported
+// fields.
 type fieldCollector struct {
 	path    string
-	taken   map[string]string // encoded names, with the Go names of their fields
-	hidden  string            // the name of an unexported field
+	taken   map[string]string // Go field name for each encoded name already in use
+	hidden  string            // name of an unexported field that would be lost; empty if none
 	asArray bool
-	omit    bool // omit all empty fields
+	omit    bool // whether omitempty applies to all fields of the struct
 }
 
 type tagged struct {
@@ -75,7 +79,9 @@ func (t *tagged) checkOptions(path string, canInline bool) error {
 	return nil
 }
 
-// tags returns the fields of a struct that get encoded.
+// tags returns the fields of typ with their parsed msgpack tags, except blank fields and those
+// tagged "-". If typ is the outermost struct, it also records the options of its _msgpack field in
+// c.
 func (c *fieldCollector) tags(typ reflect.Type, outermost bool) ([]tagged, error) {
 	var all []tagged
 	for i := range typ.NumField() {
@@ -114,9 +120,9 @@ func structBehind(typ reflect.Type) reflect.Type {
 	return typ
 }
 
-// collect lists the fields of a struct. The fields of an embedded struct are listed as its
-// own, unless one of their names is taken: then the embedded struct is a single field under
-// its own name.
+// collect lists the encoded fields of typ. The fields of an embedded struct are inlined, unless one
+// of their names is already in use; the embedded struct is then encoded as a single field. around
+// lists typ and the structs that embed it, to stop cycles.
 func (c *fieldCollector) collect(typ reflect.Type, around []reflect.Type) ([]field, error) {
 	all, err := c.tags(typ, len(around) == 1)
 	if err != nil {
@@ -171,7 +177,8 @@ func (c *fieldCollector) take(t *tagged, name string) error {
 	return nil
 }
 
-// embedded returns the fields that represent an embedded field.
+// embedded returns the fields to encode for the embedded field f: its inlined fields if possible,
+// and otherwise f itself.
 func (c *fieldCollector) embedded(t *tagged, f field, around []reflect.Type) ([]field, error) {
 	inner, pointer := structBehind(t.Type), t.Type.Kind() == reflect.Pointer
 	switch {
@@ -202,7 +209,8 @@ func (c *fieldCollector) embedded(t *tagged, f field, around []reflect.Type) ([]
 	return []field{f}, c.take(t, f.name)
 }
 
-// inlined returns the fields of an embedded struct, if none of their names is taken.
+// inlined returns the fields of the embedded struct inner, for encoding as fields of the outer
+// struct. ok is false if one of their names is already in use, or inner has no fields.
 func (c *fieldCollector) inlined(inner reflect.Type, around []reflect.Type) (list []field, ok bool, err error) {
 	in := &fieldCollector{path: c.path + "." + inner.Name(), taken: map[string]string{}}
 	if list, err = in.collect(inner, append(slices.Clone(around), inner)); err != nil {

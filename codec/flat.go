@@ -10,31 +10,36 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// flatPlan is a fast path for flat structs: those whose fields are booleans, numbers, strings,
-// byte slices, times and other flat structs, and are never omitted. All bytes between their
-// values are known at registration, so a body is a sequence of constants and values.
+// flatPlan is a msgpack fast path for flat structs: those whose fields are booleans, numbers,
+// strings, byte slices, times and other flat structs, and are never omitted. The map headers and
+// keys of such a struct are known at registration, so its encoding alternates between constant
+// bytes and field values.
 //
-// The fast path reports no errors. It declines whatever it doesn't expect, such as a body of
-// another release with further fields, and the general plan takes over. So only the general
-// plan decides what is valid.
+// The fast path reports no errors. On anything unexpected, such as additional fields from another
+// release, it falls back to the general [plan]. So only the general plan decides what is valid.
 type flatPlan struct {
 	steps []flatStep
-	tail  []byte // follows the last value: the keys and lengths of structs without values
+	// tail holds the constant bytes after the last field value: the keys and headers of trailing
+	// empty structs.
+	tail []byte
 
-	wideHead string // the length of the outermost map in 32 bits, as package persistence stores it
-	headSize int    // of the usual form of that length, with which the first prefix begins
+	// wideHead is the header of the outermost map in msgpack's 32-bit form, which package
+	// persistence stores. The decoder accepts it in place of the usual header.
+	wideHead string
+	headSize int // size of the outermost map's usual (shortest) header, in bytes
 }
 
-// flatStep is one value of a flat struct.
+// flatStep describes one field value in a [flatPlan], with the constant bytes that precede it.
 type flatStep struct {
-	prefix   string // the lengths of maps and the keys that precede the value
-	index    []int  // path from the outermost struct
+	prefix   string // encoded map headers and keys that precede the field's value
+	index    []int  // field indexes from the outermost struct down to this field
 	kind     reflect.Kind
 	signed64 bool // the field is a signed integer of 64 bits
 	plan     *plan
 }
 
-// flatPlanOf returns nil if p is not the plan of a flat struct.
+// flatPlanOf returns the fast path for p's type, or nil if the type isn't a flat struct (see
+// [flatPlan]).
 func flatPlanOf(p *plan) *flatPlan {
 	f := &flatPlan{}
 	if !f.addStruct(p.fields, nil, 1) {
@@ -45,7 +50,8 @@ func flatPlanOf(p *plan) *flatPlan {
 	return f
 }
 
-// addStruct adds the steps for the struct at index, and reports whether the struct is flat.
+// addStruct appends a step for each field of struct s, and reports whether all fields qualify for
+// the fast path. index is the path of field indexes from the outermost struct to s.
 func (f *flatPlan) addStruct(s *packStruct, index []int, depth int) bool {
 	if s == nil || s.sparse || s.asArray || depth > MaxDepth {
 		return false
@@ -66,7 +72,8 @@ func (f *flatPlan) addStruct(s *packStruct, index []int, depth int) bool {
 	return true
 }
 
-// isFlatValue reports whether p encodes a msgpack value without elements, and calls no user's method.
+// isFlatValue reports whether p's type is a time, or a boolean, number, string or byte slice
+// without encoding methods.
 func isFlatValue(p *plan) bool {
 	if p.typ == reflect.TypeFor[time.Time]() {
 		return true
@@ -83,7 +90,8 @@ func (s *flatStep) in(v reflect.Value) reflect.Value {
 	return v
 }
 
-// append appends the struct v. It declines a body of more than sizeMax bytes.
+// append appends the encoding of struct v to b. ok is false if the encoding would exceed sizeMax
+// bytes.
 func (f *flatPlan) append(b []byte, v reflect.Value, sizeMax int) (out []byte, ok bool) {
 	start := len(b)
 	for i := range f.steps {
@@ -123,14 +131,14 @@ func (f *flatPlan) append(b []byte, v reflect.Value, sizeMax int) (out []byte, o
 	return b, len(b)-start <= sizeMax
 }
 
-// flatDecoder decodes flat structs into a reusable value. The message is a copy of that value. It is
-// not safe for concurrent use.
+// flatDecoder decodes structs that have a [flatPlan]. It fills a reusable struct, and returns a
+// copy of that struct as the message. It is not safe for concurrent use.
 type flatDecoder struct {
 	plan   *flatPlan
-	fields []reflect.Value // of the reusable value, by step
+	fields []reflect.Value // fields of the reusable struct, one for each step of the plan
 	reader packReader
-	value  any                 // points to the reusable value
-	take   func(value any) any // returns the copy, and sets the reusable value to zero
+	value  any                 // pointer to the reusable struct that is decoded into
+	take   func(value any) any // returns a copy of the reusable struct, and then zeroes the struct
 }
 
 // newFlatDecoder returns a decoder for messages of type t, which is the flat struct or a pointer to it.
@@ -151,8 +159,9 @@ func newFlatDecoder(t *Type, f *flatPlan) *flatDecoder {
 	return d
 }
 
-// decode declines a body that doesn't have exactly the plan's keys in the plan's order, and one with
-// a value that doesn't fit into its field.
+// decode decodes body on the fast path. ok is false if body doesn't have exactly the expected keys
+// in the expected order, or if a value doesn't fit into its field. The caller then uses the general
+// decoder.
 func (d *flatDecoder) decode(body []byte) (msg any, ok bool) {
 	if d.readFields(body) {
 		return d.take(d.value), true
@@ -163,9 +172,11 @@ func (d *flatDecoder) decode(body []byte) (msg any, ok bool) {
 	return nil, false
 }
 
-// readFields reads the most common values itself: those that fit into their field by their first byte.
+// readFields decodes the body in rest into the reusable struct, and reports whether it succeeded.
+// Short strings and small non-negative integers, which need no range check, are decoded inline for
+// speed.
 func (d *flatDecoder) readFields(rest []byte) bool {
-	matched := 0 // bytes of the next prefix
+	matched := 0 // bytes of the next prefix that are already accounted for
 	if head := d.plan.wideHead; len(d.fields) > 0 && len(rest) > len(head) && rest[0] == msgpcode.Map32 && string(rest[:len(head)]) == head {
 		rest, matched = rest[len(head):], d.plan.headSize
 	}
@@ -206,8 +217,10 @@ func (d *flatDecoder) readFields(rest []byte) bool {
 	return len(rest) == len(d.plan.tail) && (len(rest) == 0 || string(rest) == string(d.plan.tail))
 }
 
-// readByPlan sets a field to the first value of b. It returns the size of the value, or 0 if it declines.
+// readByPlan decodes the first msgpack value in b into field, using the general plan p. It returns
+// the number of bytes consumed, or 0 if the value is invalid or isn't a scalar.
 func (d *flatDecoder) readByPlan(p *plan, field *reflect.Value, b []byte) int {
+	// The fast path skips checkStructure, but p.dec relies on the value being complete.
 	size, elements, ok := header(b)
 	if !ok || elements != 0 || size > uint64(len(b)) {
 		return 0
@@ -221,7 +234,8 @@ func (d *flatDecoder) readByPlan(p *plan, field *reflect.Value, b []byte) int {
 	return int(size)
 }
 
-// encodeFlatFirst puts the fast path in front of the encoder of t.
+// encodeFlatFirst wraps t's encoder so that it tries the fast path f first, and falls back to the
+// general encoder.
 func encodeFlatFirst(t *Type, f *flatPlan) {
 	general, sizeMax, typ := t.enc, t.sizeMax, t.goType
 	t.enc = func(s Scope, b []byte, msg any) ([]byte, error) {
@@ -236,7 +250,8 @@ func encodeFlatFirst(t *Type, f *flatPlan) {
 	}
 }
 
-// decodeFlatFirst puts the fast path in front of the decoder of t.
+// decodeFlatFirst wraps t's decoder so that it tries the fast path f first, and falls back to the
+// general decoder.
 func decodeFlatFirst(t *Type, f *flatPlan) {
 	general := t.dec
 	decoders := sync.Pool{New: func() any { return newFlatDecoder(t, f) }}
@@ -249,7 +264,7 @@ func decodeFlatFirst(t *Type, f *flatPlan) {
 		}
 		return general(s, body)
 	}
-	t.place = func() func(Scope, []byte) (any, error) {
+	t.newDecoder = func() func(Scope, []byte) (any, error) {
 		d := newFlatDecoder(t, f)
 		return func(s Scope, body []byte) (any, error) {
 			if msg, ok := d.decode(body); ok {

@@ -67,8 +67,9 @@ func walk(b []byte) (at, deepest int, err error) {
 	}
 }
 
-// header reads the first bytes of a value. It returns how many bytes belong to the value
-// itself and how many values follow as its elements.
+// header parses the start of the msgpack value in b. skip is the value's size in bytes without its
+// elements, and children is the number of elements (for a map, keys plus values) that follow. ok is
+// false if the header is invalid or truncated.
 func header(b []byte) (skip, children uint64, ok bool) {
 	c := b[0]
 	switch {
@@ -119,7 +120,8 @@ func header(b []byte) (skip, children uint64, ok bool) {
 	return 0, 0, false // 0xc1 is unused
 }
 
-// length reads a length of w bytes after the first byte.
+// length returns the big-endian integer of w bytes that follows the msgpack type code in b[0], or
+// false if b is too short.
 func length(b []byte, w int) (uint64, bool) {
 	if len(b) < 1+w {
 		return 0, false

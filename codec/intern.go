@@ -9,30 +9,35 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// In the legacy dialect, a field with the tag option intern adds its string to a dictionary.
-// Every later occurrence of that string in the payload, even as a key, is a reference: an
-// extension with the string's index. The payload doesn't say which strings were added, so
-// the dictionary is rebuilt from the tags. It lives in the library's decoder, which shares
-// it with users' DecodeMsgpack methods.
+// In the legacy dialect, a field with the tag option intern adds its string to a dictionary. Every
+// later occurrence of that string in the payload, even as a key, is a reference: an extension with
+// the string's index. The payload doesn't record which strings were added, so the dictionary is
+// rebuilt from the tags. It is kept in the msgpack library's decoder, so that users' DecodeMsgpack
+// methods can use it too.
 
 const (
-	packedReference = 0x80 // extension -128
-	minInterned     = 3    // shorter strings aren't added to the dictionary
+	packedReference = 0x80 // msgpack extension type -128: reference to an interned string
+	minInterned     = 3    // length of the shortest string that the library interns
 )
 
 var errInternTag = errors.New("the payload refers to an interned string, and the type doesn't say which; " +
 	"give the fields the tag option intern that they had when it was stored")
 
-// interning resolves references for a type that has lost its intern tags.
+// interning resolves references to interned strings in a legacy payload if the intern tags have
+// since been removed from the Go type. It tries to infer the dictionary from the strings read so
+// far.
 type interning struct {
-	tagged     bool     // a field with the tag was read, so the library's dictionary applies
-	candidates []string // the strings of all fields so far; the dictionary is a subsequence
-	certain    int      // this many candidates are known to be the start of the dictionary
-	incomplete bool     // a skipped field may have contained further candidates
+	// tagged is set once a field with the tag option intern has been read. The msgpack library's
+	// dictionary is then used, and nothing is inferred.
+	tagged     bool
+	candidates []string // field strings read so far that may have been interned, in order
+	certain    int      // number of leading candidate strings known to have been interned
+	incomplete bool     // whether a skipped field may have contained interned strings
 }
 
-// resolve returns the string with an index, if only one dictionary is possible: an index n
-// after exactly n+1 candidates proves that all of them were interned.
+// resolve returns the interned string with the given dictionary index, or errInternTag if the
+// string can't be inferred. A reference to index n after exactly n+1 candidate strings proves that
+// all of those were interned.
 func (in *interning) resolve(index int) (string, error) {
 	if index+1 == len(in.candidates) && !in.incomplete {
 		in.certain = index + 1
@@ -47,14 +52,16 @@ func isReference(b []byte) bool {
 	return (b[0] == msgpcode.FixExt1 || b[0] == msgpcode.FixExt2) && b[1] == packedReference
 }
 
-// legacyString reads a string or a reference. If add is set, the field has the tag.
+// legacyString reads a string, or a reference to an interned string, in the legacy dialect. add
+// indicates that the field has the tag option intern, so that the string must be added to the
+// dictionary.
 func (r *packReader) legacyString(add bool) (s string, err error) {
 	b := r.buf[r.off:]
 	if !isReference(b) && !(add && msgpcode.IsString(b[0])) {
 		return r.text()
 	}
 	r.interning.tagged = r.interning.tagged || !isReference(b)
-	err = r.lend(func(d *msgpack.Decoder) (err error) {
+	err = r.withLibrary(func(d *msgpack.Decoder) (err error) {
 		d.UseInternedStrings(true)
 		defer d.UseInternedStrings(false)
 		s, err = d.DecodeString()
@@ -79,8 +86,9 @@ func unpackLegacyString(r *packReader, v reflect.Value) error {
 	return err
 }
 
-// legacyStringField returns the plan of a field, which is p unless the field can have the
-// tag option intern. The option takes precedence over a type's methods.
+// legacyStringField returns p, the legacy plan for field f, extended to handle interned strings if
+// f is a string or an interface. The tag option intern takes precedence over the decoding methods
+// of f's type.
 func legacyStringField(f field, p *plan) *plan {
 	kind := f.typ.Kind()
 	if kind != reflect.String && kind != reflect.Interface {

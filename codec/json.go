@@ -39,9 +39,12 @@ func (JSON) Decode(s Scope, typ reflect.Type, body []byte) (any, error) {
 	return JSON{}.of(typ).Decode(s, typ, body)
 }
 
+// jsonOf is the JSON serializer, specialised for one Go type.
 type jsonOf struct {
 	JSON
-	walked bool // values must be walked: they contain times or fields of type any
+	// walked is set if the type contains times or fields of type any. Its values then need an extra
+	// pass before encoding and after decoding.
+	walked bool
 }
 
 func (JSON) of(typ reflect.Type) Serializer {
@@ -124,6 +127,8 @@ func simple(kind reflect.Kind) bool {
 	return kind <= reflect.Float64 || kind == reflect.String
 }
 
+// settleJSON converts the times in the decoded value v to UTC, and the numbers in its fields of
+// type any to float64.
 func settleJSON(v reflect.Value) error {
 	if v.Type() == reflect.TypeFor[time.Time]() {
 		v.Set(reflect.ValueOf(timeIn(v).UTC()))
@@ -204,8 +209,8 @@ func plainJSON(value any) (_ any, err error) {
 	return value, nil
 }
 
-// checkJSONValue refuses values in fields of type any that would arrive as other types than
-// [JSON] documents.
+// checkJSONValue returns an error if a field of type any within v holds a value that would lose
+// data in JSON, such as an error or a very large integer.
 func checkJSONValue(v reflect.Value, depth int) error {
 	if depth > 4*MaxDepth {
 		return fmt.Errorf("%w: more than %d levels, or a value that contains itself", ErrTooDeep, MaxDepth)
@@ -268,9 +273,9 @@ func checkJSONAny(v reflect.Value) error {
 	return nil
 }
 
-// checkJSON checks the nesting and leaves the rest to the decoder. In JSON written by this
-// package, an escaped U+FFFD means that the text wasn't UTF-8, because the encoder doesn't
-// escape the character itself.
+// checkJSON returns an error if the JSON text b is nested deeper than MaxDepth. It doesn't validate
+// the syntax. If written is set, b is output of encoding/json, and checkJSON also rejects an
+// escaped U+FFFD, which that encoder emits only in place of invalid UTF-8.
 func checkJSON(b []byte, written bool) error {
 	depth, quoted := 0, false
 	for i := 0; i < len(b); i++ {

@@ -22,8 +22,9 @@ func checkJSONType(typ reflect.Type) error {
 	return c.visit(typ, typ.String(), false)
 }
 
-// visit checks a type. If its values are addressable, package json also finds the methods
-// of the pointer type.
+// visit returns an error if values of typ wouldn't survive a JSON round trip. path locates typ in
+// error messages. addressable indicates that encoding/json can take the value's address, and so can
+// call methods with pointer receivers.
 func (c *jsonCheck) visit(typ reflect.Type, path string, addressable bool) error {
 	if c.busy[typ] || typ == reflect.TypeFor[time.Time]() {
 		return nil
@@ -67,7 +68,7 @@ func (c *jsonCheck) visit(typ reflect.Type, path string, addressable bool) error
 	return nil
 }
 
-// key accepts keys that arrive unchanged.
+// key returns an error unless map keys of type typ survive a JSON round trip unchanged.
 func (c *jsonCheck) key(typ reflect.Type, path string) error {
 	own, err := pairOf(typ, true, &jsonTextFormat)
 	switch {
@@ -149,9 +150,9 @@ func (c *jsonCheck) fields(typ reflect.Type, path string, addressable bool, take
 	return hidden, nil
 }
 
-// embedded refuses embedded structs that package json would treat as fields of the outer
-// struct although they encode themselves, contain themselves, or might have all fields
-// omitted.
+// embedded returns an error if encoding/json would lose data by inlining the embedded struct f.
+// That happens if the struct has its own encoding methods, embeds itself, or is behind a pointer
+// and has only fields that may be omitted.
 func (c *jsonCheck) embedded(f reflect.StructField, inner reflect.Type, path string) error {
 	own, err := jsonPair(inner)
 	if own != nil || err != nil || inner == reflect.TypeFor[time.Time]() {

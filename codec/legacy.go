@@ -10,10 +10,12 @@ import (
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
-// The legacy dialect of msgpack is what the msgpack library writes. The plans here read it.
-// Unlike the library, they refuse numbers that don't fit, and return times in UTC.
+// This file decodes the legacy dialect of msgpack, which is the output of the msgpack library.
+// Unlike the library's decoder, the plans here refuse numbers that don't fit, and return times in
+// UTC.
 
-// legacyPlanner makes plans that only decode.
+// legacyPlanner builds the plans for the legacy dialect. They decode values themselves, and leave
+// encoding to the msgpack library.
 type legacyPlanner struct {
 	plans map[reflect.Type]*plan
 }
@@ -25,7 +27,7 @@ func legacyPlanFor(typ reflect.Type) *plan {
 func packByLibrary(w *packWriter, v reflect.Value) error { return w.enc.EncodeValue(v) }
 
 func unpackByLibrary(r *packReader, v reflect.Value) error {
-	return r.lend(func(d *msgpack.Decoder) error { return d.DecodeValue(v) })
+	return r.withLibrary(func(d *msgpack.Decoder) error { return d.DecodeValue(v) })
 }
 
 func (pl legacyPlanner) plan(typ reflect.Type) *plan {
@@ -33,7 +35,7 @@ func (pl legacyPlanner) plan(typ reflect.Type) *plan {
 		return p
 	}
 	p := &plan{typ: typ, enc: packByLibrary}
-	pl.plans[typ] = p // before its fields: the type may contain itself
+	pl.plans[typ] = p // cache the plan first, because the type may contain itself
 	p.dec = pl.decoder(typ)
 	if typ.PkgPath() != "" && typ != reflect.TypeFor[time.Time]() {
 		p.dec = orRegistered(p.dec)
@@ -41,8 +43,9 @@ func (pl legacyPlanner) plan(typ reflect.Type) *plan {
 	return p
 }
 
-// orRegistered passes a value of an unexpected format to the library, which knows the
-// functions of msgpack.Register and msgpack.RegisterExt.
+// orRegistered wraps dec with a fallback to the msgpack library for values of an unexpected msgpack
+// type. Only the library knows the custom decoders that the program added with msgpack.Register and
+// msgpack.RegisterExt.
 func orRegistered(dec func(*packReader, reflect.Value) error) func(*packReader, reflect.Value) error {
 	return func(r *packReader, v reflect.Value) error {
 		at := r.off
@@ -97,7 +100,8 @@ func hasWireMethod(typ reflect.Type) bool {
 	return reflect.PointerTo(typ).Implements(wireFormat.decode.by)
 }
 
-// legacyFormat returns the format whose decoding method the library calls for a type, or nil.
+// legacyFormat returns the [format] (pair of methods) with which the msgpack library would decode
+// typ, or nil if typ has no decoding method that the library calls.
 func legacyFormat(typ reflect.Type) *format {
 	for _, f := range []*format{&msgpackFormat, &marshalFormat, &binaryFormat, &textFormat} {
 		if reflect.PointerTo(typ).Implements(f.decode.by) {
@@ -107,13 +111,14 @@ func legacyFormat(typ reflect.Type) *format {
 	return nil
 }
 
-// unpackLegacyTime also reads the binary form, which a struct that embedded a time had.
+// unpackLegacyTime decodes a time in the legacy dialect. It also accepts the output of
+// time.Time.MarshalBinary, which was stored for structs that embedded a time.Time.
 func unpackLegacyTime(r *packReader, v reflect.Value) error {
 	if !msgpcode.IsBin(r.buf[r.off]) {
 		return unpackTime(r, v)
 	}
 	var t time.Time
-	err := r.handed(&t, t.UnmarshalBinary)
+	err := r.passBytes(&t, t.UnmarshalBinary)
 	v.Set(reflect.ValueOf(t.UTC()))
 	return err
 }
@@ -124,7 +129,7 @@ func unpackLegacyInterface(r *packReader, v reflect.Value) (err error) {
 	if isReference(r.buf[r.off:]) {
 		value, err = r.legacyString(false)
 	} else {
-		err = r.lend(func(d *msgpack.Decoder) (err error) {
+		err = r.withLibrary(func(d *msgpack.Decoder) (err error) {
 			value, err = d.DecodeInterfaceLoose()
 			return err
 		})
@@ -166,7 +171,9 @@ func inUTC(value any) any {
 type legacyStruct struct {
 	packStruct
 	currentOnly map[string]bool // keys that only the current dialect writes
-	promoted    *packField      // the only field with a decoding method, or nil
+	// promoted is the struct's only field with a decoding method, or nil. If that field was once
+	// embedded, its method may have encoded the whole struct.
+	promoted *packField
 }
 
 func (pl legacyPlanner) structure(typ reflect.Type) *legacyStruct {
@@ -198,8 +205,8 @@ func (pl legacyPlanner) structure(typ reflect.Type) *legacyStruct {
 
 func (s *legacyStruct) unpack(r *packReader, v reflect.Value) error {
 	if s.promoted != nil && msgpcode.IsBin(r.buf[r.off]) {
-		// The field was embedded, and its promoted method encoded the whole struct. It has
-		// a name now, as Register advises.
+		// When this value was stored, the field was embedded, and its promoted method encoded the
+		// whole struct. The user has since named the field, as Register's error message advises.
 		return s.promoted.unpack(r, v)
 	}
 	n, ok := r.mapLen()

@@ -14,8 +14,8 @@ import (
 // legacyLayout lists the fields of a struct in the legacy dialect. It differs from fieldsOf
 // in the syntax of tags, and in which embedded structs are inlined.
 type legacyLayout struct {
-	list    []field          // in the order in which they are written
-	byName  map[string]field // includes aliases, and inlined structs under their own names
+	list    []field          // the struct's fields, in the order in which they are written
+	byName  map[string]field // fields by encoded name or alias, including the inlined structs
 	asArray bool
 }
 
@@ -47,8 +47,9 @@ func legacyLayoutOf(typ reflect.Type, around ...reflect.Type) *legacyLayout {
 	return l
 }
 
-// inline adds the fields of an embedded struct, unless an earlier field has one of their
-// names. If forced, it adds those whose names are free.
+// inline adds the fields of an embedded struct to l, and reports whether it did. It adds nothing if
+// one of their names is already in use. If forced is set, it skips only the conflicting fields
+// instead.
 func (l *legacyLayout) inline(embedded field, forced bool, around []reflect.Type) bool {
 	typ := embedded.typ
 	if typ.Kind() == reflect.Pointer {
@@ -79,8 +80,8 @@ func legacyOnlyKeys(s *packStruct) (keys []string) {
 	return keys
 }
 
-// encodesItself reports whether the library for a tag, msgpack or json, calls an encoding
-// method of a type.
+// encodesItself reports whether typ has an encoding method that the msgpack library or
+// encoding/json would call. tag selects the library: "msgpack" or "json".
 func encodesItself(typ reflect.Type, tag string) bool {
 	formats := []*format{&msgpackFormat, &marshalFormat, &binaryFormat, &textFormat}
 	if tag == "json" {
@@ -92,7 +93,8 @@ func encodesItself(typ reflect.Type, tag string) bool {
 	})
 }
 
-// checkLegacy refuses the types that have no form in the legacy dialect of msgpack or json.
+// checkLegacy returns an error if the legacy dialect can't encode typ. tag selects the encoding:
+// "msgpack" or "json".
 func checkLegacy(typ reflect.Type, tag string) error {
 	return legacyCheck{tag, map[reflect.Type]bool{}}.visit(typ, typ.String())
 }

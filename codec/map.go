@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// packMap writes a map in the order of its keys, so that equal maps give equal bytes.
+// packMap returns the encoder for the map type typ. The encoder sorts the keys, so that equal maps
+// produce equal bytes.
 func packMap(typ reflect.Type, key, elem *plan) func(w *packWriter, v reflect.Value) error {
 	if typ.Key().Kind() == reflect.String && key.isPlain() {
 		switch {
@@ -29,7 +30,7 @@ func packMap(typ reflect.Type, key, elem *plan) func(w *packWriter, v reflect.Va
 		w.buf = appendMapLen(w.buf, v.Len())
 		begin := len(w.buf)
 		entries := make([][]byte, 0, v.Len())
-		keys := make([]int, 0, v.Len()) // lengths
+		keys := make([]int, 0, v.Len()) // length of each entry's encoded key
 		for it := v.MapRange(); it.Next(); {
 			at := len(w.buf)
 			if err := key.enc(w, it.Key()); err != nil {
@@ -48,7 +49,9 @@ func packMap(typ reflect.Type, key, elem *plan) func(w *packWriter, v reflect.Va
 	}
 }
 
-// sortEntries sorts the entries of a map, which begin at begin.
+// sortEntries rewrites the encoded entries of map v, which start at offset begin in w.buf, in the
+// order of their encoded keys. keys[i] is the length of the key at the start of entries[i]. It
+// fails if two keys have the same encoding.
 func (w *packWriter) sortEntries(v reflect.Value, begin int, entries [][]byte, keys []int) error {
 	order := make([]int, len(entries))
 	for i := range order {
@@ -66,8 +69,8 @@ func (w *packWriter) sortEntries(v reflect.Value, begin int, entries [][]byte, k
 	return w.leave(len(entries))
 }
 
-// packMapOf is packMap for maps that Go can range over without reflection. It doesn't
-// allocate.
+// packMapOf returns an encoder for map[string]V that avoids reflection and allocation for the
+// entries. value encodes one element.
 func packMapOf[V any](value func(w *packWriter, v V) error) func(w *packWriter, v reflect.Value) error {
 	typ := reflect.TypeFor[map[string]V]()
 	return func(w *packWriter, v reflect.Value) error {
@@ -101,7 +104,8 @@ func packMapOf[V any](value func(w *packWriter, v V) error) func(w *packWriter, 
 	}
 }
 
-// packStringMap is packMap for keys that are strings.
+// packStringMap returns the encoder for the map type typ, whose keys are strings. The encoder sorts
+// the keys, and encodes the values with elem.
 func packStringMap(typ reflect.Type, elem *plan) func(w *packWriter, v reflect.Value) error {
 	type entry struct {
 		key   string
@@ -146,7 +150,8 @@ func packStringMap(typ reflect.Type, elem *plan) func(w *packWriter, v reflect.V
 	}
 }
 
-// unpackMapOf is unpackMap for maps that Go can fill without reflection.
+// unpackMapOf returns a decoder for map[string]V that fills the map without reflection. value
+// decodes one element.
 func unpackMapOf[V any](value func(r *packReader) (V, error)) func(r *packReader, v reflect.Value) error {
 	return func(r *packReader, v reflect.Value) error {
 		if r.null() {
@@ -188,7 +193,8 @@ func unpackMap(typ reflect.Type, key, elem *plan) func(r *packReader, v reflect.
 	return unpackEntries(typ, key, elem)
 }
 
-// unpackEntries is unpackMap for keys and elements of any type.
+// unpackEntries returns a decoder for the map type typ that uses reflection, and so works for all
+// key and element types.
 func unpackEntries(typ reflect.Type, key, elem *plan) func(r *packReader, v reflect.Value) error {
 	return func(r *packReader, v reflect.Value) error {
 		if r.null() {

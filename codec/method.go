@@ -12,56 +12,58 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// format is a pair of methods with which a type may encode itself: their names, and the
-// interfaces that declare them. If there are several encoding methods, the first that a
-// type declares is used.
+// format describes one convention by which a type can encode itself, such as MarshalText with
+// UnmarshalText. It holds the names of the methods, and the interfaces that declare them. If there
+// are several encoding methods, the first that a type declares is used.
 type format struct {
-	encode []want
-	decode want
+	encode []methodSpec
+	decode methodSpec
 }
 
-type want struct {
+// methodSpec identifies a method by its name and the interface that declares it.
+type methodSpec struct {
 	name string
 	by   reflect.Type
 }
 
-func wants[I any](name string) want { return want{name, reflect.TypeFor[I]()} }
+func specOf[I any](name string) methodSpec { return methodSpec{name, reflect.TypeFor[I]()} }
 
 // The formats in which values may encode themselves, in order of preference.
 var (
-	wireFormat    = format{[]want{wants[Appender]("AppendWire")}, wants[Decoder]("DecodeWire")}
-	msgpackFormat = format{[]want{wants[msgpack.CustomEncoder]("EncodeMsgpack")}, wants[msgpack.CustomDecoder]("DecodeMsgpack")}
-	marshalFormat = format{[]want{wants[msgpack.Marshaler]("MarshalMsgpack")}, wants[msgpack.Unmarshaler]("UnmarshalMsgpack")}
+	wireFormat    = format{[]methodSpec{specOf[Appender]("AppendWire")}, specOf[Decoder]("DecodeWire")}
+	msgpackFormat = format{[]methodSpec{specOf[msgpack.CustomEncoder]("EncodeMsgpack")}, specOf[msgpack.CustomDecoder]("DecodeMsgpack")}
+	marshalFormat = format{[]methodSpec{specOf[msgpack.Marshaler]("MarshalMsgpack")}, specOf[msgpack.Unmarshaler]("UnmarshalMsgpack")}
 	binaryFormat  = format{
-		[]want{wants[encoding.BinaryAppender]("AppendBinary"), wants[encoding.BinaryMarshaler]("MarshalBinary")},
-		wants[encoding.BinaryUnmarshaler]("UnmarshalBinary"),
+		[]methodSpec{specOf[encoding.BinaryAppender]("AppendBinary"), specOf[encoding.BinaryMarshaler]("MarshalBinary")},
+		specOf[encoding.BinaryUnmarshaler]("UnmarshalBinary"),
 	}
 	textFormat = format{
-		[]want{wants[encoding.TextAppender]("AppendText"), wants[encoding.TextMarshaler]("MarshalText")},
-		wants[encoding.TextUnmarshaler]("UnmarshalText"),
+		[]methodSpec{specOf[encoding.TextAppender]("AppendText"), specOf[encoding.TextMarshaler]("MarshalText")},
+		specOf[encoding.TextUnmarshaler]("UnmarshalText"),
 	}
-	jsonFormat     = format{[]want{wants[json.Marshaler]("MarshalJSON")}, wants[json.Unmarshaler]("UnmarshalJSON")}
-	jsonTextFormat = format{[]want{wants[encoding.TextMarshaler]("MarshalText")}, wants[encoding.TextUnmarshaler]("UnmarshalText")}
+	jsonFormat     = format{[]methodSpec{specOf[json.Marshaler]("MarshalJSON")}, specOf[json.Unmarshaler]("UnmarshalJSON")}
+	jsonTextFormat = format{[]methodSpec{specOf[encoding.TextMarshaler]("MarshalText")}, specOf[encoding.TextUnmarshaler]("UnmarshalText")}
 )
 
-// method is an encoding or decoding method that a type has.
+// method is the result of looking up an encoding or decoding method in a type.
 type method struct {
-	want
+	methodSpec
 	found   bool
-	pointer bool                 // only the pointer type has it
-	from    *reflect.StructField // the embedded field that it is promoted from; nil: the type declares it
+	pointer bool                 // whether the method has a pointer receiver
+	from    *reflect.StructField // embedded field that provides the method; nil if not promoted
 }
 
 // pair is the pair of methods with which values of a type encode themselves.
 type pair struct {
 	format  *format
 	enc     string
-	pointer bool // enc is a method of the pointer type
+	pointer bool // whether the encoding method has a pointer receiver
 }
 
-// pairOf returns the first format for which a type has both methods, or nil if it has no
-// such methods. It fails if the type has some of these methods, but no valid pair. strict
-// is for packages that call the first method they find, valid or not.
+// pairOf returns the encoding and decoding methods of the first of formats that typ implements
+// correctly, or nil if typ has none of the methods. It returns an error if typ has some of them,
+// but no valid pair. With strict, an invalid pair is an error even if a later format is valid; that
+// suits libraries that call the first method that they find.
 func pairOf(typ reflect.Type, strict bool, formats ...*format) (*pair, error) {
 	if typ.Kind() == reflect.Interface || typ.Kind() == reflect.Pointer {
 		return nil, nil
@@ -92,17 +94,19 @@ func msgpackPair(typ reflect.Type) (*pair, error) {
 	return pairOf(typ, false, &wireFormat, &msgpackFormat, &marshalFormat, &binaryFormat, &textFormat)
 }
 
-// jsonPair is msgpackPair for JSON. Package encoding/json uses the first method it finds.
+// jsonPair returns the methods with which typ encodes itself in JSON, or nil. Only the first format
+// for which typ has a method is considered, because encoding/json calls that method regardless of
+// the others.
 func jsonPair(typ reflect.Type) (*pair, error) {
 	return pairOf(typ, true, &jsonFormat, &jsonTextFormat)
 }
 
 // methodOf returns the first of the methods that a type declares, or else the first that is
 // promoted to it.
-func methodOf(typ reflect.Type, of ...want) method {
+func methodOf(typ reflect.Type, of ...methodSpec) method {
 	var best method
 	for _, w := range of {
-		m := method{want: w}
+		m := method{methodSpec: w}
 		switch {
 		case typ.Implements(w.by):
 			m.found = true
@@ -136,8 +140,9 @@ func checkPair(typ reflect.Type, f *format, enc, dec method) error {
 	return nil
 }
 
-// checkPromoted accepts methods promoted from an embedded field only if the struct has no
-// other fields, which these methods would leave out.
+// checkPromoted returns an error if the methods enc and dec, at least one of which typ inherits
+// from an embedded field, would lose data. Above all, typ must have no other fields, because the
+// methods would omit them.
 func checkPromoted(typ reflect.Type, enc, dec method) error {
 	m := enc
 	if m.from == nil {
@@ -158,8 +163,8 @@ func checkPromoted(typ reflect.Type, enc, dec method) error {
 			return fmt.Errorf("its %s is promoted from the embedded %v and would lose the field %s; %s", m.name, m.from.Type, other.Name, fix)
 		}
 	}
-	if inner := methodOf(m.from.Type, m.want); inner.from != nil {
-		return checkPromoted(m.from.Type, inner, methodOf(m.from.Type, dec.want))
+	if inner := methodOf(m.from.Type, m.methodSpec); inner.from != nil {
+		return checkPromoted(m.from.Type, inner, methodOf(m.from.Type, dec.methodSpec))
 	}
 	return nil
 }
@@ -176,9 +181,9 @@ func embedsTime(typ reflect.Type) bool {
 	return false
 }
 
-// promotedFrom returns the embedded field from which a method of a struct is promoted, or
-// nil if the struct declares it. Package reflect can't tell the two apart, but the compiler
-// generates the code of promoted methods, and that is visible.
+// promotedFrom returns the embedded field from which struct typ inherits the named method, or nil
+// if typ declares the method itself. Package reflect can't distinguish the two cases, so
+// promotedFrom checks whether the method is a compiler-generated wrapper.
 func promotedFrom(typ reflect.Type, name string) *reflect.StructField {
 	if typ.Kind() != reflect.Struct {
 		return nil
@@ -244,8 +249,8 @@ func methodByName(typ reflect.Type, name string) (reflect.Method, bool) {
 	return reflect.Method{}, false
 }
 
-// generated reports whether the compiler has generated a function. Functions inlined into
-// it keep their own file names, so it looks at several instructions.
+// generated reports whether the function at address entry was generated by the compiler, judging by
+// its source file name. Inlined code keeps its own file name, so several instructions are checked.
 func generated(entry uintptr) bool {
 	const instructions = 256
 	for pc := entry; pc < entry+instructions; pc++ {

@@ -25,13 +25,13 @@ type packWriter struct {
 	start   int
 	sizeMax int
 	checkAt int      // body size at which the nesting depth is checked next
-	depth   int      // of values written by this package; users' methods don't count
-	keys    []string // of the maps being written
+	depth   int      // current nesting depth, excluding levels written by users' methods
+	keys    []string // stack of the sorted keys of the maps being written
 	enc     *msgpack.Encoder
 }
 
 func (w *packWriter) Write(p []byte) (int, error) {
-	if err := w.room(len(p)); err != nil {
+	if err := w.checkWrite(len(p)); err != nil {
 		return 0, err
 	}
 	w.buf = append(w.buf, p...)
@@ -40,7 +40,7 @@ func (w *packWriter) Write(p []byte) (int, error) {
 
 // WriteString saves msgpack a copy of the string.
 func (w *packWriter) WriteString(s string) (int, error) {
-	if err := w.room(len(s)); err != nil {
+	if err := w.checkWrite(len(s)); err != nil {
 		return 0, err
 	}
 	w.buf = append(w.buf, s...)
@@ -48,14 +48,17 @@ func (w *packWriter) WriteString(s string) (int, error) {
 }
 
 func (w *packWriter) WriteByte(c byte) error {
-	if err := w.room(1); err != nil {
+	if err := w.checkWrite(1); err != nil {
 		return err
 	}
 	w.buf = append(w.buf, c)
 	return nil
 }
 
-func (w *packWriter) room(n int) error {
+// checkWrite returns an error if the msgpack library's next n bytes would exceed the size limit, or
+// if the output is nested too deeply. Checking the depth scans the whole output, so that is done
+// only each time the size has doubled.
+func (w *packWriter) checkWrite(n int) error {
 	size := len(w.buf) - w.start
 	if n > w.sizeMax-size {
 		return fmt.Errorf("%w: more than %d bytes (raise it with codec.MaxSize at registration, or send less)", ErrTooLarge, w.sizeMax)
@@ -71,7 +74,8 @@ func (w *packWriter) room(n int) error {
 	return nil
 }
 
-// packReader is the reader behind a msgpack decoder. It carries the scope.
+// packReader holds the state of decoding one msgpack body: the input, the current offset and the
+// [Scope]. It also serves as the io.Reader of the msgpack library's decoder.
 type packReader struct {
 	scope Scope
 	buf   []byte
@@ -79,8 +83,10 @@ type packReader struct {
 	dec   *msgpack.Decoder
 	libraryState
 	interning interning
-	scratch   []byte // for encoding a value again
-	verdict   error  // errLegacyForm or errCurrentForm, once a value has shown the dialect of the body
+	scratch   []byte // buffer for re-encoding values to detect their dialect
+	// verdict is errLegacyForm or errCurrentForm once a value has revealed the dialect of the body,
+	// and nil until then.
+	verdict error
 }
 
 // ScopeOfEncoder returns the scope of a msgpack encoder, for types with their own
@@ -165,7 +171,9 @@ func (p *packers) unpack(s Scope, body []byte, plan *plan, into reflect.Value) e
 	return nil
 }
 
-// failure returns the error of a body, in the form that tells Type.retry what to do next.
+// failure converts the decoding error err into the form that [Type.retry] expects: errLegacyForm if
+// the body is known to be in the legacy dialect, a [conclusive] error if it is known not to be, and
+// otherwise err wrapped in ErrMalformed.
 func (r *packReader) failure(err error) error {
 	err = fmt.Errorf("%w: %w", ErrMalformed, err)
 	switch r.verdict {
@@ -177,7 +185,7 @@ func (r *packReader) failure(err error) error {
 	return err
 }
 
-// chooseMsgpack sets up the encoding of a type by its fields.
+// chooseMsgpack sets up t to be encoded in msgpack, with a fast path if t is a simple struct.
 func chooseMsgpack(reg *Registry, t *Type) error {
 	plan, foreign, err := planFor(reg, t.goType)
 	if err != nil {
@@ -192,7 +200,8 @@ func chooseMsgpack(reg *Registry, t *Type) error {
 	return nil
 }
 
-// encoder returns the encoding function of t. If foreign is set, the output is checked.
+// encoder returns the encoding function of t. foreign indicates that users' methods write some of
+// the msgpack, in which case the function validates its own output.
 func (p *packers) encoder(t *Type, plan *plan, foreign bool) func(Scope, []byte, any) ([]byte, error) {
 	sizeMax, typ := t.sizeMax, t.goType
 	pointer := typ.Kind() == reflect.Pointer

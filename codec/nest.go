@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Append appends msg with its name and length, for a value inside another message. msg may
-// be nil. On error it returns b unchanged.
+// Append appends the wire name, the length and the encoding of msg to b. Use it to nest a value of
+// any registered type in another message, and [Registry.Read] to decode it. msg may be nil. On
+// error Append returns b unchanged.
 func (r *Registry) Append(s Scope, b []byte, msg any) ([]byte, error) {
 	if msg == nil {
 		return wire.AppendString(b, ""), nil
@@ -33,7 +34,8 @@ func (r *Registry) Append(s Scope, b []byte, msg any) ([]byte, error) {
 	return prefixLength(out, mark), nil
 }
 
-// prefixLength writes the length of the bytes that follow the byte at mark.
+// prefixLength replaces the placeholder byte b[mark] with the length of b[mark+1:] as a uvarint. If
+// the length needs more than one byte, the data is shifted.
 func prefixLength(b []byte, mark int) []byte {
 	n := len(b) - mark - 1
 	if n < 0x80 {
@@ -48,9 +50,9 @@ func prefixLength(b []byte, mark int) []byte {
 	return b
 }
 
-// Read decodes the value that Append wrote at the start of b, and returns the bytes after
-// it. If the value can't be decoded, it returns them along with the error; if b ends inside
-// the value, it returns none. The value keeps no part of b.
+// Read decodes the value that [Registry.Append] wrote at the start of b, and returns the remaining
+// bytes as rest. rest is valid even if the value can't be decoded, so the caller can skip the
+// value, but it is nil if b is truncated. msg doesn't alias b.
 func (r *Registry) Read(s Scope, b []byte) (msg any, rest []byte, err error) {
 	from := wire.NewReader(b)
 	name := from.Bytes()

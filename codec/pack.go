@@ -17,12 +17,12 @@ const (
 	packedNil   = 0xc0
 	packedFalse = 0xc2
 	packedTrue  = 0xc3
-	packedTime  = 0xff // extension -1
+	packedTime  = 0xff // msgpack extension type -1: timestamp
 )
 
-// appendSized appends the head of a value with a length: a single byte for lengths below
-// short, otherwise a code and a length of 8, 16 or 32 bits. If code8 is 0, there is no form
-// with 8 bits.
+// appendSized appends the shortest msgpack header for a value of length n. Lengths below short are
+// combined with the code fixed into one byte. Longer ones follow code8, code16 or code16+1, in 8,
+// 16 or 32 bits. code8 is 0 for msgpack types without an 8-bit form.
 func appendSized(b []byte, n, short int, fixed, code8, code16 byte) []byte {
 	switch {
 	case n < short:
@@ -110,7 +110,8 @@ func appendPackedTime(b []byte, t time.Time) []byte {
 	return binary.BigEndian.AppendUint32(append(b, 0xd6, packedTime), uint32(sec))
 }
 
-// enter begins a value with n elements or pairs.
+// enter must be called before writing an array or map of n entries. It increases the nesting depth
+// unless n is 0, and checks the limits on depth and size.
 func (w *packWriter) enter(n int) error {
 	if n == 0 {
 		return nil
@@ -122,7 +123,8 @@ func (w *packWriter) enter(n int) error {
 	return w.fits(0)
 }
 
-// leave ends a value that enter began.
+// leave undoes enter after an array or map of n entries has been written, and checks the size
+// limit.
 func (w *packWriter) leave(n int) error {
 	if n > 0 {
 		w.depth--
@@ -241,7 +243,8 @@ func (w *packWriter) list(v reflect.Value, elem *plan) error {
 	return w.leave(n)
 }
 
-// methodsOf returns the functions of a plan for values that encode themselves.
+// methodsOf returns an encoder and a decoder for typ that call the type's own methods, as
+// identified by own.
 func methodsOf(typ reflect.Type, own *pair) (enc func(*packWriter, reflect.Value) error, dec func(*packReader, reflect.Value) error) {
 	call := encodeCalls[own.enc]
 	nilable := typ.Kind() == reflect.Map || typ.Kind() == reflect.Slice
@@ -263,7 +266,8 @@ func methodsOf(typ reflect.Type, own *pair) (enc func(*packWriter, reflect.Value
 	return enc, decoderOf(own.format)
 }
 
-// encodeCalls encode a value with one of its methods.
+// encodeCalls maps the name of each supported encoding method to a function that calls the method
+// on v and writes the result as msgpack.
 var encodeCalls = map[string]func(w *packWriter, v any) error{
 	"AppendWire": func(w *packWriter, v any) error {
 		s := w.scope
@@ -307,10 +311,10 @@ var encodeCalls = map[string]func(w *packWriter, v any) error{
 	},
 }
 
-// appended writes the bytes that a method appends, preceded by their length.
+// appended calls an append-style encoding method, and wraps its output in a msgpack bin value.
 func (w *packWriter) appended(method func(b []byte) ([]byte, error)) error {
 	mark := len(w.buf)
-	b, err := method(append(w.buf, 0xc4, 0)) // room for the head, which is longer above 255 bytes
+	b, err := method(append(w.buf, 0xc4, 0)) // placeholder for the header, which is widened above 255 bytes
 	if err != nil {
 		return err
 	}
@@ -327,7 +331,8 @@ func (w *packWriter) appended(method func(b []byte) ([]byte, error)) error {
 	return w.fits(0)
 }
 
-// one calls a method that writes msgpack, and refuses anything but exactly one value.
+// one calls write, which runs the user's msgpack method with the given name, and returns an error
+// unless the method wrote exactly one valid value.
 func (w *packWriter) one(name string, write func() error) error {
 	mark := len(w.buf)
 	if err := write(); err != nil {
@@ -345,7 +350,7 @@ func (w *packWriter) one(name string, write func() error) error {
 	return nil
 }
 
-// isPlain reports whether values are encoded by their kind alone.
+// isPlain reports whether p's type has no encoding or decoding methods of its own.
 func (p *plan) isPlain() bool {
 	own, err := msgpackPair(p.typ)
 	return own == nil && err == nil

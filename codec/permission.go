@@ -2,28 +2,28 @@ package codec
 
 import "fmt"
 
-// Permission is an option of [Register]: senders on other nodes need it to send the type.
-// Permissions are bits and can be combined. Package remote gives each node the permissions
-// of its class. If a node lacks one, the values it sends aren't decoded, no matter how deep
-// they are nested in a message.
+// Permission is an option of [Register] that restricts which other nodes may send a type.
+// Permissions are bits, and can be combined. Package remote grants each peer the permissions of its
+// class, such as member or client. A value isn't decoded if its sender lacks a permission that its
+// type requires, no matter how deeply the value is nested in a message.
 type Permission uint8
 
-// The permissions.
+// The permissions that a type can require of its sender.
 const (
-	// PermissionMember: the sender is a member, not a client or an observer. It is for
-	// messages between the nodes of a program.
+	// PermissionMember requires that the sender is a member, not a client or an observer. Use it
+	// for messages between the nodes of a program.
 	PermissionMember Permission = 1 << iota
-	// PermissionStop: the sender may stop actors or make them fail.
+	// PermissionStop requires that the sender is allowed to stop actors or make them fail.
 	PermissionStop
-	// PermissionSelect: the sender may send to actors by a pattern of paths.
+	// PermissionSelect requires that the sender is allowed to address actors by a path pattern.
 	PermissionSelect
-	// PermissionSpawn: the sender may start actors.
+	// PermissionSpawn requires that the sender is allowed to start actors.
 	PermissionSpawn
 
 	permissionsAll = PermissionMember | PermissionStop | PermissionSelect | PermissionSpawn
 )
 
-// String names the permissions.
+// String returns the names of the permissions in r, joined by "+", or "none".
 func (r Permission) String() string {
 	if r == 0 {
 		return "none"

@@ -10,24 +10,28 @@ import (
 // plan holds the functions that encode and decode the values of one Go type in msgpack.
 // They are chosen at registration.
 type plan struct {
-	typ   reflect.Type
-	reg   *Registry // finds the types of values in fields of type any
-	enc   func(w *packWriter, v reflect.Value) error
-	dec   func(r *packReader, v reflect.Value) error // v must be settable and zero
-	empty func(v reflect.Value) bool                 // reports whether omitempty omits v
+	typ reflect.Type
+	reg *Registry // finds the types of values in fields of type any
+	enc func(w *packWriter, v reflect.Value) error
+	// Decodes the next value into v, which must be settable and zero.
+	dec   func(r *packReader, v reflect.Value) error
+	empty func(v reflect.Value) bool // reports whether omitempty omits v
 
-	fields *packStruct // nil unless the type is a struct that is encoded field by field
+	fields *packStruct // the struct's fields; nil unless the type is encoded field by field
 }
 
-// planner makes the plans for one registration. It refuses types whose values would not
-// come back equal.
+// planner builds the msgpack plans for a registered type and all types within it. It refuses types
+// whose values would change in a round trip.
 type planner struct {
-	reg     *Registry
-	plans   map[reflect.Type]*plan
-	foreign bool // some values are encoded by methods, so the type doesn't limit their nesting
+	reg   *Registry
+	plans map[reflect.Type]*plan
+	// foreign is set if a user's method writes msgpack directly. The writer can't track the nesting
+	// of that output, so the complete body must be validated.
+	foreign bool
 }
 
-// planFor returns the plan of a registered type, and whether its output must be checked.
+// planFor builds the msgpack plan for typ, or for its element type if typ is a pointer. foreign
+// reports whether users' methods write some of the msgpack, so that the output must be validated.
 func planFor(reg *Registry, typ reflect.Type) (p *plan, foreign bool, err error) {
 	pl := &planner{reg: reg, plans: map[reflect.Type]*plan{}}
 	path := typ.String()
@@ -43,7 +47,7 @@ func (pl *planner) plan(typ reflect.Type, path string) (*plan, error) {
 		return p, nil
 	}
 	p := &plan{typ: typ, reg: pl.reg, empty: emptyBy(typ)}
-	pl.plans[typ] = p // before its fields: the type may contain itself
+	pl.plans[typ] = p // cache the plan first, because the type may contain itself
 	if typ == reflect.TypeFor[time.Time]() {
 		p.enc, p.dec = packTime, unpackTime
 		return p, nil
@@ -61,7 +65,8 @@ func (pl *planner) plan(typ reflect.Type, path string) (*plan, error) {
 	return p, pl.build(p, path)
 }
 
-// scalarPlan returns the functions for a kind without elements. They are nil for other kinds.
+// scalarPlan returns the encoder and decoder for a boolean, numeric or string kind. For other
+// kinds, it returns the zero plan.
 func scalarPlan(kind reflect.Kind) plan {
 	switch kind {
 	case reflect.Bool:
@@ -201,8 +206,8 @@ func checkKey(typ reflect.Type, path string) error {
 	return nil
 }
 
-// emptyBy returns which values the tag option omitempty omits: those that arrive as the
-// zero value in any case, and also empty slices and maps, which then arrive as nil.
+// emptyBy returns a function that reports whether the tag option omitempty omits a value of typ. It
+// omits zero values, and also empty slices and maps, which then decode as nil.
 func emptyBy(typ reflect.Type) func(v reflect.Value) bool {
 	if typ == reflect.TypeFor[time.Time]() {
 		return func(v reflect.Value) bool { return timeIn(v).IsZero() }
@@ -257,10 +262,10 @@ func (pl *planner) buildStruct(p *plan, path string) error {
 type packStruct struct {
 	typ     reflect.Type
 	fields  []*packField
-	written []*packField // to a map: all but the markers
+	written []*packField // fields written in map form: all except embedded empty structs
 	byName  map[string]*packField
 	asArray bool
-	sparse  bool // fields may be omitted
+	sparse  bool // whether some fields may be omitted from the encoding
 
 	legacyKeys []string // keys that only the legacy dialect writes
 }
@@ -282,7 +287,8 @@ func (f *packField) at(v reflect.Value) (reflect.Value, bool) {
 	return v, true
 }
 
-// make is like at, but allocates the pointers on the path.
+// make returns the field f of struct v, allocating any nil embedded pointers on the path to the
+// field.
 func (f *packField) make(v reflect.Value) reflect.Value {
 	for _, i := range f.index {
 		if v.Kind() == reflect.Pointer {
@@ -342,7 +348,8 @@ func (s *packStruct) packAsArray(w *packWriter, v reflect.Value) error {
 	return w.leave(len(s.fields))
 }
 
-// unpack accepts both forms, so a struct can change from one to the other.
+// unpack decodes a struct from either a map or an array, so that stored data stays readable when a
+// type switches between the two forms.
 func (s *packStruct) unpack(r *packReader, v reflect.Value) error {
 	if r.null() {
 		return nil
@@ -384,7 +391,8 @@ func (s *packStruct) unpack(r *packReader, v reflect.Value) error {
 	return nil
 }
 
-// pathError says where in a value an error is.
+// pathError adds the path of the affected field, such as "Order.Price", to an encoding or decoding
+// error.
 type pathError struct {
 	path string
 	err  error

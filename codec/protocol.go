@@ -6,8 +6,9 @@ import (
 	"reflect"
 )
 
-// Registration adds something to a registry. [Named] makes the registration of a type. The
-// Register function of a package, such as router.Register, is a Registration too.
+// Registration is a function that registers types or errors in a registry. [Named] returns one for
+// a single type. The Register function of a package, such as router.Register, is a Registration
+// too.
 type Registration func(*Registry) error
 
 // Named returns the registration of type T under a name, which must never change. The options
@@ -16,7 +17,8 @@ func Named[T any](name string, opts ...Option) Registration {
 	return registration(reflect.TypeFor[T](), take[T], name, opts)
 }
 
-// registration isn't inlined, because each call of Named would then get a copy of the closure.
+// registration is the non-generic part of [Named]. It must not be inlined, because the closure
+// would then be compiled again for every call of Named.
 //
 //go:noinline
 func registration(typ reflect.Type, take func(slot any) any, name string, opts []Option) Registration {

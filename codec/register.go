@@ -20,9 +20,9 @@ type Appender interface {
 	AppendWire(s Scope, b []byte) ([]byte, error)
 }
 
-// Decoder is implemented by types that decode themselves. The method has a pointer receiver,
-// gets the whole body, and must not keep it. It should ignore bytes at the end, where newer
-// senders put new fields.
+// Decoder is implemented by types that decode themselves. DecodeWire must have a pointer receiver.
+// It receives all the bytes that AppendWire wrote, and must not retain them. It should ignore
+// trailing bytes, where newer senders put new fields.
 type Decoder interface {
 	DecodeWire(s Scope, b []byte) error
 }
@@ -31,7 +31,8 @@ type Decoder interface {
 // a [Permission], or a [Dialect].
 type Option interface{ apply(*Type) error }
 
-// Lane is the option that chooses the connection for a type's messages.
+// Lane is a registration option that selects the network connection for a type's messages. The only
+// valid value is [Control].
 type Lane uint8
 
 // Control sends a type on the control connection, which never queues behind user traffic.
@@ -46,13 +47,13 @@ func (l Lane) apply(t *Type) error {
 	return nil
 }
 
-// Priority is the option that says which messages a node accepts when it is short of
-// memory.
+// Priority is a registration option that specifies whether a node still accepts a type's messages
+// when it is low on memory. The only valid value is [HighPriority].
 type Priority uint8
 
-// HighPriority marks small messages that keep a system running or free memory. A node that
-// is short of memory still accepts them from other nodes when it refuses all other work.
-// Types with [Control] don't need it.
+// HighPriority marks small messages that keep a system running or free memory. A node that is low
+// on memory still accepts them from other nodes when it refuses all other work. Types with
+// [Control] don't need it.
 const HighPriority Priority = 1
 
 func (p Priority) apply(t *Type) error {
@@ -83,21 +84,32 @@ func (a Alias) apply(t *Type) error {
 	return checkName(string(a))
 }
 
-// Register makes values of type T encodable under a name, which must never change. It fails
-// with [ErrClash] if the name or the type is taken. It also refuses a type whose values
-// couldn't be encoded or decoded, or would come back different, and says why. Reasons are
-// an interface, one encoding method without its counterpart, encoding methods promoted from
-// an embedded field, an unexported field without the tag "-", a channel or function, two
-// fields with one name, and a pointer to something that may be nil; [DialectLegacy] waives
-// most of them for types that are already stored. The same registration may be repeated.
+// Register adds type T to reg under the wire name name, which must never change. It fails with
+// [ErrClash] if the name or the type is already registered differently. Repeating the same
+// registration is allowed.
 //
-// Use Register for a single type in a program without package troupe. A service calls troupe.Node.Register.
+// Register also refuses a type whose values couldn't be encoded, or would change in a round trip.
+// The error explains the cause, such as:
+//
+//   - an interface type (fields of type any are allowed)
+//   - an encoding method without its decoding method, or the reverse
+//   - encoding methods that are promoted from an embedded field
+//   - an unexported field without the tag "-"
+//   - a channel or a function
+//   - two fields with the same encoded name
+//   - a pointer to a value that may itself be nil
+//
+// [DialectLegacy] disables most of these checks, for types that are already stored.
+//
+// Use Register for a single type in a program without package troupe. A service calls
+// troupe.Node.Register.
 func Register[T any](reg *Registry, name string, opts ...Option) error {
 	return register(reg, reflect.TypeFor[T](), take[T], name, opts)
 }
 
-// take returns a copy of the value behind slot, a *T, and sets that value to zero. It is the only code of this
-// package that is compiled for each registered type: package reflect would allocate for small values too.
+// take returns a copy of the value that slot, a *T, points to, and zeroes the original. It is
+// generic because doing this by reflection would allocate even for small values. No other encoding
+// or decoding code is instantiated for each registered type.
 func take[T any](slot any) any {
 	value := slot.(*T)
 	msg := any(*value)
@@ -121,7 +133,7 @@ func register(reg *Registry, typ reflect.Type, take func(slot any) any, name str
 	}
 	if old, ok := reg.tables().byType[typ]; ok {
 		asked := t.by
-		t.enc, t.dec, t.place, t.how, t.id, t.by = old.enc, old.dec, old.place, old.how, old.id, old.by
+		t.enc, t.dec, t.newDecoder, t.how, t.id, t.by = old.enc, old.dec, old.newDecoder, old.how, old.id, old.by
 		if asked != nil {
 			t.id = asked.ID()
 		}
@@ -152,6 +164,8 @@ func checkName(name string) error {
 	return nil
 }
 
+// choose selects the encoding of t in the current dialect, in the order of preference that the
+// package documentation lists.
 func choose(reg *Registry, t *Type) error {
 	typ := t.goType
 	if typ.Kind() == reflect.Interface {
@@ -187,8 +201,8 @@ func choose(reg *Registry, t *Type) error {
 	return chooseMsgpack(reg, t)
 }
 
-// decodeTarget returns the value on which decoding methods are called: a new S if the type is *S,
-// and a new value of the type otherwise. The result is a pointer.
+// decodeTarget returns a pointer to a new zero value, on which a decoding method can be called. The
+// result is a *S whether the registered type is S or *S.
 func (t *Type) decodeTarget() any {
 	if t.isPointer() {
 		return reflect.New(t.goType.Elem()).Interface()
@@ -196,7 +210,8 @@ func (t *Type) decodeTarget() any {
 	return reflect.New(t.goType).Interface()
 }
 
-// decoded turns a decode target back into the message.
+// decoded converts target, a filled-in result of decodeTarget, to a value of the registered type.
+// It dereferences target unless that type is a pointer.
 func (t *Type) decoded(target any) any {
 	if t.isPointer() {
 		return target
@@ -228,7 +243,7 @@ func chooseWire(t *Type) {
 		return msg.(Appender).AppendWire(s, b)
 	}
 	if !t.isPointer() {
-		t.dec, t.place = t.decodeInto(), t.decodeAlone
+		t.dec, t.newDecoder = t.pooledDecoder(), t.exclusiveDecoder
 		return
 	}
 	t.dec = func(s Scope, body []byte) (any, error) {
@@ -240,13 +255,13 @@ func chooseWire(t *Type) {
 	}
 }
 
-// decodeSlot is a reusable place to decode values into. The message is a copy of it, which is the
-// only allocation.
+// decodeSlot is a reusable variable on which DecodeWire is called. The decoded message is a copy of
+// the variable, so that copy is the only allocation.
 type decodeSlot struct {
 	value any
-	into  Decoder // the same pointer as value
+	into  Decoder // pointer to the reusable variable, as a Decoder
 	take  func(slot any) any
-	dirty bool // a method failed and may have left data in it
+	dirty bool // whether a failed DecodeWire may have left data in the variable
 }
 
 func (t *Type) newDecodeSlot() *decodeSlot {
@@ -254,8 +269,10 @@ func (t *Type) newDecodeSlot() *decodeSlot {
 	return &decodeSlot{value: value, into: value.(Decoder), take: t.take}
 }
 
-// decode decodes a value. Afterwards the slot is zero again, unless it is dirty.
+// decode decodes body, and returns a copy of the result. After a success the slot is zeroed for
+// reuse. After a failure it is marked dirty, and must be discarded.
 func (p *decodeSlot) decode(s Scope, body []byte) (any, error) {
+	// Set before the call, so that a panic also leaves the slot dirty.
 	p.dirty = true
 	if err := p.into.DecodeWire(s, body); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
@@ -264,8 +281,9 @@ func (p *decodeSlot) decode(s Scope, body []byte) (any, error) {
 	return p.take(p.value), nil
 }
 
-// decodeInto returns a decoding function for concurrent use.
-func (t *Type) decodeInto() func(Scope, []byte) (any, error) {
+// pooledDecoder returns a function that decodes values of t with DecodeWire. The function uses a
+// pool of [decodeSlot] values, and is safe for concurrent use.
+func (t *Type) pooledDecoder() func(Scope, []byte) (any, error) {
 	decodeSlots := sync.Pool{New: func() any { return t.newDecodeSlot() }}
 	return func(s Scope, body []byte) (any, error) {
 		p := decodeSlots.Get().(*decodeSlot)
@@ -277,8 +295,9 @@ func (t *Type) decodeInto() func(Scope, []byte) (any, error) {
 	}
 }
 
-// decodeAlone is decodeInto for a single goroutine, which needs only one slot.
-func (t *Type) decodeAlone() func(Scope, []byte) (any, error) {
+// exclusiveDecoder returns a function that decodes values of t with DecodeWire. The function reuses
+// a single [decodeSlot], so only one goroutine may call it.
+func (t *Type) exclusiveDecoder() func(Scope, []byte) (any, error) {
 	p := t.newDecodeSlot()
 	return func(s Scope, body []byte) (any, error) {
 		if p.dirty {

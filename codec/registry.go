@@ -16,46 +16,51 @@ import (
 // MaxDepth is how deep a message may nest, counting maps, arrays and messages.
 const MaxDepth = 64
 
-// Scope is what encoding and decoding may need besides the value: the registry for nested
-// messages, and the system for refs. The zero value is enough for types without either.
+// Scope is the context of an encoding or decoding call. It provides the registry for nested
+// messages, and the actor system for resolving refs. The zero value is enough for types that
+// contain neither.
 type Scope struct {
 	// Registry finds the types of nested messages.
 	Registry *Registry
-	// System is the *actor.System that encodes or decodes, so that refs resolve; or another
-	// value with its method RefOf.
+	// System is the *actor.System in which the refs inside a message are resolved. Another value
+	// with the same RefOf method works too.
 	System any
-	// Denied are the permissions that the sender of the bytes lacks. Types that need one of
-	// them aren't decoded. It has no effect on encoding.
+	// Denied is the set of permissions that the sender of the encoded message lacks. Decoding a
+	// type that requires one of them fails with a [DeniedError]. Denied has no effect on encoding.
 	Denied Permission
 
-	// nesting has the depth in its low byte and the Dialect in its high byte. A further field
-	// would take a register from every call that passes a Scope.
+	// nesting holds the current nesting depth in its low byte, and the [Dialect] in its high byte.
+	// They share a field because a Scope is passed by value, and each field occupies a register in
+	// every call.
 	nesting uint16
 }
 
 func (s Scope) depth() int { return int(s.nesting & 0xff) }
 
-// dialect returns zero if the dialect is to be detected.
+// dialect returns the dialect set by [Scope.WithDialect], or zero if each payload's dialect must be
+// detected.
 func (s Scope) dialect() Dialect { return Dialect(s.nesting >> 8) }
 
-// Registry maps types to stable names and encodings. Each system has one. The zero value is
-// ready for use and knows the simple types. It is safe for concurrent use.
+// Registry maps Go types to wire names and encodings. Each actor system has one. The zero value is
+// ready for use, and already contains basic types such as string and int. It is safe for concurrent
+// use.
 type Registry struct {
 	registerMu  sync.Mutex
 	table       opaque.Pointer[table]
-	serializers map[uint32]Serializer // by id
-	used        []Serializer          // in the order in which they are asked
+	serializers map[uint32]Serializer // all serializers in use, by encoding id
+	used        []Serializer          // serializers passed to Use, in the order in which they are tried
 	msgpack     packers
-	errors      opaque.Pointer[map[string]error] // by name; never changed in place
+	errors      opaque.Pointer[map[string]error] // registered errors by name; the map is copied on write
 }
 
-// table is immutable once published.
+// table indexes the registered types by Go type and by wire name. It is immutable once published,
+// so readers need no lock.
 type table struct {
 	byType map[reflect.Type]*Type
 	byName map[string]*Type
 }
 
-// NewRegistry returns a registry that knows the simple types.
+// NewRegistry returns a registry that contains only the basic types, such as string and int.
 func NewRegistry() *Registry { return &Registry{} }
 
 // Type is a registered type: its name, its limits and its encoding. It is
@@ -63,23 +68,26 @@ func NewRegistry() *Registry { return &Registry{} }
 type Type struct {
 	name     string
 	goType   reflect.Type
-	take     func(slot any) any // see the function take; nil for the simple types
+	take     func(slot any) any // copies and zeroes the value behind a pointer; nil for basic types
 	control  bool
 	priority bool
 	sizeMax  int
 	aliases  []string
 	demands  Permission
-	dialect  Dialect // zero: detect it
+	dialect  Dialect // dialect given at registration; zero means detect it per payload
 	id       uint32
 	how      string
-	by       Serializer // nil: an encoding of this package
+	by       Serializer // the type's Serializer; nil if it is encoded without one
 	enc      func(s Scope, b []byte, msg any) ([]byte, error)
 	dec      func(s Scope, body []byte) (any, error)
-	legacy   func(s Scope, body []byte) (any, error)        // dec for the legacy dialect; nil: the same as dec
-	place    func() func(s Scope, body []byte) (any, error) // makes a dec for a single goroutine; nil: use dec
+	// Decoder for legacy payloads; nil if no separate one is needed.
+	legacy func(s Scope, body []byte) (any, error)
+	// newDecoder creates a faster decoding function that only one goroutine may use. It is nil if
+	// the type has none.
+	newDecoder func() func(s Scope, body []byte) (any, error)
 }
 
-// Name returns the stable name.
+// Name returns the wire name under which the type is registered.
 func (t *Type) Name() string { return t.name }
 
 // GoType returns the Go type of the values.
@@ -88,7 +96,7 @@ func (t *Type) GoType() reflect.Type { return t.goType }
 // Control reports whether values are sent on the control connection.
 func (t *Type) Control() bool { return t.control }
 
-// HighPriority reports whether a node that is short of memory still accepts values.
+// HighPriority reports whether a node that is low on memory still accepts messages of this type.
 func (t *Type) HighPriority() bool { return t.priority }
 
 // SizeMax returns the size in bytes of the largest body that is encoded or decoded.
@@ -104,8 +112,8 @@ func (t *Type) EncodingID() uint32 { return t.id }
 // Permissions returns the permissions that a sender on another node needs to send a value.
 func (t *Type) Permissions() Permission { return t.demands }
 
-// Append appends the body of msg, which must be of this type. On error it returns b
-// unchanged.
+// Append appends the encoding of msg, without its wire name, to b. msg must be of this type. On
+// error Append returns b unchanged.
 func (t *Type) Append(s Scope, b []byte, msg any) (out []byte, err error) {
 	start := len(b)
 	defer func() {
@@ -126,7 +134,7 @@ func (t *Type) Append(s Scope, b []byte, msg any) (out []byte, err error) {
 	return out, nil
 }
 
-// Decode returns the value that Append encoded. The value keeps no part of body.
+// Decode decodes body, as written by [Type.Append]. The result doesn't alias body.
 func (t *Type) Decode(s Scope, body []byte) (msg any, err error) {
 	return t.decodeBy(t.dec, s, body)
 }
@@ -140,10 +148,10 @@ type Decoding struct {
 
 // Decoding returns a new Decoding of the type.
 func (t *Type) Decoding() *Decoding {
-	if t.place == nil {
+	if t.newDecoder == nil {
 		return &Decoding{typ: t, dec: t.dec}
 	}
-	return &Decoding{typ: t, dec: t.place()}
+	return &Decoding{typ: t, dec: t.newDecoder()}
 }
 
 // Type returns the type of the values.
@@ -213,7 +221,8 @@ func (r *Registry) Named(name string) (*Type, error) {
 	return nil, &UnregisteredError{Name: name}
 }
 
-// Encode appends msg's body to b, and also returns the name of its type.
+// Encode appends the encoding of msg to b. It returns the wire name of msg's type separately;
+// [Registry.Decode] needs both.
 func (r *Registry) Encode(s Scope, b []byte, msg any) (name string, out []byte, err error) {
 	t, err := r.Of(msg)
 	if err != nil {

@@ -16,7 +16,7 @@ type Field struct {
 	// Kind is a Go kind, "time", "bytes", "slice", "map", "struct", "any", or "encoded" for
 	// a type that encodes itself.
 	Kind string
-	// Optional says that the field is omitted if it is zero or nil.
+	// Optional indicates that the field is omitted if it is zero or nil.
 	Optional bool
 }
 
@@ -80,12 +80,13 @@ func (t *Type) Fields() []Field {
 	return nil
 }
 
+// description collects the fields of one type for a schema.
 type description struct {
 	tag    string
-	legacy bool // describe the legacy dialect
+	legacy bool // whether to list the fields as the legacy dialect encodes them
 	pair   func(reflect.Type) (*pair, error)
 	fields []Field
-	busy   map[reflect.Type]string // the types being described, with the paths where they began
+	busy   map[reflect.Type]string // field path of each enclosing struct type, to detect recursion
 }
 
 // own reports whether values of a type encode themselves.
@@ -182,7 +183,7 @@ func (d *description) structure(prefix string, typ reflect.Type) {
 	}
 }
 
-// packed is like structure, but for msgpack.
+// packed adds the fields of struct typ as msgpack encodes them, with prefix before their names.
 func (d *description) packed(prefix string, typ reflect.Type) {
 	list, asArray, _ := fieldsOf(typ, "") // fails only for types in the legacy dialect
 	if d.legacy {

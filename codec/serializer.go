@@ -9,11 +9,11 @@ import (
 // The ids of built-in encodings. Numbers below 1000 are reserved for them. An id identifies
 // a format, not an implementation.
 const (
-	IDWire     uint32 = 1 // AppendWire and DecodeWire
+	IDWire     uint32 = 1 // the type's AppendWire and DecodeWire methods
 	IDBinary   uint32 = 2 // encoding.BinaryAppender and encoding.BinaryUnmarshaler
 	IDMsgpack  uint32 = 3
-	IDBasic    uint32 = 4 // string, int and the like
-	IDProtobuf uint32 = 5 // package codec/protobuf, or another implementation
+	IDBasic    uint32 = 4 // the built-in encoding of basic types such as string and int
+	IDProtobuf uint32 = 5 // Protocol Buffers, by codec/protobuf or another implementation
 	IDJSON     uint32 = 6
 	IDRaw      uint32 = 7
 )
@@ -31,7 +31,8 @@ type Serializer interface {
 	// ID returns the number of the encoding. It must never change and must be the same on
 	// all nodes: at least 1000, or IDProtobuf for another implementation of that format.
 	ID() uint32
-	// Check returns why values of a type can't be encoded, or nil if they can.
+	// Check returns nil if the serializer can encode values of typ, and otherwise an error that
+	// explains why not.
 	Check(typ reflect.Type) error
 	// Append appends the encoding of msg to b and returns the extended slice.
 	Append(s Scope, b []byte, msg any) ([]byte, error)
@@ -63,7 +64,7 @@ func (r *Registry) Use(s Serializer) error {
 	}
 	r.registerMu.Lock()
 	defer r.registerMu.Unlock()
-	if err := r.know(s); err != nil {
+	if err := r.addSerializer(s); err != nil {
 		return fmt.Errorf("use serializer: %w", err)
 	}
 	for _, u := range r.used {
@@ -75,8 +76,9 @@ func (r *Registry) Use(s Serializer) error {
 	return nil
 }
 
-// know records the serializer of an id. The caller must hold registerMu.
-func (r *Registry) know(s Serializer) error {
+// addSerializer records s under its encoding id. It fails with [ErrClash] if the id is reserved or
+// belongs to a different serializer. The caller must hold registerMu.
+func (r *Registry) addSerializer(s Serializer) error {
 	id := s.ID()
 	switch s.(type) {
 	case JSON, Raw:
@@ -103,8 +105,9 @@ func sameSerializer(a, b Serializer) bool {
 	return v.Type() == w.Type() && v.Comparable() && w.Comparable() && v.Equal(w)
 }
 
-// detect returns the serializer for a type without encoding methods, if there is one.
-// variant returns the form of a serializer that checks the type.
+// detect returns the first serializer passed to [Registry.Use] that can encode typ, or nil. It
+// calls Check on variant(s) rather than on s, so that the caller can substitute the rules of the
+// legacy dialect.
 func (r *Registry) detect(typ reflect.Type, variant func(Serializer) Serializer) Serializer {
 	r.registerMu.Lock()
 	used := r.used
@@ -117,11 +120,12 @@ func (r *Registry) detect(typ reflect.Type, variant func(Serializer) Serializer)
 	return nil
 }
 
-// chooseSerializer makes chosen the encoding of a type. s does the work: chosen itself, or its
-// variant for a dialect.
+// chooseSerializer sets up t to be encoded by a serializer. chosen is the serializer that is
+// recorded in the registry, and s is the one that is actually called. They differ only if the
+// legacy dialect substitutes its own variant.
 func chooseSerializer(reg *Registry, t *Type, chosen, s Serializer) error {
 	reg.registerMu.Lock()
-	err := reg.know(chosen)
+	err := reg.addSerializer(chosen)
 	reg.registerMu.Unlock()
 	if err != nil {
 		return err

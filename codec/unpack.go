@@ -17,7 +17,7 @@ import (
 // elements are complete. Users' methods get only the bytes of their own value, so this
 // stays true after they return.
 
-// null reads a nil, if there is one.
+// null consumes the next value if it is a msgpack nil, and reports whether it did.
 func (r *packReader) null() bool {
 	if r.buf[r.off] == packedNil {
 		r.off++
@@ -36,8 +36,10 @@ func (r *packReader) skip() error {
 	return err
 }
 
-// sized reads the length of a value that begins with one of the codes. It returns false if
-// the value begins with another byte.
+// sized consumes the header of a variable-length msgpack value, and returns the length. fixed and
+// mask describe the one-byte header, and code8, code16 and code16+1 are the codes for lengths of 8,
+// 16 and 32 bits. If the next value has none of these codes, sized consumes nothing and returns
+// false.
 func (r *packReader) sized(fixed, mask, code8, code16 byte) (n int, ok bool) {
 	b := r.buf[r.off:]
 	switch c := b[0]; {
@@ -60,7 +62,8 @@ func (r *packReader) sized(fixed, mask, code8, code16 byte) (n int, ok bool) {
 func (r *packReader) mapLen() (int, bool)  { return r.sized(0x80, 0x0f, 0, 0xde) }
 func (r *packReader) listLen() (int, bool) { return r.sized(0x90, 0x0f, 0, 0xdc) }
 
-// raw reads a string or bytes; the result is part of the body.
+// raw reads a msgpack string or bin value, and returns its content, which aliases the input. It
+// returns false if the next value has another type.
 func (r *packReader) raw() ([]byte, bool) {
 	n, ok := r.sized(0xa0, 0x1f, 0xd9, 0xda)
 	if !ok {
@@ -337,7 +340,8 @@ func unpackArray(elem *plan) func(r *packReader, v reflect.Value) error {
 	}
 }
 
-// decodeCalls decode a value with one of its methods.
+// decodeCalls maps the name of each supported decoding method to a function that calls the method
+// on v with the next msgpack value.
 var decodeCalls = map[string]func(r *packReader, v any) error{
 	"DecodeWire": func(r *packReader, v any) error {
 		s := r.scope
@@ -345,16 +349,18 @@ var decodeCalls = map[string]func(r *packReader, v any) error{
 		if s.depth() > MaxDepth {
 			return fmt.Errorf("%w: %d levels", ErrTooDeep, MaxDepth)
 		}
-		return r.handed(v, func(p []byte) error { return v.(Decoder).DecodeWire(s, p) })
+		return r.passBytes(v, func(p []byte) error { return v.(Decoder).DecodeWire(s, p) })
 	},
-	"UnmarshalBinary": func(r *packReader, v any) error { return r.handed(v, v.(encoding.BinaryUnmarshaler).UnmarshalBinary) },
-	"UnmarshalText":   func(r *packReader, v any) error { return r.handed(v, v.(encoding.TextUnmarshaler).UnmarshalText) },
+	"UnmarshalBinary": func(r *packReader, v any) error {
+		return r.passBytes(v, v.(encoding.BinaryUnmarshaler).UnmarshalBinary)
+	},
+	"UnmarshalText": func(r *packReader, v any) error { return r.passBytes(v, v.(encoding.TextUnmarshaler).UnmarshalText) },
 	"UnmarshalMsgpack": func(r *packReader, v any) error {
 		at := r.off
 		if r.scope.dialect() == 0 && msgpcode.IsExt(r.buf[at]) {
 			// The legacy dialect wraps the types of msgpack.RegisterExt in an extension, which
 			// only the library can recognize. It passes other types their whole value.
-			if r.lend(func(d *msgpack.Decoder) error { return d.Decode(v) }) == nil {
+			if r.withLibrary(func(d *msgpack.Decoder) error { return d.Decode(v) }) == nil {
 				return nil
 			}
 			r.off = at
@@ -365,10 +371,11 @@ var decodeCalls = map[string]func(r *packReader, v any) error{
 		}
 		return v.(msgpack.Unmarshaler).UnmarshalMsgpack(slices.Clone(r.buf[at:r.off]))
 	},
-	"DecodeMsgpack": func(r *packReader, v any) error { return r.lend(v.(msgpack.CustomDecoder).DecodeMsgpack) },
+	"DecodeMsgpack": func(r *packReader, v any) error { return r.withLibrary(v.(msgpack.CustomDecoder).DecodeMsgpack) },
 }
 
-// decoderOf returns the decoder for values that decode themselves in a format.
+// decoderOf returns a decoder that calls the value's own decoding method, as specified by f. A
+// msgpack nil leaves the value unchanged.
 func decoderOf(f *format) func(*packReader, reflect.Value) error {
 	decode := decodeCalls[f.decode.name]
 	return func(r *packReader, v reflect.Value) error {
@@ -379,8 +386,9 @@ func decoderOf(f *format) func(*packReader, reflect.Value) error {
 	}
 }
 
-// handed passes bytes to a decoding method.
-func (r *packReader) handed(v any, method func([]byte) error) error {
+// passBytes reads the next string or bin value, and passes its content to method, a decoding method
+// of v.
+func (r *packReader) passBytes(v any, method func([]byte) error) error {
 	p, ok := r.raw()
 	if !ok {
 		return r.unexpected(reflect.TypeOf(v).Elem())

@@ -10,10 +10,11 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// The msgpack library trusts the lengths in its input: version 5.4 allocates all that they
-// announce. checkStructure is not enough, because it treats the content of an extension as
-// opaque, whereas the library parses that content wherever it expects a map, and so do the
-// decoders of users' extensions. The reader therefore checks what the library reads from it.
+// This file protects the msgpack library from untrusted input. The library trusts the lengths that
+// it reads, and version 5.4 allocates the full announced size. checkStructure is not enough,
+// because it skips the content of extensions. The library parses that content wherever it expects a
+// map, and so do the decoders of users' extensions. The packReader therefore validates lengths as
+// the library reads them.
 
 const (
 	// maxFrames limits the call stack while the library decodes. Values within MaxDepth need
@@ -25,14 +26,19 @@ const (
 
 // libraryState is the state of a packReader while the library reads from it.
 type libraryState struct {
-	elements int    // how many more elements arrays and maps may announce
-	codeEnd  int    // the offset after the last byte that was read alone, as format codes are
-	reads    uint32 // counts single-byte reads
-	refused  error  // fails all further reads, because the library ignores errors when it peeks
+	elements int // remaining budget for the total length of all arrays and maps
+	// codeEnd is the offset after the last single-byte read. The library reads msgpack type codes
+	// that way, so a read at this offset may be a length.
+	codeEnd int
+	reads   uint32 // number of single-byte reads, for the periodic check of the stack
+	// refused is the error of a failed length or stack check. It is stored, and all further reads
+	// fail, because the library ignores errors when it peeks.
+	refused error
 }
 
-// lend lets the library decode the next value, and no more than that value.
-func (r *packReader) lend(decode func(*msgpack.Decoder) error) error {
+// withLibrary calls decode with the msgpack library's decoder, whose input is restricted to the
+// next value. It returns an error unless decode consumes that whole value.
+func (r *packReader) withLibrary(decode func(*msgpack.Decoder) error) error {
 	at, all := r.off, r.buf
 	if err := r.skip(); err != nil {
 		return err
@@ -85,8 +91,9 @@ func (r *packReader) UnreadByte() error {
 	return nil
 }
 
-// checkLength refuses a length of width bytes that announces more than the value can hold.
-// Every element takes at least one byte, which bounds the sum over all arrays and maps.
+// checkLength validates the length field of width bytes that the msgpack library is about to read,
+// and fails the read if the remaining input is too short for that length. Every element occupies at
+// least one byte, which also bounds the total length of all arrays and maps.
 func (r *packReader) checkLength(width int) {
 	b := r.buf[min(r.off, len(r.buf)):]
 	if len(b) < width {
@@ -96,22 +103,22 @@ func (r *packReader) checkLength(width int) {
 	if width == 4 {
 		code, n = code-1, uint64(binary.BigEndian.Uint32(b)) // each 32-bit code follows its 16-bit code
 	}
-	room := uint64(len(b) - width)
+	available := uint64(len(b) - width)
 	switch code {
 	case 0xc5, 0xc8, 0xda: // bin, ext, str
 	case 0xdc, 0xde: // array, map
-		room = min(room, uint64(r.elements))
-		r.elements -= int(min(n, room))
+		available = min(available, uint64(r.elements))
+		r.elements -= int(min(n, available))
 	default:
 		return
 	}
-	if n > room {
-		r.refuse(fmt.Errorf("a length of %d at byte %d, where at most %d is possible", n, r.off-1, room))
+	if n > available {
+		r.refuse(fmt.Errorf("a length of %d at byte %d, where at most %d is possible", n, r.off-1, available))
 	}
 }
 
-// checkStack refuses nesting inside extensions before it overflows the stack. The reader
-// can't see where values end, so it measures the stack itself.
+// checkStack aborts decoding before deeply nested data inside an extension overflows the stack. The
+// reader can't track the library's nesting depth, so it counts stack frames instead.
 func (r *packReader) checkStack() {
 	var frame [1]uintptr
 	if runtime.Callers(maxFrames, frame[:]) > 0 {
@@ -119,7 +126,8 @@ func (r *packReader) checkStack() {
 	}
 }
 
-// refuse ends the loan's input.
+// refuse aborts the msgpack library's decoding with err. It discards the remaining input, so that
+// all further reads fail.
 func (r *packReader) refuse(err error) {
 	r.refused, r.buf = err, nil
 }
