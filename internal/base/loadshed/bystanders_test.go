@@ -109,10 +109,10 @@ func TestImpatientAsksFailNoOtherAskInAQueueThatDoesNotGrow(t *testing.T) {
 		{perSecond: 2, timeout: sec}, {perSecond: 15, timeout: sec}, {perSecond: 10, timeout: 3 * sec}, {perSecond: 10, timeout: 5 * sec},
 		{200, sec, loadshed.Declaration{ReadOnly: true}}, {200, sec, loadshed.Declaration{Class: "status"}},
 	} {
-		for _, patient := range []time.Duration{10 * sec, 40 * sec} {
+		for _, longTimeout := range []time.Duration{10 * sec, 40 * sec} {
 			for _, workers := range []bool{false, true} {
-				eachSeed(t, fmt.Sprint(polls, patient, workers), shape{hosts: 1, entities: 1, workers: workers}, func(t *testing.T, m *model) {
-					m.keepOpen(120, 150*sec, func() *request { return write(0, m.between(10*ms, 40*ms), patient) })
+				eachSeed(t, fmt.Sprint(polls, longTimeout, workers), shape{hosts: 1, entities: 1, workers: workers}, func(t *testing.T, m *model) {
+					m.keepOpen(120, 150*sec, func() *request { return write(0, m.between(10*ms, 40*ms), longTimeout) })
 					m.offer(0, 150*sec, polls.perSecond, func() *request { return &request{timeout: polls.timeout, declared: polls.declared} })
 					m.run()
 					o := m.outcome(0, m.now, true)

@@ -5,25 +5,29 @@ import (
 	"time"
 )
 
-// census describes the recent asks of one mailbox: which timeouts they have, and whether their number grows. The zero value is
-// ready.
+// census keeps statistics about one mailbox: a histogram of the timeouts of recent asks, and
+// whether the queue is growing. The zero value is ready for use.
 type census struct {
 	byTimeout [timeoutBuckets]uint32
 	total     int
 
-	patient   Head // a recent ask with about the longest timeout
-	patientAt time.Time
+	longTimeout   Head // a recent ask whose timeout is close to the longest seen
+	longTimeoutAt time.Time
 
-	peak int       // the highest length of the queue; 0: unknown
-	grew time.Time // when the queue last exceeded its peak
+	peak int       // highest recorded length of the queue; 0 if unknown
+	grew time.Time // when the queue last grew beyond its recorded peak length
 
-	hasExpired bool // an ask that stands for the mailbox has expired
+	hasExpired bool // whether an ask that is typical of the mailbox has expired
 }
 
 const (
-	timeoutBuckets = 96 // four for each doubling, from a millisecond on
-	minCensus      = 64 // asks that the census of a short queue covers
-	minLong        = 16 // messages of a queue whose length shows a trend
+	// timeoutBuckets is the size of the histogram of timeouts, which starts at one millisecond and
+	// has four buckets for each doubling.
+	timeoutBuckets = 96
+	// minCensus is the minimum number of asks that the histogram of timeouts collects before its
+	// counts are halved.
+	minCensus = 64
+	minLong   = 16 // shortest queue, in messages, whose growth is meaningful
 )
 
 func bucketOf(timeout time.Duration) int {
@@ -31,7 +35,7 @@ func bucketOf(timeout time.Duration) int {
 	return min(4*(exponent-2)+int(8*fraction), timeoutBuckets-1)
 }
 
-// isMuchLonger reports whether a timeout is considerably longer than another timeout.
+// isMuchLonger reports whether timeout is more than 1.5 times as long as than.
 func isMuchLonger(timeout, than time.Duration) bool { return timeout-than > than/2 }
 
 func (c *census) add(now time.Time, h Head) {
@@ -40,8 +44,8 @@ func (c *census) add(now time.Time, h Head) {
 	}
 	c.byTimeout[bucketOf(h.Timeout)]++
 	c.total++
-	if !isMuchLonger(c.patient.Timeout, h.Timeout) || now.Sub(c.patientAt) > c.patient.Timeout {
-		c.patient, c.patientAt = h, now
+	if !isMuchLonger(c.longTimeout.Timeout, h.Timeout) || now.Sub(c.longTimeoutAt) > c.longTimeout.Timeout {
+		c.longTimeout, c.longTimeoutAt = h, now
 	}
 	switch {
 	case c.peak == 0 || h.Behind == 0:
@@ -61,19 +65,21 @@ func (c *census) halve() {
 
 func (c *census) noteGrowth(now time.Time, length int) { c.peak, c.grew = length, now }
 
-// hasGrown reports whether the queue has grown while an ask waited.
+// hasGrown reports whether the queue grew while ask h was waiting in it.
 func (c *census) hasGrown(now time.Time, h Head) bool { return now.Sub(c.grew) < h.waited() }
 
-// isUnderControl reports whether a queue is long enough to be judged alone, doesn't grow, and has met its deadlines.
+// isUnderControl reports whether the mailbox is evidently keeping up: its queue has been long
+// enough to show a trend, it isn't growing, and no typical ask has expired.
 func (c *census) isUnderControl(now time.Time, h Head) bool {
 	grows := c.hasGrown(now, h) && h.Behind >= c.peak-c.peak/8
 	return c.peak >= minLong && !grows && !c.hasExpired
 }
 
-// represents reports whether asks with a timeout and a declaration stand for the whole mailbox: at least half of the asks have
-// no more time, and the patient asks have made the same declaration.
+// represents reports whether asks with the given timeout and declaration d are typical of the
+// mailbox. At least half of the recent asks must have a similar or shorter timeout. If some asks
+// have a much longer timeout, their declaration must be d too.
 func (c *census) represents(timeout time.Duration, d Declaration) bool {
-	if c.patient.Declaration != d && isMuchLonger(c.patient.Timeout, timeout) {
+	if c.longTimeout.Declaration != d && isMuchLonger(c.longTimeout.Timeout, timeout) {
 		return false
 	}
 	alike := 0

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// kind tells the classes of a group apart, together with their timeouts.
+// kind is the key that, together with the timeout, selects the class of an ask within its group.
 type kind struct {
-	request  reflect.Type // nil in a class that requests have named
+	request  reflect.Type // type of the request; nil if it declares a class name
 	readOnly bool
 	starts   bool
 }
@@ -22,8 +22,9 @@ func kindOf(a *Ask) kind {
 
 func (k kind) isDeclared() bool { return k.request == nil || k.readOnly }
 
-// class is the asks of a group that have the same kind and about the same timeout. A class turns the starts and answers of its
-// asks into samples for its limiter. The gate's lock guards the class.
+// class tracks asks that are limited together, because they have the same declared name, the same
+// [kind] and a similar timeout. It measures their latencies, and periodically passes a [sample] to
+// its limiter. Gate.mu guards all fields.
 type class struct {
 	gate  *Gate
 	group *group
@@ -31,26 +32,31 @@ type class struct {
 	limiter
 
 	open     tickets
-	places   [places]int // of the open asks
+	places   [places]int // number of unanswered asks that wait in each Place
 	sample   sample
-	stepped  time.Time // the start of the sample
-	used     time.Time // when an ask last came
-	progress time.Time // of the last answer
-	served   time.Time // when its queue has last done useful work, or drained
-	passed   time.Time // the latest start of a slow ask that has been answered
-	bypass   *bypass   // nil unless a queue stands, and in a declared class
-	tenants  tenants
-	tally    tally
+	stepped  time.Time // when the current measurement interval began
+	used     time.Time // when the latest ask of the class arrived
+	progress time.Time // when an ask of the class was last answered
+	// served is when the class's queue last made useful progress, by answering in time or by
+	// reducing its backlog.
+	served time.Time
+	passed time.Time // latest start time among the slow asks answered so far
+	// bypass predicts which asks will be quick. It is nil while the class has no standing queue,
+	// and always nil if the requests have a [Declaration].
+	bypass  *bypass
+	tenants tenants
+	tally   tally
 }
 
 func (c *class) takes(k kind, timeout time.Duration) bool {
 	return c.kind == k && timeout >= c.timeout-c.timeout/3 && timeout-c.timeout <= c.timeout/2
 }
 
-// quickLimit is the longest latency of a quick ask, and the shortest length of a step.
+// quickLimit returns the latency below which an ask counts as quick. It is also the minimum length
+// of a measurement interval.
 func (c *class) quickLimit() time.Duration { return c.timeout / 20 }
 
-// admit reports whether an ask is admitted, and then observes the ask.
+// admit reports whether ask a may be handled. If so, the class tracks the ask until it is answered.
 func (c *class) admit(now time.Time, a *Ask) bool {
 	c.used = now
 	c.advance(now)
@@ -64,6 +70,7 @@ func (c *class) admit(now time.Time, a *Ask) bool {
 	competes := a.Tenant.Counts && !bypasses && c.hasQueue()
 	spared := competes && c.spares(now, a.Tenant.Name)
 	withinLimit := float64(c.open.n) < c.limit || spared && c.isLimited()
+	// An ask within the limit is refused too if it has too little time left to be answered.
 	if !bypasses && c.isLimited() && (!withinLimit || a.Deadline.Sub(now) < min(c.latency, c.timeout/2)) {
 		c.sample.refused++
 		c.tally.refuse(now, a.Actor, c.place())
@@ -90,14 +97,20 @@ func (c *class) admit(now time.Time, a *Ask) bool {
 	return true
 }
 
-// spares counts an ask, and reports whether its tenant is within its share. A light tenant may have a class to itself, and still
-// share the queue with the heavy tenant of another class. So the group's shares apply where the class's own shares spare nobody.
+// spares counts an ask of tenant, and reports whether the tenant is within its fair share and so
+// exempt from the limit.
+//
+// A tenant with little traffic may be alone in its class, yet share the real queue with a busy
+// tenant of another class. So if the shares of the class exempt no tenant, the shares of the whole
+// group apply.
 func (c *class) spares(now time.Time, tenant string) bool {
 	inClass := c.tenants.offer(now, tenant)
 	inGroup := c.group.tenants.offer(now, tenant)
 	return inClass || inGroup && !c.tenants.sparesAny && c.latency < c.timeout*2/3
 }
 
+// answer records in the current sample that the ask of ticket t has been answered, and frees the
+// ticket. failed indicates that the answer is an error.
 func (c *class) answer(now time.Time, t *ticket, failed bool) {
 	c.markSlow(now)
 	s, latency := &c.sample, now.Sub(t.began)
@@ -143,8 +156,11 @@ func (c *class) succeedQuickly(now time.Time, t *ticket) {
 	}
 }
 
-// running returns the class that the asks of c would have if they didn't start their actors, or nil. The quick answers of c count for
-// the majority of that class too, because an overloaded actor runs, while most of its bystanders may have to start.
+// running returns the counterpart of c for actors that are already running, if c is a class of asks
+// that start their actors. It returns nil if there is no such counterpart.
+//
+// Quick answers in c also count as evidence against limiting the counterpart. An overloaded actor
+// is always running, whereas most of the unaffected actors may have to be started first.
 func (c *class) running() *class {
 	if !c.starts {
 		return nil
@@ -152,7 +168,8 @@ func (c *class) running() *class {
 	return c.group.find(kind{request: c.request, readOnly: c.readOnly}, c.timeout)
 }
 
-// predictor returns the bypass that identifies the quick operations of the class, or nil.
+// predictor returns the [bypass] that predicts which asks of the class will be quick, or nil if
+// there is none.
 func (c *class) predictor() *bypass {
 	if running := c.running(); running != nil && c.bypass == nil {
 		return running.bypass
@@ -166,7 +183,8 @@ func (c *class) close(t *ticket) {
 	c.gate.freeTicket(t)
 }
 
-// markSlow counts the asks that have been open for too long to be quick.
+// markSlow marks the asks that have been unanswered for quickLimit as slow, and counts them in the
+// current sample.
 func (c *class) markSlow(now time.Time) {
 	for t := c.open.young; t != nil && now.Sub(t.began) >= c.quickLimit(); t = t.newer {
 		t.slow, c.open.young = true, t.newer
@@ -181,8 +199,9 @@ func (c *class) markSlow(now time.Time) {
 	}
 }
 
-// forgetSkipped closes the expired asks that seem to wait in no queue. An expired ask in a queue still takes its turn, and
-// so stays open.
+// forgetSkipped stops tracking the expired asks that will probably never be answered, for example
+// because much later asks have been answered. An expired ask that is still queued remains tracked,
+// because it will still use the bottleneck.
 func (c *class) forgetSkipped(now time.Time) {
 	silent := now.Sub(c.progress) > 2*c.timeout && !c.sample.shared
 	for t := c.open.oldest; t != nil && now.After(t.expires); t = c.open.oldest {
@@ -196,7 +215,8 @@ func (c *class) forgetSkipped(now time.Time) {
 	}
 }
 
-// advance gives the limiter a sample, if a step is over. A step with few answers lasts longer.
+// advance passes the current sample to the limiter and starts a new one, if the measurement
+// interval has elapsed. An interval with too few answers is extended, up to the class's timeout.
 func (c *class) advance(now time.Time) {
 	c.markSlow(now)
 	s := &c.sample
@@ -229,7 +249,7 @@ func (c *class) isUnused(now time.Time) bool { return now.Sub(c.used) > 2*c.time
 
 func (c *class) hasQueue() bool { return c.isLimited() || c.detector.steps > 0 }
 
-// place returns where most open asks wait.
+// place returns the Place in which the largest number of the class's unanswered asks wait.
 func (c *class) place() (most Place) {
 	for p, n := range c.places {
 		if n > c.places[most] {

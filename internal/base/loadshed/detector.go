@@ -5,27 +5,37 @@ import (
 	"time"
 )
 
-// detector tells an overloaded bottleneck from other causes of slow or missing answers. It is a pure value.
+// detector distinguishes an overloaded bottleneck from other causes of slow or missing answers. It
+// is a plain value without a clock or locks.
 //
-// A queue delays all asks alike, and keeps answering. So a queue stands while each step has answers, of which even the
-// fastest is slow and the others aren't much slower. Long polls, and a dependency that doesn't answer, fail that test. A
-// standing queue is overloaded if it gets more asks than it answers, and can't meet the deadlines any more. A limit
-// would also refuse asks that don't need the queue, so the detector reports only a queue that gives most of the answers.
+// A queue delays all asks by about the same time, and keeps producing answers. So the detector
+// assumes a standing queue while, in each sample, even the fastest answer is slow and the others
+// aren't much slower. Long polls, and a dependency that doesn't answer, fail that test.
+//
+// A standing queue is overloaded if it receives more asks than it answers, and can no longer meet
+// the deadlines. A limit would also refuse asks that don't need the queue, so the detector reports
+// an overload only if most answers have waited in the queue.
 type detector struct {
-	wasFast bool // the class has had a time without slow asks
+	wasFast bool // whether the class has ever had a period of low latency
 
-	steps       int // for which the queue has stood
+	steps       int // number of consecutive samples with a standing queue
 	first, last sample
-	highest     time.Duration // of the steps' levels
+	highest     time.Duration // highest queueing delay since the standing queue formed
 	recent      [recentSteps]sample
-	skipped     bool // an ask was passed over while the queue stood
-	missing     int  // steps in a row in which a sixth of the answers were late
-	majority    majority
+	// skipped is set if an ask has expired without an answer since the standing queue formed.
+	skipped bool
+	// missing is the number of consecutive samples in which about a sixth or more of the slow asks
+	// missed their deadlines.
+	missing  int
+	majority majority
 
-	standing, missed balance // after the first step of the queue, and of the missed deadlines
+	// standing counts the arrivals and answers since the standing queue formed, and missed counts
+	// those since asks began to miss their deadlines. Each omits the first sample of its period.
+	standing, missed balance
 }
 
-// majority compares the answers of a queue with the answers of bystanders, with an exponential decay.
+// majority counts, with exponential decay, the answers that waited in the queue and the quick
+// answers that avoided it (bystanders).
 type majority struct{ queued, bystanders float64 }
 
 func (m *majority) add(s sample) {
@@ -33,38 +43,45 @@ func (m *majority) add(s sample) {
 	m.bystanders = m.bystanders*majorityDecay + float64(s.bystanders)
 }
 
-// isClear reports whether the queue leads by more than chance.
+// isClear reports whether the answers that waited in the queue outnumber the quick answers by a
+// statistically significant margin.
 func (m majority) isClear() bool { return m.queued-m.bystanders > 2*math.Sqrt(m.bystanders) }
 
-// balance compares the asks that have joined a queue with those that were answered.
+// balance counts the asks that entered a queue, and the asks that were answered, during the same
+// period.
 type balance struct{ begun, answered int }
 
 func (b *balance) add(s sample) { b.begun, b.answered = b.begun+s.begun, b.answered+s.answers.n }
 
-// grows reports whether the surplus of asks is more than chance.
+// grows reports whether significantly more asks entered the queue than were answered.
 func (b balance) grows() bool {
 	surplus := float64(b.begun - b.answered)
 	return surplus > float64(b.answered)/20 && surplus > 4*math.Sqrt(float64(b.begun))
 }
 
 const (
-	recentSteps   = 4    // over which rates are measured
-	minAnswers    = 4    // that make a step meaningful
-	learningSteps = 2    // in which a class hasn't yet identified its quick operations
-	majorityDecay = 0.95 // for each step
+	recentSteps = 4 // number of recent samples over which rates are measured
+	minAnswers  = 4 // number of answers that a sample needs to be meaningful
+	// learningSteps is the number of samples after a queue forms that are left out of the
+	// [majority] counts, because the class is still learning which requests are quick.
+	learningSteps = 2
+	majorityDecay = 0.95 // factor by which the majority counts decay with each sample
 )
 
-// shrinks reports whether the surplus of answers is more than chance.
+// shrinks reports whether significantly more asks were answered than entered the queue.
 func (b balance) shrinks() bool { return balance{b.answered, b.begun}.grows() }
 
-// bottleneck is what a detector has measured of an overloaded queue.
+// bottleneck holds the throughput and the initial latency that a detector has measured for an
+// overloaded queue.
 type bottleneck struct {
-	rate  float64       // answers a second
-	usual time.Duration // the mean latency when the queue began to stand
+	rate  float64       // throughput in answers per second
+	usual time.Duration // mean latency when the standing queue was first seen
 }
 
-// level returns how long every ask of the step has waited. The pool of a database may serve in random order, which spreads
-// the waits evenly from zero on. So there the level is their upper end.
+// level estimates the queueing delay during the sample, normally as the minimum latency of the slow
+// asks. A database's connection pool may serve in random order, which spreads the waits evenly
+// between zero and a maximum. So for asks that wait for a store, level returns that maximum,
+// estimated as twice the mean.
 func (s sample) level() time.Duration {
 	if s.inStore {
 		return 2 * s.answers.mean()
@@ -72,7 +89,8 @@ func (s sample) level() time.Duration {
 	return s.answers.least
 }
 
-// step takes a sample of asks with the given timeout, and reports whether they overload a bottleneck.
+// step adds sample s of asks with the given timeout, and reports whether the asks overload a
+// bottleneck. If so, it also returns its measurements of the bottleneck.
 func (d *detector) step(timeout time.Duration, s sample) (_ bottleneck, overloaded bool) {
 	if s.answers.n == 0 {
 		if s.oldest < timeout/20 {
@@ -122,7 +140,8 @@ func (d *detector) add(timeout time.Duration, s sample) {
 	}
 }
 
-// isOverloaded judges a standing queue by the sum of its recent steps.
+// isOverloaded reports whether a standing queue is overloaded. sum is the total of the recent
+// samples, and rate is their throughput in answers per second.
 func (d *detector) isOverloaded(timeout time.Duration, sum sample, rate float64) bool {
 	rise := d.last.level() - d.first.level()
 	grows := sum.begun*10 > sum.answers.n*11
@@ -133,7 +152,7 @@ func (d *detector) isOverloaded(timeout time.Duration, sum sample, rate float64)
 		return true // the first deadlines are about to be missed
 	case d.missing < recentSteps:
 		return false
-	case rise < -timeout/20: // the queue drains, which takes long if new asks keep joining it in vain
+	case rise < -timeout/20: // the queue is draining, but new asks that will expire in it can prolong that
 		return tooLong && d.last.level() > timeout && d.standing.shrinks()
 	}
 	// If all actors are busy, the queue grows in their mailboxes.

@@ -2,24 +2,38 @@ package loadshed
 
 import "time"
 
-// expiries measures the backlog of a mailbox whose asks keep expiring although its actor works. Cohorts would prove a flood late,
-// because the first cohort alone is a timeout of work, and would never prove a backlog that drains slowly. The zero value is ready.
+// expiries detects an overloaded mailbox from asks that keep expiring although the actor is
+// working. It measures the throughput between expired asks, and estimates how long the backlog will
+// take. The zero value is ready for use.
+//
+// It complements the [Shedder]'s test for rising waiting times, which reacts late to a sudden
+// flood, and misses a backlog that drains slowly.
 type expiries struct {
-	since   time.Time // the expiry that has begun the period; zero: there is no period
-	handled int       // asks in the period
-	outage  bool      // an ask of this backlog has waited for two timeouts
+	// since is the start of the current measurement period, at which an expired ask was dequeued.
+	// It is zero if no period is in progress.
+	since   time.Time
+	handled int  // number of unexpired asks in the current measurement period
+	outage  bool // outage is set once an ask in the current backlog has waited for twice its timeout.
 }
 
-// minHandled is the number of asks in a period that shows that the actor doesn't pause.
+// minHandled is the number of asks that an actor must handle in a measurement period to count as
+// working rather than paused.
 const minHandled = 5
 
-// The backlogs that prove an overload, in timeouts of work.
+// Backlog sizes that indicate an overload. Each is the time needed to work through the mailbox, as
+// a multiple of the asks' timeout.
 const (
-	floodBacklog  = 4   // the backlog of a short pause is much smaller, even if the period is untypical
-	outageBacklog = 0.5 // in a queue that is too short for cohorts, as when many actors share a database
+	// floodBacklog is the normal threshold for the backlog, in timeouts. A short pause causes a
+	// much smaller backlog, even if the throughput was measured at an untypical moment.
+	floodBacklog = 4
+	// outageBacklog is the threshold for the backlog, in timeouts, once an ask has waited for twice
+	// its timeout in a mailbox that is too short to show a trend. That happens when many actors
+	// share a database.
+	outageBacklog = 0.5
 )
 
-// proveOverload adds an ask, and reports whether the backlog is too large.
+// proveOverload records the dequeued ask h, and reports whether the backlog behind it is large
+// enough to indicate an overload.
 func (e *expiries) proveOverload(now time.Time, h Head) bool {
 	if !h.isDeep() {
 		*e = expiries{}

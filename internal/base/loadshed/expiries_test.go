@@ -42,7 +42,7 @@ func TestOneJobDuringAPauseProvesNoOverload(t *testing.T) {
 	now := 300 * ms
 	for arrived, handled := time.Duration(0), 0; arrived < now; arrived += gap {
 		head := loadshed.Head{Timeout: timeout, Left: arrived + timeout - now, Behind: int((now - arrived) / gap), Shared: true}
-		refused := s.Refuses(epoch.Add(now), head)
+		refused := s.Refuses(baseTime.Add(now), head)
 		require.Equal(t, head.Left <= 0, refused, "the ask of %v", arrived)
 		if refused {
 			continue

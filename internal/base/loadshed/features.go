@@ -8,16 +8,19 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// maxFeatures is the number of features of an ask: its actor, and the first fields of its request.
+// maxFeatures is the maximum number of properties that are used to predict whether an ask will be
+// quick: the receiving actor, and the first exported fields of the request.
 const maxFeatures = 8
 
-// actorFeature is the index of the feature that stands for the actor.
+// actorFeature is the index in [features] of the hash of the receiving actor.
 const actorFeature = 0
 
-// features describe an ask by hashes, which are 0 where there is no feature.
+// features holds the hashes of an ask's receiving actor and request fields, from which [bypass]
+// predicts whether the ask will be quick. Unused elements are 0.
 type features [maxFeatures]uint32
 
-// featuresOf reads only the exported fields of the request itself, and of the struct to which a request points.
+// featuresOf hashes the id of the receiving actor and the first exported fields of msg. It
+// dereferences msg if that is a pointer, but doesn't descend into the fields.
 func featuresOf(actor uint64, msg any) (f features) {
 	n := 0
 	add := func(value uint64) {
@@ -41,7 +44,9 @@ func featuresOf(actor uint64, msg any) (f features) {
 // golden is the multiplier of Fibonacci hashing.
 const golden = 0x9e3779b97f4a7c15
 
-// summaryOf returns the value itself if it may name an operation, and otherwise its magnitude or its presence.
+// summaryOf reduces the field value v to a number for hashing. Values that may select an operation,
+// such as booleans, small numbers and short strings, remain distinct. Other values are reduced to
+// their order of magnitude, their dynamic type, or whether they are nil.
 func summaryOf(v reflect.Value) uint64 {
 	const nameMax = 32
 	switch kind := v.Kind(); {
@@ -73,38 +78,52 @@ func magnitudeOf(n uint64) uint64 {
 	return maxExact + uint64(bits.Len64(n))
 }
 
-// bypass learns which asks of a class don't need the bottleneck, although their type and timeout are those of the others.
-// An ask bypasses the limit if all recent asks with one of its features were quick.
+// bypass learns which asks of a class don't need the bottleneck, although they have the same type
+// and timeout as those that do. An ask is exempt from the limit if all recent asks that share one
+// of its features (its actor, or the value of a field) were quick.
 type bypass struct {
 	known [4096]feature
-	slow  int              // asks, recently
-	wrong [maxFeatures]int // among them, those that share the feature at an index with quick asks
+	slow  int // number of recent slow asks
+	// wrong[i] counts the recent slow asks whose feature i had the same value as in earlier quick
+	// asks. A high count means that feature i is a poor predictor.
+	wrong [maxFeatures]int
 }
 
 type feature struct {
-	hash      uint32
-	quick     uint32 // answers in a row
-	slowUntil int64  // in Unix nanoseconds
+	hash  uint32
+	quick uint32 // number of consecutive quick answers with this feature
+	// slowUntil is the time, in Unix nanoseconds, until which this feature can't predict a quick
+	// answer, because a slow ask had it.
+	slowUntil int64
 }
 
 const (
-	minQuick  = 3    // answers after which a feature predicts
-	maxQuick  = 16   // bounds how long a feature defends its entry against others
-	slowFresh = 1024 // asks after which the counts of wrong predictions are halved
+	minQuick = 3 // quick answers needed before a feature is used to predict
+	// maxQuick caps a feature's count of quick answers. Colliding features decrement that count, so
+	// the cap bounds how long a stale feature occupies its table entry.
+	maxQuick = 16
+	// slowFresh is the number of slow asks at which the counts of slow asks and wrong predictions
+	// are halved.
+	slowFresh = 1024
 )
 
 func (b *bypass) entry(hash uint32) *feature { return &b.known[hash>>1%uint32(len(b.known))] }
 
-// prediction says what the features of an ask predict.
+// prediction expresses how confident a [bypass] is that an ask will be answered quickly.
 type prediction uint8
 
 const (
-	mayQueue       prediction = iota
-	quickSoFar                // the actor, or the value of a field, has had a few answers, and all were quick
-	quickOperation            // the value of a field has had many answers, and all were quick
+	mayQueue prediction = iota
+	// quickSoFar means that a few recent asks had the same actor or the same value in a field, and
+	// all were answered quickly.
+	quickSoFar
+	// quickOperation means that many recent asks had the same value in a field, and all were
+	// answered quickly.
+	quickOperation
 )
 
-// predict returns the strongest prediction of the reliable features.
+// predict estimates whether an ask with features f will be quick. It returns the most confident
+// prediction of any single feature, ignoring features that have often been wrong.
 func (b *bypass) predict(now time.Time, f *features) prediction {
 	strongest := mayQueue
 	for i, hash := range f {
@@ -134,7 +153,8 @@ func (b *bypass) learnQuick(now time.Time, f *features) {
 	}
 }
 
-// learnSlow keeps the features from predicting until some time.
+// learnSlow records that an ask with features f was slow. Those features won't predict a quick
+// answer before the time until.
 func (b *bypass) learnSlow(until time.Time, f *features) {
 	b.slow++
 	for i, hash := range f {

@@ -7,52 +7,61 @@ import (
 	"time"
 )
 
-// Ask is an ask whose request is about to be handled.
+// Ask describes a request that is about to be handled, so that [Gate.Admits] can decide whether to
+// refuse it.
 type Ask struct {
 	Slot     *Slot
 	Request  any
-	Actor    uint64 // tells the actors of a gate apart; 0: unknown
+	Actor    uint64 // id of the receiving actor; 0 if unknown
 	Deadline time.Time
-	Timeout  time.Duration // from its arrival on this node until its deadline
-	Starts   bool          // the request would start its actor
+	Timeout  time.Duration // time from the ask's arrival on this node to its deadline
+	Starts   bool          // whether the receiver must first be started for this request
 	Tenant   Tenant
 	Declaration
 }
 
-// Declaration is what a request has declared about itself.
+// Declaration holds the load-shedding properties that a request declares: the name of its class,
+// and whether it only reads.
 type Declaration struct {
-	Class    string // empty: none
+	Class    string // name of the request's class; empty if it declares none
 	ReadOnly bool
 }
 
-// Declare returns the declaration of a request with these traits.
+// Declare returns a Declaration with the given values. A long class name is shortened with
+// [BoundedName].
 func Declare(class string, readOnly bool) Declaration {
 	return Declaration{Class: BoundedName(class), ReadOnly: readOnly}
 }
 
-// Gate admits the asks of a group of actors that do the same work. It is safe for concurrent use.
+// Gate decides which asks to refuse for a group of actors that do the same work, such as the
+// entities of one type. During an overload, it limits the number of unanswered asks. It is safe for
+// concurrent use.
 type Gate struct {
 	name     string
-	entities bool // the actors are the entities of a type
-	epoch    time.Time
+	entities bool // whether the gate's actors are the entities of one type
+	baseTime time.Time
 	inUse    atomic.Bool
-	// next is the time since epoch from which an ask that arrives is observed. It is far in the past while asks are slow.
+	// next is the earliest arrival time of the next ask to observe, in nanoseconds since the gate
+	// was created. While asks are slow, it is far in the past, so that every ask is observed.
 	next atomic.Int64
 
-	crowded atomic.Int64 // the time since epoch until which the gate is crowded
+	// crowded is the time until which several of the gate's mailboxes count as overloaded, in
+	// nanoseconds since the gate was created.
+	crowded atomic.Int64
 
 	mu       sync.Mutex
-	watched  time.Time // until then, all asks are observed
+	watched  time.Time // time until which the gate observes every ask, not a sample
 	groups   groups
 	open     int
 	spare    []*ticket
 	mailbox  tally
-	fixed    tally              // of the asks with a fixed limit
-	atLimit  string             // the class that has last reached its fixed limit
-	shedding [minCrowd]shedding // the actors that have last refused asks, the latest first
+	fixed    tally              // counts of the asks accepted and refused by fixed limits
+	atLimit  string             // name of the class that last reached its fixed limit
+	shedding [minCrowd]shedding // actors whose mailboxes last refused asks, most recent first
 }
 
-// shedding is an actor whose mailbox is overloaded.
+// shedding records an actor whose mailbox has refused an ask, and until when the mailbox counts as
+// overloaded.
 type shedding struct {
 	actor uint64
 	until time.Time
@@ -61,24 +70,29 @@ type shedding struct {
 const (
 	sampleEvery = time.Millisecond
 	always      = -1 << 63
-	openMax     = 1 << 18 // observed asks of a gate
-	minCrowd    = 3       // overloaded actors that make a gate crowded
+	openMax     = 1 << 18 // maximum number of unanswered asks that a gate tracks
+	minCrowd    = 3       // overloaded mailboxes needed for IsCrowded to return true
 	maxSpare    = 1024
 )
 
-// Observes reports whether an ask that has arrived at some time needs [Gate.Admits]. Other asks are admitted.
-func (g *Gate) Observes(arrived time.Time) bool { return int64(arrived.Sub(g.epoch)) >= g.next.Load() }
+// Observes reports whether an ask with the arrival time arrived must be passed to [Gate.Admits]. If
+// not, the ask is accepted without further checks. Observes acquires no lock.
+func (g *Gate) Observes(arrived time.Time) bool {
+	return int64(arrived.Sub(g.baseTime)) >= g.next.Load()
+}
 
-// InUse reports whether an actor has asked the gate for a decision. That doesn't happen if the actors shed no asks.
+// InUse reports whether the gate has ever been consulted about an ask. It stays false if load
+// shedding is disabled for the gate's actors.
 func (g *Gate) InUse() bool { return g.inUse.Load() }
 
-// Admits reports whether an ask is handled. The answer to an admitted ask has to be reported to its slot.
+// Admits reports whether ask a may be handled; false means that it must be refused. When an
+// accepted ask is answered, the caller must call [Slot.Answer] on a.Slot.
 func (g *Gate) Admits(now time.Time, a Ask) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inUse.Store(true)
 	if now.After(g.watched) {
-		g.next.Store(int64(now.Sub(g.epoch) + sampleEvery))
+		g.next.Store(int64(now.Sub(g.baseTime) + sampleEvery))
 	}
 	c := g.classOf(now, &a)
 	if c == nil || a.Slot.IsObserved() {
@@ -87,7 +101,8 @@ func (g *Gate) Admits(now time.Time, a Ask) bool {
 	return c.admit(now, &a)
 }
 
-// NoteMailbox records the verdict of an overloaded [Shedder] on an ask with some timeout.
+// NoteMailbox records whether the overloaded mailbox of actor has refused or accepted an ask with
+// the given timeout. The gate uses this for its reports and for [Gate.IsCrowded].
 func (g *Gate) NoteMailbox(now time.Time, actor uint64, timeout time.Duration, refused bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -103,11 +118,12 @@ func (g *Gate) NoteMailbox(now time.Time, actor uint64, timeout time.Duration, r
 	copy(g.shedding[1:], g.shedding[:at])
 	g.shedding[0] = shedding{actor, now.Add(timeout / 2)}
 	if third := g.shedding[minCrowd-1].until; third.After(now) {
-		g.crowded.Store(int64(third.Sub(g.epoch)))
+		g.crowded.Store(int64(third.Sub(g.baseTime)))
 	}
 }
 
-// NoteFixedLimit records the verdict of a fixed limit on an ask of a class.
+// NoteFixedLimit records, for the gate's reports, whether the fixed limit of the named class has
+// refused or accepted an ask.
 func (g *Gate) NoteFixedLimit(now time.Time, class string, refused bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -121,9 +137,9 @@ func (g *Gate) NoteFixedLimit(now time.Time, class string, refused bool) {
 }
 
 // IsCrowded reports whether the mailboxes of several actors are overloaded.
-func (g *Gate) IsCrowded(now time.Time) bool { return int64(now.Sub(g.epoch)) < g.crowded.Load() }
+func (g *Gate) IsCrowded(now time.Time) bool { return int64(now.Sub(g.baseTime)) < g.crowded.Load() }
 
-// watch makes the gate observe all asks until some time.
+// watch makes the gate observe every ask, instead of a sample, at least up to the time until.
 func (g *Gate) watch(until time.Time) {
 	if until.After(g.watched) {
 		g.watched = until
@@ -143,7 +159,8 @@ func (g *Gate) classOf(now time.Time, a *Ask) *class {
 	return in.classOf(now, g, a)
 }
 
-// newTicket returns nil if too many asks are open.
+// newTicket returns a ticket for tracking an ask, reusing a free one if possible. It returns nil if
+// the gate already tracks openMax asks.
 func (g *Gate) newTicket() *ticket {
 	if g.open == openMax {
 		return nil

@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	maxClasses = 64  // of a group
-	namesMax   = 256 // of the declared classes that a gate observes at a time
-	nameMax    = 128 // bytes of a name that are kept
+	maxClasses = 64  // maximum number of classes in one group
+	namesMax   = 256 // maximum number of class names that a gate tracks at a time
+	nameMax    = 128 // length in bytes at which a class name is truncated
 )
 
-// BoundedName returns the name of a declared class, with a hash in the place of an excess in length.
+// BoundedName limits the length of a class name. A name of more than 128 bytes is truncated, and a
+// hash of the full name is appended to keep it distinct.
 func BoundedName(name string) string {
 	if len(name) <= nameMax {
 		return name
@@ -24,11 +25,12 @@ func BoundedName(name string) string {
 	return strings.ToValidUTF8(name[:nameMax], "") + "…" + strconv.FormatUint(xxhash.Sum64String(name), 16)
 }
 
-// group has the classes of the requests that have declared the same name, or no name. Its classes may share a queue.
+// group holds the classes of all requests that declare the same class name, or that declare none.
+// The classes of one group may be waiting in the same queue.
 type group struct {
 	name    string
 	classes []*class
-	tenants tenants // of all classes together
+	tenants tenants // tenants' fair shares across all classes of the group
 }
 
 // classOf returns the class of an ask, or nil if too many classes are in use.
@@ -69,18 +71,20 @@ func (g *group) forget(dispensable func(*class) bool) {
 	})
 }
 
-// servesQueue reports whether a class other than c has a queue that is being served.
+// servesQueue reports whether a class of g other than c has a queue that has recently made
+// progress.
 func (g *group) servesQueue(now time.Time, c *class) bool {
 	return slices.ContainsFunc(g.classes, func(other *class) bool { return other != c && now.Sub(other.served) < other.timeout })
 }
 
-// groups has the groups of a gate. The zero value is ready.
+// groups holds a gate's groups of classes, by declared class name. The zero value is ready for use.
 type groups struct {
 	unnamed group
-	byName  groupCache // nil until a request names a class
+	byName  groupCache // groups by class name; nil until a request declares a name
 }
 
-// groupCache is an LRU cache. With a field of the generic type, each package that names an actor system would compile that type.
+// groupCache is an LRU cache of groups. It is an interface to save compile time: a field of the
+// generic cache type would be instantiated by every package that refers to an actor system.
 type groupCache interface {
 	Add(name string, g *group) (evicted bool)
 	Get(name string) (*group, bool)
@@ -90,7 +94,8 @@ type groupCache interface {
 	Len() int
 }
 
-// named returns the group with a name, or nil if too many names are in use.
+// named returns the group for the class name, creating it if necessary. It returns nil if too many
+// names are in use.
 func (s *groups) named(now time.Time, name string) *group {
 	if name == "" {
 		return &s.unnamed
@@ -109,8 +114,8 @@ func (s *groups) named(now time.Time, name string) *group {
 	return g
 }
 
-// evict removes the least recently used group and reports true, unless that group may have a queue. Then the next call tries
-// another group.
+// evict tries to remove the least recently used group, and reports whether it did. A group that may
+// have queued asks is kept and marked as recently used, so that the next call tries another group.
 func (s *groups) evict(now time.Time) bool {
 	name, g, _ := s.byName.GetOldest()
 	g.forget(func(c *class) bool { return c.isUnused(now) || c.open.n <= 1 && !c.isLimited() })

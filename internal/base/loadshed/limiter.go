@@ -5,34 +5,44 @@ import (
 	"time"
 )
 
-// sample is what has happened to the asks of a class during a step. An ask is quick if it is answered within a twentieth of
-// its timeout, and otherwise slow. Only slow asks can have waited in a queue that matters.
+// sample holds the statistics of one class's asks for one measurement interval (a step). An ask is
+// quick if it is answered within a twentieth of its timeout, and otherwise slow. Only slow asks can
+// have waited in a significant queue.
 type sample struct {
 	length time.Duration
 
-	begun   int // asks that have turned out to be slow
-	delayed int // among them, those that had waited long in a mailbox before
-	quick   int // answers
+	begun   int // number of asks newly found to be slow
+	delayed int // number of newly slow asks that had waited long in a mailbox
+	quick   int // number of quick answers
 	refused int
-	skipped int // asks that have expired without an answer, while later asks were answered
+	// skipped counts the asks that expired without an answer and are no longer tracked, or whose
+	// work was cancelled at the deadline.
+	skipped int
 
-	// bystanders counts the quick, successful answers that have passed the queue by. The count omits operations that the fields
-	// of their requests identify, because a limit never refuses those operations.
+	// bystanders counts the asks that succeeded quickly, and so evidently didn't wait in the queue.
+	// It omits requests that are recognised as quick operations by their field values, because a
+	// limit never refuses those.
 	bystanders int
-	exposed    int // among the bystanders, those that a limit applies to
+	// exposed counts the asks that succeeded quickly but weren't predicted to, so that a limit
+	// could have refused them needlessly.
+	exposed int
 
-	answers  latencies // of slow asks
-	late     int       // among them, answers after the deadline
-	admitted latencies // among them, answers to asks that the limit has admitted
-	newest   time.Time // the latest start of an ask among the answers
+	answers  latencies // latencies of the slow asks that were answered
+	late     int       // number of slow asks answered after their deadline
+	admitted latencies // latencies of the slow asks that were accepted under a limit
+	newest   time.Time // latest start time among the slow asks answered so far
 
-	open    int           // asks at the end of the step
-	oldest  time.Duration // the age of the oldest of them
-	inStore bool          // most of them wait for a store, which delays nothing on purpose
-	shared  bool          // a queue of another class is being served, and may be the same queue
+	open   int           // number of unanswered asks at the end of the interval
+	oldest time.Duration // age of the oldest unanswered ask at the end of the interval
+	// inStore is set if the unanswered asks mostly wait for the journal or for a recovery. Unlike a
+	// handler, a store never delays an answer on purpose.
+	inStore bool
+	// shared is set if another class of the group has a queue that is making progress. This class's
+	// asks may be waiting in that same queue.
+	shared bool
 }
 
-// latencies sums up the times from the starts of some asks to their answers.
+// latencies holds the count, the sum and the minimum of a set of ask latencies.
 type latencies struct {
 	n          int
 	sum, least time.Duration
@@ -49,34 +59,44 @@ func (l *latencies) merge(other latencies) {
 
 func (l latencies) mean() time.Duration { return l.sum / time.Duration(max(l.n, 1)) }
 
-// limiter has the limit on the open asks of a class. It is a pure value.
+// limiter computes an adaptive limit on the number of unanswered asks in a class. It is a plain
+// value without a clock or locks.
 //
-// There is no limit until the detector has found an overload. The first limit is the number of asks that the bottleneck
-// answers within a target latency (Little's law). After each round, which lasts about one latency, the limit moves by the
-// ratio of the target to the observed latency. So the queue is short, but never empty.
+// There is no limit until the detector has found an overload. The first limit is the number of asks
+// that the bottleneck answers within a target latency (Little's law). After each round, which lasts
+// about one latency, the limit is adjusted according to the ratio of the target to the observed
+// latency. That keeps the queue short, but never empty.
 type limiter struct {
-	timeout  time.Duration // of the class's asks
+	timeout  time.Duration // typical timeout of the class's asks
 	detector detector
 
-	limit    float64       // 0: none
-	target   time.Duration // for the mean latency
-	latency  time.Duration // in the last round
-	rate     float64       // answers a second that the bottleneck has recently given
-	round    sample
-	outvoted int // consecutive rounds in which most answers would have passed the queue by
+	limit   float64       // maximum number of unanswered asks; 0 means no limit
+	target  time.Duration // mean latency that the limiter aims for
+	latency time.Duration // mean latency measured at the last adjustment of the limit
+	rate    float64       // recent throughput of the bottleneck, in answers per second
+	round   sample
+	// outvoted counts the consecutive adjustment rounds in which, without the limit, most answered
+	// asks would not have waited in the queue.
+	outvoted int
 
-	bound, answered, useful time.Time // the last refusal, slow answer, and sign of use
+	// bound is when the limit last refused an ask, answered is when a slow ask was last answered,
+	// and useful is when an answer was last in time or reduced the backlog. The limit is removed if
+	// any of them is too long ago.
+	bound, answered, useful time.Time
 }
 
-// minLimit keeps some asks going, whose answers show when the bottleneck has room again.
+// minLimit is the lowest limit on unanswered asks. Some asks must always be accepted, because their
+// latencies show when the bottleneck has free capacity again.
 const minLimit = 2
 
-// maxOutvoted is the number of consecutive rounds with a majority of bystanders that ends a limit.
+// maxOutvoted is the number of consecutive adjustment rounds after which a limit is removed if most
+// asks don't need the overloaded queue.
 const maxOutvoted = 2
 
 func (l *limiter) isLimited() bool { return l.limit > 0 }
 
-// step takes the sample of the step that ends now.
+// step processes s, the sample of the measurement interval that has just finished. It may
+// introduce, adjust or remove the limit.
 func (l *limiter) step(now time.Time, s sample) {
 	if !l.isLimited() {
 		if found, overloaded := l.detector.step(l.timeout, s); overloaded {
@@ -93,6 +113,8 @@ func (l *limiter) step(now time.Time, s sample) {
 	if s.answers.n > s.late || s.answers.n > s.admitted.n || s.shared { // an answer in time, or the backlog drains
 		l.useful = now
 	}
+	// Remove a limit that mostly hits asks that don't need the queue, that is no longer reached, or
+	// that doesn't help because answers are missing or late anyway.
 	if l.outvoted == maxOutvoted || now.Sub(l.bound) > l.timeout || now.Sub(l.answered) > 2*l.timeout || now.Sub(l.useful) > 6*l.timeout {
 		l.limit, l.outvoted, l.detector = 0, 0, detector{wasFast: l.detector.wasFast}
 		return
@@ -110,7 +132,9 @@ func (l *limiter) step(now time.Time, s sample) {
 	}
 }
 
-// vote compares the answers of the queue with the answers that bystanders would have got in a round without the limit.
+// vote checks whether the limit did more harm than good in the round that r summarises. It
+// estimates how many asks would have been answered quickly without the limit. If they outnumber the
+// answers from the queue, it increments l.outvoted, and otherwise resets it.
 func (l *limiter) vote(r sample) {
 	stands := r.answers.least >= l.timeout/6 // otherwise quick answers may come from the bottleneck itself
 	refusedBystanders := r.refused * r.exposed / max(r.exposed+r.answers.n, 1)
@@ -130,12 +154,14 @@ func (l *limiter) begin(now time.Time, found bottleneck) {
 	l.bound, l.answered, l.useful = now, now, now
 }
 
-// adjust moves the limit at the end of a round.
+// adjust raises or lowers the limit to bring the latency closer to the target. r holds the
+// measurements since the previous adjustment.
 func (l *limiter) adjust(r sample) {
 	l.latency = r.admitted.mean()
 	rate := float64(r.answers.n) / r.length.Seconds()
 	wait := max(l.latency, l.target/4).Seconds()
-	if r.inStore && r.admitted.n > 0 { // in a random order, the first answers are those of lucky asks
+	// if a store serves in random order, early answers understate the wait.
+	if r.inStore && r.admitted.n > 0 {
 		wait = max(wait, float64(r.open)*r.length.Seconds()/float64(r.answers.n+r.quick))
 	}
 	ratio := l.target.Seconds() / wait
@@ -145,7 +171,8 @@ func (l *limiter) adjust(r sample) {
 		l.limit = l.limit*math.Sqrt(ratio) + 1
 	case ratio >= 1:
 	case rate < l.rate*0.8 && l.latency > l.target && r.late == 0 && l.latency < l.timeout*3/4:
-		// Fewer open asks give fewer answers, but not sooner: the work itself has become slower.
+		// Lowering the limit has reduced the throughput but not the latency, so the work itself has
+		// become slower. Raise the target instead.
 		l.target, l.rate = l.latency+l.timeout/10, l.rate*0.9
 		return
 	default:

@@ -14,7 +14,7 @@ const (
 	sec = time.Second
 )
 
-var epoch = time.Unix(1_000_000, 0)
+var baseTime = time.Unix(1_000_000, 0)
 
 // command is the only type of request in the model.
 type command struct {
@@ -98,7 +98,7 @@ func (e *events) Pop() any {
 func newModel(rng *rand.Rand, s shape) *model {
 	m := &model{shape: s, rng: rng, actors: make([]entity, s.entities)}
 	for h := range s.hosts {
-		m.gates = append(m.gates, m.node.Gate(epoch, string(rune('a'+h)), true))
+		m.gates = append(m.gates, m.node.Gate(baseTime, string(rune('a'+h)), true))
 		m.pools = append(m.pools, &pool{})
 		if s.shared {
 			m.pools[h] = m.pools[0]
@@ -107,7 +107,7 @@ func newModel(rng *rand.Rand, s shape) *model {
 	return m
 }
 
-func (m *model) clock() time.Time { return epoch.Add(m.now) }
+func (m *model) clock() time.Time { return baseTime.Add(m.now) }
 
 func (m *model) at(t time.Duration, do func()) {
 	m.serial++
@@ -166,7 +166,7 @@ func (m *model) turn(e *entity) {
 			Slot: &r.slot, Request: r.command, Actor: uint64(r.entity + 1), Deadline: m.clock().Add(left), Timeout: r.timeout,
 			Declaration: r.declared, Tenant: r.tenant, Starts: m.cold && !e.started,
 		}
-		if gate.Observes(epoch.Add(r.at)) && !gate.Admits(m.clock(), ask) {
+		if gate.Observes(baseTime.Add(r.at)) && !gate.Admits(m.clock(), ask) {
 			r.refused = left > 0
 			m.end(r)
 			continue

@@ -8,26 +8,30 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Members are the actors of a gate, running or not.
+// Members looks up the actors that share a [Gate], such as the entities of one type, whether or not
+// they are running. It is unrelated to cluster membership.
 type Members interface {
-	// RefOf returns the actor.PID of the member with an id.
+	// RefOf returns the actor.PID of the actor with the given id.
 	RefOf(id string) any
 }
 
-// Node has the gates of an actor system. It is safe for concurrent use.
+// Node holds all load-shedding gates of an actor system. It is safe for concurrent use.
 type Node struct {
-	// AdmitsStart reports whether a message may start an actor of a gate. Otherwise the message is an ask, and has been
-	// refused. from is the sender's actor.PID, and id names the receiver among the members.
+	// AdmitsStart reports whether msg may start an actor that gate g protects. If it returns false,
+	// msg is an ask and has already been refused. from is the sender's actor.PID, and id identifies
+	// the receiver in members.
 	AdmitsStart func(g *Gate, msg, from any, members Members, id string) bool
 
-	// TenantKey is the key of the metadata that names the tenant of an ask, or empty.
+	// TenantKey is the metadata key whose value identifies the tenant of an ask. If it is empty,
+	// tenants aren't distinguished.
 	TenantKey string
 
 	mu    sync.Mutex
 	gates []*Gate
 }
 
-// TenantOf returns the tenant of a request in transit.
+// TenantOf returns the tenant named in the metadata with which request is wrapped. It returns the
+// zero Tenant if n.TenantKey is empty.
 func (n *Node) TenantOf(request any) Tenant {
 	if n.TenantKey == "" {
 		return Tenant{}
@@ -36,7 +40,8 @@ func (n *Node) TenantOf(request any) Tenant {
 	return Tenant{Name: carried.Metadata.Get(n.TenantKey), Counts: true}
 }
 
-// Gate returns the gate of the entity type with a name or, unless entities is set, of the actors of the Go type with that name.
+// Gate returns the gate for name, creating it if necessary. name is an entity type if entities is
+// true, and otherwise the Go type of ordinary actors.
 func (n *Node) Gate(now time.Time, name string, entities bool) *Gate {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -44,13 +49,14 @@ func (n *Node) Gate(now time.Time, name string, entities bool) *Gate {
 	if at >= 0 {
 		return n.gates[at]
 	}
-	g := &Gate{name: name, entities: entities, epoch: now}
+	g := &Gate{name: name, entities: entities, baseTime: now}
 	g.next.Store(always)
 	n.gates = append(n.gates, g)
 	return g
 }
 
-// Reports describes the groups that have refused asks within the last 5 to 10 s because of a lasting overload.
+// Reports describes the groups of actors that have refused asks within the last 5 to 10 s because
+// of a sustained overload.
 func (n *Node) Reports(now time.Time) (all []Report) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

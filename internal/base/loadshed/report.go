@@ -4,24 +4,28 @@ import "time"
 
 // Report describes a group of actors that is refusing asks.
 type Report struct {
-	Name  string // of the entity type, or the Go type of other actors
-	Place Place  // where their work waits
-	Class string // a declared class whose asks are refused, or empty
-	// Demand is the ratio of the asks that need the bottleneck to those that are admitted. It is above 1.
+	Name  string // name of the entity type, or the Go type of other actors
+	Place Place  // where the asks of the overloaded actors are waiting
+	Class string // declared class name of the refused asks; may be empty
+	// Demand is the number of asks that needed the bottleneck, divided by the number that were
+	// accepted. It is always above 1; 2 means that half were refused.
 	Demand float64
-	// Scales says that more nodes would add capacity, unless the work waits for something that all nodes share.
+	// Scales indicates that more nodes would add capacity, unless the work waits for a resource
+	// that all nodes share.
 	Scales bool
 }
 
-// tallyPeriod is the length of a period of a tally. A report ends at most two periods after the last refusal.
+// tallyPeriod is the length of each of the two periods that a [tally] covers. An overload therefore
+// disappears from the reports at most two periods after the last refusal.
 const tallyPeriod = 5 * time.Second
 
-// tally counts the verdicts of the current period and the period before.
+// tally counts accepted and refused asks for reports. In its arrays, index 0 is the current
+// tallyPeriod and index 1 is the previous one.
 type tally struct {
 	began             time.Time
 	admitted, refused [2]int
 	place             Place
-	actor             uint64 // has had a refusal in the current period
+	actor             uint64 // id of the actor whose ask was refused most recently
 	several           [2]bool
 }
 
@@ -40,7 +44,8 @@ func (t *tally) admit(now time.Time) {
 	t.admitted[0]++
 }
 
-// refuse counts a refusal. actor is 0 for an entity that hasn't started, of which there may be any number.
+// refuse counts a refused ask for actor, whose work waits in p. actor is 0 for an entity that
+// hasn't started. Such entities can't be distinguished, so 0 counts as several actors.
 func (t *tally) refuse(now time.Time, actor uint64, p Place) {
 	t.advance(now)
 	t.several[0] = t.several[0] || actor == 0 || t.refused[0] > 0 && actor != t.actor
@@ -82,7 +87,8 @@ func (g *Gate) reports(now time.Time) (all []Report) {
 	return all
 }
 
-// scales reports whether more nodes relieve several actors whose work waits in a place.
+// scales reports whether adding nodes would help when several of the gate's actors are overloaded
+// and their asks wait in p.
 func (g *Gate) scales(p Place) bool {
 	if p == InMailbox {
 		return !g.entities // an entity handles one message at a time on any node; workers can be added

@@ -18,7 +18,7 @@ type workload struct {
 	*model
 	least, most, timeout time.Duration // of a write
 	reads                float64       // a second, of the same type and timeout
-	patient              float64       // the share of the writes that have four times the timeout
+	longTimeout          float64       // the share of the writes that have four times the timeout
 }
 
 func (w workload) parallel() int {
@@ -37,7 +37,7 @@ func (w workload) capacity() float64 {
 
 func (w workload) write() *request {
 	r := &request{command: command{Write: true}, entity: w.rng.IntN(w.entities), takes: w.between(w.least, w.most), timeout: w.timeout}
-	if w.rng.Float64() < w.patient {
+	if w.rng.Float64() < w.longTimeout {
 		r.timeout *= 4
 	}
 	return r
@@ -54,7 +54,7 @@ var workloads = []struct {
 	name                 string
 	shape                shape
 	least, most, timeout time.Duration
-	reads, patient       float64
+	reads, longTimeout   float64
 }{
 	{"deep mailboxes", shape{hosts: 2, entities: 4}, 15 * ms, 25 * ms, 5 * sec, 0, 0},
 	{"cheap reads behind slow writes", shape{hosts: 1, entities: 6}, 150 * ms, 300 * ms, 5 * sec, 100, 0},
@@ -78,7 +78,7 @@ func eachWorkload(t *testing.T, test func(*testing.T, workload)) {
 	for _, w := range workloads {
 		t.Run(w.name, func(t *testing.T) {
 			for seed := range *seeds {
-				test(t, workload{newModel(rand.New(rand.NewPCG(seed, 1)), w.shape), w.least, w.most, w.timeout, w.reads, w.patient})
+				test(t, workload{newModel(rand.New(rand.NewPCG(seed, 1)), w.shape), w.least, w.most, w.timeout, w.reads, w.longTimeout})
 			}
 		})
 	}
@@ -87,7 +87,7 @@ func eachWorkload(t *testing.T, test func(*testing.T, workload)) {
 func TestAnOverloadedServiceKeepsItsCapacityAndRecovers(t *testing.T) {
 	eachWorkload(t, func(t *testing.T, w workload) {
 		factor, from, to := 2+w.rng.Float64(), 25*sec, 45*sec
-		if w.async || w.patient > 0 {
+		if w.async || w.longTimeout > 0 {
 			from, to = 40*sec, 100*sec
 		}
 		end := to + 5*sec
@@ -223,7 +223,7 @@ func TestTheBacklogOfALongStallDrainsAtFullSpeed(t *testing.T) {
 
 func TestAQuickAskIsDecidedWithoutAnAllocation(t *testing.T) {
 	var node loadshed.Node
-	gate, now := node.Gate(epoch, "a", true), epoch
+	gate, now := node.Gate(baseTime, "a", true), baseTime
 	ask := loadshed.Ask{Slot: &loadshed.Slot{}, Request: command{Write: true}, Timeout: sec}
 	assert.Zero(t, testing.AllocsPerRun(1000, func() {
 		now = now.Add(2 * ms)

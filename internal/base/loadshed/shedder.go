@@ -4,11 +4,13 @@ import "time"
 
 // Head is an ask that has reached the head of its mailbox.
 type Head struct {
-	Timeout time.Duration // from its arrival on this node until its deadline
-	Left    time.Duration // until its deadline
-	Behind  int           // messages that wait behind the ask
-	Crowded bool          // several actors of the same group are overloaded; see [Gate.IsCrowded]
-	Shared  bool          // the queue feeds several workers
+	Timeout time.Duration // time from the ask's arrival on this node to its deadline
+	Left    time.Duration // time left until the ask's deadline; negative once it has passed
+	Behind  int           // number of messages queued behind the ask
+	// Crowded is set if several actors that share the receiver's gate have overloaded mailboxes;
+	// see [Gate.IsCrowded].
+	Crowded bool
+	Shared  bool // whether several workers share the queue
 	Tenant  Tenant
 	Declaration
 }
@@ -18,73 +20,92 @@ func (h Head) IsPrompt() bool { return h.waited() < h.Timeout/20 }
 
 func (h Head) waited() time.Duration { return h.Timeout - h.Left }
 
+// isDeep reports whether the ask has spent at least half of its timeout in the queue.
 func (h Head) isDeep() bool { return h.waited() >= h.Timeout/2 }
 
-// backlogAt returns how many timeouts the messages behind the ask take, if so many messages are handled in a period.
+// backlogAt estimates how long the messages behind the ask will take, as a multiple of the ask's
+// timeout. It assumes a throughput of handled messages per period.
 func (h Head) backlogAt(handled int, period time.Duration) float64 {
 	return period.Seconds() / float64(handled) * float64(h.Behind) / h.Timeout.Seconds()
 }
 
-// Shedder decides which asks of one mailbox are refused. Its zero value is ready.
+// Shedder decides which asks of one mailbox are refused. The zero value is ready for use.
 //
-// Behind a backlog, expired asks are refused. All other asks are handled until the mailbox is overloaded. To find that
-// out, the Shedder divides the asks into cohorts by their arrival, of a tenth of the timeout each. After a burst or a
-// pause, each cohort waits less than the cohort before. Under overload each cohort waits longer, or has expired asks.
-// For as long as the overload lasts, the Shedder keeps the queue short, as CoDel does.
+// Normally it refuses only expired asks that have a backlog behind them. To detect an overload, it
+// groups the asks by arrival time into cohorts, each spanning a tenth of the timeout. After a burst
+// or a pause, each cohort waits less than the previous one. During an overload, each cohort waits
+// longer, or contains expired asks. While the overload lasts, the Shedder also refuses unexpired
+// asks to keep the queue short, as CoDel does.
 //
-// A queue that doesn't grow may just be longer than a minority of its asks can wait. Those asks prove nothing.
+// If the queue isn't growing, expiries among a minority of asks with short timeouts don't count as
+// an overload.
 type Shedder struct {
 	census  census
 	tenants tenants
 
-	cohort  cohort
-	longest time.Duration // wait at the end of a cohort, since the waits last fell
-	strikes int           // cohorts since then that fared worse than the cohorts before
+	cohort cohort
+	// longest is the longest waiting time measured at the end of a [cohort] since the waiting times
+	// last fell significantly.
+	longest time.Duration
+	// strikes counts the recent cohorts of asks that waited longer than earlier ones, or contained
+	// expired asks. It decreases when the waiting times fall.
+	strikes int
 
 	expiries expiries
 
-	since        time.Time     // when the current message left the queue; zero: the queue has been empty since
-	inAsk        bool          // that message is an ask
-	asks, others time.Duration // recently spent on each kind
+	// since is when the current message was dequeued. It is zero if that left the queue empty.
+	since        time.Time
+	inAsk        bool          // whether the message being handled is an ask
+	asks, others time.Duration // time recently spent handling asks, and other messages
 
-	began    time.Time     // of the last overload
-	refused  time.Time     // the last refusal of the last overload
-	timeout  time.Duration // the shortest of the asks that have proved the overload
-	declared Declaration   // by the asks with that timeout
+	began   time.Time     // when the latest overload began
+	refused time.Time     // when an ask was last refused because of an overload
+	timeout time.Duration // shortest timeout among the asks that revealed the overload
+	// declared is the declaration of the ask with the shortest timeout among those that revealed
+	// the overload.
+	declared Declaration
 }
 
-// cohort is asks that have arrived at about the same time.
+// cohort describes a group of asks that entered the mailbox at about the same time.
 type cohort struct {
-	arrived, reached time.Time // when its first ask entered and left the mailbox; zero: there is no cohort
-	handled          int       // messages of any kind
+	// arrived and reached are when the cohort's first ask entered and left the mailbox. They are
+	// zero if no cohort has begun.
+	arrived, reached time.Time
+	handled          int // number of messages of any kind handled during the cohort
 	expired          bool
 }
 
 const (
-	minStanding = 2 // messages behind an ask that make a standing queue
-	minStrikes  = 3 // cohorts that prove an overload
+	minStanding = 2 // messages that must wait behind an ask to count as a backlog
+	// minStrikes is the minimum number of cohorts with rising waiting times or expired asks that
+	// indicates an overload.
+	minStrikes = 3
 )
 
-// Other records a message that is handled whatever the load. behind says that further messages wait.
+// Other records that the actor has dequeued a message that is never shed, such as a tell. behind
+// indicates that further messages are waiting.
 func (s *Shedder) Other(now time.Time, behind bool) {
 	s.begin(now, false, behind)
 	s.cohort.handled++
 }
 
-// Refuses reports whether an ask is refused instead of handled.
+// Refuses records that the actor has dequeued ask h, and reports whether the ask must be refused.
 func (s *Shedder) Refuses(now time.Time, h Head) bool {
 	s.begin(now, true, h.Behind > 0)
 	s.census.add(now, h)
+	// An ask with an untypically short timeout may run out of time in a stable queue. That isn't
+	// evidence of an overload.
 	outlier := h.isDeep() && !s.census.hasGrown(now, h) && !s.census.represents(h.Timeout, h.Declaration)
 	if outlier {
-		s.began = now // patient asks stay spared
+		s.began = now // extend the exemption of asks with long timeouts; see affects
 	}
 	if outlier && h.Left <= 0 {
 		return h.Behind >= minStanding
 	}
 	s.census.hasExpired = s.census.hasExpired || h.Left <= 0
 	if h.Shared && h.Timeout > s.timeout && !s.IsOver(now) && s.census.represents(s.timeout, s.declared) {
-		h.Timeout, h.Left = s.timeout, s.timeout-h.waited() // patient asks are often long jobs, which would take all workers
+		// asks with long timeouts are often long jobs, which would occupy all workers.
+		h.Timeout, h.Left = s.timeout, s.timeout-h.waited()
 	}
 	for s.asks+s.others > max(h.Timeout/4, 1) {
 		s.asks, s.others = s.asks/2, s.others/2
@@ -112,12 +133,14 @@ func (s *Shedder) Refuses(now time.Time, h Head) bool {
 	return refuses
 }
 
-// enter begins an overload that an ask has proved, or continues a recent overload.
+// enter records that ask h has revealed an overload. If the previous overload was recent, it is
+// treated as continuing.
 func (s *Shedder) enter(now time.Time, h Head) {
 	switch {
 	case s.IsOver(now):
 		s.began, s.timeout = now, h.Timeout
-	case isMuchLonger(h.Timeout, s.timeout): // patient asks are overloaded too, and so are affected at once
+	// asks with long timeouts are overloaded too, so their exemption ends now.
+	case isMuchLonger(h.Timeout, s.timeout):
 		s.began = now.Add(-h.Timeout)
 	}
 	if h.Timeout <= s.timeout {
@@ -126,24 +149,31 @@ func (s *Shedder) enter(now time.Time, h Head) {
 	s.refused = now
 }
 
-// affects reports whether an overload has refused an ask within some time, and concerns asks like h. Asks with a longer
-// timeout may belong to a burst that fits, so they are spared for that timeout. After it, they would displace all other asks.
+// affects reports whether a recent overload applies to ask h. An overload is recent if its last
+// refusal was less than the duration within ago.
+//
+// An ask with a much longer timeout than those that revealed the overload may be part of a burst
+// that will finish in time. It is exempt until the overload has lasted for that timeout. A longer
+// exemption would let such asks displace all others.
 func (s *Shedder) affects(now time.Time, h Head, within time.Duration) bool {
 	concerns := !isMuchLonger(h.Timeout, s.timeout) || s.refused.Sub(s.began) >= h.Timeout
 	return !s.refused.IsZero() && now.Sub(s.refused) < within && concerns
 }
 
-// proves adds an ask to the cohorts, and reports whether they prove an overload.
+// proves adds the dequeued ask h to the statistics of waiting times, and reports whether they now
+// indicate an overload.
 func (s *Shedder) proves(now time.Time, h Head) bool {
 	if h.IsPrompt() || h.Behind == 0 {
 		s.cohort, s.strikes, s.expiries = cohort{}, 0, expiries{}
 		return false
 	}
-	if h.Crowded && h.waited() >= h.Timeout/3 && !s.census.isUnderControl(now, h) { // each of many mailboxes alone has too few asks for an early proof
+	// When the load is spread over many mailboxes, each has too few asks to detect the overload
+	// early.
+	if h.Crowded && h.waited() >= h.Timeout/3 && !s.census.isUnderControl(now, h) {
 		return true
 	}
 	deep := h.isDeep() && h.Behind >= minStanding
-	if deep && s.affects(now, h, 2*s.timeout) { // the overload had only let up
+	if deep && s.affects(now, h, 2*s.timeout) { // a recent overload has resumed
 		return true
 	}
 	if s.expiries.proveOverload(now, h) && deep {
@@ -165,8 +195,9 @@ func (s *Shedder) proves(now time.Time, h Head) bool {
 	return ended.expired || s.strikes > minStrikes && h.backlogAt(ended.handled, now.Sub(ended.reached)) >= 1
 }
 
-// strike reports whether a cohort, whose asks arrived within span, has fared worse than the cohorts before. next is the
-// ask after the cohort.
+// strike reports whether the finished cohort, ended, waited longer than earlier cohorts or
+// contained expired asks, and updates s.strikes accordingly. span is the period over which its asks
+// arrived, and next is the first ask after it.
 func (s *Shedder) strike(now time.Time, ended cohort, next Head, span time.Duration) bool {
 	wait := min(next.waited(), next.Timeout)
 	catchesUp := now.Sub(ended.reached) < span/4 // as at the end of a pause
@@ -183,10 +214,12 @@ func (s *Shedder) strike(now time.Time, ended cohort, next Head, span time.Durat
 	return worse
 }
 
-// asksMatter reports whether asks take so much of the time that refusing them shortens the queue.
+// asksMatter reports whether asks account for enough of the actor's time that refusing them would
+// shorten the queue.
 func (s *Shedder) asksMatter() bool { return s.asks >= s.others/10 }
 
-// begin records that a message has left the queue, and so that the previous message is done.
+// begin records that a message has been dequeued, and adds up the time spent on the previous
+// message. behind indicates that further messages are waiting.
 func (s *Shedder) begin(now time.Time, isAsk, behind bool) {
 	if took := now.Sub(s.since); !s.since.IsZero() && took > s.timeout/4 && s.IsOverloaded(s.since) {
 		s.refused = s.refused.Add(took) // nothing could be refused during one long message
@@ -204,8 +237,10 @@ func (s *Shedder) begin(now time.Time, isAsk, behind bool) {
 	}
 }
 
-// IsOverloaded reports whether the Shedder refuses more than expired asks.
+// IsOverloaded reports whether the mailbox is overloaded, so that the Shedder may refuse even asks
+// that haven't expired.
 func (s *Shedder) IsOverloaded(now time.Time) bool { return s.affects(now, Head{}, s.timeout/2) }
 
-// IsOver reports whether the Shedder can be forgotten once its queue is empty.
+// IsOver reports whether there has been no recent overload, so that the caller can discard the
+// Shedder once the mailbox is empty.
 func (s *Shedder) IsOver(now time.Time) bool { return !s.affects(now, Head{}, 2*s.timeout) }

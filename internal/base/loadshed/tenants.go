@@ -9,37 +9,44 @@ import (
 // Tenant identifies the customer for whom an ask was sent.
 type Tenant struct {
 	Name   string
-	Counts bool // the node tells tenants apart
+	Counts bool // whether the node is configured to distinguish tenants
 }
 
-// tenants divides the capacity of one mailbox or class among tenants, by max-min fairness. It counts only the asks that meet a
-// queue: how many each tenant sends, and how many are admitted in all. A tenant that sends no more than its share of the
-// admitted asks is spared, so the refusals fall on the heavier tenants. The heaviest tenant is never spared.
+// tenants divides the capacity of one mailbox or class among tenants, by max-min fairness. While
+// there is a queue, it counts how many asks each tenant sends, and how many are accepted in total.
+// A tenant that sends no more than its fair share of the accepted asks is spared (exempt from
+// refusals), so the busier tenants bear the refusals. The busiest tenant is never spared.
 //
-// The zero value is ready.
+// The zero value is ready for use.
 type tenants struct {
-	all       map[string]*tenant
-	offered   float64 // the sum of the tenants' counts
-	admitted  float64
-	share     float64 // the highest count that is spared
+	all      map[string]*tenant
+	offered  float64 // number of recent asks of all tenants, with exponential decay
+	admitted float64
+	// share is the fair share: the number of recent asks up to which a tenant is exempt from
+	// refusals.
+	share     float64
 	sparesAny bool
 	decayed   time.Time
 }
 
 type tenant struct {
-	offered float64 // recent asks, with an exponential decay
+	offered float64 // number of the tenant's recent asks, with exponential decay
 	spared  bool
 }
 
 const (
-	maxTenants    = 4096 // further tenants aren't counted, and are taken for light
-	tenantStep    = 250 * time.Millisecond
-	tenantDecay   = 0.9 // for each step
-	tenantsSparse = 128 // asks below which each ask changes the shares
+	// maxTenants is the maximum number of tenants that are tracked. Any further tenant is assumed
+	// to send few asks.
+	maxTenants  = 4096
+	tenantStep  = 250 * time.Millisecond
+	tenantDecay = 0.9 // factor by which the counts of asks decay per tenantStep
+	// tenantsSparse is the number of recent asks below which the fair shares are recomputed after
+	// every ask, instead of periodically.
+	tenantsSparse = 128
 	shareMargin   = 1.25
 )
 
-// offer counts an ask, and reports whether its tenant is within its share.
+// offer counts an ask of the named tenant, and reports whether the tenant is within its fair share.
 func (t *tenants) offer(now time.Time, name string) (spared bool) {
 	stepped := t.decay(now)
 	own := t.all[name]
@@ -57,12 +64,14 @@ func (t *tenants) offer(now time.Time, name string) (spared bool) {
 	return own.spared
 }
 
-// admit counts an offered ask that hasn't been refused.
+// admit records that an ask was accepted. The number of accepted asks is the capacity that is
+// divided among the tenants.
 func (t *tenants) admit() {
 	t.admitted++
 }
 
-// decay ages the counts, and reports whether a step has passed.
+// decay reduces all counts exponentially if at least tenantStep has passed since it last did so,
+// and reports whether it reduced them.
 func (t *tenants) decay(now time.Time) bool {
 	if t.all == nil {
 		t.all, t.decayed = map[string]*tenant{}, now
@@ -82,7 +91,7 @@ func (t *tenants) decay(now time.Time) bool {
 	return true
 }
 
-// divide decides which tenants are spared.
+// divide recomputes the fair share, and marks the tenants within it as exempt from refusals.
 func (t *tenants) divide() {
 	counts := make([]float64, 0, len(t.all))
 	for _, own := range t.all { //det:ok they are sorted
@@ -96,8 +105,10 @@ func (t *tenants) divide() {
 	}
 }
 
-// fairShare returns the highest of the sorted demands that max-min fairness satisfies. Counts fluctuate, so the result has
-// a margin, as long as the spared demands leave a tenth of the capacity.
+// fairShare returns the most that one tenant may use when capacity is divided by max-min fairness,
+// or +Inf if all demands fit. demands must be in ascending order. Because the counts fluctuate, the
+// result is increased by shareMargin, provided that the demands within the increased share use at
+// most 90 % of capacity.
 func fairShare(demands []float64, capacity float64) float64 {
 	share, left := math.Inf(1), capacity
 	for i, demand := range demands {

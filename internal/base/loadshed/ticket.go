@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Place says where work waits.
+// Place identifies where an unanswered ask is waiting.
 type Place uint8
 
-// The places of an ask.
+// The places in which an ask can wait.
 const (
-	InHandler  Place = iota // its handler hasn't returned, or the actor awaits a result
-	InJournal               // its events are being stored
-	InRecovery              // its entity is starting
-	InWork                  // work that the handler has started with actor.Go
+	InHandler  Place = iota // the ask's handler is running, or the actor awaits a result
+	InJournal               // the events that the ask caused are being stored
+	InRecovery              // the entity that receives the ask is starting
+	InWork                  // the ask waits for work that was started with actor.Go
 	InActor                 // the actor has kept the ask, to answer later
 	InMailbox
 	AtLimit // the declared class of the ask has reached its fixed limit
@@ -27,11 +27,13 @@ func (p Place) String() string {
 
 func (p Place) isStore() bool { return p == InJournal || p == InRecovery }
 
-// Slot is the part of an ask that holds its ticket while a gate observes the ask. The zero value is empty, and a Slot is safe
-// for concurrent use.
+// Slot links an ask to the [Gate] that is measuring it. Each ask contains a Slot, through which the
+// runtime reports the ask's progress and answer. The zero value is linked to no gate. A Slot is
+// safe for concurrent use.
 type Slot struct{ ticket atomic.Pointer[ticket] }
 
-// ticket is an open ask. Its gate reuses it, and guards all fields but gate with its lock.
+// ticket is a gate's record of one unanswered ask. Tickets are reused. Gate.mu guards all fields
+// except gate, which never changes.
 type ticket struct {
 	gate *Gate
 
@@ -41,8 +43,8 @@ type ticket struct {
 	began, expires time.Time
 	place          Place
 	slow           bool // the class has counted the ask as slow
-	delayed        bool // it had waited long in a mailbox
-	withinLimit    bool // a limit has admitted the ask
+	delayed        bool // the ask spent a sixth of its timeout or more in a mailbox
+	withinLimit    bool // the ask was accepted under a limit that was in force
 	prediction     prediction
 	features       features
 }
@@ -58,12 +60,14 @@ func (s *Slot) with(f func(*ticket)) {
 	}
 	t.gate.mu.Lock()
 	defer t.gate.mu.Unlock()
+	// The ticket may have been freed and reused for another ask before the lock was acquired.
 	if t.slot == s {
 		f(t)
 	}
 }
 
-// Move records that the ask now waits in another place, if it has waited in the place from.
+// Move changes the place in which the ask is recorded as waiting to the place to. It does nothing
+// unless the current place is from.
 func (s *Slot) Move(from, to Place) {
 	s.with(func(t *ticket) {
 		if t.place == from {
@@ -74,15 +78,16 @@ func (s *Slot) Move(from, to Place) {
 	})
 }
 
-// Answer records the answer of the ask, also if it is late. failed says that the answer is an error.
+// Answer records that the ask has been answered. Call it even if the deadline has passed. failed
+// indicates that the answer is an error.
 func (s *Slot) Answer(now time.Time, failed bool) {
 	s.with(func(t *ticket) { t.class.answer(now, t, failed) })
 }
 
-// tickets is a list of open asks in the order of their starts.
+// tickets is a doubly linked list of unanswered asks, ordered by start time.
 type tickets struct {
 	oldest, newest *ticket
-	young          *ticket // the oldest that hasn't been counted as slow
+	young          *ticket // oldest ask that hasn't been marked as slow yet
 	n              int
 }
 
