@@ -1,10 +1,10 @@
-// Package memory reports how much memory this process may have, and how much of it is in
-// use that a garbage collection would not free. The numbers differ from process to
-// process, so code that decides by them has to let tests inject others.
+// Package memory reports this process's memory limit, and how much memory is live, meaning that a
+// garbage collection would not free it. The numbers vary from run to run, so code that depends on
+// them must let tests inject their own.
 //
-// Guarantees: [Limit] costs next to nothing; [Meter.Needed] takes some microseconds,
-// doesn't stop the world and allocates nothing after the first call. [ReserveHeadroom] lowers the runtime's
-// limit only temporarily, never below the live heap, and adopts a limit that the program sets meanwhile.
+// [Limit] is very cheap. [Meter.Needed] takes a few microseconds, doesn't stop the world, and
+// allocates nothing after the first call. Use a [Meter] from one goroutine, or under a lock.
 //
-// Duties of the caller: use a [Meter] from one goroutine, or under one lock.
+// [ReserveHeadroom] lowers the Go runtime's memory limit only temporarily, and never below the live
+// heap. If the program sets a new limit meanwhile, that limit is respected.
 package memory

@@ -10,20 +10,24 @@ import (
 type softLimit struct {
 	mu sync.Mutex
 	limits
-	replaced     limits // when the program has last replaced a lowered limit
+	// replaced saves the limits from when the program last overwrote a limit that this package had
+	// lowered, in case the program later restores the lowered value.
+	replaced     limits
 	reservations int
-	meter        *Meter // nil unless collections are followed
+	// meter measures the live memory. It is non-nil exactly while a callback is registered to run
+	// after garbage collections.
+	meter *Meter
 }
 
 type limits struct {
-	declared int64 // by the program
-	applied  int64 // in the runtime, when it was last read or set
+	declared int64 // memory limit that the program has set, in bytes
+	applied  int64 // the Go runtime's actual limit, as last read or set
 }
 
 var processLimit softLimit
 
 // Limit returns the memory limit of this process in bytes, as set by GOMEMLIMIT or
-// debug.SetMemoryLimit; 0: there is no limit. Headroom doesn't change the result.
+// debug.SetMemoryLimit, or 0 if there is none. [ReserveHeadroom] doesn't affect the result.
 func Limit() int64 {
 	processLimit.mu.Lock()
 	defer processLimit.mu.Unlock()
@@ -34,11 +38,14 @@ func Limit() int64 {
 	return processLimit.declared
 }
 
-// ReserveHeadroom lowers the runtime's memory limit until each call has had its [ReleaseHeadroom]. Garbage then gets a third of the free
-// memory, or what the live heap leaves of two thirds of [Limit], whichever is more.
+// ReserveHeadroom lowers the Go runtime's memory limit, so that garbage is collected before it
+// fills the process's memory. The lowered limit is two thirds of [Limit], or the live memory plus a
+// third of the free memory, whichever is higher. It applies until every call has been matched by a
+// call of [ReleaseHeadroom].
 func ReserveHeadroom() { processLimit.reserve() }
 
-// ReleaseHeadroom ends one reservation.
+// ReleaseHeadroom undoes one call of [ReserveHeadroom]. The last release restores the program's
+// memory limit.
 func ReleaseHeadroom() { processLimit.release() }
 
 func (l *softLimit) reserve() {
@@ -74,8 +81,9 @@ func (l *softLimit) noteCollection() (again bool) {
 	return true
 }
 
-// read adopts a limit that the program has set in the meantime. If the program has restored a lowered limit, the declared limit of that
-// time applies again. The caller holds the lock.
+// read updates l if the program has changed the runtime's memory limit. A program may save a limit
+// that this package had lowered, and restore it later; read then reinstates the original limit that
+// belonged to it. The caller holds l.mu.
 func (l *softLimit) read() {
 	switch current := debug.SetMemoryLimit(-1); current {
 	case l.applied:
@@ -89,7 +97,8 @@ func (l *softLimit) read() {
 	}
 }
 
-// apply gives the runtime the limit that the reservations require. The caller holds the lock.
+// apply sets the runtime's memory limit: lowered while headroom is reserved, and otherwise as the
+// program declared it. The caller holds l.mu.
 func (l *softLimit) apply() {
 	l.read()
 	limit := l.declared

@@ -6,7 +6,8 @@ import (
 	"runtime/metrics"
 )
 
-// The runtime metrics. All memory that isn't released counts towards the limit.
+// Names of the runtime metrics that a Meter reads. All memory that hasn't been released to the
+// operating system counts towards the memory limit.
 const (
 	total    = "/memory/classes/total:bytes"
 	released = "/memory/classes/heap/released:bytes"
@@ -29,10 +30,10 @@ func NewMeter() *Meter {
 	return m
 }
 
-// Needed returns the bytes that a garbage collection would not free, as the last collection
-// found, and the number of collections. It doesn't include what was allocated since, and
-// still includes what became garbage since. The size of the heap wouldn't do: a healthy
-// process lets it grow up to the limit before it collects.
+// Needed returns the bytes of memory that survived the last garbage collection, including stacks
+// and the runtime's own memory, and the number of collections so far. Heap objects allocated or
+// dropped since that collection don't affect the result. The total heap size would be a poor
+// measure, because even a healthy process lets garbage fill the heap up to the limit.
 func (m *Meter) Needed() (bytes int64, collections uint64) {
 	metrics.Read(m.samples)
 	return m.outsideHeap() + m.at(5), uint64(m.at(6))
@@ -44,7 +45,8 @@ func (m *Meter) unreleasable() int64 {
 	return needed + m.at(3)
 }
 
-// InUse returns the bytes of [Meter.Needed] and all that was allocated since the last collection, or hasn't been freed yet.
+// InUse returns the bytes of memory that are currently allocated. Unlike [Meter.Needed], it
+// includes new objects and garbage that hasn't been freed yet.
 func (m *Meter) InUse() int64 {
 	metrics.Read(m.samples)
 	return m.outsideHeap() + m.at(4)

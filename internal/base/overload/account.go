@@ -9,46 +9,58 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// MessageOverhead is what a waiting message costs besides its contents, in bytes.
+// MessageOverhead is the number of bytes that is counted for each queued message in addition to its
+// contents.
 const MessageOverhead = 64
 
-// Account counts the bytes that wait in all queues of a system, and decides which queues may grow. It is safe for concurrent use.
+// Account counts the bytes of the messages in all queues of an actor system, and decides which
+// queues may grow. It is safe for concurrent use.
 //
-// By default the [Heap] decides whether to refuse, and the counted bytes only say where. If the program has chosen a limit, no queue may hold
-// more than the account has left for the others. So the largest queue is limited first, and a single queue gets half of the limit.
+// By default, the live heap (see [Heap]) determines whether messages are refused, and the byte
+// counts only determine which queues refuse them. If the program configures a limit, no queue may
+// hold more bytes than remain free under that limit. So the largest queue is limited first, and a
+// single queue can use half of the limit.
 type Account struct {
-	limit   int64 // 0: nothing is counted or refused
-	chosen  bool  // the limit refuses messages; otherwise it only sizes the windows of flow control
-	grain   int64
-	Heap    Heap
-	Sizes   Sizes
-	Callers Callers
+	limit int64 // limit on the bytes of all queues; 0 disables the accounting
+	// explicitLimit is set if the program configured the limit, which is then enforced by refusing
+	// messages. Otherwise the limit only sizes flow-control windows.
+	explicitLimit bool
+	grain         int64
+	Heap          Heap
+	Sizes         Sizes
+	Callers       Callers
 	Refusals
-	used    atomic.Int64
-	opaque  atomic.Int64 // the part of used whose messages may refer to more memory than their sizes say
+	used atomic.Int64
+	// opaque is the number of queued bytes that belong to opaque messages, which may refer to more
+	// memory than their estimated sizes include.
+	opaque  atomic.Int64
 	fanouts fanouts
 }
 
 // NewAccount returns an account with a limit in bytes; 0 means no limit.
 func NewAccount(limit int64) *Account {
-	return &Account{limit: limit, chosen: true, grain: max(min(limit>>10, 1<<10), min(limit>>16, 16<<10))}
+	return &Account{limit: limit, explicitLimit: true, grain: max(min(limit>>10, 1<<10), min(limit>>16, 16<<10))}
 }
 
-// NewAccountIn returns an account that follows the heap of a memory. If chosen is positive, it is the limit, and if
-// it is negative there is no limit. If chosen is 0, the heap decides, and flow control gets a quarter of the memory's limit.
-func NewAccountIn(memory Memory, now func() time.Time, chosen int64) *Account {
-	a := NewAccount(max(cmp.Or(chosen, memory.Limit()/4), 0))
-	a.chosen = chosen != 0
+// NewAccountIn returns an account that also monitors the live heap of memory. A positive
+// explicitLimit is the limit on queued bytes, and a negative one means no limit. If it is 0,
+// messages are refused only when the heap is low on memory, and flow-control windows share a
+// quarter of the memory limit.
+func NewAccountIn(memory Memory, now func() time.Time, explicitLimit int64) *Account {
+	a := NewAccount(max(cmp.Or(explicitLimit, memory.Limit()/4), 0))
+	a.explicitLimit = explicitLimit != 0
 	a.Heap.init(memory, now)
 	return a
 }
 
-// Grain returns how many bytes every queue may hold, unless the memory is exhausted.
-// The grain is 1 KiB for limits from 1 to 64 MiB, and grows or shrinks with the limit beyond them.
+// Grain returns the number of bytes that any queue may hold regardless of the other queues, unless
+// memory is exhausted. It is 1 KiB for account limits from 1 to 64 MiB, less for smaller limits,
+// and up to 16 KiB for larger ones.
 func (a *Account) Grain() int64 { return a.grain }
 
-// Slack returns how many bytes a queue may leave uncounted now. While each message may be one too many, the result is negative, and
-// below all that a queue has counted in advance.
+// Slack returns how many bytes a queue may currently accept before it must report them to the
+// account. When memory is so low that every message must be checked, it returns math.MinInt64,
+// which forces a check even in a queue that has reserved bytes in advance.
 func (a *Account) Slack() int64 {
 	if a.Heap.strict.Load() {
 		return math.MinInt64
@@ -56,58 +68,71 @@ func (a *Account) Slack() int64 {
 	return a.grain
 }
 
-// Limit returns the bytes that flow control may fill, or 0 if there is no limit.
+// Limit returns the total number of bytes that flow-controlled queues may hold, or 0 if there is no
+// limit.
 func (a *Account) Limit() int64 { return a.limit }
 
-// Used returns how many bytes wait.
+// Used returns the number of bytes that are counted for all queues together.
 func (a *Account) Used() int64 { return a.used.Load() }
 
-// SizeOf returns what a waiting message costs, or 0 if there is no limit. It may wait for a garbage collection, and call user
-// code; see [Sizes.Of].
+// SizeOf returns the number of bytes to count for msg while it is queued, or 0 if the account has
+// no limit. It may block for a garbage collection, and may call the message's MessageSize method;
+// see [Sizes.Of].
 func (a *Account) SizeOf(msg any) int64 {
 	if a.limit == 0 {
 		return 0
 	}
 	if a.Heap.rising.Load() {
-		a.Heap.look()
+		a.Heap.poll()
 	}
 	return MessageOverhead + a.Sizes.Of(msg)
 }
 
-// SizeOfOwned is [Account.SizeOf] by [Sizes.OfOwned]. If the message's MessageSize method panics, only the overhead counts.
+// SizeOfOwned is like [Account.SizeOf], but uses the deeper estimate of [Sizes.OfOwned]. If the
+// message's MessageSize method panics, it returns [MessageOverhead].
 func (a *Account) SizeOfOwned(msg any) (size int64) {
 	defer func() { _ = recover() }()
 	size = MessageOverhead
 	return size + a.Sizes.OfOwned(msg)
 }
 
-// Queue is the part of an [Account] that one consumer holds. The zero value holds nothing. A Queue is safe for concurrent use.
+// Queue holds the byte counters of one mailbox, stash or buffer in an [Account]. It doesn't store
+// messages. The zero value is an empty queue. A Queue is safe for concurrent use.
 type Queue struct {
-	held   atomic.Int64
-	shared atomic.Int64 // the part of held that the account counts for other queues
-	opaque atomic.Int64 // the part of held that is in Account.opaque
-	// heapBefore is the least live heap since the queue's backlog began; 0: unknown.
+	held atomic.Int64
+	// shared is the number of this queue's bytes that are left out of the account's total, because
+	// the same payloads are counted for another queue.
+	shared atomic.Int64
+	// opaque is the number of this queue's bytes that belong to messages whose size estimates may
+	// be incomplete. They are included in Account.opaque.
+	opaque atomic.Int64
+	// heapBefore is the smallest live heap size seen since the queue was last empty, or 0 if
+	// unknown. Heap growth during the backlog is measured from it.
 	heapBefore atomic.Int64
-	// floodEndsBelow is the value of held below which the queue releases its headroom. It is 0 unless
-	// the queue has reserved headroom.
+	// floodEndsBelow is non-zero while the queue's backlog is so large that it has lowered the
+	// runtime's memory limit with ReserveHeadroom. The reservation is released when the queue holds
+	// fewer than this many bytes.
 	floodEndsBelow atomic.Int64
-	// heapAfterFlood is the least live heap since a flood has ended within the current backlog, or 0.
+	// heapAfterFlood is the smallest live heap size seen since the queue's last flood (a very large
+	// backlog) subsided. It is 0 if none has subsided since the queue was last empty.
 	heapAfterFlood atomic.Int64
 }
 
 // Held returns how many bytes the queue holds.
 func (q *Queue) Held() int64 { return q.held.Load() }
 
-// TakeFor counts n bytes for a queue, and reports whether they fit. The bytes include a message of the given size, which is a sample of what
-// the queue holds; msg is nil for a batch. TakeFor calls no method of the message. It may wait for a garbage collection.
+// TakeFor adds n bytes to q if they fit, and reports whether it did. msg is one of the messages
+// that make up those bytes, and size is its size; it is assumed to be typical of the queue. msg is
+// nil for a batch. TakeFor calls no method of msg, but may block for a garbage collection.
 func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
-	if a.chosen && !a.isWithinLimit(q, n) {
+	if a.explicitLimit && !a.isWithinLimit(q, n) {
 		return false
 	}
 	if a.Heap.limit > 0 && (q.held.Load()+n > a.grain || a.Heap.exhausted.Load()) {
 		opaque := msg == nil || a.Sizes.isOpaque(msg)
-		// Beside a chosen limit, the heap stops only the messages whose contents that limit can't see.
-		if (opaque || !a.chosen) && !a.isWithinHeap(q, n, opaque) {
+		// With an explicit limit, check the heap only for opaque messages, whose real size that
+		// limit can't account for.
+		if (opaque || !a.explicitLimit) && !a.isWithinHeap(q, n, opaque) {
 			return false
 		}
 		if opaque {
@@ -119,32 +144,38 @@ func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
 	return true
 }
 
-// isWithinLimit applies a chosen limit. An almost empty account takes one message of any size.
+// isWithinLimit reports whether the explicitly configured limit allows q to grow by n bytes. If q
+// is empty and the account is almost empty, one message of any size is allowed.
 func (a *Account) isWithinLimit(q *Queue, n int64) bool {
 	used, held := a.used.Load(), q.held.Load()
 	return held+n <= max(a.limit-used, a.grain) || held == 0 && used <= a.limit/16
 }
 
-// isWithinHeap applies the rules of the heap.
+// isWithinHeap reports whether the live heap leaves enough memory for q to grow by n bytes. opaque
+// indicates that the new message may be larger than its estimate.
 func (a *Account) isWithinHeap(q *Queue, n int64, opaque bool) bool {
-	h, b := &a.Heap, a.backlogOf(q, n, opaque, !a.chosen)
-	if !a.chosen {
+	h, b := &a.Heap, a.backlogOf(q, n, opaque, !a.explicitLimit)
+	if !a.explicitLimit {
 		h.noteFlood(q, b)
 	}
 	fits := func() bool { return !h.isTooLarge(b) && (b.held == n || !h.exhausted.Load()) }
 	if fits() {
 		return true
 	}
+	// The last measurement may include memory that has since become garbage. Refresh it before
+	// refusing the message.
 	h.Verify()
 	return fits()
 }
 
-// backlogOf describes a queue with n further bytes, and measures the heap if that is due.
+// backlogOf describes q as it would be with n more bytes. It also measures the heap if the queues
+// have grown enough since the last measurement.
 func (a *Account) backlogOf(q *Queue, n int64, opaque, mayFlood bool) backlog {
 	h := &a.Heap
 	b := backlog{held: q.held.Load() + n, used: a.used.Load() + n, heapBefore: q.heapBefore.Load()}
 	b.mayFlood = mayFlood && b.heapBefore != 0
-	most := max(h.limit/32, (b.used-h.live.Load())/4) // what exceeds the live heap is certainly shared
+	// Counted bytes in excess of the live heap must be shared data.
+	most := max(h.limit/32, (b.used-h.live.Load())/4)
 	if opaque {
 		b.opaque = max(a.opaque.Load()-q.opaque.Load(), 0) + b.held
 		most = max(h.limit/1024, b.opaque/8)
@@ -157,10 +188,12 @@ func (a *Account) backlogOf(q *Queue, n int64, opaque, mayFlood bool) backlog {
 	return b
 }
 
-// startBytes stands for the state of a new entity when the account decides whether to measure the heap.
+// startBytes is the assumed size of a new entity's state. It is used only to decide when to measure
+// the heap again.
 const startBytes = 1 << 10
 
-// NoteStart records that an entity starts, whose state no queue counts. It may wait for a garbage collection.
+// NoteStart records that an entity is starting, so that the heap is also measured when entity
+// states grow it rather than queues. It may block for a garbage collection.
 func (a *Account) NoteStart() {
 	if h := &a.Heap; h.limit > 0 {
 		h.starts.Add(startBytes)
@@ -169,8 +202,8 @@ func (a *Account) NoteStart() {
 	}
 }
 
-// IsExhausted reports whether the heap is nine tenths full and has gone on growing, so that no further entity should start. It may wait for
-// a garbage collection.
+// IsExhausted reports whether the live heap has kept growing beyond 90 % of the memory limit, in
+// which case no further entity should start. It may block for a garbage collection.
 func (a *Account) IsExhausted() bool {
 	if a.limit == 0 || !a.Heap.exhausted.Load() {
 		return false
@@ -179,7 +212,7 @@ func (a *Account) IsExhausted() bool {
 	return a.Heap.exhausted.Load()
 }
 
-// Force counts n bytes for a queue, even beyond the limit.
+// Force adds n bytes to q without checking any limit.
 func (a *Account) Force(q *Queue, n int64) {
 	if n != 0 {
 		a.used.Add(n)
@@ -187,12 +220,14 @@ func (a *Account) Force(q *Queue, n int64) {
 	}
 }
 
-// Release returns n bytes that no longer wait in a queue.
+// Release subtracts n bytes from q and from the account, after messages have left the queue.
 func (a *Account) Release(q *Queue, n int64) {
 	if n == 0 {
 		return
 	}
 	left, shared := q.held.Add(-n), int64(0)
+	// Shared bytes aren't in a.used, and must not be subtracted from it. The queue doesn't record
+	// which messages were shared, so release a proportional part.
 	for all := q.shared.Load(); all != 0; all, shared = q.shared.Load(), 0 {
 		shared = all
 		if left > 0 {
@@ -228,25 +263,28 @@ func (a *Account) Allowance(q *Queue) int64 {
 		return sizeMax
 	}
 	h, others := &a.Heap, a.used.Load()-q.held.Load()+q.shared.Load()
-	if !a.chosen && q.held.Load() > a.grain && h.isTooLarge(a.backlogOf(q, 0, true, false)) {
+	if !a.explicitLimit && q.held.Load() > a.grain && h.isTooLarge(a.backlogOf(q, 0, true, false)) {
 		return a.grain
 	}
-	if !a.chosen && others > a.limit/2 && h.latest() < h.level(fullPercent) { // a backlog that the heap has room for stalls no stream
+	// Don't stall a stream for other backlogs while the heap has free capacity.
+	if !a.explicitLimit && others > a.limit/2 && h.latest() < h.level(fullPercent) {
 		others = a.limit / 2
 	}
 	return max((a.limit-others)/2, a.grain)
 }
 
-// Charge is the bytes of one message in a buffer. The charges of a buffer's messages share a [Queue], so the buffer needs no
-// state of its own. A nil Charge stands for a message that isn't counted.
+// Charge records the bytes that are counted for one buffered message. The charges of one buffer's
+// messages share a [Queue], so the buffer needs no accounting state of its own. A nil Charge
+// represents a message that isn't counted.
 type Charge struct {
 	account *Account
 	queue   *Queue
 	bytes   atomic.Int64
 }
 
-// Charge counts a message that joins a buffer, and reports whether it fits. behind is the charge of the buffer's last
-// message, or nil. With force, and for Troupe's own messages, it always fits. Charge may call user code; see [Sizes.Of].
+// Charge counts msg as it is appended to a buffer, and reports whether it fits. behind is the
+// charge of the buffer's last message, or nil if there is none. A message always fits if force is
+// set or it belongs to one of Troupe's protocols. Charge may call user code; see [Sizes.Of].
 func (a *Account) Charge(behind *Charge, msg any, force bool) (c *Charge, fits bool) {
 	if a.limit == 0 {
 		return nil, true
@@ -269,7 +307,8 @@ func (a *Account) Charge(behind *Charge, msg any, force bool) (c *Charge, fits b
 	return c, true
 }
 
-// Release returns the bytes of a message that has left its buffer. Further calls do nothing.
+// Release subtracts the message's bytes from the account, after the message has left its buffer.
+// Further calls do nothing.
 func (c *Charge) Release() {
 	if c != nil {
 		c.account.Release(c.queue, c.bytes.Swap(0))

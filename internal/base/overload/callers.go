@@ -2,10 +2,13 @@ package overload
 
 import "sync/atomic"
 
-// Caller is a request from outside the node, which holds a connection of its port while it waits for an ask. Its methods are safe for
-// concurrent use. A receiver is a comparable value that identifies a ref.
+// Caller represents an external request, such as an HTTP request, that occupies a connection to the
+// service's port while it waits for an ask. It lets the server limit how many requests wait for one
+// receiver. The receiver argument is a comparable value that identifies a ref. The methods are safe
+// for concurrent use.
 type Caller interface {
-	// BeginAsk reports whether the port has room for another request that waits for the receiver. If so, EndAsk must follow.
+	// BeginAsk reports whether the server allows one more external request to wait for receiver. If
+	// it returns true, the caller must call EndAsk when the ask completes.
 	BeginAsk(receiver any) bool
 	EndAsk(receiver any)
 }
@@ -13,8 +16,9 @@ type Caller interface {
 // CallerKey is the key of the [Caller] in the context of a request.
 type CallerKey struct{}
 
-// Callers tells the asks of a system whether to look for their [Caller].
+// Callers holds the flag that determines whether asks look for a [Caller] in their context. The
+// lookup is skipped while the server isn't busy.
 type Callers struct {
-	// Many says that the service's port has many open requests.
+	// Many is set while many external requests to the service's port are in progress.
 	Many atomic.Bool
 }

@@ -6,11 +6,12 @@ import (
 	"sync/atomic"
 )
 
-// fanouts recognizes a payload that is being sent to many queues, as a topic or a broadcast does. The payload is in memory
-// once, for as long as the slowest queue holds it. So the account counts the payload only for the longest queues.
-// The zero value is ready, and safe for concurrent use.
+// fanouts detects that the same payload is being sent to many queues, as by a topic or a broadcast.
+// Such a payload is in memory only once, until the slowest receiver has handled it. So the
+// account's total includes it only for the longest queues. The zero value is ready for use, and is
+// safe for concurrent use.
 type fanouts struct {
-	inUse atomic.Bool // recent isn't empty
+	inUse atomic.Bool // whether any recent payload is being tracked
 
 	mu     sync.Mutex
 	recent [8]fanout
@@ -19,23 +20,28 @@ type fanouts struct {
 
 type fanout struct {
 	payload uint64
-	msg     any    // keeps the payload alive, so that no other payload gets its addresses
-	payer   *Queue // the account counts the payload for this queue
+	// msg is retained to keep its payload from being garbage collected, because another payload
+	// could otherwise reuse the addresses that identify it.
+	msg   any
+	payer *Queue // the queue for which the shared payload is counted in full
 
-	// A forwarded message passes through a few queues, and only the last queue keeps it. So the first sharers pay, and get
-	// their discount only when a further queue proves the fan-out.
+	// first holds the postponed discounts of the first two additional queues that receive the
+	// payload. A forwarded message also appears in a few queues, but leaves all except the last. So
+	// these discounts are applied only when yet another queue confirms the fan-out.
 	first   [2]discount
 	sharers int
 }
 
-// discount is bytes that the account needn't count for a queue.
+// discount is a number of a queue's bytes that can be left out of the account's total, because the
+// same payload is counted for another queue.
 type discount struct {
 	queue *Queue
 	bytes int64
 }
 
-// grant applies a discount, unless the queue has been emptied in the meantime.
-func (a *Account) grant(d discount) {
+// applyDiscount removes the shared bytes in d from the account's total, unless d's queue has been
+// emptied in the meantime.
+func (a *Account) applyDiscount(d discount) {
 	d.queue.shared.Add(d.bytes)
 	a.used.Add(-d.bytes)
 	if d.queue.shared.Load() > d.queue.Held() {
@@ -51,21 +57,24 @@ func (a *Account) share(f *fanout, d discount) {
 	}
 	if f.sharers == len(f.first)+1 {
 		for _, earlier := range f.first {
-			a.grant(earlier)
+			a.applyDiscount(earlier)
 		}
 	}
-	a.grant(d)
+	a.applyDiscount(d)
 }
 
 const (
-	// minFanoutSize is the size of a message below which sharing isn't worth finding.
+	// minFanoutSize is the smallest message size, in bytes, for which it is worth checking whether
+	// other queues hold the same payload.
 	minFanoutSize = 512
-	// minBlockSize is the size below which a string or a slice belongs to the message, like a recipient's name.
+	// minBlockSize is the smallest size, in bytes, at which a string or slice counts as part of a
+	// shared payload. Smaller ones, such as a recipient's name, are counted for each message.
 	minBlockSize = 256
 )
 
-// forceOnce is [Account.Force] for n bytes that include a message of the given size. If another queue has just taken the same
-// payload, the payload counts towards the share of q, but takes no room from other queues.
+// forceOnce is like [Account.Force], but avoids counting a broadcast payload repeatedly. The n
+// bytes include msg, which has the given size. If other queues have just received the same payload,
+// its bytes are added to q but not to the account's total.
 func (a *Account) forceOnce(q *Queue, n int64, msg any, size int64) {
 	var p payload
 	if size >= minFanoutSize && a.used.Load() > a.limit/16 {
@@ -87,7 +96,8 @@ func (a *Account) forceOnce(q *Queue, n int64, msg any, size int64) {
 	case known.payer == q, held >= 2*known.payer.Held():
 		known.payer = q
 	default:
-		shared := int64(float64(n) * float64(max(size-p.rest, 0)) / float64(size)) // the message is a sample of its batch
+		// Assume that msg is typical of all n bytes.
+		shared := int64(float64(n) * float64(max(size-p.rest, 0)) / float64(size))
 		a.share(known, discount{q, shared})
 	}
 }
@@ -101,7 +111,7 @@ func (f *fanouts) find(payload uint64) *fanout {
 	return nil
 }
 
-// forget lets go of the recent messages.
+// forget drops the references to recent messages, so that they can be garbage collected.
 func (f *fanouts) forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -112,8 +122,8 @@ func (f *fanouts) forget() {
 
 // payload describes the memory that a message refers to.
 type payload struct {
-	id   uint64 // a hash of the addresses; 0: there are none, or they are unknown
-	rest int64  // the bytes that each copy of the message has for itself
+	id   uint64 // hash of the addresses that the message refers to; 0 if none are known
+	rest int64  // bytes that aren't shared between copies of the message
 }
 
 func (s *Sizes) payloadOf(msg any) payload {
@@ -137,7 +147,8 @@ func (s *Sizes) payloadOf(msg any) payload {
 	return p
 }
 
-// addPayload adds what v refers to. It returns false if that can't be told from the addresses in v.
+// addPayload adds the addresses that v refers to into p's hash. It returns false if those addresses
+// aren't enough to identify v's payload.
 func (s *Sizes) addPayload(p *payload, v reflect.Value, depth int) bool {
 	plan := s.planOf(v.Type())
 	if plan.sizer && v.Kind() != reflect.Pointer || depth == 0 {
@@ -169,7 +180,8 @@ func (s *Sizes) addPayload(p *payload, v reflect.Value, depth int) bool {
 	return true
 }
 
-// addBlock adds a string, or a slice whose elements have the given size.
+// addBlock adds a string or slice of length elements, each of element bytes, to p. A large one
+// contributes to p's hash, and a small one to its unshared bytes.
 func (p *payload) addBlock(address uintptr, length int, element int64) {
 	if size := int64(length) * element; size < minBlockSize {
 		p.rest += size

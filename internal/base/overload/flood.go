@@ -1,14 +1,19 @@
 package overload
 
-// A flood is refused when the live heap is tight. Go's collector would let garbage fill the rest of the limit, which covers neither the
-// executable nor the kernel's buffers. So a process keeps headroom during a flood. That costs processor time, and never a message.
+// This file handles floods, which are backlogs that occupy a large part of the memory. Messages are
+// refused when the live heap reaches about two thirds of the memory limit. But Go's collector would
+// let garbage fill the rest, and its limit covers neither the executable nor the kernel's buffers.
+// So during a flood the process reserves headroom by lowering the collector's limit. That costs
+// processor time, but loses no messages.
 
-// processBytes is what a node needs beside a backlog: its executable, its own heap, and room for garbage. Above a limit of 192 MiB, a tight
-// heap leaves more.
+// processBytes is the memory that a node needs in addition to queued messages: for its executable,
+// the rest of its heap, and garbage. It matters only for memory limits below 192 MiB, because above
+// that tightPercent leaves more free.
 const processBytes = 64 << 20
 
-// exceedsProcess reports whether the sizes of a queue's own messages leave the process too little, and the live heap confirms those sizes.
-// Two fifths of the memory always fit.
+// exceedsProcess reports whether backlog b is so large that less than processBytes would remain for
+// the rest of the process. Both the estimated message sizes and the growth of the heap, whose size
+// is live, must show that. A backlog may always use two fifths of the memory limit.
 func (h *Heap) exceedsProcess(b backlog, live int64) bool {
 	if h.process == nil || !b.mayFlood {
 		return false
@@ -16,13 +21,15 @@ func (h *Heap) exceedsProcess(b backlog, live int64) bool {
 	return min(b.held, live-b.heapBefore) > max(h.limit-processBytes, h.limit/5*2)
 }
 
-// A flood begins when a backlog takes a sixteenth of the memory, and ends below half of that. The gap
-// keeps a backlog near the threshold from changing the runtime's limit with every message.
+// A backlog counts as a flood once it occupies a sixteenth of the memory limit, and until it falls
+// below half of that. The gap keeps a backlog near the threshold from changing the runtime's limit
+// with every message.
 const floodBeginDivisor, floodEndDivisor = 16, 32
 
-// footprintOf estimates the memory of a backlog of held bytes. Messages may refer to more than their
-// sizes show, so the growth of the heap counts too. Growth during an earlier flood doesn't count,
-// because the consumer may have kept that data.
+// footprintOf estimates the memory that q's backlog really occupies. held is the sum of its message
+// sizes, but messages may refer to more memory, so the result is at least the heap's growth since
+// heapBefore. Growth during an earlier flood doesn't count, because the receiver may have kept that
+// data.
 func (h *Heap) footprintOf(q *Queue, held, heapBefore int64) int64 {
 	live, afterFlood := h.live.Load(), q.heapAfterFlood.Load()
 	if live < afterFlood {
@@ -31,7 +38,8 @@ func (h *Heap) footprintOf(q *Queue, held, heapBefore int64) int64 {
 	return max(held, live-max(heapBefore, afterFlood))
 }
 
-// noteFlood reserves headroom once the backlog of a growing queue is large.
+// noteFlood lowers the runtime's memory limit (see ReserveHeadroom) if the backlog b of the growing
+// queue q has reached a sixteenth of the memory.
 func (h *Heap) noteFlood(q *Queue, b backlog) {
 	footprint := h.footprintOf(q, b.held, b.heapBefore)
 	if h.process == nil || footprint < h.limit/floodBeginDivisor {
@@ -50,19 +58,20 @@ func (h *Heap) noteFlood(q *Queue, b backlog) {
 	if !q.floodEndsBelow.CompareAndSwap(0, endsBelow) { // another sender was faster
 		h.process.ReleaseHeadroom()
 	}
-	if q.held.Load() == 0 { // no release may follow
+	if q.held.Load() == 0 { // the queue has drained meanwhile, so no later Release would end the flood
 		h.endFloodIfSmall(q, b.used)
 	}
 }
 
-// endFloodIfSmall releases the headroom of a queue whose backlog has become small. used is the bytes
-// of all queues.
+// endFloodIfSmall undoes q's lowering of the runtime's memory limit if q's backlog has become
+// small. used is the number of bytes in all queues.
 func (h *Heap) endFloodIfSmall(q *Queue, used int64) {
 	held := q.held.Load()
 	footprint := h.footprintOf(q, held, q.heapBefore.Load())
 	if q.opaque.Load() == 0 {
-		// The sizes are complete, so further growth of the heap is no backlog. The other queues count,
-		// because a flood may be spread over many small mailboxes.
+		// The size estimates are complete, so heap growth beyond them isn't caused by queued
+		// messages. The other queues count, because a flood may be spread over many small
+		// mailboxes.
 		footprint = min(footprint, max(held, used))
 	}
 	isSmall := held < q.floodEndsBelow.Load() || footprint < h.limit/floodEndDivisor

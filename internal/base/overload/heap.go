@@ -6,45 +6,54 @@ import (
 	"time"
 )
 
-// Memory is actor.Memory.
+// Memory reports the memory limit and the live heap, and can force a garbage collection. It mirrors
+// actor.Memory, which this package can't import.
 type Memory interface {
 	Limit() int64
 	Live() int64
 	Collect()
 }
 
-// The levels of the live heap, in percent of the memory's limit.
+// Thresholds for the size of the live heap, in percent of the memory limit.
 const (
-	tightPercent   = 67 // a lower level refuses only in a small process; see exceedsProcess
-	crowdedPercent = 75 // idle entities give way
-	fullPercent    = 85 // the queues leave the rest to the node's other work
-	shortPercent   = 90 // further growth exhausts the memory
+	// tightPercent is the heap usage from which large queues refuse messages. Only a process with a
+	// small memory limit refuses earlier; see exceedsProcess.
+	tightPercent   = 67
+	crowdedPercent = 75 // heap usage from which idle entities are passivated
+	fullPercent    = 85 // heap usage above which memory is kept for work other than queues
+	shortPercent   = 90 // heap usage beyond which further growth counts as exhaustion
 )
 
-// Heap follows the live heap, which is the only exact measure of memory: it includes the states of actors, and whatever messages
-// refer to, and counts shared data once. The zero value has no limit. A Heap is safe for concurrent use.
+// Heap monitors the size of the live heap relative to the memory limit. The live heap is the only
+// exact measure of memory use: it includes actors' states and everything that messages refer to,
+// and counts shared data once. The zero value has no limit. A Heap is safe for concurrent use.
 type Heap struct {
-	limit   int64 // of the memory; 0: there is none
+	limit   int64 // memory limit in bytes; 0 if there is none
 	memory  Memory
-	process ProcessMemory // nil unless memory is one
+	process ProcessMemory // the Memory as a ProcessMemory; nil if it doesn't implement that
 	now     func() time.Time
 
-	exhausted atomic.Bool  // the heap has gone on growing beyond shortPercent
-	rising    atomic.Bool  // a recent collection of the process has found the heap much larger than before
-	strict    atomic.Bool  // each queued message has to visit the account, and reads this field
-	live      atomic.Int64 // the latest figure
-	shortAt   atomic.Int64 // the figure from which growth beyond shortPercent is measured; 0: the heap is below that level
-	_         [64]byte     // the fields below change often
+	exhausted atomic.Bool // whether the live heap has kept growing beyond 90 % of the limit
+	rising    atomic.Bool // whether recent garbage collections found the heap growing fast
+	// strict is set when memory is so low that every message must be checked against the account.
+	// It is read for each queued message.
+	strict atomic.Bool
+	live   atomic.Int64 // size of the live heap at the last measurement, in bytes
+	// shortAt is the heap size from which further growth is measured once the heap has reached
+	// shortPercent of the limit. It is 0 while the heap is smaller.
+	shortAt atomic.Int64
+	_       [64]byte // keeps the frequently written fields below on another cache line
 
-	// The heap is measured again when the counted bytes exceed their low by more than the step.
+	// low is the minimum of the counted bytes since the heap was last measured. The heap is
+	// measured again when the count exceeds low by more than step.
 	low, step atomic.Int64
-	starts    atomic.Int64 // the nominal bytes of all entities that have started
+	starts    atomic.Int64 // assumed bytes of all entities started so far, startBytes each
 
 	trend trend
 
-	mu           sync.Mutex // held during a measurement
-	collectAfter time.Time  // until then, Verify forces no collection
-	watched      int64      // the live heap when the step was last set
+	mu           sync.Mutex // serialises heap measurements and forced collections
+	collectAfter time.Time  // earliest time at which Verify may force another collection
+	watched      int64      // size of the live heap when Heap.watch last measured it
 }
 
 func (h *Heap) init(memory Memory, now func() time.Time) {
@@ -62,7 +71,7 @@ func (h *Heap) record(live int64) {
 	switch short := h.level(shortPercent); {
 	case live < short:
 		h.shortAt.Store(0)
-	case h.process != nil: // its heap has grown through that level, however late a collection tells
+	case h.process != nil: // a real heap grew through the threshold, even if the measurement is late
 		h.shortAt.Store(short)
 	default:
 		h.shortAt.CompareAndSwap(0, live)
@@ -73,7 +82,7 @@ func (h *Heap) record(live int64) {
 	h.strict.Store(exhausted || h.rising.Load() && live >= h.level(tightPercent))
 }
 
-// latest returns the figure of the last collection.
+// latest returns the size of the live heap at the last garbage collection.
 func (h *Heap) latest() int64 {
 	if h.process == nil {
 		h.record(h.memory.Live())
@@ -81,7 +90,8 @@ func (h *Heap) latest() int64 {
 	return h.live.Load()
 }
 
-// collect forces a collection. The caller holds the lock.
+// collect forces a garbage collection, and records the size of the live heap. The caller holds
+// h.mu.
 func (h *Heap) collect() {
 	began := h.now()
 	h.memory.Collect()
@@ -93,8 +103,9 @@ func (h *Heap) collect() {
 	h.collectAfter = ended.Add(max(time.Second, 10*ended.Sub(began)))
 }
 
-// Verify makes sure that the figure of the heap is recent, before the caller acts on a shortage. It reports whether it has waited for a
-// collection, which it does at most once a second, and for a tenth of the time.
+// Verify refreshes the measurement of the live heap. Call it before acting on an apparent shortage
+// of memory. It reports whether it forced a garbage collection. It does so at most once a second,
+// and spends at most a tenth of the time on collections.
 func (h *Heap) Verify() (collected bool) {
 	if !h.mu.TryLock() { // a measurement is in progress
 		return false
@@ -108,8 +119,9 @@ func (h *Heap) Verify() (collected bool) {
 	return true
 }
 
-// watch measures the heap if the counted bytes have grown enough since the last measurement. b is the queue that grows, and most
-// bounds the growth. The caller may have to wait for a collection.
+// watch measures the heap if the counted bytes have grown enough since the last measurement. The
+// required growth adapts, but never exceeds most bytes. b describes the queue that is growing.
+// watch may block for a garbage collection.
 func (h *Heap) watch(b backlog, most int64) {
 	position := b.used + h.starts.Load()
 	if position-h.low.Load() <= min(h.step.Load(), most) {
@@ -117,6 +129,7 @@ func (h *Heap) watch(b backlog, most int64) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	// Check again, because another sender may have measured while this one waited for the lock.
 	grown := position - h.low.Load()
 	if grown <= min(h.step.Load(), most) {
 		return
@@ -125,7 +138,8 @@ func (h *Heap) watch(b backlog, most int64) {
 	if h.needsCollection(b) {
 		h.collect()
 	}
-	// The step doubles, unless the heap would then gain more than half of its room.
+	// Double the distance to the next measurement, unless the heap would use up more than half of
+	// its free capacity by then.
 	live, factor := h.live.Load(), 2.0
 	if live > before {
 		room := max((h.level(tightPercent)-live)/2, h.limit/64)
@@ -136,32 +150,40 @@ func (h *Heap) watch(b backlog, most int64) {
 	h.step.Store(int64(factor * float64(grown)))
 }
 
-// shrunk records that the queues hold fewer bytes.
+// shrunk records that the total of all queues has fallen to used bytes, so that later growth is
+// measured from there.
 func (h *Heap) shrunk(used int64) {
 	if position := used + h.starts.Load(); position < h.low.Load() {
 		h.low.Store(position)
 	}
 }
 
-// backlog describes a queue that wants to grow.
+// backlog describes a queue that is about to receive a message, for the decision whether to refuse
+// the message.
 type backlog struct {
-	held, used int64 // the bytes of the queue and of all queues, with the new message
-	heapBefore int64 // the least live heap since the queue was empty
-	// opaque is 0 if the sizes of the queue's messages are complete. Otherwise it is the bytes of all queues of messages that may refer to
-	// more memory than their sizes say.
+	held, used int64 // bytes in this queue and in all queues, including the new message
+	heapBefore int64 // smallest size of the live heap since the queue was empty
+	// opaque is 0 if the size estimates of this queue's messages are complete. Otherwise it is the
+	// total of the bytes in all queues whose messages may refer to more memory than estimated.
 	opaque int64
-	// mayFlood says that neither flow control nor a chosen limit bounds the queue.
+	// mayFlood indicates that neither flow control nor an explicitly configured limit bounds the
+	// queue.
 	mayFlood bool
 }
 
-// partOf returns the queue's part of bytes that all opaque queues share.
+// partOf divides bytes proportionally among all queues whose size estimates are incomplete, and
+// returns the share of this queue.
 func (b backlog) partOf(bytes int64) int64 {
 	return int64(float64(bytes) * float64(b.held) / float64(b.opaque))
 }
 
-// isTooLarge reports whether a queue has used up its share of the heap, which is three times the room that is left. So a single queue stops
-// by about two thirds of the memory, and each further queue leaves a quarter of the rest. A queue is charged with no more than the heap has
-// gained during its backlog. When no room is left, all queues together may still hold a thirty-second of the memory.
+// isTooLarge reports whether the queue described by b has exceeded its share of the heap, and must
+// refuse messages.
+//
+// A queue may occupy three times as much memory as is still free below fullPercent. So a single
+// queue stops at about two thirds of the memory limit, and each further queue leaves a quarter of
+// what was free. A queue is never held responsible for more than the heap has grown during its
+// backlog. Above fullPercent, all queues together may still hold 1/32 of the limit.
 func (h *Heap) isTooLarge(b backlog) bool {
 	live, least := h.live.Load(), h.limit/32
 	if h.exceedsProcess(b, live) {
@@ -175,22 +197,25 @@ func (h *Heap) isTooLarge(b backlog) bool {
 		return b.used > least || b.opaque > 0 && gained > least
 	}
 	footprint := min(b.held, gained)
-	if b.opaque > 0 { // these queues share what no size explains
+	if b.opaque > 0 { // attribute unexplained heap growth to the queues of opaque messages
 		unexplained := gained - max(b.used-b.opaque, 0)
 		footprint = max(footprint, b.partOf(unexplained))
 	}
 	return footprint > max(3*room, least)
 }
 
-// Crowding describes a heap that should shrink.
+// Crowding describes how full the heap is, and how many idle entities should be passivated to free
+// memory.
 type Crowding struct {
-	// Share is the part of the idle entities that should give way, from 0 to 1. It is 0 unless the heap is crowded.
+	// Share is the fraction of the idle entities that should be passivated, from 0 to 1. It is 0
+	// while the live heap is below 75 % of the memory limit.
 	Share float64
-	// Level is the live heap as a part of the memory's limit.
+	// Level is the size of the live heap as a fraction of the memory limit.
 	Level float64
 }
 
-// Crowding returns how crowded the heap was at its last collection.
+// Crowding returns how full the heap was at the last garbage collection. It returns the zero value
+// if there is no memory limit.
 func (h *Heap) Crowding() Crowding {
 	if h.limit == 0 {
 		return Crowding{}

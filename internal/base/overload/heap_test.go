@@ -30,8 +30,8 @@ func (m *fakeMemory) Collect() {
 	m.collections++
 }
 
-func accountIn(m *fakeMemory, chosen int64) *overload.Account {
-	return overload.NewAccountIn(m, func() time.Time { return m.now }, chosen)
+func accountIn(m *fakeMemory, explicitLimit int64) *overload.Account {
+	return overload.NewAccountIn(m, func() time.Time { return m.now }, explicitLimit)
 }
 
 // fakeProcess is a memory with a collector of its own, and with garbage.
@@ -212,18 +212,18 @@ func processWith(held int64) (*overload.Account, *fakeProcess) {
 func TestBacklogsThatAProcessHasRoomFor(t *testing.T) {
 	const count = 10_000
 	for title, c := range map[string]struct {
-		limit, chosen, grows int64
-		msg                  any
+		limit, explicitLimit, grows int64
+		msg                         any
 	}{
 		"maps beside a growing cache":     {grows: percent(64), msg: keyed{}},
 		"pointers beside a growing cache": {grows: percent(64), msg: node{Next: &node{}}},
 		"a third beside a growing cache":  {grows: percent(64), msg: sized{memoryLimit / 3 / count}},
 		"shared data":                     {msg: sized{10 << 20}},
-		"within a chosen limit":           {chosen: 2 * memoryLimit, grows: percent(50), msg: sized{memoryLimit / 2 / count}},
+		"within a chosen limit":           {explicitLimit: 2 * memoryLimit, grows: percent(50), msg: sized{memoryLimit / 2 / count}},
 		"most of a larger memory":         {limit: 256 << 20, grows: 160 << 20, msg: sized{160 << 20 / count}},
 	} {
 		p := &fakeProcess{limit: c.limit}
-		a := overload.NewAccountIn(p, func() time.Time { return p.now }, c.chosen)
+		a := overload.NewAccountIn(p, func() time.Time { return p.now }, c.explicitLimit)
 		require.Equal(t, count, len(fill(a, &p.fakeMemory, c.msg, c.grows/count, count)), title)
 	}
 }

@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// origin says who has declared the type of a message, and who can therefore send it.
+// origin classifies a message type by who declares it, and therefore who can send it: the
+// application, or only Troupe.
 type origin uint8
 
 const (
 	application origin = iota
-	public             // Troupe declares the type, and programs can name it
-	private            // only Troupe can name the type
+	public             // an exported type of Troupe, which programs can send too
+	private            // an internal or unexported type, which only Troupe can send
 )
 
 const module = "github.com/troupe-go/troupe"
@@ -32,20 +33,22 @@ func originOf(t reflect.Type) origin {
 	return public
 }
 
-// IsOwn reports whether a message belongs to one of Troupe's protocols, which bound the number of their messages
-// and don't expect to lose any. That holds if Troupe declares the message's type, unless the message only carries
-// a message of the application, in a field of type any. So a new protocol needs no registration.
+// IsOwn reports whether msg belongs to one of Troupe's protocols. Such messages must not be
+// refused, because the protocols limit their own traffic and don't expect losses. A message
+// qualifies if Troupe declares its type, unless it wraps an application message in a field of type
+// any. So a new protocol needs no registration.
 //
-// Programs can send any number of values of a public type. Those count only if withPublic is set, which is for
-// receivers that Troupe has started.
+// Programs can send any number of values of Troupe's exported types. Those qualify only if
+// withPublic is set, which callers do for receivers that Troupe itself has started.
 func IsOwn(msg any, withPublic bool) bool {
 	return msg != nil && isOwn(reflect.ValueOf(msg), withPublic, maxCarriers)
 }
 
-// IsPrivate reports whether only Troupe can name a type, so that its values may be Troupe's own messages.
+// IsPrivate reports whether t is an internal or unexported type of Troupe, whose values may
+// therefore be protocol messages.
 func IsPrivate(t reflect.Type) bool { return originOf(t) == private }
 
-// IsPaced reports whether a message is [Paced], or is a struct that carries such a message.
+// IsPaced reports whether msg embeds [Paced], or wraps such a message in a field of type any.
 func IsPaced(msg any) bool {
 	v := reflect.ValueOf(msg)
 	for i := 0; v.Kind() == reflect.Struct && i < v.NumField(); i++ {
@@ -57,7 +60,8 @@ func IsPaced(msg any) bool {
 	return paced
 }
 
-// maxCarriers is how many carriers around a message are opened.
+// maxCarriers is the maximum number of nested wrappers that are unwrapped to find the message
+// inside.
 const maxCarriers = 8
 
 func isOwn(v reflect.Value, withPublic bool, carriers int) bool {
@@ -77,22 +81,26 @@ func isOwn(v reflect.Value, withPublic bool, carriers int) bool {
 
 func isAny(t reflect.Type) bool { return t.Kind() == reflect.Interface && t.NumMethod() == 0 }
 
-// Paced marks work that frees memory when it is done, and whose sender waits for that before it sends more. Such work is
-// never refused for lack of memory. A message embeds Paced; the ref of a sender has the trait Paced.
+// Paced marks messages that are never refused for lack of memory. It is for work that frees memory
+// when it is done, and whose sender waits for it before sending more. Embed Paced in the message
+// type, or set the trait Paced on the sender's virtual ref.
 type Paced struct{}
 
 func (Paced) paced() {}
 
 type pacedMessage interface{ paced() }
 
-// Notice wraps a notification for Offer of a ref. A local actor gets the notification even if its mailbox is full.
+// Notice wraps a notification that is passed to a ref's Offer method. A local actor receives the
+// notification even if its mailbox is full.
 type Notice struct {
 	Msg any
-	// Key is comparable. A notification replaces an earlier notification with the same key that found the mailbox full and
-	// still waits. Without a key, the sender has to bound the number of its notifications.
+	// Key identifies notifications that supersede each other, and must be comparable. A
+	// notification replaces a waiting one with the same key that arrived while the mailbox was
+	// full. Without a key, the sender must limit the number of its notifications.
 	Key any
 }
 
-// Admitted wraps a message for Offer of a ref, if the message has waited in a buffer of this node. The account has
-// admitted the message before, so a local actor's mailbox doesn't refuse it for its bytes.
+// Admitted wraps a message that has waited in a buffer of this node, when it is passed to a ref's
+// Offer method. The [Account] has already accepted the message once, so a local mailbox doesn't
+// refuse it for lack of memory.
 type Admitted struct{ Msg any }

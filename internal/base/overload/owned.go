@@ -3,16 +3,22 @@ package overload
 import "reflect"
 
 const (
-	// visitsMax bounds the work for one value, which may contain a cycle.
+	// visitsMax limits how many nested values [Sizes.OfOwned] visits, which also ensures that it
+	// terminates on cycles.
 	visitsMax = 1 << 14
-	// maxSamples is how many elements of a longer slice stand for all elements.
+	// maxSamples is the maximum number of a slice's elements that are measured. The size of the
+	// rest is extrapolated.
 	maxSamples = 256
 )
 
-// OfOwned returns the bytes that a value holds, for a window of flow control: the elements of a stream, or messages to another
-// zone. Those are values that Troupe encodes for a receiver on another node, so their sender has to own them. A window is the
-// only bound on their memory, and a size that is too high only slows the sender down. So unlike [Sizes.Of], OfOwned follows exported
-// pointers and reads the elements of slices. It never iterates over a map. A panic of a MessageSize method reaches the caller.
+// OfOwned estimates the size of value in bytes for a flow-control window, such as that of a stream
+// or of the messages to another zone. Unlike [Sizes.Of], it follows exported pointers and reads the
+// elements of slices. It never iterates over a map. A panic in a MessageSize method propagates to
+// the caller.
+//
+// The deeper inspection is safe because Troupe encodes these values for another node, so their
+// sender must own them anyway. It is needed because the window is the only limit on their memory,
+// whereas an overestimate only slows the sender down.
 func (s *Sizes) OfOwned(value any) int64 {
 	if value == nil {
 		return 0
@@ -38,7 +44,9 @@ func (s *Sizes) OfOwned(value any) int64 {
 	return min(p.size+s.behind(v, visitsMax, false), sizeMax)
 }
 
-// behind returns the bytes that v refers to. Without visits, only lengths count. hidden says that v is part of an unexported field.
+// behind returns the size of the memory that v refers to, excluding v itself. visits is the number
+// of nested values that may still be visited; at 0, only the lengths of strings, slices and maps
+// count. hidden indicates that v is inside an unexported field, whose pointers aren't followed.
 func (s *Sizes) behind(v reflect.Value, visits int, hidden bool) int64 {
 	switch v.Kind() {
 	case reflect.String:

@@ -9,33 +9,35 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// sizer is actor.Sizer.
+// sizer is implemented by messages that report their own size. It mirrors actor.Sizer, which this
+// package can't import.
 type sizer interface{ MessageSize() int }
 
-// plan says where the values of a type hold further memory.
+// plan is the cached analysis of a type for estimating sizes. It lists the parts of a value that
+// refer to further memory.
 type plan struct {
-	id     uintptr // the address of the type
+	id     uintptr // address of the type's runtime descriptor
 	size   int64
-	fixed  bool // all values have that size
+	fixed  bool // whether all values of the type have the same estimated size
 	sizer  bool
-	own    bool // Troupe declares the type
-	opaque bool // a value may hold memory that [Sizes.Of] doesn't see
+	own    bool // whether the type is declared by Troupe
+	opaque bool // whether values may refer to memory that [Sizes.Of] omits
 	fields []field
-	deep   int     // fields other than strings and byte slices
-	blocks []block // the strings and slices within a value
-	shape  *Shape  // nil unless the type is simple
+	deep   int     // number of variable-size fields other than strings and []byte
+	blocks []block // positions of the strings and slices within a value
+	shape  *Shape  // fast path for sizing; nil if the type is too complex for it
 }
 
-// field is a field of a struct that may hold further memory.
+// field identifies a struct field that may refer to further memory.
 type field struct {
 	index  int
-	hidden bool // unexported
+	hidden bool // whether the field is unexported
 }
 
-// block is the place of a string or a slice within a value.
+// block is the position of a string or slice header within a value.
 type block struct {
 	offset  uintptr
-	element int64 // the size of one element
+	element int64 // size of one element of the string or slice, in bytes
 }
 
 func (s *Sizes) planOf(t reflect.Type) *plan {
@@ -87,7 +89,8 @@ func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
 	return p
 }
 
-// addFields leaves out of the size what is usually shared: unexported pointers, and the whole of a struct with a lock.
+// addFields adds the variable-size fields of struct type t to p. It omits data that is usually
+// shared: unexported pointers, and all fields of a struct that contains a lock.
 func (s *Sizes) addFields(p *plan, t reflect.Type) {
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -127,9 +130,11 @@ func (p *plan) lengthsAt(base unsafe.Pointer) (size int64) {
 	return size
 }
 
-// read returns the address and the length of the block in the value at base. The receiver of an earlier message may be writing
-// to that value. Each of the two results is one machine word, so it is a value that was written, and the address is never
-// followed. The program has no race of its own here, so the race detector must not report one.
+// read returns the data address and the length of the string or slice b in the value at base.
+//
+// The receiver of an earlier message may be writing to that value concurrently. That is harmless,
+// because each result is a single machine word and the address is never dereferenced. The race
+// detector is disabled here, so that it doesn't report a race in a correct program.
 //
 //go:norace
 func (b block) read(base unsafe.Pointer) (address uintptr, length int) {
@@ -137,5 +142,6 @@ func (b block) read(base unsafe.Pointer) (address uintptr, length int) {
 	return header[0], int(header[1])
 }
 
-// typeWordOf returns the address of a value's type, which is the id of the type's plan. Comparing two reflect.Types takes a call.
+// typeWordOf returns the address of the descriptor of value's dynamic type, as stored in plan.id.
+// Comparing these addresses avoids the function call that comparing two reflect.Types needs.
 func typeWordOf(value any) uintptr { return *(*uintptr)(unsafe.Pointer(&value)) }

@@ -5,40 +5,53 @@ import (
 	"weak"
 )
 
-// ProcessMemory is a [Memory] whose garbage collector runs by itself, so that a [Heap] rarely has to force a collection.
+// ProcessMemory is the [Memory] of a real process. Its garbage collector runs automatically, so a
+// [Heap] rarely has to force a collection.
 type ProcessMemory interface {
 	Memory
-	// InUse returns Live plus all that was allocated since the last collection.
+	// InUse returns the live bytes plus the bytes allocated since the last garbage collection.
 	InUse() int64
 	// AfterCollections calls f after each collection, until f returns false.
 	AfterCollections(f func() (again bool))
-	// ReserveHeadroom keeps garbage from filling the limit, until each call has had its ReleaseHeadroom.
+	// ReserveHeadroom makes the garbage collector run before garbage fills the memory limit. The
+	// effect lasts until every call has been matched by ReleaseHeadroom.
 	ReserveHeadroom()
 	ReleaseHeadroom()
 }
 
-// trend tells a heap that rises from a heap that only has garbage. The collector's own schedule is too coarse for a flood: the heap doubles
-// between two collections. So while the heap rises, senders look at it between collections.
+// trend tracks whether the live heap is growing quickly, as opposed to merely accumulating garbage.
+// The heap can double between two automatic collections, which is too late to stop a flood of
+// messages. So during rapid growth, senders also poll the memory in use between collections.
 type trend struct {
-	base int64 // the figure from which a rise is measured; belongs to the calls after collections
-	calm int   // collections since the last rise; belongs to the same calls
+	// base is the live heap size from which growth is measured. After initialisation, only
+	// noteCollection accesses it.
+	base int64
+	// calm is the number of garbage collections since the heap last grew significantly. Only
+	// noteCollection accesses it.
+	calm int
 
-	messages, every atomic.Int64 // a sender looks after every so many messages
-	inUse           int64        // at the last look; guarded by the heap's lock
+	// messages counts the messages since the memory in use was last polled. A sender polls again
+	// when the count reaches every.
+	messages, every atomic.Int64
+	inUse           int64 // bytes in use at the last poll; guarded by Heap.mu
 }
 
 const (
-	// calmAfter is how many collections without a rise end the rise.
+	// calmAfter is the number of garbage collections without significant growth after which the
+	// heap counts as stable again.
 	calmAfter = 3
-	// maxLookEvery bounds the messages between two looks, each of which takes some microseconds.
-	maxLookEvery = 64
+	// maxPollEvery is the maximum number of messages between two polls of a growing heap. Each poll
+	// takes a few microseconds.
+	maxPollEvery = 64
 )
 
-// follow records each collection of the process, for as long as the heap is in use.
+// follow arranges for the live heap size to be recorded after each garbage collection, until h
+// itself is unreachable.
 func (h *Heap) follow() {
 	h.record(h.memory.Live())
 	h.trend.base = h.live.Load()
-	h.rising.Store(h.trend.base < h.limit/3) // the news of a collection may come two collections late
+	// Poll from the start, because the callback can lag by two collections.
+	h.rising.Store(h.trend.base < h.limit/3)
 	self := weak.Make(h)
 	h.process.AfterCollections(func() bool {
 		h := self.Value()
@@ -51,7 +64,9 @@ func (h *Heap) follow() {
 
 func (h *Heap) noteCollection(live int64) {
 	t, rise := &h.trend, h.limit/16
-	// A needless look costs little while the heap is small. In the middle, the garbage of a healthy process would force collections.
+	// Use a more sensitive threshold where polling is cheap (a small heap) or urgent (a growing or
+	// nearly full heap). In between, polling would make the garbage of a healthy process trigger
+	// forced collections.
 	if h.rising.Load() || live < h.limit/3 || live >= h.level(crowdedPercent) {
 		rise = h.limit / 64
 	}
@@ -67,8 +82,9 @@ func (h *Heap) noteCollection(live int64) {
 	h.record(live)
 }
 
-// needsCollection reports whether only a forced collection can tell how much room the heap has. A process that is in no trouble also lets
-// garbage pile up to its limit, so a large heap alone is no reason.
+// needsCollection reports whether a garbage collection must be forced to find out if backlog b
+// still fits into memory. High memory use alone isn't a reason, because a healthy process also lets
+// garbage accumulate up to its limit.
 func (h *Heap) needsCollection(b backlog) bool {
 	if h.process == nil {
 		return true
@@ -84,8 +100,9 @@ func (h *Heap) mayBeTight(inUse int64) bool {
 	return inUse > max(h.level(tightPercent), h.live.Load()+h.limit/32)
 }
 
-// look is called for each message of unknown size while the heap rises. It may wait for a collection.
-func (h *Heap) look() {
+// poll checks the memory in use once every few calls, and forces a garbage collection if memory may
+// be running low. [Account.SizeOf] calls it for each message while the heap is growing quickly.
+func (h *Heap) poll() {
 	t := &h.trend
 	if t.messages.Add(1) < t.every.Load() {
 		return
@@ -97,7 +114,7 @@ func (h *Heap) look() {
 	if gained := inUse - t.inUse; gained < 0 || gained > h.limit/128 {
 		t.every.Store(every / 2)
 	} else {
-		t.every.Store(min(2*every+1, maxLookEvery))
+		t.every.Store(min(2*every+1, maxPollEvery))
 	}
 	t.inUse = inUse
 	if h.mayBeTight(inUse) {

@@ -8,10 +8,13 @@ import (
 // episodeEnd is the time without a refusal after which an overload is over.
 const episodeEnd = 10 * time.Second
 
-// Episode describes the refusals of a current overload.
+// Episode summarises the messages that have been refused during the current period of overload.
 type Episode struct {
-	Asks, Bytes uint64 // messages refused for their deadline, and for the limit of the account
-	// Target has had most of the recent refusals, if any target has had more than half of them.
+	// Asks counts the asks refused by load shedding. Bytes counts the messages (not bytes) refused
+	// for lack of memory.
+	Asks, Bytes uint64
+	// Target names the receiver of most of the recently refused messages. It is reliable only if
+	// one receiver accounts for more than half of them.
 	Target string
 }
 
@@ -20,14 +23,15 @@ type Refusals struct {
 	mu      sync.Mutex
 	episode Episode
 	last    time.Time
-	lead    int // of the target, in a majority vote
+	lead    int // counter of the majority vote that selects Episode.Target
 }
 
-// maxLead bounds the lead of a target, so that a new hot target replaces a former target soon.
+// maxLead caps the counter of the majority vote for [Episode.Target], so that a newly overloaded
+// receiver soon replaces the previous one.
 const maxLead = 64
 
-// Note records that a message for the target was refused: for the limit of the account if bytes is set, and
-// otherwise for its deadline.
+// Note records that a message for target was refused. bytes is true if the reason was lack of
+// memory, and false if it was load shedding.
 func (r *Refusals) Note(now time.Time, target string, bytes bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -50,7 +54,8 @@ func (r *Refusals) Note(now time.Time, target string, bytes bool) {
 	}
 }
 
-// Current returns the current episode, and false if there is none.
+// Current returns the refusals of the current overload. It returns false if nothing has been
+// refused in the last 10 s.
 func (r *Refusals) Current(now time.Time) (Episode, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,8 +5,9 @@ import (
 	"sync/atomic"
 )
 
-// sharedValues recognizes large values that many messages point to, such as a catalog. Those take no memory per message.
-// It keeps addresses, not pointers, so it keeps no value alive. The zero value is ready, and safe for concurrent use.
+// sharedValues recognises large values that many messages point to, such as a catalogue, so that
+// they aren't counted for each message. It stores addresses rather than pointers, so it keeps no
+// value alive. The zero value is ready for use, and is safe for concurrent use.
 type sharedValues struct {
 	known [8]atomic.Uintptr
 
@@ -25,7 +26,8 @@ type candidate struct {
 const (
 	// minSharedSize is the size below which it doesn't matter whether a value is shared.
 	minSharedSize = 4 << 10
-	// sharedAfter is how often a value is measured until it counts as shared.
+	// sharedAfter is the number of times that a value must be seen, with the same address and size,
+	// to count as shared between messages.
 	sharedAfter = 8
 )
 
@@ -38,7 +40,8 @@ func (s *sharedValues) has(address uintptr) bool {
 	return false
 }
 
-// note records that a value has been measured.
+// note records that a message points to a value with the given address and size. A large value that
+// is seen sharedAfter times is marked as shared.
 func (s *sharedValues) note(address uintptr, size int64) {
 	if size < minSharedSize {
 		return

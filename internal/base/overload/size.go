@@ -7,31 +7,35 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// Sizes estimates the memory that messages hold. The sender of a message owns only the message's own value: whatever that
-// value refers to may be shared, cyclic, or in use by the receiver. So an estimate adds the lengths of the strings and slices
-// in the value, never touches a map, and walks no graph. Outside the value it reads only the lengths in the target of a message
-// that is itself a pointer, which is safe while they change. The zero value is ready, and safe for concurrent use.
+// Sizes estimates how much memory messages occupy. The zero value is ready for use, and is safe for
+// concurrent use.
+//
+// The estimate is shallow, because the data that a message refers to may be shared, cyclic, or in
+// use by the receiver. It adds the lengths of the message's strings and slices, but reads no maps
+// and follows no pointer fields. If the message is itself a pointer, only the lengths in its target
+// are read, which is safe even during a concurrent write.
 type Sizes struct {
-	recent [256]opaque.Pointer[plan] // by the address of the type
-	plans  opaque.Map                // reflect.Type → *plan
+	recent [256]opaque.Pointer[plan] // fast cache of plans, indexed by a hash of the type's address
+	plans  opaque.Map                // analysis of every type seen so far: reflect.Type to *plan
 	shared sharedValues
 }
 
-// sizeMax keeps sums of sizes from overflowing.
+// sizeMax caps the estimated size of a message, so that sums of sizes can't overflow.
 const sizeMax = math.MaxInt64 >> 24
 
-// Shape gives the size of the messages of a simple type, faster than [Account.SizeOf]. A type is simple if it holds
-// no memory but strings and byte slices in its own fields.
+// Shape computes the size of messages of one simple type, faster than [Account.SizeOf]. A type is
+// simple if it refers to no memory other than the strings and byte slices in its top-level fields.
 type Shape struct {
-	typ     uintptr // see typeWordOf
+	typ     uintptr // address of the message type's descriptor; see typeWordOf
 	size    int64
-	lengths []int // the indexes of those fields
+	lengths []int // indexes of the struct's string and []byte fields
 }
 
 // Has reports whether a message has the shape's type. s may be nil.
 func (s *Shape) Has(msg any) bool { return s != nil && s.typ == typeWordOf(msg) }
 
-// SizeOf returns what a waiting message of the shape's type costs.
+// SizeOf returns the bytes to count for msg while it is queued, including [MessageOverhead]. msg
+// must have the shape's type.
 func (s *Shape) SizeOf(msg any) int64 {
 	if s.lengths == nil {
 		return s.size
@@ -39,8 +43,9 @@ func (s *Shape) SizeOf(msg any) int64 {
 	return s.withLengths(msg)
 }
 
-// FixedSizeOf is [Shape.SizeOf] for any message and a shape that may be nil, cheap enough for each Tell. It returns 0 unless the message
-// has the shape's type, and all messages of that type have one size.
+// FixedSizeOf returns the same as [Shape.SizeOf] if msg has the shape's type and all messages of
+// that type have the same size. Otherwise, or if s is nil, it returns 0. It is cheap enough to call
+// for every Tell.
 func (s *Shape) FixedSizeOf(msg any) int64 {
 	if s.Has(msg) && s.lengths == nil {
 		return s.size
@@ -56,7 +61,8 @@ func (s *Shape) withLengths(msg any) int64 {
 	return size
 }
 
-// ShapeOf returns the shape of a message's type, or nil if the type isn't simple.
+// ShapeOf returns the [Shape] for computing the sizes of messages of msg's type, or nil if the type
+// is too complex for a Shape.
 func (s *Sizes) ShapeOf(msg any) *Shape {
 	if msg == nil {
 		return nil
@@ -64,11 +70,11 @@ func (s *Sizes) ShapeOf(msg any) *Shape {
 	return s.planOf(reflect.TypeOf(msg)).shape
 }
 
-// IsFixed reports whether all values of a type hold only the size of the type.
+// IsFixed reports whether the estimated size of every value of type t is simply t.Size().
 func (s *Sizes) IsFixed(t reflect.Type) bool { return s.planOf(t).fixed }
 
-// Of returns the bytes that a message holds. It calls the message's MessageSize method if there is one, so call it without a
-// lock. If that method panics, the size is 0.
+// Of returns the estimated size of msg in bytes. It calls the message's MessageSize method if there
+// is one, so don't call it while holding a lock. If that method panics, the size is 0.
 func (s *Sizes) Of(msg any) int64 {
 	if msg == nil {
 		return 0
@@ -150,7 +156,8 @@ func declaredSize(v reflect.Value, p *plan) (int64, bool) {
 	return int64(max(v.Interface().(sizer).MessageSize(), 0)), true
 }
 
-// isOpaque reports whether a message's type lets it refer to memory that its size doesn't include. A MessageSize method is trusted.
+// isOpaque reports whether msg, judging by its type, may refer to memory that its estimated size
+// omits. A size reported by a MessageSize method is assumed to be complete.
 func (s *Sizes) isOpaque(msg any) bool {
 	v := reflect.ValueOf(msg)
 	p := s.planOf(v.Type())
@@ -167,7 +174,8 @@ func (s *Sizes) isOpaque(msg any) bool {
 	return p.opaque
 }
 
-// carried returns the message that a value of one of Troupe's types carries, or the zero Value.
+// carried returns the message inside v, one of Troupe's wrapper types: the first non-nil field of
+// type any. It returns the zero Value if there is none.
 func carried(v reflect.Value, p *plan) reflect.Value {
 	for _, f := range p.fields {
 		if inner := v.Field(f.index); isAny(inner.Type()) && !inner.IsNil() {
