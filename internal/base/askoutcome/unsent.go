@@ -2,12 +2,14 @@ package askoutcome
 
 import "errors"
 
-// ErrUnsent matches the errors of [Unsent]. The mark
-// doesn't travel, so other nodes take the outcome for unknown.
+// ErrUnsent is the errors.Is target for errors wrapped by [Unsent]. A match means that the message
+// never left this node. The wrapper is lost when the error is sent to another node, which therefore
+// treats the outcome as in doubt.
 var ErrUnsent = errors.New("the message has never left this node")
 
-// Unsent marks the error of a message that has waited in a buffer, and will never leave this node. The text and all matches of
-// err remain. Unsent(nil) is [ErrUnsent].
+// Unsent wraps err to indicate that a buffered message has not left this node and never will. The
+// result has the same text as err, and matches [ErrUnsent] as well as every error that err matches.
+// Unsent(nil) is [ErrUnsent].
 func Unsent(err error) error {
 	if err == nil {
 		return ErrUnsent
@@ -20,7 +22,8 @@ type unsentError struct{ error }
 func (e unsentError) Unwrap() error      { return e.error }
 func (unsentError) Is(target error) bool { return target == ErrUnsent }
 
-// Beside returns the errors that err wraps beside those of [Unsent].
+// Beside returns the branches of err's tree that [Unsent] has not marked. For example, for
+// errors.Join(Unsent(a), b) it returns b. If no part of err is marked, it returns err itself.
 func Beside(err error) (others []error) {
 	if !errors.Is(err, ErrUnsent) {
 		return []error{err}

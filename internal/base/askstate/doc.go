@@ -1,5 +1,6 @@
-// Package askstate is the record of an ask on one node: who holds the request, whether the request may have had an effect, and
-// whether the ask has an answer. [State.Step] is the only function that changes the record, and lists the invariants.
+// Package askstate implements the ask record: a node's record of where the request of an ask is,
+// whether the request may have had an effect, and whether the ask has been answered. All
+// transitions are in [State.Step], which also documents the invariants.
 //
-// The package has no clock and starts no goroutine.
+// The package reads no clock and starts no goroutine.
 package askstate

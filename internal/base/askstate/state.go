@@ -2,87 +2,112 @@ package askstate
 
 import "sync/atomic"
 
-// Location says who owes the answer, as far as this node knows.
+// Location is where the request of an ask currently is, as far as this node knows. It determines
+// who is responsible for the answer.
 type Location uint8
 
-// The holders of a request.
+// The possible locations of a request.
 const (
 	InTransit Location = iota // the request is in a buffer or a stash
-	Queued                    // it is in one mailbox, or on another node
-	Held                      // one incarnation of an actor has it
-	Lent                      // that incarnation has taken a Responder or read the sender, which may be anywhere by now
-	Untracked                 // several actors may answer
+	Queued                    // the request is in one mailbox, or on another node
+	Held                      // one incarnation of an actor has received the request
+	// Lent means that the actor that received the request has created a Responder or read the
+	// sender's ref. It may have passed either to any other code, which can then answer.
+	Lent
+	Untracked // the location is unknown, and several actors may answer
 )
 
-// Handler identifies an incarnation of an actor.
+// Handler identifies the incarnation of an actor that handles a request. Create one with
+// [HandlerOf].
 type Handler uint64
 
-// HandlerOf keeps the low 32 bits of an actor's id, and the low 20 bits of its incarnation.
+// HandlerOf returns the [Handler] for an actor id and an incarnation number. To fit into a [State],
+// it keeps only the low 32 bits of actor and the low 20 bits of incarnation.
 func HandlerOf(actor uint64, incarnation uint32) Handler {
 	return Handler(actor<<actorShift | uint64(incarnation<<incarnationShift))
 }
 
-// Nobody is the handler of the events that need no handler.
+// Nobody is the Handler to pass to [State.Step] with events that concern no particular actor, such
+// as [Enqueue].
 const Nobody Handler = 0
 
-// Event is something that happens to an ask.
+// Event is an input of [State.Step]: a step in the life of an ask, such as its request entering a
+// mailbox.
 type Event uint8
 
-// The events of a handler.
+// Events that are caused by the actor that handles the request. Pass that actor's [Handler] to
+// [State.Step].
 const (
-	Handle   Event = iota // the handler begins
-	Convert               // an adapter of the handler's actor begins to convert the request
-	Release               // the handling has had no effect
-	Postpone              // the handler has arranged a later answer in a callback
-	Lend                  // the handler has taken a Responder, or read the sender
+	Handle   Event = iota // the handler begins to process the request
+	Convert               // an adapter of the actor begins to convert the request
+	Release               // the handler declares that the request has had no effect
+	Postpone              // the handler has arranged to answer later, in a callback
+	Lend                  // the handler has created a Responder, or read the sender
 	Resend                // the handler sends a message with the asker as its sender
-	Abandon               // the failed handler gives the request up
+	Abandon               // the handler has failed, and gives up the request
 )
 
-// The events that need no handler.
+// Events for which [State.Step] ignores its Handler argument. Pass [Nobody].
 const (
-	Enqueue        Event = Abandon + 1 + iota // the request enters a mailbox or a connection
-	Dequeue                                   // it leaves a mailbox unhandled, or returns from a connection or another node
-	Buffer                                    // it goes to a stash or a virtual ref
-	Untrack                                   // this node has lost track of the request
-	HandleInRef                               // a virtual ref of the program gets the request
-	HandleRemotely                            // the request arrives, and a handler on another node has had it
-	BeginForward                              // a handler forwards the request, and still runs
-	EndForward                                // such a handler has returned
-	Fail                                      // the holder has failed
-	Answer                                    // the ask gets an answer, which may be late
+	Enqueue Event = Abandon + 1 + iota // the request enters a mailbox or a connection
+	// Dequeue means that the request leaves a mailbox without being handled, or is returned by a
+	// connection or another node.
+	Dequeue
+	Buffer      // the request enters a stash or a virtual ref
+	Untrack     // this node has lost track of the request
+	HandleInRef // a user-defined virtual ref receives the request
+	// HandleRemotely means that the request arrives on this node after a handler on another node
+	// has already received it.
+	HandleRemotely
+	BeginForward // a handler forwards the request, and continues to run
+	EndForward   // a handler that forwarded the request has returned
+	Fail         // the actor that has the request has failed
+	Answer       // the ask is answered, possibly after its timeout
 	events
 )
 
-// State is the record of an ask. It is one word, so that each event is one atomic operation. The zero value is a new ask.
+// State is the value of an ask record: the request's [Location], its last [Handler], and some
+// flags. It is packed into one word so that an event can be applied atomically. The zero value is
+// the state of a new ask.
 type State uint64
 
 const (
-	locationBits  State = 7
-	oneForwarder  State = 1 << 3
-	forwarderBits       = 7 * oneForwarder // count the handlers that have forwarded the request, and may yet answer
+	locationBits State = 7
+	oneForwarder State = 1 << 3
+	// forwarderBits masks the number of handlers that have forwarded the request but are still
+	// running, and so may yet answer it.
+	forwarderBits = 7 * oneForwarder
 
-	handled         State = 1 << 6  // the request may have had an effect
-	irrevocable     State = 1 << 7  // no Release clears handled any more
-	handledRemotely State = 1 << 8  // a forwarding handler on another node may still run
-	failed          State = 1 << 9  // a failure waits for the forwarding handlers
-	answered        State = 1 << 10 // from this node or, if the ask is local, from anywhere
+	handled     State = 1 << 6 // the request may have had an effect
+	irrevocable State = 1 << 7 // a Release event can no longer clear the handled flag
+	// handledRemotely is set if a handler on another node has forwarded the request. That handler
+	// may still be running.
+	handledRemotely State = 1 << 8
+	// failed is set if the actor that has the request has failed. The failure is reported only
+	// after the handlers that forwarded the request have returned.
+	failed State = 1 << 9
+	// answered is set once this node has answered the ask. On the asker's own node, an answer from
+	// any node sets it.
+	answered State = 1 << 10
 
-	// The other bits are the Handler that has last taken the request.
+	// The remaining bits of a State hold the Handler that received the request most recently.
 	incarnationShift       = 12
 	actorShift             = 32
 	handlerBits      State = 1<<64 - 1<<incarnationShift
 )
 
-// Step returns the state after an event. These invariants hold:
+// Step returns the state that follows s after event e. by is the actor that caused the event, or
+// [Nobody]. These invariants hold:
 //
-//   - [State.IsHandled] is false only if each handler that has had the request has released it before the next handler took it.
-//     An error may claim that the request wasn't done only then.
-//   - A request that enters a second queue, or leaves a handler that has lent the sender, is [Untracked].
-//   - Untracked and [State.IsAnswered] are final.
-//   - Only the failure of the single holder ends an ask early; see [State.EndsWith].
+//   - [State.IsHandled] is false only if every handler that received the request applied [Release]
+//     before the next handler received it. Only then may an error report the request as not done.
+//   - A request becomes [Untracked] if it enters a second queue, or is passed on while it is
+//     [Lent].
+//   - Once a state is Untracked or answered, it stays so.
+//   - A failure completes an ask before its timeout only if the failed actor is the only one that
+//     has the request; see [State.EndsWith].
 func (s State) Step(e Event, by Handler) State {
-	holder := s.Location()
+	location := s.Location()
 	switch e {
 	case Handle:
 		return s.takenBy(by) | handled
@@ -100,7 +125,7 @@ func (s State) Step(e Event, by Handler) State {
 			return s.at(Lent)
 		}
 	case Resend:
-		if (holder == Held || holder == Lent) && !s.isWith(by) {
+		if (location == Held || location == Lent) && !s.isWith(by) {
 			return s.at(Untracked)
 		}
 	case Abandon:
@@ -109,19 +134,19 @@ func (s State) Step(e Event, by Handler) State {
 		}
 		return s &^ failed
 	case Enqueue:
-		if holder == InTransit || holder == Held {
+		if location == InTransit || location == Held {
 			return s.at(Queued)
 		}
 		return s.at(Untracked)
 	case Dequeue:
-		if holder == Queued {
+		if location == Queued {
 			return s.at(InTransit)
 		}
 	case Buffer:
-		if holder == Held {
+		if location == Held {
 			return s.at(InTransit)
 		}
-		if holder == Lent {
+		if location == Lent {
 			return s.at(Untracked)
 		}
 	case Untrack:
@@ -131,6 +156,7 @@ func (s State) Step(e Event, by Handler) State {
 	case HandleRemotely:
 		return s | handled | irrevocable | handledRemotely
 	case BeginForward:
+		// The counter has only three bits. Stop tracking rather than overflow into the flags.
 		if s&forwarderBits == forwarderBits {
 			return s.at(Untracked)
 		}
@@ -149,6 +175,7 @@ func (s State) Step(e Event, by Handler) State {
 
 func (s State) takenBy(h Handler) State {
 	if s.has(handled) {
+		// An earlier handler may have had an effect, which a Release by this handler must not hide.
 		s |= irrevocable
 	}
 	if s.Location() != Untracked {
@@ -165,23 +192,26 @@ func (s State) isWith(h Handler) bool {
 	return (s.Location() == Held || s.Location() == Lent) && s&handlerBits == State(h)
 }
 
-// Location returns who owes the answer.
+// Location returns where the request currently is, as far as this node knows.
 func (s State) Location() Location { return Location(s & locationBits) }
 
 // IsHandled reports whether the request may have had an effect.
 func (s State) IsHandled() bool { return s.has(handled) }
 
-// IsAnswered reports whether the ask has got an answer from this node or, if the ask is local, from anywhere.
+// IsAnswered reports whether this node has answered the ask. On the asker's own node, an answer
+// from any node counts.
 func (s State) IsAnswered() bool { return s.has(answered) }
 
 // Forwarders returns how many handlers on this node have forwarded the request, and still run.
 func (s State) Forwarders() int { return int(s & forwarderBits / oneForwarder) }
 
-// EndsWith reports whether the failure of a handler may end the ask: that handler is the single holder, and no handler on another
-// node has forwarded the request.
+// EndsWith reports whether a failure of handler h may fail the ask before its timeout. That
+// requires that h alone has the request, and that no handler on another node forwarded it, because
+// such a handler might still answer.
 func (s State) EndsWith(h Handler) bool { return s.isWith(h) && !s.has(handledRemotely) }
 
-// IsFailureDue reports whether the holder has failed, and no forwarding handler on this node can answer any more.
+// IsFailureDue reports whether it is time to fail the ask: the actor that has the request has
+// failed, and all handlers on this node that forwarded the request have returned.
 func (s State) IsFailureDue() bool { return s.has(failed) && !s.has(forwarderBits) }
 
 // Record holds a [State], and is safe for concurrent use. The zero value is a new ask.

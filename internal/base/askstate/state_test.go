@@ -70,13 +70,13 @@ func brokenInvariant(before history, e Event, after history) string {
 func TestTypicalHistories(t *testing.T) {
 	for name, c := range map[string]struct {
 		byFirst, bySecond []Event
-		holder            Location
+		location          Location
 		handled, ends     bool // ends: with a failure of the second actor
 	}{
-		"queued":              {byFirst: []Event{Enqueue}, holder: Queued},
-		"salvaged":            {byFirst: []Event{Enqueue, Dequeue, Enqueue}, holder: Queued},
-		"stashed":             {byFirst: []Event{Enqueue, Handle, Release, Buffer}, holder: InTransit},
-		"not converted":       {bySecond: []Event{Enqueue, Convert}, holder: Held, ends: true},
+		"queued":              {byFirst: []Event{Enqueue}, location: Queued},
+		"salvaged":            {byFirst: []Event{Enqueue, Dequeue, Enqueue}, location: Queued},
+		"stashed":             {byFirst: []Event{Enqueue, Handle, Release, Buffer}, location: InTransit},
+		"not converted":       {bySecond: []Event{Enqueue, Convert}, location: Held, ends: true},
 		"routed and refused":  {[]Event{Handle, Release, Resend, Enqueue}, []Event{Handle, Release}, Held, false, true},
 		"forwarded, refused":  {[]Event{Handle, Resend, Enqueue}, []Event{Handle, Release}, Held, true, true},
 		"forwarded and kept":  {[]Event{Handle, Resend, Enqueue, Postpone}, []Event{Handle}, Untracked, true, false},
@@ -92,7 +92,7 @@ func TestTypicalHistories(t *testing.T) {
 		for _, e := range c.bySecond {
 			s = s.Step(e, second)
 		}
-		require.Equal(t, []any{c.holder, c.handled, c.ends}, []any{s.Location(), s.IsHandled(), s.EndsWith(second)}, name)
+		require.Equal(t, []any{c.location, c.handled, c.ends}, []any{s.Location(), s.IsHandled(), s.EndsWith(second)}, name)
 	}
 }
 

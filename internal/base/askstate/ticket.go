@@ -2,9 +2,11 @@ package askstate
 
 import "sync/atomic"
 
-// Ticket belongs to a request that waits in a buffer of its asker's node. Either the buffer passes the request on, or
-// the asker withdraws the request at its timeout, and then knows that the request has had no effect. A ticket is safe for
-// concurrent use. A nil ticket is never withdrawn.
+// Ticket decides a race for a request that waits in a buffer on the asker's node. Either the buffer
+// sends the request ([Ticket.Pass]), or the asker times out and withdraws it ([Ticket.Withdraw]).
+// After a successful withdrawal, the asker knows that the request has had no effect.
+//
+// A Ticket is safe for concurrent use. A nil Ticket can always be passed, and never withdrawn.
 type Ticket struct{ phase atomic.Uint32 }
 
 const (
@@ -13,7 +15,8 @@ const (
 	withdrawn
 )
 
-// Pass reports whether the request may leave the buffer. From then on, the request can't be withdrawn.
+// Pass marks the request as leaving the buffer, so that the asker can no longer withdraw it. It
+// returns false if the request has already been withdrawn, and must not be sent.
 func (t *Ticket) Pass() bool {
 	return t == nil || t.phase.CompareAndSwap(waiting, passed) || t.phase.Load() == passed
 }
@@ -25,7 +28,8 @@ func (t *Ticket) Return() {
 	}
 }
 
-// Withdraw reports whether the request will never leave the buffer.
+// Withdraw tries to prevent the buffered request from being sent. It returns true if the request
+// will never leave the buffer, and false if [Ticket.Pass] was called first or t is nil.
 func (t *Ticket) Withdraw() bool {
 	return t != nil && (t.phase.CompareAndSwap(waiting, withdrawn) || t.phase.Load() == withdrawn)
 }

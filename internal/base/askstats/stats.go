@@ -10,7 +10,8 @@ import (
 // sampleInterval is the shortest time between two measured asks.
 const sampleInterval = time.Millisecond
 
-// Bounds returns the upper bounds of the latency buckets. One more bucket has the rest.
+// Bounds returns the upper bounds of the latency histogram's buckets, in ascending order. The
+// histogram has one additional bucket for latencies above the last bound.
 func Bounds() (all []time.Duration) {
 	for unit := 10 * time.Microsecond; unit <= time.Second; unit *= 10 {
 		all = append(all, unit, unit*5/2, unit*5)
@@ -18,7 +19,8 @@ func Bounds() (all []time.Duration) {
 	return all
 }
 
-// Stats are the figures of one group of refs. The methods are safe for concurrent use.
+// Stats collects the failure count and the latency histogram of the asks to one group of refs. It
+// is safe for concurrent use.
 type Stats struct {
 	bounds  []time.Duration
 	sampled atomic.Int64 // start of the last measured ask, in Unix nanoseconds
@@ -27,7 +29,7 @@ type Stats struct {
 	figures Snapshot
 }
 
-// Snapshot has the figures of a group at one time.
+// Snapshot is a point-in-time copy of the counters in a [Stats].
 type Snapshot struct {
 	Name string
 	// Failed counts the asks that timed out, were not delivered, or were answered with a failure.
@@ -37,7 +39,7 @@ type Snapshot struct {
 	Sum     time.Duration
 }
 
-// New returns empty figures for the group with a name.
+// New returns empty statistics for the group of refs with the given name.
 func New(name string) *Stats {
 	bounds := Bounds()
 	return &Stats{bounds: bounds, figures: Snapshot{Name: name, Buckets: make([]uint64, len(bounds)+1)}}
@@ -66,7 +68,7 @@ func (s *Stats) Fail() {
 	s.figures.Failed++
 }
 
-// Snapshot returns a copy of the figures.
+// Snapshot returns a copy of the current counters.
 func (s *Stats) Snapshot() Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,22 +6,23 @@ import (
 	"time"
 )
 
-// The reserves of all stages together get at most this fraction of the total.
+// reservedFraction is the largest fraction of the stop budget that may be reserved for individual
+// stages. Larger reserves are scaled down to fit.
 const reservedFraction = 0.5
 
 // Stage is a step of a shutdown.
 type Stage struct {
 	Name    string
-	Timeout time.Duration // applies unless the budget is shorter
-	Reserve time.Duration // what earlier stages leave for this stage
-	Later   time.Duration // the sum of the reserves of all later stages
+	Timeout time.Duration // time limit of the stage; a tight budget shortens it
+	Reserve time.Duration // time that earlier stages must leave for this stage
+	Later   time.Duration // total time reserved for all later stages
 }
 
-// Task identifies a task of a stage.
+// Task identifies a shutdown task by the name of its stage and its own name.
 type Task struct{ Stage, Name string }
 
-// Budget knows how much time the stop of a system has left. The zero value belongs to a system
-// that runs. A Budget is safe for concurrent use.
+// Budget tracks how much time remains for the shutdown of an actor system. The zero value describes
+// a system whose shutdown hasn't begun. A Budget is safe for concurrent use.
 type Budget struct {
 	mu          sync.Mutex
 	silence     time.Duration
@@ -29,31 +30,32 @@ type Budget struct {
 
 	begun     bool
 	began     time.Time
-	total     time.Duration // 0: not stated
-	end       time.Time     // of total
-	reserves  time.Duration // of all stages
-	deadlines []*time.Time  // of the callers that wait for the stop
+	total     time.Duration // time allowed for the whole shutdown; 0 if not configured
+	end       time.Time     // when the time allowed for the shutdown runs out
+	reserves  time.Duration // sum of the times reserved for the individual stages
+	deadlines []*time.Time  // deadlines of the callers that wait for the shutdown
 	stage     Stage
-	waits     int // see BeginWait
+	waits     int // number of unfinished waits registered with BeginWait
 	cutOff    []string
 }
 
-// SetSilence records how long the failure detector lets a node be silent.
+// SetSilence records d as the time for which the failure detector tolerates missing heartbeats.
 func (b *Budget) SetSilence(d time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.silence = d
 }
 
-// Silence returns the value of [Budget.SetSilence], or 0 for a system without a failure detector.
+// Silence returns how long the failure detector tolerates missing heartbeats, as recorded by
+// [Budget.SetSilence]. It returns 0 for a system without a failure detector.
 func (b *Budget) Silence() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.silence
 }
 
-// MarkSelfLimited records that a task limits its own duration by the budget. Its stage waits for such a task beyond the
-// timeout.
+// MarkSelfLimited records that task t consults the budget to limit its own duration. The shutdown
+// therefore keeps waiting for t even after the timeout of t's stage.
 func (b *Budget) MarkSelfLimited(t Task) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -63,15 +65,16 @@ func (b *Budget) MarkSelfLimited(t Task) {
 	b.selfLimited[t] = true
 }
 
-// IsSelfLimited reports whether [Budget.MarkSelfLimited] was called for a task.
+// IsSelfLimited reports whether task t limits its own duration, as recorded by
+// [Budget.MarkSelfLimited].
 func (b *Budget) IsSelfLimited(t Task) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.selfLimited[t]
 }
 
-// Begin starts the stop. total is the time that the process has, or 0 if none is stated. reserves is the sum of the
-// reserves of all stages.
+// Begin records that the shutdown starts at now. total is the time allowed for the whole shutdown,
+// or 0 if none is configured. reserves is the sum of [Stage.Reserve] over all stages.
 func (b *Budget) Begin(now time.Time, total, reserves time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,8 +82,9 @@ func (b *Budget) Begin(now time.Time, total, reserves time.Duration) {
 	b.total, b.end = total, now.Add(total)
 }
 
-// AddDeadline adds the deadline of a caller that waits for the stop, until the caller withdraws the deadline. A deadline
-// shortens no timeout: it bounds a call, and the process may go on running afterwards.
+// AddDeadline registers the deadline of a caller that waits for the shutdown, and returns a
+// function that unregisters it. The deadline shortens no timeout, because it limits only that
+// caller's wait, and the process may keep running afterwards.
 func (b *Budget) AddDeadline(deadline time.Time) (withdraw func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -92,7 +96,7 @@ func (b *Budget) AddDeadline(deadline time.Time) (withdraw func()) {
 	}
 }
 
-// Enter begins a stage.
+// Enter makes s the current stage of the shutdown.
 func (b *Budget) Enter(s Stage) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -106,8 +110,9 @@ func (b *Budget) Stage() Stage {
 	return b.stage
 }
 
-// Allow returns how much of a timeout that begins now fits into the current stage. Even an exhausted budget allows a
-// part of the stage's reserve.
+// Allow returns timeout, shortened if a wait that starts at now would otherwise use time that is
+// reserved for later stages. Even when the budget is used up, Allow grants up to a quarter of the
+// current stage's reserve.
 func (b *Budget) Allow(now time.Time, timeout time.Duration) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -118,9 +123,13 @@ func (b *Budget) Allow(now time.Time, timeout time.Duration) time.Duration {
 	return min(timeout, max(left, b.minimum()))
 }
 
-// IsExhausted reports whether a wait that began at since has to end. Half of the stage's reserve then remains for the
-// work that follows the wait. Without a total, the wait lasts for unstated or until the latest deadline, whichever is
-// longer; 0 means no limit.
+// IsExhausted reports whether a wait that began at since must stop because the shutdown is running
+// out of time. The wait stops early enough to leave half of the current stage's reserve for the
+// work that follows it.
+//
+// If no total time is configured, the wait may last for the duration unstated or until the latest
+// deadline of [Budget.AddDeadline], whichever is longer. If unstated is 0 too, the wait has no
+// limit.
 func (b *Budget) IsExhausted(now, since time.Time, unstated time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -132,7 +141,8 @@ func (b *Budget) IsExhausted(now, since time.Time, unstated time.Duration) bool 
 	return onlyReserveLeft && waited >= b.minimum()
 }
 
-// UntilDeadline returns the time until the latest deadline, or 0 if no deadline lies ahead.
+// UntilDeadline returns the time from now until the latest deadline registered with
+// [Budget.AddDeadline], or 0 if none is in the future.
 func (b *Budget) UntilDeadline(now time.Time) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -146,9 +156,9 @@ func (b *Budget) untilDeadline(now time.Time) (longest time.Duration) {
 	return longest
 }
 
-// Span returns when the stop began, and how long it may take from then: the total or the time until
-// the latest deadline, whichever is shorter. limit is 0 if neither is stated. Tasks use it to decide
-// how much optional work they do.
+// Span returns when the shutdown began, and how long it may take from that moment. limit is the
+// configured total or the time up to the latest deadline of a waiting caller, whichever is shorter,
+// and 0 if there is neither. Tasks use Span to decide how much optional work to do.
 func (b *Budget) Span(now time.Time) (began time.Time, limit time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -159,7 +169,9 @@ func (b *Budget) Span(now time.Time) (began time.Time, limit time.Duration) {
 	return b.began, now.Sub(b.began) + left
 }
 
-// End returns when only a reserve remains of the total that was given to [Budget.Begin]. stated is false without a total.
+// End returns the time at which the stop budget runs out, minus reserve. In a tight budget, reserve
+// is scaled down like the reserves of the stages. stated is false if no total was passed to
+// [Budget.Begin].
 func (b *Budget) End(reserve time.Duration) (end time.Time, stated bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -169,7 +181,8 @@ func (b *Budget) End(reserve time.Duration) (end time.Time, stated bool) {
 	return b.end.Add(-b.scaled(reserve)), true
 }
 
-// BeginWait records a wait that the budget limits, until end is called.
+// BeginWait records that a task has begun a wait whose length the budget limits. The task must call
+// end when the wait is over; until then, [Budget.IsWaiting] returns true.
 func (b *Budget) BeginWait() (end func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -181,14 +194,15 @@ func (b *Budget) BeginWait() (end func()) {
 	}
 }
 
-// IsWaiting reports whether a wait of [Budget.BeginWait] hasn't ended.
+// IsWaiting reports whether any wait registered with [Budget.BeginWait] is still in progress.
 func (b *Budget) IsWaiting() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.waits > 0
 }
 
-// NoteCutOff records work that had to end because the budget was exhausted.
+// NoteCutOff records the description of some work that was aborted because the stop budget ran out.
+// Duplicates are ignored.
 func (b *Budget) NoteCutOff(work string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -197,17 +211,20 @@ func (b *Budget) NoteCutOff(work string) {
 	}
 }
 
-// CutOff returns the work of [Budget.NoteCutOff], sorted.
+// CutOff returns the sorted descriptions of the work that was aborted because the stop budget ran
+// out, as recorded by [Budget.NoteCutOff].
 func (b *Budget) CutOff() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Sorted(slices.Values(b.cutOff))
 }
 
-// minimum returns the time that each step of the current stage gets, however late the step begins.
+// minimum returns the time that each wait in the current stage is granted even if the budget has
+// run out.
 func (b *Budget) minimum() time.Duration { return b.scaled(b.stage.Reserve / 4) }
 
-// scaled shrinks a reserve in proportion if the reserves of all stages would take too much of the total.
+// scaled returns reserve, reduced proportionally if the reserves of all stages together exceed
+// reservedFraction of the stop budget.
 func (b *Budget) scaled(reserve time.Duration) time.Duration {
 	available := reservedFraction * float64(b.total)
 	if available >= float64(b.reserves) {

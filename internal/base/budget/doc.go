@@ -1,9 +1,12 @@
-// Package budget divides the time that a stopping process has among the stages of its shutdown. Package actor drives the
-// stages, and package transit waits within them. A [Budget] reads no clock.
+// Package budget implements the stop budget: it divides the total time for a graceful shutdown
+// among the shutdown's stages. Package actor runs the stages, and package transit uses the budget
+// to limit its waits for messages in transit. A [Budget] reads no clock; callers pass the current
+// time.
 //
 // # Guarantees
 //
 //   - No stage uses the time that is reserved for later stages.
-//   - Without a stated time, no timeout is shortened.
-//   - A caller's deadline shortens no timeout and ends no wait for messages in transit.
+//   - If no total time is configured, no timeout is shortened.
+//   - The deadline of a caller that waits for the shutdown neither shortens a timeout nor
+//     interrupts a wait for messages in transit.
 package budget

@@ -5,8 +5,10 @@ import (
 	"time"
 )
 
-// Each calls f for 0 to n-1 like [Isolate], but starts a new goroutine only after a call that hasn't returned.
-// failed gets the index and the value of the panic of such a call; nil means runtime.Goexit.
+// Each calls f(i) in order for each i from 0 to n-1, protecting the caller from panics and
+// runtime.Goexit as [Isolate] does. The calls share one goroutine, which is replaced only after a
+// failed call. For each failed call, Each calls failed with the index and the panic value, which is
+// nil after runtime.Goexit.
 func Each(n int, f func(i int), failed func(i int, panicked any)) {
 	for i := 0; i < n; i++ {
 		panicked, returned := Isolate(func() {
@@ -20,14 +22,15 @@ func Each(n int, f func(i int), failed func(i int, panicked any)) {
 	}
 }
 
-// linger is how long the goroutine of a [Runner] waits for the next call.
-const linger = 10 * time.Millisecond
+// idleTimeout is how long the goroutine of a [Runner] waits for another call before it exits.
+const idleTimeout = 10 * time.Millisecond
 
-// Runner is [Isolate] for calls that follow each other closely: they share a goroutine, which ends when
-// calls pause. Calls must not overlap. The zero value is ready for use.
+// Runner runs functions on another goroutine, like [Isolate], but reuses that goroutine for calls
+// in quick succession. The goroutine exits when it has been idle for a short time. Calls must not
+// overlap. The zero value is ready for use.
 type Runner struct {
 	mu      sync.Mutex
-	calls   chan func() // nil: there is no goroutine
+	calls   chan func() // functions for the goroutine to run; nil if none is running
 	results chan result
 }
 
@@ -36,13 +39,15 @@ type result struct {
 	returned bool
 }
 
-// Do is [Isolate].
+// Do runs f on the Runner's goroutine and waits for it. It returns the value of a panic in f, and
+// whether f returned normally. The results nil and false mean that f called runtime.Goexit.
 func (r *Runner) Do(f func()) (panicked any, returned bool) {
 	r.mu.Lock()
 	if r.calls == nil {
 		r.calls, r.results = make(chan func(), 1), make(chan result, 1)
 		go r.serve(r.calls, r.results)
 	}
+	// Send under the lock, so that retire sees the call and keeps the goroutine running.
 	r.calls <- f
 	results := r.results
 	r.mu.Unlock()
@@ -53,7 +58,8 @@ func (r *Runner) Do(f func()) (panicked any, returned bool) {
 	return outcome.panicked, outcome.returned
 }
 
-// Release ends the goroutine without waiting for a pause.
+// Release makes the Runner's goroutine exit without waiting for its idle timeout. A later call of
+// Do starts a new one.
 func (r *Runner) Release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,7 +76,7 @@ func (r *Runner) serve(calls chan func(), results chan<- result) {
 			results <- result{panicked: recover()}
 		}
 	}()
-	idle := time.NewTimer(linger)
+	idle := time.NewTimer(idleTimeout)
 	defer idle.Stop()
 	for {
 		select {
@@ -81,7 +87,7 @@ func (r *Runner) serve(calls chan func(), results chan<- result) {
 			calling = true
 			f()
 			calling = false
-			idle.Reset(linger)
+			idle.Reset(idleTimeout)
 			results <- result{returned: true}
 		case <-idle.C:
 			if r.retire(calls) {
@@ -91,7 +97,8 @@ func (r *Runner) serve(calls chan func(), results chan<- result) {
 	}
 }
 
-// retire detaches a goroutine, unless a call has arrived for it.
+// retire detaches the idle goroutine that reads calls from r, and reports whether the goroutine may
+// exit. It returns false if a call has arrived in the meantime.
 func (r *Runner) retire(calls chan func()) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -46,7 +46,7 @@ func TestARunnerKeepsItsGoroutineUntilAFailureOrAPause(t *testing.T) {
 				require.True(t, panicked == "boom" && !returned)
 			},
 			func() { panicked, returned := r.Do(runtime.Goexit); require.True(t, panicked == nil && !returned) },
-			func() { time.Sleep(2 * linger) },
+			func() { time.Sleep(2 * idleTimeout) },
 			r.Release,
 			func() {},
 		} {

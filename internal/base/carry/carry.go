@@ -6,10 +6,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Key is the key under which a context has a *[wire.Carried] as a value.
+// Key is the context key for the trace and the metadata. The value is a *[wire.Carried].
 type Key struct{}
 
-// In returns what the messages carry that are sent with a context.
+// In returns the trace and the metadata stored in ctx, or the zero value if there are none.
 func In(ctx context.Context) wire.Carried {
 	if c, _ := ctx.Value(Key{}).(*wire.Carried); c != nil {
 		return *c
@@ -17,13 +17,14 @@ func In(ctx context.Context) wire.Carried {
 	return wire.Carried{}
 }
 
-// Context is a context whose messages carry something.
+// Context adds a trace and metadata to a parent context. Messages that are sent with the Context
+// carry both.
 type Context struct {
 	context.Context
 	Carried wire.Carried
 }
 
-// Value answers to [Key].
+// Value returns a pointer to c.Carried for [Key], and the parent context's value for any other key.
 func (c *Context) Value(key any) any {
 	if key == (Key{}) {
 		return &c.Carried

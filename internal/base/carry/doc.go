@@ -1,3 +1,4 @@
-// Package carry keeps the trace and the metadata of a request in contexts, from where they pass to the messages that the
-// request causes. While a message is in transit, wire.Traced has both.
+// Package carry stores the trace and the metadata of a request in a context.Context, so that they
+// propagate to the messages that are sent with that context. While a message is in transit, a
+// wire.Traced wrapper holds both.
 package carry

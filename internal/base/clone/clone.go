@@ -5,15 +5,18 @@ import (
 	"sync"
 )
 
-// Cloner copies values, and remembers what it has learnt about their types. The zero Cloner is ready, and is safe for concurrent use.
+// Cloner makes deep copies of values, and caches its analysis of their types. The zero Cloner is
+// ready for use, and is safe for concurrent use.
 type Cloner struct {
-	opaque sync.Map // of bool, by reflect.Type
-	// locking is held by a call that takes the locks within a value. Otherwise two calls that copy
-	// the same value would mistake each other for a user of the value.
+	opaque sync.Map // cached results of isOpaque: reflect.Type to bool
+	// locking serialises the calls of Clone that lock mutexes inside the values that they copy.
+	// Without it, a call could find a mutex held by another call, conclude that the program is
+	// using the struct, and share the struct instead of copying it.
 	locking sync.Mutex
 }
 
-// Clone returns a deep copy of value, and about how many bytes the copy refers to. Nothing may change value meanwhile.
+// Clone returns a deep copy of value, and the approximate size of the copy in bytes. value must not
+// be modified during the call.
 func (c *Cloner) Clone(value any) (copied any, bytes int) {
 	if value == nil {
 		return nil, 0
@@ -32,7 +35,8 @@ func (c *Cloner) Clone(value any) (copied any, bytes int) {
 	return copied, w.bytes
 }
 
-// isOpaque reports whether an assignment is all that a copy of type t needs.
+// isOpaque reports whether a plain assignment copies a value of type t, so that Clone needn't look
+// inside the value.
 func (c *Cloner) isOpaque(t reflect.Type) bool {
 	if known, ok := c.opaque.Load(t); ok {
 		return known.(bool)
@@ -44,7 +48,8 @@ func (c *Cloner) isOpaque(t reflect.Type) bool {
 
 func (c *Cloner) hasOpaqueParts(t reflect.Type) bool {
 	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface, reflect.String: // a string is only measured
+	// Strings are visited only to count their bytes.
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface, reflect.String:
 		return false
 	case reflect.Array:
 		return c.isOpaque(t.Elem())
@@ -58,16 +63,19 @@ func (c *Cloner) hasOpaqueParts(t reflect.Type) bool {
 	return true
 }
 
-// walk is one call of Clone.
+// walk holds the state of one call of Clone.
 type walk struct {
 	*Cloner
-	copies       map[referent]reflect.Value
-	bytes        int
-	isLocking    bool // the call holds Cloner.locking
-	inUnexported bool // the path from the root to the current value has an unexported field
+	copies    map[referent]reflect.Value
+	bytes     int
+	isLocking bool // whether this call of Clone holds Cloner.locking
+	// inUnexported is set while the walk copies a value that it reached through an unexported
+	// field.
+	inUnexported bool
 }
 
-// referent identifies what a pointer, a map or a slice refers to.
+// referent identifies the memory that a pointer, map or slice refers to. Each referent is copied
+// only once, which preserves cycles.
 type referent struct {
 	address uintptr
 	length  int
@@ -83,7 +91,8 @@ func (w *walk) copyOf(v reflect.Value) reflect.Value {
 	return copied
 }
 
-// detach replaces all that the variable v refers to by copies.
+// detach turns the shallow copy in variable v into a deep copy, by replacing everything that v
+// refers to with copies.
 func (w *walk) detach(v reflect.Value) {
 	if w.isOpaque(v.Type()) {
 		return
@@ -144,8 +153,9 @@ func (w *walk) detachSyncMap(v reflect.Value) {
 	}
 }
 
-// tryLock takes the locks among the fields of a struct variable, because the program may share the
-// struct with other goroutines. It doesn't wait: the caller of Clone might hold one of the locks.
+// tryLock tries to lock every mutex field of the struct v, which other goroutines may be using. It
+// doesn't block, because the caller of Clone might hold one of the mutexes. ok reports whether all
+// were locked. The caller must unlock the mutexes in held either way.
 func (w *walk) tryLock(v reflect.Value) (held []sync.Locker, ok bool) {
 	if !w.isLocking {
 		w.locking.Lock()
@@ -166,13 +176,16 @@ func (w *walk) tryLock(v reflect.Value) (held []sync.Locker, ok bool) {
 	return held, true
 }
 
-// copyPointer returns a pointer to a copy of the variable that v points to.
+// copyPointer returns a pointer to a deep copy of the variable that v points to, and records the
+// copy under key. It returns v itself for a struct with a mutex that appears to be a shared
+// service.
 func (w *walk) copyPointer(v reflect.Value, key referent) reflect.Value {
 	original := v.Elem()
 	copied := reflect.New(original.Type()).Convert(v.Type())
 	if hasLock(original.Type()) {
-		// No codec stores an unexported field, so that is where states refer to shared caches and
-		// catalogues. Copying one would hold its lock against the whole program, at each read.
+		// Codecs don't store unexported fields, so entity states use them to refer to shared caches
+		// and catalogues. Copying such a struct would block its other users each time the state is
+		// read.
 		if w.inUnexported {
 			return v
 		}
@@ -184,7 +197,7 @@ func (w *walk) copyPointer(v reflect.Value, key referent) reflect.Value {
 			return v // someone else uses the struct, so it isn't a part of this value
 		}
 		for i := range original.NumField() {
-			if field := fieldOf(original, i); !isLock(field.Type()) { // the copy's locks are free
+			if field := fieldOf(original, i); !isLock(field.Type()) { // leave the copy's mutexes unlocked
 				fieldOf(copied.Elem(), i).Set(field)
 			}
 		}
@@ -207,7 +220,9 @@ func (w *walk) detachElements(v reflect.Value) {
 	}
 }
 
-// noteFields makes pointers to the structs within original lead into copied, as the sentinel of a linked list needs.
+// noteFields records the nested struct fields of original as already copied, so that pointers to
+// them are redirected to the corresponding fields of copied. For example, the elements of a linked
+// list point to a sentinel inside the list's own struct.
 func (w *walk) noteFields(original, copied reflect.Value) {
 	if original.Kind() != reflect.Struct {
 		return
@@ -221,7 +236,8 @@ func (w *walk) noteFields(original, copied reflect.Value) {
 	}
 }
 
-// copyReferent returns a pointer, a map or a slice like v, which refers to a copy.
+// copyReferent returns a deep copy of the pointer, map or slice v. If this walk has already copied
+// the same memory, it returns that copy.
 func (w *walk) copyReferent(v reflect.Value) reflect.Value {
 	t := v.Type()
 	key := referent{address: v.Pointer(), of: t}

@@ -24,7 +24,8 @@ func isImmutable(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && slices.Contains(packages, t.PkgPath()) && !hasExportedField(t)
 }
 
-// isHandle reports whether a variable of type t works only at its own address.
+// isHandle reports whether a copy of a variable of type t wouldn't work, as with time.Timer.
+// Pointers to such variables are shared with the original.
 func isHandle(t reflect.Type) bool {
 	switch t.PkgPath() {
 	case "time":
@@ -68,9 +69,10 @@ func guardsOnlyData(t reflect.Type) bool {
 	return true
 }
 
-// isData reports whether t leads to nothing that indicates a service: no function, channel, unsafe
-// pointer, or interface other than error. It must not lead to a further lock or an
-// atomic variable either, because that part could change during the copy.
+// isData reports whether only plain data is reachable from type t. A function, a channel, an unsafe
+// pointer or an interface other than error indicates a service. Locks and atomic variables are
+// excluded too, because the data behind them could change during the copy. seen holds the types
+// already visited.
 func isData(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || isImmutable(t) {
 		return true

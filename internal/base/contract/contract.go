@@ -10,29 +10,37 @@ import (
 
 // Ref is the implementation of a virtual ref. All methods are safe for concurrent use.
 type Ref[PID, Latch any] interface {
-	// Send takes a message on its sender's goroutine. There are three results:
+	// Send passes a message to the ref, and runs on the sender's goroutine. There are three
+	// results:
 	//
 	//	nil, nil     the ref has accepted the message
-	//	nil, err     the ref has refused the message, and has made it a dead letter
-	//	retry, err   the way is full: the patient sender keeps the message, and sends it again when retry opens
+	//	nil, err     the ref has refused the message, and has reported it as a dead letter
+	//	retry, err   a connection or buffer is full; send the message again when retry opens
+	//
+	// The last result is possible only if e.MayBlock is set.
 	Send(e Envelope[PID]) (retry *Latch, err error)
-	// Traits returns the same value at every call. It must be cheap.
+	// Traits returns the ref's optional capabilities. It must be cheap, and must return the same
+	// value at every call.
 	Traits() Traits[PID]
-	// Explain says why an ask has had no answer. msg is the request without its trace, or nil.
+	// Explain returns what the ref knows about why an ask is unanswered. msg is the request without
+	// its trace wrapper, or nil.
 	Explain(msg any) Explanation[PID]
 }
 
-// Envelope is a message, and what its sender is willing to wait for.
+// Envelope is a message together with its sender and its delivery options.
 type Envelope[PID any] struct {
-	// Msg is the message, with its trace if it has one.
+	// Msg is the message. If it has a trace or metadata, it is wrapped in a wire.Traced.
 	Msg  any
 	From PID
-	// Origin is the context of an ask of this node, and nil for other messages. If an actor asks, in its turn or in
-	// actor.Go, Origin names the actor under handle.OriginKey.
+	// Origin is the asker's context if the message is an ask that started on this node, and
+	// otherwise nil. If the asker is an actor (in its turn or in actor.Go), the context's value for
+	// handle.OriginKey identifies that actor.
 	Origin context.Context
-	// MayBlock says that the sender keeps the message while a connection or buffer is full.
+	// MayBlock indicates that the sender is willing to wait and retry while a connection or buffer
+	// is full.
 	MayBlock bool
-	// AtOnce says that the sender doesn't wait for a mailbox that blocks senders.
+	// AtOnce indicates that the sender must not wait for a full mailbox, even if the mailbox is
+	// configured to block senders.
 	AtOnce bool
 }
 
@@ -45,98 +53,121 @@ func (e Envelope[PID]) Plain() any {
 // Parts returns the message and its sender.
 func (e Envelope[PID]) Parts() (msg any, from PID) { return e.Msg, e.From }
 
-// Traits are what a ref offers besides taking messages. The zero value suits a ref that can't be watched.
+// Traits describes the optional capabilities of a virtual ref. The zero value describes a ref that
+// only accepts messages, and can't be watched.
 type Traits[PID any] struct {
-	// Front names the actor behind the ref. To watch or stop the ref is to watch or stop that actor, and other nodes
-	// receive that actor's ref.
+	// Front, if set, identifies the actor behind the ref. Watching or stopping the ref watches or
+	// stops that actor. When the ref is sent to another node, that node receives the actor's ref.
 	Front Front[PID]
-	// StandsIn says that the actor of Front gets every message, so its mailbox describes the ref.
+	// StandsIn indicates that the actor behind the ref (see Front) receives all of the ref's
+	// messages, so its mailbox can be treated as the ref's mailbox.
 	StandsIn bool
-	// Named supplies the path of a ref that was made without one.
+	// Named, if set, supplies the path of a ref that was created without one.
 	Named Named
-	// Watchable makes a ref without a Front watchable.
+	// Watchable, if set, lets actors watch a ref that has no single actor behind it (no Front).
 	Watchable Watchable
-	// Picker lets an actor send straight to the receiver.
+	// Picker, if set, lets a sending actor look up the receiver and send to it directly, bypassing
+	// [Ref.Send].
 	Picker Picker[PID]
-	// Locator lets the runtime find cycles of asks.
+	// Locator, if set, finds the actor that would receive a message. The runtime uses it to detect
+	// cycles of asks.
 	Locator Locator[PID]
-	// ByMessage says that each message names its receiver, whose ref Locator returns on any node.
+	// ByMessage indicates that the content of each message determines its receiver. Locator then
+	// returns the receiver's ref even if the receiver is on another node.
 	ByMessage bool
-	// Canceller learns when an asker of the ref gives up.
+	// Canceller, if set, is notified when an ask to the ref is cancelled.
 	Canceller Canceller[PID]
 	// AskStats collects the latencies of asks to the ref.
 	AskStats *askstats.Stats
-	// Paced says that messages with the ref as their sender are never refused for lack of memory; see overload.Paced.
+	// Paced indicates that messages with this ref as their sender have their own flow control, and
+	// so are never refused for lack of memory; see overload.Paced.
 	Paced bool
-	// Isolated says that Send may run code of the program. A sender that serves other receivers too, such as a
-	// connection or a topic, is then protected from panics and runtime.Goexit.
+	// Isolated indicates that the ref's Send method may run user code. A sender that also serves
+	// other receivers, such as a connection or a topic, is then protected from panics and
+	// runtime.Goexit in that code.
 	Isolated bool
 }
 
-// Front is a ref in front of one actor.
+// Front is implemented by a virtual ref that represents a single actor. Actor returns that actor.
 type Front[PID any] interface{ Actor() PID }
 
-// Named is a ref that makes its path only when the path is needed.
+// Named is implemented by a virtual ref that computes its path on demand.
 type Named interface{ Path() string }
 
-// Watchable is a ref that reports the end of its receiver with actor.System.RefEnded.
+// Watchable is implemented by a virtual ref that can be watched. The ref calls
+// actor.System.RefEnded when its receiver has stopped.
 type Watchable interface {
-	// Watched is called with true when the ref gets its first watcher, and with false when the last watcher has gone.
-	// If it returns false for the first watcher, the watch ends at once. Calls for one ref don't overlap. Watched must
-	// not block, and must not call RefEnded.
+	// Watched is called with true when the ref gains its first watcher, and with false when it
+	// loses the last one. If it returns false for the first watcher, the watch terminates
+	// immediately. Calls for one ref don't overlap. Watched must not block, and must not call
+	// RefEnded.
 	Watched(yes bool) bool
 }
 
-// Picker is a ref that usually just picks the receiver of a message.
+// Picker is implemented by a virtual ref that, for most messages, only has to choose a receiver.
+// The sender can then deliver the message directly.
 type Picker[PID any] interface {
-	// Pick returns the receiver of a message without a trace, and the message that the receiver gets. If ok is false,
-	// Send has to handle the message. Pick must not block.
+	// Pick chooses the receiver for msg, which has no trace wrapper. It returns the receiver and
+	// the message to deliver to it. If ok is false, the caller must use [Ref.Send] instead. Pick
+	// must not block.
 	Pick(msg any) (to PID, what any, ok bool)
 }
 
-// Locator is a ref that leads to one actor for each message, on whichever node.
+// Locator is implemented by a virtual ref that delivers each message to exactly one actor, which
+// may be on any node.
 type Locator[PID any] interface {
-	// LocalActor returns that actor, or the zero ref if the actor doesn't run on this node.
+	// LocalActor returns the actor that would receive msg, or the zero ref if that actor doesn't
+	// run on this node.
 	LocalActor(msg any) PID
 }
 
-// Canceller is a ref that takes requests out of the reach of remoting, and so has to pass their cancellation on itself.
+// Canceller is implemented by a virtual ref that transports requests by other means than remoting.
+// Remoting can't propagate the cancellation of those requests, so the ref must do it.
 type Canceller[PID any] interface {
-	// CancelAsk must not block.
+	// CancelAsk notifies the ref that asker has cancelled its ask. It must not block.
 	CancelAsk(asker PID)
 }
 
-// Explainer is the part of [Ref] that an actor in front of other actors implements too; see handle.Asks.
+// Explainer explains why an ask is unanswered. Besides every [Ref], proxy actors that forward
+// messages implement it; they register with AddProxy of handle.Asks.
 type Explainer[PID any] interface {
 	Explain(msg any) Explanation[PID]
 }
 
-// Explanation says why a message waits in a ref, or else where the message may have gone.
+// Explanation describes what happened to an unanswered request. Cause is the reason why the request
+// is still waiting in the ref. If it isn't waiting there, Hops lists where it may have been
+// forwarded.
 type Explanation[PID any] struct {
 	Cause error
-	// Hops may contain zero refs. The caller doesn't change the slice.
+	// Hops lists the refs to which the request may have been forwarded. Elements may be the zero
+	// PID. The caller must not modify the slice.
 	Hops []PID
 }
 
-// Own is the actor.Handler that carries one of Troupe's own refs into actor.System.NewRef.
+// Own is implemented by an actor.Handler that wraps one of Troupe's own virtual refs.
+// actor.System.NewRef calls Contract to unwrap the ref.
 type Own[PID, Latch any] interface{ Contract() Ref[PID, Latch] }
 
-// Consumer follows an actor that takes its work from a queue outside its mailbox. The methods must not block, and
-// all but Failed and Backlog run on the actor's turns.
+// Consumer receives status reports about an actor whose work waits in a queue outside its mailbox.
+// The methods must not block. All except Failed and Backlog run on the actor's turns.
 type Consumer interface {
-	// Started reports the result of each start and restart.
+	// Started is called after each start and restart of the actor. err is nil if the start
+	// succeeded.
 	Started(err error)
-	// Busy reports that a turn begins.
+	// Busy is called when a turn of the actor begins.
 	Busy()
-	// Idle reports that a turn ends, and that the actor would handle a message at once. calls counts the actor's
-	// unfinished calls of actor.Go and actor.AskThen. Idle may send the actor its next message.
+	// Idle is called when a turn finishes and the actor is ready for another message, which Idle
+	// may send. calls is the number of the actor's unfinished calls of actor.Go and actor.AskThen,
+	// and stashed is the length of its stash.
 	Idle(calls, stashed int)
-	// Failed reports that a handler has failed, or that the actor has answered with an actor.Failure.
+	// Failed is called when the actor's handler has failed, or the actor has answered with an
+	// actor.Failure.
 	Failed()
 	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics count that
 	// share as part of the mailbox.
 	Backlog() int
-	// VisitAsks calls fn, under a lock, for the asks among the queue's first restart.LookAhead messages. behind is the actor's
-	// share of the messages ahead of the ask.
+	// VisitAsks calls fn, under a lock, for each ask among the first restart.LookAhead messages of
+	// the queue. fn receives the ask's deadline and, as behind, this actor's share of the messages
+	// that are queued ahead of the ask.
 	VisitAsks(fn func(deadline time.Time, behind int))
 }

@@ -1,5 +1,6 @@
-// Package ending provides a context that calls functions directly when it ends.
+// Package ending provides a cancellable context that runs its AfterFunc callbacks synchronously, on
+// the goroutine that cancels it.
 //
-// The contexts of the standard library start a goroutine for that. No executor controls
-// it, so a simulation would not be repeatable.
+// The contexts of the standard library start a new goroutine for each callback. No executor
+// controls that goroutine, so a simulation would not be repeatable.
 package ending

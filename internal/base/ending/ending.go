@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Context is a context that, when it ends, calls the registered functions on the
-// goroutine that ends it.
+// Context is a context that is cancelled by [Context.End], and runs its registered callbacks on the
+// goroutine that calls End.
 type Context struct {
-	deadline time.Time       // zero: none
-	values   context.Context // nil: none
+	deadline time.Time       // deadline that the context reports; zero if there is none
+	values   context.Context // source of the context's values; nil if there is none
 
 	mu    sync.Mutex
 	cause error
@@ -22,15 +22,17 @@ type Context struct {
 	last  uint64
 }
 
-// New returns a context that has not ended.
+// New returns a context without a deadline or values. Call [Context.End] to cancel it.
 func New() *Context { return &Context{done: make(chan struct{})} }
 
-// WithDeadline returns a context that reports a deadline. The caller has to end it by then.
+// WithDeadline returns a context that reports deadline, but starts no timer. The caller must call
+// [Context.End] by the deadline.
 func WithDeadline(deadline time.Time) *Context {
 	return &Context{deadline: deadline, done: make(chan struct{})}
 }
 
-// WithValues returns a context with the values of another one, but not its end.
+// WithValues returns a context that inherits the values of from, but not its cancellation or
+// deadline.
 func WithValues(from context.Context) *Context {
 	return &Context{values: context.WithoutCancel(from), done: make(chan struct{})}
 }
@@ -38,11 +40,11 @@ func WithValues(from context.Context) *Context {
 // Deadline returns the time given to [WithDeadline].
 func (e *Context) Deadline() (time.Time, bool) { return e.deadline, !e.deadline.IsZero() }
 
-// Done returns a channel that is closed when the context ends.
+// Done returns a channel that is closed when the context is cancelled.
 func (e *Context) Done() <-chan struct{} { return e.done }
 
-// Value returns the values given to [WithValues]. It also answers to the private key by which
-// context.Cause finds the cause.
+// Value looks up key in the context that was passed to [WithValues]. It also supports the private
+// key that context.Cause uses, so that context.Cause returns the error passed to [Context.End].
 func (e *Context) Value(key any) any {
 	if e.values != nil {
 		if v := e.values.Value(key); v != nil {
@@ -58,8 +60,8 @@ func (e *Context) Value(key any) any {
 	return ended.Value(key)
 }
 
-// Err returns context.DeadlineExceeded if the cause is or wraps it, context.Canceled for
-// any other cause, and nil before the context ends.
+// Err returns nil until [Context.End] is called. Then it returns context.DeadlineExceeded if the
+// cause is or wraps that error, and otherwise context.Canceled.
 func (e *Context) Err() error {
 	switch cause := e.why(); {
 	case cause == nil:
@@ -76,7 +78,8 @@ func (e *Context) why() error {
 	return e.cause
 }
 
-// End ends the context. Only the first cause counts.
+// End cancels the context with the given cause, and runs the callbacks in the order of their
+// registration. Later calls do nothing.
 func (e *Context) End(cause error) {
 	e.mu.Lock()
 	if e.cause != nil {
@@ -88,16 +91,19 @@ func (e *Context) End(cause error) {
 	e.calls = nil
 	close(e.done)
 	e.mu.Unlock()
+	// The callbacks run without the lock, because they may use the context. Sorting keeps
+	// simulations repeatable.
 	for _, k := range slices.Sorted(maps.Keys(calls)) {
 		calls[k]()
 	}
 }
 
-// AfterFunc calls f once when the context ends. Package context finds this method and
-// uses it for contexts derived from this one. It calls the method with a lock held that f
-// also takes. So if the context has ended just now, f can't be called directly and gets
-// its own goroutine. That can't happen where only one goroutine runs at a time, because
-// package context first checks whether the context has ended.
+// AfterFunc registers f to be called once when the context is cancelled. Package context uses this
+// method to cancel derived contexts.
+//
+// If the context is already cancelled, f runs on a new goroutine, because package context calls
+// AfterFunc while holding a lock that f also acquires. That can't happen where only one goroutine
+// runs at a time, as in a simulation, because package context checks for cancellation first.
 func (e *Context) AfterFunc(f func()) (stop func() bool) {
 	stop, ended := e.onEnd(f)
 	if ended {
@@ -106,8 +112,8 @@ func (e *Context) AfterFunc(f func()) (stop func() bool) {
 	return stop
 }
 
-// onEnd registers f to be called when the context ends. If the context has already ended,
-// it returns true and doesn't register f.
+// onEnd registers f to be called when the context is cancelled, and returns a function that
+// unregisters f. If the context is already cancelled, ended is true and f isn't registered.
 func (e *Context) onEnd(f func()) (stop func() bool, ended bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -126,7 +132,7 @@ func (e *Context) onEnd(f func()) (stop func() bool, ended bool) {
 		_, there := e.calls[k]
 		delete(e.calls, k)
 		if len(e.calls) == 0 {
-			e.calls = nil // most actors wait for their next message now, perhaps for days
+			e.calls = nil // free the map, because the actor may now be idle for days
 		}
 		return there
 	}, false
@@ -144,7 +150,8 @@ func AfterFunc(ctx context.Context, f func()) (stop func() bool) {
 	return context.AfterFunc(ctx, f)
 }
 
-// notifier is a context that calls functions at its end by itself. Package context needs no goroutine to derive a context from it.
+// notifier is a context with its own AfterFunc method. Package context can derive contexts from it
+// without starting a goroutine.
 type notifier interface {
 	context.Context
 	AfterFunc(f func()) (stop func() bool)
@@ -170,14 +177,15 @@ func (c *valueContext) Value(key any) any {
 	return c.notifier.Value(key)
 }
 
-// Watcher is an executor that notices the end of any context by itself, as that of the simulator does.
+// Watcher is implemented by an executor that can detect the cancellation of any context without
+// extra goroutines, such as the simulator's executor.
 type Watcher interface {
-	// AfterEnd is context.AfterFunc under the control of the executor.
+	// AfterEnd is like context.AfterFunc, but the executor schedules the call of f.
 	AfterEnd(ctx context.Context, f func()) (stop func() bool)
 }
 
-// AfterFuncOn is [AfterFunc] for a context that a user may have made or derived. If the executor is a
-// [Watcher], it starts no goroutine for such a context either.
+// AfterFuncOn is like [AfterFunc], but is meant for a ctx that user code may have created. If
+// executor implements [Watcher], no goroutine is started for f even if ctx isn't a [*Context].
 func AfterFuncOn(ctx context.Context, executor any, f func()) (stop func() bool) {
 	if _, own := ctx.(*Context); !own && ctx.Done() != nil {
 		if w, ok := executor.(Watcher); ok {

@@ -1,5 +1,6 @@
-// Package handle declares all that package actor offers to Troupe's components beyond its exported names.
+// Package handle declares the internal API of package actor: the operations that Troupe's own
+// components may use, but programs may not.
 //
-// The package lies beneath package actor, so its types take actor.PID as a parameter. Components get their handles from
-// internal/local/access.
+// Package actor imports this package, so the types here take actor.PID as a type parameter.
+// Components obtain a [System] or a [Turn] from internal/local/access.
 package handle

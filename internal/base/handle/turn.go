@@ -6,46 +6,58 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// TurnKey is the key under which an actor.Context has its [Turn] as a value.
+// TurnKey is the context key for which an actor.Context returns its [Turn].
 type TurnKey struct{}
 
-// Turn is the handle of an actor.Context. Except for those of Origin, its methods belong to the actor's turn.
+// Turn gives Troupe's components access to the internals of an actor.Context. Except for the
+// methods of [Origin], its methods may be called only during the actor's turn.
 type Turn[PID any] interface {
 	Origin[PID]
 	Request[PID]
 
-	// Incarnation ties resources to the actor's life.
+	// Incarnation returns the actor's current incarnation, which can release resources when the
+	// actor restarts or stops.
 	Incarnation() lifecycle.Incarnation
-	// Hosted returns the actor as its host sees it.
+	// Hosted returns the interface through which a managing component, such as sharding, inspects
+	// the actor.
 	Hosted() lifecycle.Hosted[PID]
 }
 
 // Request is the part of a [Turn] that concerns the current message.
 type Request[PID any] interface {
-	// PeekSender returns the sender without planning a later answer; see asker.Peek.
+	// PeekSender returns the sender of the current message. Unlike reading the sender normally, it
+	// doesn't make the runtime assume that the actor will answer later; see asker.Peek.
 	PeekSender() PID
-	// Release says that the actor's handling of the request has had no effect; see package askoutcome. Call Release before
-	// the request is passed on or refused. If another actor has handled the request before, Release does nothing.
+	// Release declares that the actor's handling of the current request has had no effect, so that
+	// a failure can still be reported as not done; see package askoutcome. Call Release before
+	// forwarding or refusing the request. It does nothing if another actor has handled the request
+	// before.
 	Release()
-	// WaitsIn records where the ask is going to wait, if a gate observes the ask.
+	// WaitsIn informs load shedding that the current ask is about to wait in place p, such as the
+	// journal. It does nothing unless a [loadshed.Gate] is observing the ask.
 	WaitsIn(p loadshed.Place)
 
-	// Carried returns the trace and the metadata that the actor passes on.
+	// Carried returns the trace and the metadata that are attached to the messages that the actor
+	// sends.
 	Carried() wire.Carried
-	// SetCarried is like actor.Context.SetTrace.
+	// SetCarried replaces the trace and the metadata that are attached to the messages that the
+	// actor sends. It is like actor.Context.SetTrace, but also sets the metadata.
 	SetCarried(wire.Carried)
-	// Carry returns msg with the result of Carried.
+	// Carry returns msg wrapped with the actor's current trace and metadata.
 	Carry(msg any) any
 }
 
-// OriginKey is the key under which the context of an actor's ask, or of its work, has an [Origin] as a value.
+// OriginKey is the context key for an [Origin]. The contexts of an actor's asks and of its
+// background work have a value for this key.
 type OriginKey struct{}
 
-// Origin says who waits for the asks that are made with a context. It is safe for concurrent use.
+// Origin identifies the actor on whose behalf the asks with a given context are sent. It is safe
+// for concurrent use.
 type Origin[PID any] interface {
 	// Actor returns the actor that asks.
 	Actor() PID
-	// Caller returns the uid of a node if the actor asks while it handles an ask from that node, and otherwise 0. On the
-	// actor's own node, only the asks of actors count.
+	// Caller identifies nested asks. If the asking actor is itself handling an ask, Caller returns
+	// the uid of the node that sent that outer ask, and otherwise 0. An outer ask from the local
+	// node counts only if an actor sent it.
 	Caller() uint64
 }

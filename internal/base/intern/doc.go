@@ -1,8 +1,7 @@
-// Package intern keeps one value for each key, for as long as something refers to the
-// value. All callers that ask for the same key get the same pointer, and nobody has to
-// release a value.
+// Package intern provides a map with weak values. All callers that look up the same key receive the
+// same pointer, and the entry disappears once nothing refers to the value.
 //
-// Refs to actors of other nodes, refs to entities, and the nodes behind addresses are kept
-// this way: there can be any number of them over the years, and nothing tells when one is
-// no longer needed, except the garbage collector.
+// Troupe uses it for refs to remote actors, refs to entities, and the nodes behind addresses. A
+// long-running process can see any number of these, and only the garbage collector knows when one
+// is no longer needed.
 package intern

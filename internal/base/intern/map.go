@@ -6,12 +6,14 @@ import (
 	"weak"
 )
 
-// Map has at most one value for each key, and doesn't keep it alive. The zero Map is empty
-// and ready for use. It is safe for concurrent use, and must not be copied.
+// Map maps keys to weak pointers, so it doesn't prevent its values from being garbage collected.
+// The zero Map is empty and ready for use. It is safe for concurrent use, and must not be copied.
 type Map[K comparable, V any] struct {
-	mu   sync.RWMutex
-	all  map[K]weak.Pointer[V]
-	self weak.Pointer[Map[K, V]] // set with all: it takes a while to make
+	mu  sync.RWMutex
+	all map[K]weak.Pointer[V]
+	// self is a weak pointer to this Map, for use by cleanups. It is created once, at the first
+	// insertion, because weak.Make is slow.
+	self weak.Pointer[Map[K, V]]
 }
 
 // Get returns the value of a key, or nil if there is none.
@@ -44,14 +46,16 @@ func (m *Map[K, V]) GetOrMake(key K, create func() *V) *V {
 	return v
 }
 
-// Len returns the number of keys. Some may have lost their value a moment ago.
+// Len returns the number of keys. It may include keys whose values were garbage collected a moment
+// ago.
 func (m *Map[K, V]) Len() int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return len(m.all)
 }
 
-// forgotten is a key whose value nothing refers to any more.
+// forgotten is the argument of the cleanup that deletes a key after its value has been garbage
+// collected.
 type forgotten[K comparable, V any] struct {
 	in  weak.Pointer[Map[K, V]]
 	key K
@@ -64,7 +68,7 @@ func forget[K comparable, V any](f forgotten[K, V]) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.all[f.key].Value() == nil { // otherwise it has another value by now
+	if m.all[f.key].Value() == nil { // the key may have been given a new value meanwhile
 		delete(m.all, f.key)
 	}
 }

@@ -2,40 +2,52 @@ package lifecycle
 
 import "github.com/troupe-go/troupe/internal/base/loadshed"
 
-// Host is all that package actor asks of a component. The component supplies a Host by returning one from the factory of a
-// spawn: its own actor, or a wrapper around a program's actor. The methods run on the actor's turn. P is actor.PID.
+// Host is the set of callbacks through which a component, such as sharding, manages the life of an
+// actor. To install a Host, the component returns it from the actor's factory, either as its own
+// actor or as a wrapper around a user's actor. The methods run on the actor's turn. P is actor.PID.
 type Host[P any] interface {
-	// HostKind returns the same value at every call.
+	// HostKind specifies how the runtime treats the actor when it stops. It must return the same
+	// value at every call.
 	HostKind() HostKind
-	// SheddingGate returns the actor's gate. With nil, the actor shares a gate with the actors of its Go type.
+	// SheddingGate returns the gate that sheds the actor's asks during an overload. If it returns
+	// nil, the actor shares a gate with the other actors of its Go type.
 	SheddingGate() *loadshed.Gate
-	// Recovered is called when the actor.Await of an entity's PreStart has ended. It may get further calls.
+	// Recovered is called when an entity has finished its recovery, that is, the actor.Await that
+	// its PreStart began. It may be called more than once.
 	Recovered()
-	// MayFollow is called when the actor takes a [Drain] that is a marker from its mailbox, and from then on after each message
-	// and each result of work. If it returns true, the actor stops before its next message.
+	// MayFollow reports whether the actor may stop now in order to move to another node. If it
+	// returns true, the actor stops before its next message. It is called with atMarker set when
+	// the actor dequeues a [Drain] with Marker set, and from then on after each message and each
+	// result of asynchronous work.
 	MayFollow(turn Hosted[P], marker Drain, atMarker bool) bool
-	// Moves reports whether the actor stops because it goes to another node.
+	// Moves reports whether the actor is stopping in order to move to another node.
 	Moves() bool
-	// TakeUnhandled may pass on the messages that the actor hasn't handled. It is called after PostStop, when the mailbox is closed,
-	// and before the parent hears of the end.
+	// TakeUnhandled lets the host forward the messages that the stopped actor didn't handle. It
+	// must set [Message.Taken] on each message that it forwards. It is called after PostStop, when
+	// the mailbox is closed, and before the parent is notified of the stop.
 	TakeUnhandled(End[P])
 }
 
-// HostKind says how the runtime treats the actor of a [Host].
+// HostKind specifies how the runtime stops the actor of a [Host], and which unhandled messages it
+// passes to the Host.
 type HostKind uint8
 
 const (
-	// TakesUnhandled is an ordinary actor, whose host gets the unhandled messages of other senders.
+	// TakesUnhandled is the kind for an ordinary actor. When the actor stops, its [Host] receives
+	// the unhandled messages, except those that the actor sent to itself.
 	TakesUnhandled HostKind = iota
-	// Entity is an actor whose host also gets the actor's messages to itself. After a recovery, the runtime lists the answers
-	// that the actor owes.
+	// Entity is the kind for a sharded entity. When the entity stops, its [Host] receives the
+	// unhandled messages, including those that the entity sent to itself. After the entity's
+	// recovery, the runtime also tracks the asks that the entity has yet to answer.
 	Entity
-	// SelfDraining is an actor that gets an actor.PoisonPill in Receive, because it has more to finish than its mailbox. The
-	// actor has to stop itself then, and nothing is salvaged.
+	// SelfDraining is the kind for an actor that has work to finish outside its mailbox. The
+	// runtime delivers actor.PoisonPill to its Receive method, and the actor must then stop itself.
+	// Its unhandled messages aren't passed to the [Host].
 	SelfDraining
 )
 
-// BaseHost has the defaults of a [Host], for embedding.
+// BaseHost provides default implementations of all methods of [Host]. Embed it and override the
+// methods that you need.
 type BaseHost[P any] struct{}
 
 // HostKind returns [TakesUnhandled].
@@ -53,21 +65,22 @@ func (BaseHost[P]) MayFollow(Hosted[P], Drain, bool) bool { return false }
 // Moves returns false.
 func (BaseHost[P]) Moves() bool { return false }
 
-// TakeUnhandled takes no message.
+// TakeUnhandled does nothing, so the unhandled messages become dead letters.
 func (BaseHost[P]) TakeUnhandled(End[P]) {}
 
-// Durability says what becomes of a receiver's state when its actor stops.
+// Durability specifies whether an actor's state survives when the actor stops.
 type Durability uint8
 
 const (
-	// Volatile state is lost.
+	// Volatile means that the actor's state is lost when the actor stops.
 	Volatile Durability = iota
-	// Recoverable state is recovered completely by the next incarnation.
+	// Recoverable means that the actor's next incarnation recovers the complete state.
 	Recoverable
 )
 
-// IsRecoverable reports whether a receiver declares [Recoverable] state with its method Durability. A program's wrapper around such
-// a receiver doesn't, because the wrapper may have state of its own.
+// IsRecoverable reports whether receiver, the value of an actor, has a Durability method that
+// returns [Recoverable]. A user's wrapper around such a value doesn't count as recoverable, because
+// the wrapper may have state of its own.
 func IsRecoverable(receiver any) bool {
 	r, declares := receiver.(interface{ Durability() Durability })
 	return declares && r.Durability() == Recoverable

@@ -6,18 +6,19 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Incarnation is the life of an actor until it restarts or stops. Its methods belong to the actor's turn.
+// Incarnation represents the lifetime of an actor until it restarts or stops. Its methods may be
+// called only during the actor's turn.
 type Incarnation interface {
 	// Values returns a context with the values of the current message, such as its span.
 	Values() context.Context
-	// OnEnd calls f when the incarnation ends, unless stop is called first. Unlike actor.Go, it doesn't
-	// delay a [Drain]. failure is nil if the actor hasn't failed. f must not block. stop is safe for
-	// concurrent use.
+	// OnEnd registers f to be called when the actor restarts or stops. f receives the actor's
+	// failure, or nil if there was none, and must not block. Unlike actor.Go, a registration
+	// doesn't delay a [Drain]. The returned function unregisters f, and is safe for concurrent use.
 	OnEnd(f func(restarts bool, failure error)) (stop func() bool)
 }
 
-// Insistent marks a request whose asker gets [ErrUnhandled] if the receiver doesn't handle it. Embed
-// Insistent to make such a request.
+// Insistent can be embedded in a request type. If the receiver leaves such a request unhandled, the
+// ask fails with [ErrUnhandled] instead of timing out.
 type Insistent struct{}
 
 func (Insistent) insistent() {}

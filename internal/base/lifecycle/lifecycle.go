@@ -5,52 +5,58 @@ import (
 	"time"
 )
 
-// Drain is a PoisonPill that also waits for the work that earlier messages have caused: functions of
-// actor.Go and actor.AskThen, their results, and the stash. The actor handles further messages
-// meanwhile, so stop sending to it first. Drain doesn't travel to other nodes.
+// Drain is a message that stops an actor like a PoisonPill, but first waits for the work that
+// earlier messages have caused: functions of actor.Go and actor.AskThen, their results, and the
+// stash. The actor handles further messages meanwhile, so stop sending to it first. A Drain can't
+// be sent to another node.
 //
-// Background work isn't waited for: what PreStart has started, and what timers and watches start
-// after Drain has arrived.
+// Drain doesn't wait for background work, which is work started by PreStart, or by timers and
+// watches after the Drain has arrived.
 type Drain struct {
-	// Within is how long the actor may go on once Drain has reached the head of its mailbox. With
-	// 0 there is no limit, and the sender has to stop the actor if it takes too long.
+	// Within is how long the actor may keep running once the Drain has reached the head of its
+	// mailbox. With 0 there is no limit, and the sender has to stop the actor if it takes too long.
 	Within time.Duration
-	// StashWithin is how long a stash alone keeps the actor running, for a [Host] that passes
-	// the stash on. 0 means as long as Within.
+	// StashWithin is how long the Drain waits if stashed messages are the actor's only unfinished
+	// work. It is meant for a [Host] that forwards the stash after the stop. If it is 0, Within
+	// applies.
 	StashWithin time.Duration
-	// Cancelled takes the Drain back when it is set, unless the actor has begun to stop. It may be nil,
-	// and must be nil if Within is set.
+	// Cancelled lets the sender cancel the Drain by storing true, unless the actor has already
+	// begun to stop. The pointer may be nil, and must be nil if Within is set.
 	Cancelled *atomic.Bool
-	// Marker leaves it to the [Host] when the actor stops. Such a Drain has no time limits, and doesn't come
-	// again by itself.
+	// Marker makes the Drain only mark a position in the mailbox, from which [Host.MayFollow]
+	// decides when the actor stops. Such a Drain has no time limits, and the runtime doesn't
+	// enqueue it again.
 	Marker bool
 }
 
-// IsCancelled reports whether the Drain was taken back.
+// IsCancelled reports whether the sender has cancelled the Drain.
 func (d Drain) IsCancelled() bool { return d.Cancelled != nil && d.Cancelled.Load() }
 
-// End describes the end of an actor.
+// End describes why an actor stopped, and which messages it left unhandled. It is passed to
+// [Host.TakeUnhandled].
 type End[P any] struct {
 	// Failure is the failure for which the actor was stopped, or nil.
 	Failure error
-	// Handled says that the actor has taken a message from its mailbox.
+	// Handled indicates that the actor dequeued at least one message before it stopped.
 	Handled bool
-	// Done says that the actor has called [Hosted.MarkDone], and has handled no message of another
-	// actor since. Ticks, and messages of its children and of itself, don't count.
+	// Done indicates that the actor called [Hosted.MarkDone], and handled no further message before
+	// it stopped. Timer ticks, and messages from the actor itself or its children, don't count.
 	Done bool
-	// Messages are the stash and then the mailbox, without what was sent to the actor's adapters. Only the host of entities
-	// gets what it has sent to itself. Those that TakeUnhandled doesn't take become dead letters.
+	// Messages lists the unhandled messages: first the stash, then the mailbox. It omits messages
+	// for the actor's adapters and, unless the actor is an [Entity], messages that the actor sent
+	// to itself. Messages that [Host.TakeUnhandled] doesn't mark as Taken become dead letters.
 	Messages []Message[P]
 }
 
 // Message is a message that an actor hasn't handled.
 type Message[P any] struct {
-	Msg     any // with its trace
+	Msg     any // the message, including its trace wrapper if it has one
 	From    P
 	Stashed bool
-	Own     bool // the actor has sent it to itself; From is zero
-	Taken   bool // set by TakeUnhandled
+	Own     bool // the actor sent the message to itself; From is then zero
+	Taken   bool // set by Host.TakeUnhandled if it forwards the message
 }
 
-// HandedToHost is what observers see an actor handle, after its end, in place of a message that it has passed on.
+// HandedToHost is a placeholder that observers see instead of a message that a stopped actor's
+// [Host] has taken over. They see it as if the actor had handled it.
 type HandedToHost struct{}

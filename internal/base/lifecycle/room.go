@@ -2,15 +2,17 @@ package lifecycle
 
 import "time"
 
-// Room lets a proxy that delivers under a lock wait for a full mailbox without that lock. It is safe
-// for concurrent use.
+// Room gives access to the free capacity of a bounded mailbox that blocks its senders. A proxy that
+// delivers messages while holding a lock uses Room to wait for capacity without holding that lock.
+// It is safe for concurrent use.
 type Room interface {
-	// IsFull reports whether a sender would have to wait.
+	// IsFull reports whether the mailbox is full, so that a sender would have to wait.
 	IsFull() bool
-	// Admit lifts the bound of the mailbox, or restores it. It is for messages that a proxy has accepted
-	// before the actor started, and whose senders can't wait any more.
+	// Admit suspends the mailbox's size limit if all is true, and restores the limit otherwise. A
+	// proxy uses it to deliver messages that it accepted before the actor started, whose senders
+	// can no longer be made to wait.
 	Admit(all bool)
-	// Await waits until a message has left the mailbox, for a sender that has waited since the given
-	// time. It returns false if the sender had used up its time already.
+	// Await blocks until a message has left the full mailbox. since is when the sender began to
+	// wait. Await returns false if the sender has already waited as long as the mailbox allows.
 	Await(since time.Time) bool
 }

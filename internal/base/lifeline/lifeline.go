@@ -11,22 +11,27 @@ type Peer struct {
 type Keeper interface {
 	// Enable lets this node accept lifelines. Without the call, the node declines them.
 	Enable()
-	// Keep sets the peers to which this node maintains a lifeline, and ends the lifelines to other peers.
+	// Keep sets the peers to which this node maintains a lifeline, and closes the lifelines to all
+	// other peers.
 	Keep(peers []Peer)
-	// Reports returns the state of the lifeline to each of those peers, in their order.
+	// Reports returns the state of the lifeline to each peer that was last passed to Keep, in the
+	// same order.
 	Reports() []Report
 }
 
-// State says whether a lifeline can prove the end of its peer.
+// State is the connection state of a lifeline. Only a [Direct] lifeline can prove that the peer's
+// process has exited.
 type State uint8
 
 // The states of a lifeline.
 const (
 	// Connecting means that no lifeline is established.
 	Connecting State = iota
-	// Direct means that both ends see the same addresses and ports, so the lifeline can yield proof.
+	// Direct means that both ends of the lifeline see the same addresses and ports, so it can
+	// provide proof of death.
 	Direct
-	// Indirect means that a proxy or address translation lies between the nodes, or that the transport can't tell.
+	// Indirect means that there is a proxy or address translation between the nodes, or that the
+	// transport can't rule that out. Such a lifeline provides no proof of death.
 	Indirect
 	// Declined means that the peer accepts no lifelines, because of its release or its settings.
 	Declined
@@ -36,10 +41,10 @@ const (
 type Report struct {
 	Peer
 	State State
-	// Detail names the addresses that differ, if the lifeline is indirect.
+	// Detail lists the addresses that the two ends of an [Indirect] lifeline see differently.
 	Detail string
 }
 
-// Ended is published on the system's event stream when a direct lifeline has ended without notice:
-// the process of the peer has ended.
+// Ended is published on the system's event stream when a [Direct] lifeline has closed without
+// notice, which proves that the peer's process has exited.
 type Ended struct{ Peer }

@@ -9,39 +9,47 @@ import (
 )
 
 const (
-	// causeWindow is how long a logged cause isn't logged again.
+	// causeWindow is the period during which repetitions of a logged failure are suppressed.
 	causeWindow = time.Minute
-	// In each causeWindow, a source logs at most maxVariants causes that differ only in numbers. After maxSimilar lines, the
-	// source logs only causes that resemble no logged cause, up to maxCauses lines.
+	// These constants limit the failures that one source logs in each causeWindow. At most
+	// maxVariants failures may differ only in numbers. After maxSimilar lines, a failure is logged
+	// only if it resembles none of the logged ones. maxCauses limits the total.
 	maxVariants = 3
 	maxSimilar  = 10
 	maxCauses   = 20
-	// maxCauseBytes is how much of a cause is compared.
+	// maxCauseBytes is the length of the prefix by which the texts of failures are compared.
 	maxCauseBytes = 1024
 )
 
-// Causes limits the lines about failures that many subjects, such as sagas, may have together. A frequent cause doesn't hide
-// another cause, even if each text has an id or a number of its own. The zero value is ready, and safe for concurrent use.
+// Causes rate-limits log lines about failures that may affect many subjects, such as sagas, at
+// once. It groups the failures by their text, so a frequent failure doesn't hide a rare one, even
+// if each text contains a different id or number. The zero value is ready for use, and is safe for
+// concurrent use.
 type Causes struct {
 	mu      sync.Mutex
 	sources map[string]*loggedCauses
 }
 
-// loggedCauses has the causes that one source has logged in its current window.
+// loggedCauses holds the failures that one source has logged in the current causeWindow.
 type loggedCauses struct {
 	begun    time.Time
 	causes   []cause
 	unlogged int
 }
 
-// cause is the text of a failure, without the id of its subject.
+// cause is the text of a failure, split into words. The id of the failed subject, such as a saga,
+// is removed so that texts can be compared.
 type cause struct {
 	words []string
-	plain []string // the words without digits
+	plain []string // the words of the failure's text that contain no digits
 }
 
-// Take reports whether a failure of the subject with an id should be logged, and if so, how many failures of the source were
-// suppressed since its last line. Sources are never forgotten, so they must come from the program, such as the names of steps.
+// Take reports whether a failure with the given text should be logged. If so, unlogged is the
+// number of failures of source that were suppressed since its last line. id identifies the subject
+// that failed, and is ignored when texts are compared.
+//
+// Each source has its own limits and is never forgotten, so the set of sources must be bounded,
+// like the names of a saga's steps.
 func (c *Causes) Take(now time.Time, source, id, text string) (due bool, unlogged int) {
 	next := causeOf(id, text)
 	c.mu.Lock()
@@ -100,7 +108,8 @@ func wordsOf(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 }
 
-// resembles reports whether the other cause has at least half of the plain words of c.
+// resembles reports whether at least half of c's words also occur in other. Words with digits are
+// ignored.
 func (c cause) resembles(other cause) bool {
 	shared := 0
 	for _, word := range c.plain {

@@ -22,5 +22,5 @@ func (l *lineCounts) all() map[zerolog.Level]uint64 {
 	return all
 }
 
-// Counts returns the number of lines so far, by level.
-func (l *Log) Counts() map[zerolog.Level]uint64 { return l.followers.lines.all() }
+// Counts returns the number of lines that have been logged at each level.
+func (l *Log) Counts() map[zerolog.Level]uint64 { return l.subscribers.lines.all() }

@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// Line has the fields of actor.LogLine.
+// Line is one log line, as passed to the subscribers of [Log.Follow]. It has the same fields as
+// actor.LogLine.
 type Line struct {
 	Time    time.Time
 	Level   zerolog.Level
@@ -22,40 +23,40 @@ type Line struct {
 	Fields  []byte
 }
 
-// followers are functions that get the lines of a log.
-type followers struct {
+// subscribers manages the functions registered with [Log.Follow], and counts the logged lines.
+type subscribers struct {
 	env     Env
 	changes sync.Mutex
-	now     opaque.Pointer[followerSet]
+	now     opaque.Pointer[subscriberSet]
 	lines   lineCounts
 }
 
-// followerSet is who follows the log. It never changes; a new one replaces it.
-type followerSet struct {
-	from zerolog.Level // the lowest that somebody wants
-	all  []*follower
+// subscriberSet is an immutable list of the log's subscribers. Each change replaces the whole set.
+type subscriberSet struct {
+	from zerolog.Level // lowest level that any subscriber has requested
+	all  []*subscriber
 }
 
-type follower struct {
+type subscriber struct {
 	from zerolog.Level
 	f    func(Line)
 }
 
-// Follow calls f with every line of at least a level, until stop is called.
+// Follow calls f with every line that is logged at level from or above, until stop is called.
 func (l *Log) Follow(from zerolog.Level, f func(Line)) (stop func()) {
-	one := &follower{from, f}
-	l.followers.change(func(all []*follower) []*follower { return append(all, one) })
+	one := &subscriber{from, f}
+	l.subscribers.change(func(all []*subscriber) []*subscriber { return append(all, one) })
 	return func() {
-		l.followers.change(func(all []*follower) []*follower {
-			return slices.DeleteFunc(all, func(o *follower) bool { return o == one })
+		l.subscribers.change(func(all []*subscriber) []*subscriber {
+			return slices.DeleteFunc(all, func(o *subscriber) bool { return o == one })
 		})
 	}
 }
 
-func (l *followers) change(edit func([]*follower) []*follower) {
+func (l *subscribers) change(edit func([]*subscriber) []*subscriber) {
 	l.changes.Lock()
 	defer l.changes.Unlock()
-	next := &followerSet{from: math.MaxInt8}
+	next := &subscriberSet{from: math.MaxInt8}
 	if now := opaque.Load(&l.now); now != nil {
 		next.all = slices.Clone(now.all)
 	}
@@ -66,13 +67,13 @@ func (l *followers) change(edit func([]*follower) []*follower) {
 	opaque.Store(&l.now, next)
 }
 
-// tap is a hook that counts the lines of a logger and shows them to the followers.
+// tap is a zerolog hook that counts a logger's lines and passes them to the subscribers.
 type tap struct {
-	*followers
-	handler slog.Handler // nil: it writes every line that gets here
+	*subscribers
+	handler slog.Handler // if set, lines below this handler's level are ignored
 }
 
-// Run shows a line to those who want its level.
+// Run counts a line, and passes it to each subscriber whose minimum level it reaches.
 func (t *tap) Run(e *zerolog.Event, level zerolog.Level, message string) {
 	if t.handler != nil && !t.handler.Enabled(context.Background(), slogLevel(level)) {
 		return
@@ -85,13 +86,15 @@ func (t *tap) Run(e *zerolog.Event, level zerolog.Level, message string) {
 	line := Line{t.env.Clock.Now(), level, message, fieldsOf(e)}
 	for _, one := range now.all {
 		if level >= one.from {
-			_ = t.env.Isolate(func() { one.f(line) }) // a failure would be logged, and so fail again
+			// logging the failure would call the failing subscriber again.
+			_ = t.env.Isolate(func() { one.f(line) })
 		}
 	}
 }
 
-// fieldsOf returns the fields that a line has so far. zerolog shows them to nobody else
-// before the writer gets it, and a writer can't be taken from a logger.
+// fieldsOf returns the fields added to e so far, as a JSON object. It reads zerolog's private
+// buffer by reflection, because zerolog exposes the fields only to the logger's writer, and the
+// writer of a user's logger can't be retrieved and wrapped.
 func fieldsOf(e *zerolog.Event) []byte {
 	buf := reflect.ValueOf(e).Elem().FieldByName("buf")
 	if !buf.IsValid() || buf.Kind() != reflect.Slice {
@@ -100,14 +103,15 @@ func fieldsOf(e *zerolog.Event) []byte {
 	return append(slices.Clone(buf.Bytes()), '}')
 }
 
-// tappedLogger is a logger, and the hook for those who follow it.
+// tappedLogger pairs a logger with the hook that passes its lines to subscribers. They are kept
+// apart so that other hooks can be inserted before that hook.
 type tappedLogger struct {
 	log zerolog.Logger
 	tap *tap
 }
 
-// logger returns the logger with both. The hook has to be the last, because it sees only the
-// fields before it.
+// logger returns o.log with the given hooks, followed by the hook for subscribers. That hook must
+// be last, because it sees only the fields that were added before it.
 func (o tappedLogger) logger(hooks ...zerolog.Hook) zerolog.Logger {
 	return o.log.Hook(append(hooks, o.tap)...)
 }

@@ -11,11 +11,11 @@ import (
 // Kind is a kind of log line that a single actor could flood the log with.
 type Kind uint8
 
-// The kinds have separate limits.
+// The kinds of log lines. Each kind has its own rate limit.
 const (
 	Failures Kind = iota
 	Decisions
-	Ends // supervision decisions that end the actor
+	Ends // supervision decisions that stop the actor
 	Unhandled
 	logKinds
 )
@@ -26,26 +26,28 @@ const (
 	LinesPerSource = 10
 	linesPerSystem = 100
 	logWindow      = 10 * time.Second
-	// maxLogSources is how many actors are remembered.
+	// maxLogSources is the maximum number of actors whose logged lines a [Limiter] counts.
 	maxLogSources = 1024
 )
 
-// Source identifies an actor by its place in the tree. An actor that is spawned
-// repeatedly under the same name counts as one source.
+// Source is the key of a rate limit: a kind of line, and an actor identified by its parent's id and
+// its own name. An actor that is spawned repeatedly under the same name therefore counts as one
+// source.
 type Source struct {
 	Kind   Kind
 	Parent uint64
 	Name   string
 }
 
-// window counts the lines of one source, or of all together.
+// window counts the logged and the suppressed lines in the current rate-limit period, for one actor
+// or for all actors.
 type window struct {
 	begun            time.Time
 	logged, unlogged int
 }
 
-// take reports whether one more line may be logged at now, when a window allows most
-// lines, and how many lines were suppressed before it.
+// take reports whether another line may be logged at now, given a limit of most lines per
+// logWindow. If so, unlogged is the number of lines suppressed since the last logged one.
 func (w *window) take(now time.Time, most int) (due bool, unlogged int) {
 	if now.Sub(w.begun) >= logWindow {
 		w.begun, w.logged = now, 0
@@ -59,7 +61,8 @@ func (w *window) take(now time.Time, most int) (due bool, unlogged int) {
 	return true, unlogged
 }
 
-// windowCache hides a generic LRU cache from the packages that name an actor.System.
+// windowCache is an LRU cache of rate-limit windows. It is an interface so that packages that refer
+// to actor.System needn't compile the generic cache type.
 type windowCache interface {
 	Get(Source) (*window, bool)
 	Add(Source, *window) (evicted bool)
@@ -74,8 +77,8 @@ type Limiter struct {
 	all [logKinds]window
 }
 
-// Take reports whether a line about the actor should be logged. If so, unlogged adds the
-// number of lines suppressed since the last one.
+// Take reports whether a line from the source key should be logged. If so, unlogged is a function
+// that adds the numbers of previously suppressed lines to the log event.
 func (f *Limiter) Take(key Source, now time.Time) (due bool, unlogged func(*zerolog.Event)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -14,59 +14,68 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// Clock is the time of a system.
+// Clock supplies the actor system's current time for log lines.
 type Clock interface{ Now() time.Time }
 
-// Env is what a [Log] needs from its system.
+// Env holds the services that the actor system provides to its [Log].
 type Env struct {
 	Clock Clock
-	// Isolate runs a program's handler or follower, and turns a panic or runtime.Goexit into an error.
+	// Isolate runs f, which calls a user's log handler or subscriber, and turns a panic or
+	// runtime.Goexit into an error.
 	Isolate func(f func()) error
 }
 
-// Log is a system's log. Its levels change while the system runs. After [Log.Open], it is safe for concurrent use.
+// Log is an actor system's log, whose levels can be changed at run time. After [Log.Open], it is
+// safe for concurrent use.
 type Log struct {
-	env       Env
-	given     tappedLogger // as configured
-	anyway    tappedLogger // the same, without the level of a log/slog handler
-	handler   slog.Handler // nil: the logger isn't from log/slog
-	now       opaque.Pointer[levels]
-	changes   sync.Mutex
-	followers followers
+	env   Env
+	given tappedLogger // the configured logger, with its own level
+	// Unfiltered is the configured logger, except that it ignores the level of a log/slog handler.
+	// It is used where [Log.SetLevel] has overridden the level.
+	unfiltered  tappedLogger
+	handler     slog.Handler // handler of the configured *slog.Logger; nil for zerolog
+	now         opaque.Pointer[levels]
+	changes     sync.Mutex
+	subscribers subscribers
 }
 
-// levels are the levels in force. They never change; new ones replace them.
+// levels is an immutable snapshot of the current log levels. [Log.SetLevel] replaces the whole
+// snapshot.
 type levels struct {
-	log  zerolog.Logger           // of the system itself
-	from tappedLogger             // for loggers of actors
-	set  map[string]zerolog.Level // by path; "" is the whole system
+	log  zerolog.Logger           // logger for the lines of the system itself
+	from tappedLogger             // base logger from which the actors' loggers are derived
+	set  map[string]zerolog.Level // level overrides by actor path; "" means the whole system
 }
 
 // maxLogLevels limits how many paths may have a level of their own.
 const maxLogLevels = 100
 
-// Open sets the logger with which a system starts. given has passed [CheckLogger].
+// Open initialises the log of the system with the given name. given is the value of
+// actor.Config.Logger, and must have passed [CheckLogger].
 func (l *Log) Open(name string, given any, env Env) {
-	l.env, l.followers.env = env, env
-	l.given = tappedLogger{newLogger(name, given, env), &tap{followers: &l.followers}}
-	l.anyway = l.given
+	l.env, l.subscribers.env = env, env
+	l.given = tappedLogger{newLogger(name, given, env), &tap{subscribers: &l.subscribers}}
+	l.unfiltered = l.given
 	if s, ok := given.(*slog.Logger); ok {
 		l.handler = s.Handler()
-		l.given.tap = &tap{&l.followers, l.handler}
-		l.anyway.log = zerolog.New(slogWriter{l.handler, env, true})
+		l.given.tap = &tap{&l.subscribers, l.handler}
+		l.unfiltered.log = zerolog.New(slogWriter{l.handler, env, true})
 	}
 	opaque.Store(&l.now, &levels{log: l.given.logger(), from: l.given})
 }
 
-// Logger returns the system's logger with the levels in force.
+// Logger returns the system's logger, set to the current level.
 func (l *Log) Logger() *zerolog.Logger { return &opaque.Load(&l.now).log }
 
-// at returns the outlet for lines of at least a level.
+// at returns a logger that writes the lines at level or above, regardless of the configured
+// logger's own level.
 func (l *Log) at(level zerolog.Level) tappedLogger {
-	return tappedLogger{l.anyway.log.Level(level), l.anyway.tap}
+	return tappedLogger{l.unfiltered.log.Level(level), l.unfiltered.tap}
 }
 
-// SetLevel implements actor.System.SetLogLevel.
+// SetLevel overrides the log level for the actor at path and its descendants, or for the whole
+// system if path is empty. zerolog.NoLevel removes the override. It implements
+// actor.System.SetLogLevel.
 func (l *Log) SetLevel(path string, level zerolog.Level) error {
 	path = strings.TrimSuffix(path, "/")
 	if path != "" && path[0] != '/' {
@@ -93,7 +102,7 @@ func (l *Log) SetLevel(path string, level zerolog.Level) error {
 	return nil
 }
 
-// Level returns the level in force for an actor, or for the system if path is empty.
+// Level returns the effective log level of the actor at path, or of the system if path is empty.
 func (l *Log) Level(path string) zerolog.Level {
 	now := opaque.Load(&l.now)
 	if level, ok := now.of(strings.TrimSuffix(path, "/")); ok {
@@ -110,12 +119,12 @@ func (l *Log) Level(path string) zerolog.Level {
 	return zerolog.Disabled
 }
 
-// Levels returns the levels that were set, by path.
+// Levels returns a copy of the level overrides, keyed by actor path.
 func (l *Log) Levels() map[string]zerolog.Level {
 	return maps.Clone(opaque.Load(&l.now).set)
 }
 
-// of returns the level that was set for a path, or for the closest one above it.
+// of returns the level override for path or for its closest ancestor. ok is false if there is none.
 func (l *levels) of(path string) (level zerolog.Level, ok bool) {
 	for {
 		if level, ok = l.set[path]; ok || path == "" {
@@ -125,11 +134,12 @@ func (l *levels) of(path string) (level zerolog.Level, ok bool) {
 	}
 }
 
-// ActorLog is the logger of one actor, made of the levels that were in force.
+// ActorLog is the logger of one actor. It reflects the log levels at the time of its creation;
+// [Log.IsCurrent] reports whether they still apply.
 type ActorLog struct {
 	of   *levels
 	log  zerolog.Logger
-	from tappedLogger // to add hooks
+	from tappedLogger // the actor's logger in a form to which hooks can be added
 }
 
 func (l *Log) logOf(now *levels, path string) *ActorLog {
@@ -141,10 +151,11 @@ func (l *Log) logOf(now *levels, path string) *ActorLog {
 	return &ActorLog{now, from.logger(), from}
 }
 
-// IsCurrent reports whether a has the levels in force. a may be nil.
+// IsCurrent reports whether the log levels are unchanged since a was created. It returns false if a
+// is nil.
 func (l *Log) IsCurrent(a *ActorLog) bool { return a != nil && a.of == opaque.Load(&l.now) }
 
-// ForActor returns the log of the actor with a path.
+// ForActor returns a logger for the actor at path, based on the current levels.
 func (l *Log) ForActor(path string) *ActorLog { return l.logOf(opaque.Load(&l.now), path) }
 
 // Logger returns the actor's logger, which adds a trace to each line unless the trace is empty.

@@ -12,13 +12,14 @@ import (
 	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
-// Slog returns a logger that follows the levels, for an actor or, with an empty path, for the system. trace may be empty.
+// Slog returns a *slog.Logger for the actor at path, or for the system if path is empty. The logger
+// obeys later changes of the levels. Unless trace is empty, it is added to each line of the actor.
 func (l *Log) Slog(path, trace string) *slog.Logger { return slogbridge.New(slogSink{l, path, trace}) }
 
 // slogSink writes records to the log of a system or of an actor.
 type slogSink struct {
 	log   *Log
-	path  string // empty for the system
+	path  string // path of the actor that logs; empty for the system's log
 	trace string
 }
 
@@ -53,12 +54,13 @@ func (s slogSink) Handle(ctx context.Context, record slog.Record) error {
 	var refused error
 	err := s.log.env.Isolate(func() {
 		refused = handler.Handle(ctx, whole)
-		_ = slogbridge.Zerolog{Log: log.Output(io.Discard)}.Handle(ctx, record) // for the counts and the followers
+		// Only to count the line and notify the subscribers.
+		_ = slogbridge.Zerolog{Log: log.Output(io.Discard)}.Handle(ctx, record)
 	})
 	return cmp.Or(err, refused)
 }
 
-// logger returns the zerolog logger with the levels that are in force.
+// logger returns the zerolog logger of the sink's actor or system, set to the current level.
 func (s slogSink) logger() zerolog.Logger {
 	now := opaque.Load(&s.log.now)
 	if s.path == "" {

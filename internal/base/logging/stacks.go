@@ -11,7 +11,7 @@ const (
 	// stackEvery is the minimum time between two logged stacks of panics at the same
 	// place.
 	stackEvery = 10 * time.Second
-	// stackPlaces is how many places are remembered.
+	// stackPlaces is the maximum number of panic locations that [Stacks] remembers.
 	stackPlaces = 256
 )
 
@@ -28,7 +28,9 @@ type Stacks struct {
 	logged placeCache
 }
 
-// placeCache hides a generic LRU cache from the packages that name an actor.System.
+// placeCache is an LRU cache of the time at which each panic location's stack was last logged. It
+// is an interface so that packages that refer to actor.System needn't compile the generic cache
+// type.
 type placeCache interface {
 	Get(PanicPlace) (time.Time, bool)
 	Add(PanicPlace, time.Time) (evicted bool)

@@ -19,7 +19,8 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// StackField is the field that the console prints below its line.
+// StackField is the name of the log field for a stack trace. The console writer prints that field
+// below the log line.
 const StackField = "stack"
 
 // CheckLogger reports an error if Config.Logger has an unsupported type or is a nil
@@ -63,15 +64,16 @@ func newLogger(name string, given any, env Env) zerolog.Logger {
 	}
 	info, err := os.Stderr.Stat()
 	terminal := err == nil && info.Mode()&os.ModeCharDevice != 0
-	return zerolog.New(console(os.Stderr, terminal)).Level(zerolog.InfoLevel).Hook(stamp{env.Clock}).With().Str("system", name).Logger()
+	return zerolog.New(console(os.Stderr, terminal)).Level(zerolog.InfoLevel).Hook(timestampHook{env.Clock}).With().Str("system", name).Logger()
 }
 
 // JSONLogger returns a logger that writes JSON to standard error.
 func JSONLogger(name string, clock Clock) zerolog.Logger {
-	return zerolog.New(os.Stderr).Level(zerolog.InfoLevel).Hook(stamp{clock}).With().Str("system", name).Logger()
+	return zerolog.New(os.Stderr).Level(zerolog.InfoLevel).Hook(timestampHook{clock}).With().Str("system", name).Logger()
 }
 
-// console writes human-readable lines with milliseconds, and puts a stack below its line.
+// console returns a writer of human-readable lines with timestamps in milliseconds. It prints a
+// stack trace below the line to which it belongs.
 func console(out *os.File, colour bool) zerolog.ConsoleWriter {
 	return zerolog.ConsoleWriter{
 		Out: out, TimeFormat: "15:04:05.000", NoColor: !colour, FieldsExclude: []string{StackField}, FormatExtra: writeStack,
@@ -97,7 +99,8 @@ func escapeFields(fields map[string]any) error {
 	return nil
 }
 
-// escapeNested is escapeFields for the value of a field that is printed as JSON.
+// escapeNested returns an array or object that contains control characters as a JSON string, which
+// the console writer then quotes. It returns any other value unchanged.
 func escapeNested(value any) any {
 	switch value.(type) {
 	case []any, map[string]any:
@@ -140,11 +143,11 @@ func writeStack(fields map[string]any, line *bytes.Buffer) error {
 	return nil
 }
 
-// stamp adds the time of the system's clock to each line. zerolog's own timestamps have
-// no fractions of a second unless a process-wide setting is changed.
-type stamp struct{ clock Clock }
+// timestampHook adds the time of the system's clock to each line. zerolog's own timestamps have no
+// fractions of a second unless a process-wide setting is changed.
+type timestampHook struct{ clock Clock }
 
-func (s stamp) Run(e *zerolog.Event, _ zerolog.Level, _ string) {
+func (s timestampHook) Run(e *zerolog.Event, _ zerolog.Level, _ string) {
 	e.Str(zerolog.TimestampFieldName, s.clock.Now().Format(time.RFC3339Nano))
 }
 
@@ -155,9 +158,9 @@ func (t traceField) Run(e *zerolog.Event, _ zerolog.Level, _ string) { e.Str("tr
 
 // slogWriter forwards the lines of a zerolog.Logger to a log/slog handler.
 type slogWriter struct {
-	handler slog.Handler
-	env     Env
-	anyway  bool // ignore the handler's level
+	handler    slog.Handler
+	env        Env
+	unfiltered bool // whether to forward even the lines below the handler's level
 }
 
 // Write forwards a line without a level.
@@ -166,7 +169,7 @@ func (w slogWriter) Write(line []byte) (int, error) { return w.WriteLevel(zerolo
 // WriteLevel forwards a line, unless the handler's level forbids it.
 func (w slogWriter) WriteLevel(level zerolog.Level, line []byte) (n int, err error) {
 	ctx, to := context.Background(), slogLevel(level)
-	if !w.anyway && !w.handler.Enabled(ctx, to) {
+	if !w.unfiltered && !w.handler.Enabled(ctx, to) {
 		return len(line), nil
 	}
 	record := slog.NewRecord(w.env.Clock.Now(), to, "", 0)

@@ -21,7 +21,7 @@ func (noon) Now() time.Time { return time.Date(2026, 12, 1, 12, 0, 0, 345_000_00
 func TestTheStandardOutputIsMadeToBeRead(t *testing.T) {
 	r, w, err := os.Pipe()
 	require.NoError(t, err)
-	log := zerolog.New(console(w, false)).Hook(stamp{noon{}})
+	log := zerolog.New(console(w, false)).Hook(timestampHook{noon{}})
 	log.Error().Str("actor", "/user/x").Str(StackField, "goroutine 1 [running]:\nmain.boom()\n\tmain.go:7\n").Msg("actor failed")
 	require.NoError(t, w.Close())
 	text, err := io.ReadAll(r)

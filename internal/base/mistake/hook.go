@@ -5,21 +5,25 @@ import (
 	"reflect"
 )
 
-// Hook is an optional method that the runtime calls.
+// Hook describes an optional method, such as PreStart, that the runtime calls if a user's type
+// implements it.
 type Hook struct {
 	name  string
 	iface reflect.Type
 	find  func(reflect.Type) (reflect.Method, bool)
 }
 
-// HookOf returns the hook of an interface I with one method. find must call MethodByName with constant names: with
-// a variable name, the linker would keep every exported method of the program.
+// HookOf returns the [Hook] for the single method of interface I, which is called name. find looks
+// in a type for a method that was probably meant to be the hook. It must call MethodByName only
+// with constant names, because otherwise the linker would keep every exported method of the
+// program.
 func HookOf[I any](name string, find func(reflect.Type) (reflect.Method, bool)) Hook {
 	return Hook{name, reflect.TypeFor[I](), find}
 }
 
-// CheckHooks reports the methods of a type that have the name of a hook, but are never called. hooks is called
-// only for a new type.
+// CheckHooks logs a warning for each method of typ that is named like a [Hook] but will never be
+// called, because its signature or receiver is wrong. Each type is checked once, and hooks is
+// called only then.
 func (r *Reporter) CheckHooks(typ reflect.Type, hooks func() []Hook) {
 	if typ == nil || !r.first(WrongHook, typ) {
 		return
@@ -31,7 +35,8 @@ func (r *Reporter) CheckHooks(typ reflect.Type, hooks func() []Hook) {
 	}
 }
 
-// fix describes what is wrong with a type's hook; "" if nothing is.
+// fix returns a message that explains why the runtime can't call typ's implementation of h, and how
+// to correct that. It returns "" if the method is correct or absent.
 func (h Hook) fix(typ reflect.Type) string {
 	if typ.Implements(h.iface) {
 		return ""

@@ -10,7 +10,7 @@ import (
 // Kind is a kind of mistake. Its value is the field "mistake" of the log line.
 type Kind string
 
-// The kinds; docs/guides/common-mistakes.md describes them.
+// The kinds of mistakes, which docs/guides/common-mistakes.md describes.
 const (
 	WrongHook    Kind = "hook"
 	ForeignTimer Kind = "timer"
@@ -26,7 +26,7 @@ type Reporter struct {
 	// Warn writes a report to the system's log.
 	Warn func(kind Kind, typ reflect.Type, text string)
 
-	seen opaque.Map // of key
+	seen opaque.Map // set of the kinds and types already seen, as values of type key
 }
 
 type key struct {

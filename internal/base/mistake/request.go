@@ -6,11 +6,13 @@ import (
 	"unsafe"
 )
 
-// maxDepth is how deep values are compared and searched.
+// maxDepth limits how many levels of nested fields [IsCurrent] searches and compares.
 const maxDepth = 6
 
-// IsCurrent reports whether request is the current message, a copy of the message, or a field of the message, as in an
-// envelope. In doubt it returns true, as for a bare actor.Returns. It allocates nothing, and lets neither argument escape.
+// IsCurrent reports whether request is equal to current, the message being handled, or is contained
+// in one of its fields. It is used to detect an actor that tries to answer an earlier request. If
+// it can't decide, as for a bare actor.Returns, it returns true. It allocates nothing, and lets
+// neither argument escape to the heap.
 func IsCurrent(current, request any) bool {
 	if isCopy(current, request) {
 		return true
@@ -19,7 +21,9 @@ func IsCurrent(current, request any) bool {
 	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, maxDepth) || want.Type().PkgPath() == ownPackage
 }
 
-// isCopy is the fast path of [IsCurrent], for a request that is passed on unchanged. False proves nothing: padding may differ.
+// isCopy reports whether a and b have the same type and identical bytes. It is the fast path of
+// [IsCurrent]. The values may be equal even if it returns false, for example because their padding
+// differs.
 func isCopy(a, b any) bool {
 	t := reflect.TypeOf(a)
 	switch {
@@ -44,7 +48,8 @@ func contains(v, want reflect.Value, depth int) bool {
 		return equal(v, want, maxDepth)
 	case v.Kind() == reflect.Interface:
 		return contains(v.Elem(), want, depth-1)
-	case v.Kind() == reflect.Pointer: // not followed, see equal
+	// Not dereferenced, because another goroutine may be writing to the target.
+	case v.Kind() == reflect.Pointer:
 		return v.Type().Elem() == want.Type()
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
@@ -113,7 +118,8 @@ func equalElements(a, b reflect.Value, depth int) bool {
 	return true
 }
 
-// ReportKeptRequest reports a call of function with a request for which [IsCurrent] is false.
+// ReportKeptRequest warns that the named reply function was called with a request other than the
+// message being handled (see [IsCurrent]). current and request are the types of the two messages.
 func (r *Reporter) ReportKeptRequest(function string, current, request reflect.Type) {
 	r.Report(KeptRequest, request, "%s was given a %v that isn't the message being handled, a %v; the answer goes to the sender of the "+
 		"message being handled: to answer an earlier request, keep the result of actor.ReplyLater", function, request, current)
@@ -124,5 +130,7 @@ func (r *Reporter) ReportNoAnswer(request reflect.Type, fix string) {
 	r.Report(NoAnswer, request, "the handler of a %v has returned without answering, so the ask times out: %s", request, fix)
 }
 
-// ownPackage has only one type that a program can pass as a request of its own: Returns, which names just the answer's type.
+// ownPackage is the import path of package actor. The only type from there that a program can pass
+// as a request is Returns, which specifies just the answer's type, and so can't be compared with
+// the current message.
 const ownPackage = "github.com/troupe-go/troupe/actor"

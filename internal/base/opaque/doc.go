@@ -1,7 +1,8 @@
-// Package opaque has concurrent containers whose types expose no generic methods to the compiler.
+// Package opaque provides replacements for sync.Map and atomic.Pointer that reduce compile times.
 //
-// A package that names a type compiles every method of each generic type that the type reaches, through fields and
-// through the signatures of methods, exported or not. A sync.Map costs about 160 functions, and each kind of atomic.Pointer
-// about 10. The containers here replace both in types that a public handle reaches. Their zero values are ready for
-// use, and must not be copied.
+// A package that refers to a type compiles every method of each generic type that is reachable from
+// it, through fields or method signatures, exported or not. A sync.Map adds about 160 functions,
+// and each instantiation of atomic.Pointer about 10. The containers here expose no generic methods,
+// so Troupe uses them in the structs behind its public types. Their zero values are ready for use,
+// and must not be copied.
 package opaque

@@ -2,8 +2,9 @@ package opaque
 
 import "sync/atomic"
 
-// Lazy holds a value that is allocated at its first use. Unlike an interface with methods, Lazy doesn't make the
-// arguments of calls escape to the heap. Wrap a Lazy in a type that names the value's type once, as [Map] does.
+// Lazy holds a value that [Get] allocates on first use, without exposing the value's type to the
+// compiler. An interface would hide the type too, but would make the arguments of method calls
+// escape to the heap. Wrap a Lazy in a type that calls Get in a single place, as [Map] does.
 type Lazy struct{ value atomic.Value }
 
 // Get returns the value of l, which starts as the zero T. All calls for one Lazy must have the same T.

@@ -2,8 +2,9 @@ package opaque
 
 import "sync/atomic"
 
-// Pointer is an atomic.Pointer without methods. Its functions compile to the same atomic instructions, but take more
-// of the caller's budget for inlining.
+// Pointer is an atomic.Pointer without methods, which saves compile time. Use it with [Load],
+// [Store] and [CompareAndSwap]. They compile to the same instructions as the methods, but use more
+// of the caller's inlining budget.
 type Pointer[T any] atomic.Pointer[T]
 
 // Load returns the value of p.

@@ -1,2 +1,3 @@
-// Package outage recognises the errors of databases and networks that say nothing about a request. It imports no driver.
+// Package outage recognises errors that are caused by an unavailable database or network, rather
+// than by the request that failed. It imports no database driver.
 package outage

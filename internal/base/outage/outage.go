@@ -13,21 +13,24 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// DatabaseName is the name of [ErrDatabase] on the wire.
+// DatabaseName is the wire name of [ErrDatabase].
 const DatabaseName = "troupe.database.Outage"
 
-// ErrDatabase stands for an error of [Database] on another node.
+// ErrDatabase represents a database outage in an error from another node, where the driver's own
+// error type is lost. [Database] returns true for it.
 var ErrDatabase = codec.NewError(DatabaseName, "the database is unavailable")
 
 // Error codes of PostgreSQL.
 const (
-	ConnectionException  = "08" // a class of codes; poolers use it when they lose their server
+	// ConnectionException is the prefix of PostgreSQL's error codes for connection failures.
+	// Connection poolers also use it when they lose their server.
+	ConnectionException  = "08"
 	SerializationFailure = "40001"
 	ReadOnlyTransaction  = "25006"
 
 	deadlockDetected       = "40P01"
 	idleTransactionTimeout = "25P03"
-	transactionTimeout     = "25P04" // since PostgreSQL 17
+	transactionTimeout     = "25P04" // PostgreSQL's transaction_timeout, added in version 17
 	diskFull               = "53100"
 	tooManyConnections     = "53300"
 	lockNotAvailable       = "55P03"
@@ -46,14 +49,16 @@ const (
 	sqliteProtocol = 15 // a race for the locks of the write-ahead log
 )
 
-// connectionError is the error of a connection to a node's own database. Module postgres makes such errors.
+// connectionError is implemented by the errors with which module postgres reports a failed
+// connection to the node's own database.
 type connectionError interface {
 	error
 	DatabaseUnavailable()
 }
 
-// Database reports whether err, which may come from any code, says that a database can't serve for now. It ignores a
-// bare io.EOF or io.ErrUnexpectedEOF, which also report input that is too short.
+// Database reports whether err indicates that a database is temporarily unavailable. err may
+// originate in any code, so a bare io.EOF or io.ErrUnexpectedEOF doesn't count: those errors can
+// also mean truncated input.
 func Database(err error) bool {
 	if _, own := errors.AsType[connectionError](err); own || isClosedConnection(err) {
 		return true
@@ -70,7 +75,7 @@ func Database(err error) bool {
 	return Aborted(err) || strings.HasPrefix(state, ConnectionException) || errors.Is(err, driver.ErrBadConn) || errors.Is(err, ErrDatabase)
 }
 
-// pgxError is an error that the driver pgx has made itself.
+// pgxError is implemented by errors that originate in the pgx driver rather than in the server.
 type pgxError interface {
 	error
 	SafeToRetry() bool
@@ -83,7 +88,8 @@ func isClosedConnection(err error) bool {
 	return ok && strings.HasSuffix(fromDriver.Error(), "conn closed")
 }
 
-// Aborted reports whether PostgreSQL has ended a transaction for a reason that doesn't lie in its statements.
+// Aborted reports whether err indicates that PostgreSQL aborted a transaction through no fault of
+// its statements: because of a serialisation failure, a deadlock, a full disk or a shutdown.
 func Aborted(err error) bool {
 	switch SQLState(err) {
 	case SerializationFailure, deadlockDetected, diskFull, adminShutdown, crashShutdown:
@@ -114,14 +120,15 @@ func sqliteCode(err error) int {
 	return coded.Code() & 0xff
 }
 
-// Network reports whether err says that an address can't be resolved or reached.
+// Network reports whether err indicates that an address can't be resolved or reached.
 func Network(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
 	_, connection := errors.AsType[*net.OpError](err)
 	return lookup || connection
 }
 
-// NoResponse reports whether an HTTP request has failed because of its connection, or has been ended while it waited.
+// NoResponse reports whether err is from an HTTP request that received no response, because of a
+// timeout, a cancellation, a TLS failure or a closed connection.
 func NoResponse(err error) bool {
 	request, ok := errors.AsType[*url.Error](err)
 	if !ok || request.Err == nil {

@@ -11,37 +11,44 @@ import (
 // Few is the number of units up to which work needs no pacing: it takes a few milliseconds, so callers do it at once.
 const Few = 1024
 
-// Clock is actor.Clock, with actor.Timer as T.
+// Clock supplies the time and the timers for a [Pacer]. actor.Clock implements it, with actor.Timer
+// as T.
 type Clock[T Timer] interface {
 	Now() time.Time
 	AfterFunc(d time.Duration, f func()) T
 }
 
-// Timer is actor.Timer.
+// Timer is a timer that can be cancelled. actor.Timer implements it.
 type Timer interface{ Stop() bool }
 
-// Step identifies the step that waits for a unit. The zero Step waits for nothing. The type is small because millions of
-// records may have a field of it.
+// Step identifies the step (the group of work units) in which a unit was started. Keep it with the
+// unit, and pass it to [Pacer.Done]. The zero Step means that the pacer isn't waiting for the unit.
+// The type is one byte because millions of records may store it.
 type Step uint8
 
-// Job is work of many similar units. A unit costs about as much as one turn of an actor.
+// Job is background work that consists of many similar units, such as entities to stop. A unit
+// should cost about as much as one turn of an actor.
 type Job struct {
-	// Due is when the job should have ended. With the zero time it runs as fast as the limits of a step allow.
+	// Due is when the job should be finished. With the zero time, the job runs as fast as the
+	// pacer's limits allow.
 	Due time.Time
-	// Units is the size of the job. A job without units is ignored.
+	// Units is the number of work units in the job. A job without units is ignored.
 	Units int
-	// Whole says that Start must get all units in one call.
+	// Whole specifies that the job can't be split: Start receives all units in one call.
 	Whole bool
-	// Acknowledged says that units go on after Start has returned, and that steps wait for them.
+	// Acknowledged specifies that the job's units keep running after Start has returned. The pacer
+	// then waits for calls of [Pacer.Done] before it starts more units.
 	Acknowledged bool
 	// Assisted lets [Pacer.Assist] start units once the job is overdue.
 	Assisted bool
-	// Start starts the units in [from, to), and returns for how many of those units [Pacer.Done] will be called. Start must not
-	// block. It may add jobs, and may run concurrently for different units.
+	// Start starts the units with indexes in [from, to), and returns how many of them will later be
+	// acknowledged by passing step to [Pacer.Done]. Start must not block. It may add jobs, and may
+	// run concurrently for different units.
 	Start func(from, to int, step Step) (pending int)
 }
 
-// queuedJob is a job whose first units may have been started.
+// queuedJob is a job in the pacer's queue, with the index of its first unit that hasn't been
+// started.
 type queuedJob struct {
 	Job
 	next int
@@ -53,17 +60,19 @@ type portion struct {
 	from, to int
 }
 
-// progress is the state of a step. The pacer's lock guards it.
+// progress tracks the started and the finished units of one step. Pacer.mu guards it.
 type progress struct {
 	sample
 	id           Step
 	acknowledged bool
-	began, heard time.Time       // heard is the time of the latest acknowledgement
-	room         int             // units that may still be started
-	pending      int             // units that will be acknowledged
-	done         []time.Duration // when each acknowledgement has come, since began
-	late         int             // acknowledgements of the stragglers of earlier steps
-	needed       int             // acknowledgements that complete the step; 0 while it starts units
+	began, heard time.Time       // when the step began, and when one of its units last finished
+	quota        int             // number of further units that this step may start
+	pending      int             // number of started units for which Done is expected
+	done         []time.Duration // finish time of each unit, relative to the start of the step
+	late         int             // slow units of earlier steps that finished during this step
+	// needed is the number of units that must finish for the step to complete. It is 0 while the
+	// step is still starting units.
+	needed int
 }
 
 // Pacer runs jobs in steps. It is safe for concurrent use, and holds no lock while it calls a job. So callers of Add and
@@ -71,17 +80,21 @@ type progress struct {
 type Pacer struct {
 	now   func() time.Time
 	after func(time.Duration, func()) Timer
-	units atomic.Int64 // that haven't been started; changed under mu
+	units atomic.Int64 // number of units not yet started; written only under mu
 
 	mu     sync.Mutex
-	jobs   []*queuedJob // by due time
-	active bool         // a step runs, or a timer will begin one
+	jobs   []*queuedJob // jobs with units left to start, sorted by due time
+	active bool         // whether a step is running or scheduled
 	sizer  sizer
 
-	latest     Step
-	open       map[Step]*progress // the steps whose acknowledgements count: the latest, and those that have outlasted their wait
-	stragglers map[Step]int       // how many units of each step haven't ended since the step was left behind
-	deadline   Timer              // ends the wait for the latest step; nil unless the pacer waits
+	latest Step
+	// open holds the steps whose finished units are still being counted: the latest step, and
+	// earlier steps that timed out.
+	open map[Step]*progress
+	// stragglers holds the number of unfinished units of each step that the pacer gave up waiting
+	// for because only very slow units remained.
+	stragglers map[Step]int
+	deadline   Timer // timer for the next check of the latest step; nil unless waiting
 }
 
 // New returns a pacer without jobs.
@@ -105,7 +118,8 @@ func (p *Pacer) Add(job Job) {
 	}
 }
 
-// Done acknowledges the end of a unit.
+// Done reports that one unit has finished. step is the value that [Job.Start] received for that
+// unit.
 func (p *Pacer) Done(step Step) {
 	if step == 0 {
 		return
@@ -123,6 +137,8 @@ func (p *Pacer) Done(step Step) {
 		return
 	}
 	p.complete(s)
+	// Without this timer, a step is starting its units or is already scheduled. Scheduling another
+	// one would run two steps at once.
 	if p.deadline != nil {
 		p.deadline.Stop()
 		p.deadline = nil
@@ -130,7 +146,8 @@ func (p *Pacer) Done(step Step) {
 	}
 }
 
-// stragglerEnded takes an acknowledgement for a step that is no longer open. The caller holds the lock.
+// stragglerEnded records that a unit of step has finished after the pacer stopped waiting for that
+// step. The caller holds p.mu.
 func (p *Pacer) stragglerEnded(step Step) {
 	if p.stragglers[step] == 0 {
 		return
@@ -141,8 +158,9 @@ func (p *Pacer) stragglerEnded(step Step) {
 	}
 }
 
-// Assist starts some units of an overdue job on the caller's goroutine. Whatever causes the work calls Assist, so that the work
-// can't pile up without a bound. The caller must hold no lock that a job takes.
+// Assist starts up to the given number of units on the caller's goroutine, if the first job is
+// overdue and has Assisted set. Code that generates the work calls Assist, so that the work can't
+// accumulate without limit. The caller must not hold any lock that a job acquires.
 func (p *Pacer) Assist(units int) {
 	if p.units.Load() == 0 {
 		return
@@ -165,7 +183,8 @@ func (p *Pacer) runStep() {
 	}
 }
 
-// beginStep returns the next step. If no job is left, the pacer rests.
+// beginStep chooses the size of the next step, and returns its record. If no job is left, it resets
+// the pacer and returns nil.
 func (p *Pacer) beginStep() *progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -175,8 +194,9 @@ func (p *Pacer) beginStep() *progress {
 	}
 	now, first := p.now(), p.jobs[0]
 	size := p.sizer.next(int(p.units.Load()), first.Due.Sub(now), first.Acknowledged)
+	// The id wraps around, and must skip the zero Step, which Done ignores.
 	p.latest = max(1, p.latest+1)
-	s := &progress{sample: sample{size: size}, id: p.latest, acknowledged: first.Acknowledged, began: now, heard: now, room: size}
+	s := &progress{sample: sample{size: size}, id: p.latest, acknowledged: first.Acknowledged, began: now, heard: now, quota: size}
 	if p.open == nil {
 		p.open, p.stragglers = map[Step]*progress{}, map[Step]int{}
 	}
@@ -205,20 +225,22 @@ func (p *Pacer) takeBatch(s *progress) (parts []portion) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for taken := 0; taken < maxStep && p.continues(s); {
-		part := p.take(min(s.room, maxStep-taken))
+		part := p.take(min(s.quota, maxStep-taken))
 		parts = append(parts, part)
 		taken += part.to - part.from
-		s.room -= part.to - part.from
+		s.quota -= part.to - part.from
 	}
 	return parts
 }
 
-// continues reports whether a step takes further units: all with acknowledgements, or all without. The caller holds the lock.
+// continues reports whether step s can start more units. A step never mixes jobs with different
+// values of [Job.Acknowledged]. The caller holds p.mu.
 func (p *Pacer) continues(s *progress) bool {
-	return s.room > 0 && len(p.jobs) > 0 && p.jobs[0].Acknowledged == s.acknowledged
+	return s.quota > 0 && len(p.jobs) > 0 && p.jobs[0].Acknowledged == s.acknowledged
 }
 
-// take takes units of the first job. The caller holds the lock.
+// take removes up to the given number of units from the first job, or all of them if the job is
+// Whole, and returns their range. The caller holds p.mu.
 func (p *Pacer) take(units int) portion {
 	job := p.jobs[0]
 	part := portion{job: job, from: job.next, to: min(job.next+units, job.Units)}
@@ -233,7 +255,9 @@ func (p *Pacer) take(units int) portion {
 	return part
 }
 
-// await makes a step wait for most of its pending units. A few slow units don't hold up the others. The caller holds the lock.
+// await arranges for the next step to be scheduled once seven eighths of the pending units of s
+// have finished, so that a few slow units don't delay the job. It doesn't block. The caller holds
+// p.mu.
 func (p *Pacer) await(s *progress) {
 	s.needed = s.pending - s.pending/8
 	switch {
@@ -244,19 +268,22 @@ func (p *Pacer) await(s *progress) {
 		p.complete(s)
 		p.endStep(s)
 	default:
-		p.wait(s, longStep, p.sizer.patience(len(p.open)))
+		p.wait(s, longStep, p.sizer.timeout(len(p.open)))
 	}
 }
 
-// wait looks at a step after an interval. patience is the time that the step has left. The caller holds the lock.
-func (p *Pacer) wait(s *progress, interval, patience time.Duration) {
-	interval = min(interval, patience)
-	p.deadline = p.after(interval, func() { p.look(s, interval, patience-interval) })
+// wait schedules a call of checkStep for s after interval. timeout is how much longer the pacer may
+// wait for s in total. The caller holds p.mu.
+func (p *Pacer) wait(s *progress, interval, timeout time.Duration) {
+	interval = min(interval, timeout)
+	p.deadline = p.after(interval, func() { p.checkStep(s, interval, timeout-interval) })
 }
 
-// look ends a step that waits only for stragglers. When the patience is over, look goes on with a small step. The late step
-// then stays open, because only its end tells slow units from stuck units.
-func (p *Pacer) look(s *progress, interval, patience time.Duration) {
+// checkStep decides whether to keep waiting for the unfinished step s. If only stragglers
+// (exceptionally slow units) remain, it schedules the next step. If no timeout is left, it
+// schedules a minimal step, but keeps tracking s, because only the completion of s shows whether
+// its units were slow or stuck.
+func (p *Pacer) checkStep(s *progress, interval, timeout time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.open[s.id] != s {
@@ -273,15 +300,16 @@ func (p *Pacer) look(s *progress, interval, patience time.Duration) {
 		p.stragglers[s.id] = seen.pending
 		clear(p.open)
 		p.endStep(s)
-	case patience > 0:
-		p.wait(s, 2*interval, patience)
+	case timeout > 0:
+		p.wait(s, 2*interval, timeout)
 	default:
 		p.sizer.stalled()
 		p.endStep(s)
 	}
 }
 
-// complete sizes the next steps by a step that has got its acknowledgements. The caller holds the lock.
+// complete adapts the size of future steps to the duration of s, enough of whose units have
+// finished. The caller holds p.mu.
 func (p *Pacer) complete(s *progress) {
 	s.took = p.now().Sub(s.began)
 	p.sizer.adapt(s.sample)

@@ -3,42 +3,49 @@ package pace
 import "time"
 
 const (
-	// A step has between minStep and maxStep units, unless the work ends. Only units that wait for long allow a larger
-	// step, which starts maxStep units after each batchPause.
+	// A step normally starts between minStep and maxStep units, or fewer if no more are left. It
+	// may be larger if its units spend a long time waiting. It then starts them in batches of
+	// maxStep, one per batchPause.
 	minStep, maxStep = 32, 4096
 	batchPause       = 40 * time.Millisecond
 	// stepTime is the duration up to which a step never counts as slow.
 	stepTime = 10 * time.Millisecond
-	// A pause lasts between pauseMin and pauseMax.
+	// pauseMin and pauseMax bound the pause between two steps.
 	pauseMin, pauseMax = time.Millisecond, 100 * time.Millisecond
-	// A step waits for its acknowledgements between minPatience and maxPatience before the next step begins.
-	minPatience, maxPatience = 5 * time.Second, 20 * time.Second
-	// From a duration of longStep, too few steps fit before a due time for doubling. Such steps grow by up to maxGrowth.
+	// minTimeout and maxTimeout bound the timeout after which the pacer starts the next step
+	// although the units of the current step haven't finished.
+	minTimeout, maxTimeout = 5 * time.Second, 20 * time.Second
+	// longStep is the step duration from which merely doubling the step size would be too slow to
+	// meet a due time. Such steps may grow by a factor of up to maxGrowth.
 	longStep  = time.Second
 	maxGrowth = 16
-	// stragglerGrowth is the growth of steps that leave stragglers behind.
+	// stragglerGrowth is the factor by which the step size grows after a step in which only
+	// stragglers (exceptionally slow units) remained unfinished.
 	stragglerGrowth = 3
 )
 
-// sample describes a step whose acknowledgements have come.
+// sample holds the size and the timing of a completed step.
 type sample struct {
 	size    int
 	took    time.Duration
-	silence time.Duration // the longest time without an acknowledgement
+	silence time.Duration // longest interval in which none of the step's units finished
 }
 
-// isSimultaneous reports whether the units have waited side by side. Units that queue for a shared resource end one after
-// another, so their silence is at most half of the step.
+// isSimultaneous reports whether the step's units ran concurrently, and so finished at about the
+// same time after a long silence. Units that queue for a shared resource finish one after another,
+// so their longest gap is at most half of the step.
 func (m sample) isSimultaneous() bool { return m.silence >= m.took*3/4 }
 
 // sizer chooses the sizes of steps and pauses from the durations of earlier steps. The zero value has seen no step.
 type sizer struct {
-	behind    bool          // the due time has required a larger step than the latest
-	cycle     time.Duration // of the latest step with its pause
-	limit     int           // for the next step with acknowledgements
-	baseline  sample        // tells how long units take without a queue
-	queued    bool          // the units of some step have queued
-	straggles bool          // a step has left stragglers behind since the last stall
+	behind   bool          // whether the latest step was too small to meet the due time
+	cycle    time.Duration // duration of the latest step plus the pause after it
+	limit    int           // maximum size of the next step of an Acknowledged job
+	baseline sample        // reference step that shows how long units take without queueing
+	queued   bool          // whether a step was slow because its units had to queue
+	// straggles is set if the pacer has moved on from a step because only exceptionally slow units
+	// remained. It is cleared when a step times out.
+	straggles bool
 }
 
 // next returns the size of the next step, given the units that remain and the time that is left for them.
@@ -49,15 +56,17 @@ func (s *sizer) next(units int, left time.Duration, acknowledged bool) int {
 	}
 	steps := max(1, int64(left/cycle))
 	needed := int((int64(units) + steps - 1) / steps)
-	if s.straggles && acknowledged { // each step waits for stragglers in vain, which only large steps make up for
+	// Every step loses time waiting for stragglers, so use as few steps as possible.
+	if s.straggles && acknowledged {
 		needed = units
 	}
 	s.behind = needed > limit
 	return min(max(minStep, needed), limit)
 }
 
-// ended takes the duration of the latest step, and returns the pause that follows. The pause is as long as the step, or a
-// quarter of that while the work is behind.
+// ended records that the latest step lasted for took, and returns the pause before the next step.
+// Within pauseMin and pauseMax, the pause is as long as the step, or a quarter of that if the job
+// is behind schedule.
 func (s *sizer) ended(took time.Duration) (pause time.Duration) {
 	pause = took
 	if s.behind {
@@ -68,13 +77,16 @@ func (s *sizer) ended(took time.Duration) (pause time.Duration) {
 	return pause
 }
 
-// patience returns how long to wait for the latest of the open steps. The wait allows for the largest growth, because a step
-// that begins behind a queue would inflate the baseline.
-func (s *sizer) patience(open int) time.Duration {
-	return min(time.Duration(open)*max(minPatience, maxGrowth*s.baseline.took), maxPatience)
+// timeout returns how long to wait for the latest step, given the number of open (unfinished)
+// steps. It is long enough for a step that has grown by maxGrowth. Otherwise the next step would
+// queue behind that one, and its duration would distort the baseline.
+func (s *sizer) timeout(open int) time.Duration {
+	return min(time.Duration(open)*max(minTimeout, maxGrowth*s.baseline.took), maxTimeout)
 }
 
-// straggled sizes the step after a step that has left stragglers behind. queued says that its other units have queued.
+// straggled sets the size limit for the next step, after a step of the given size in which only
+// stragglers (exceptionally slow units) remained. queued indicates that the finished units showed
+// signs of queueing.
 func (s *sizer) straggled(size int, queued bool) {
 	switch {
 	case !s.straggles: // a shared resource may have stalled in the middle of a large step
@@ -87,11 +99,12 @@ func (s *sizer) straggled(size int, queued bool) {
 	s.straggles = true
 }
 
-// stalled records that a step gets no acknowledgements in time.
+// stalled resets the step size to the minimum, after a step has timed out.
 func (s *sizer) stalled() { s.straggles, s.limit = false, minStep }
 
-// adapt sets the limit. Units that wait side by side take about as long in a large step as in a small step. Units that queue
-// for a shared resource don't.
+// adapt sets the size limit for the next step from the completed step m. If m took about as long as
+// a minimal step, its units don't delay each other, and the limit grows. If it took much longer
+// because they queue for a shared resource, the limit shrinks.
 func (s *sizer) adapt(m sample) {
 	usual := max(stepTime, s.baseline.took*3/2)
 	switch {
@@ -102,7 +115,8 @@ func (s *sizer) adapt(m sample) {
 		s.limit = minStep // the baseline has measured a stall, which is over
 	case m.took <= usual:
 		s.limit = s.grown(m)
-	case m.took >= longStep && m.isSimultaneous(): // slower units have come, or a stall
+	// The units have become slower, or have stalled; take a new baseline.
+	case m.took >= longStep && m.isSimultaneous():
 		m.size = minStep
 		s.baseline, s.queued = m, false
 		s.limit = s.grown(m)
@@ -112,8 +126,10 @@ func (s *sizer) adapt(m sample) {
 	}
 }
 
-// grown returns the limit after a step that wasn't slow. The time in which its acknowledgements came may be a queue, which
-// the growth must not make longer than the step was.
+// grown returns the increased size limit after step m, which wasn't slow. The size normally
+// doubles, but may grow faster after a long step. The period over which m's units finished may be
+// queueing time, which scales with the size, so the faster growth is capped to keep that period
+// within m's duration.
 func (s *sizer) grown(m sample) int {
 	factor := 2
 	if m.took >= longStep && !s.queued {

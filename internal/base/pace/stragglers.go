@@ -6,23 +6,27 @@ import (
 )
 
 const (
-	// A straggler takes at least stragglerFactor times as long as the median of the units that have ended.
+	// stragglerFactor defines a straggler: a unit that has run at least this many times as long as
+	// the median of the step's finished units.
 	stragglerFactor = 8
-	// minDrain is how long stragglers would need to end at their present rate. Units that end sooner may queue for a
-	// shared resource, which further units would flood.
+	// minDrain separates stragglers from queued units. If the remaining units would all finish
+	// within minDrain at the current rate, they may be queueing for a shared resource, and starting
+	// more units would overload it.
 	minDrain = 8 * time.Second
 )
 
-// backlog describes a step that hasn't got its acknowledgements.
+// backlog describes a step that is still waiting for its units to finish.
 type backlog struct {
 	waited  time.Duration
-	done    []time.Duration // the ascending times of its acknowledgements
-	pending int             // its units that haven't ended
-	// earlier counts the stragglers of earlier steps that haven't ended, and late those that have ended during this step.
+	done    []time.Duration // finish times of units since the step began, ascending
+	pending int             // number of the step's units that haven't finished
+	// earlier is the number of slow units from earlier steps that are still running. late is the
+	// number of such units that finished during this step.
 	earlier, late int
 }
 
-// hasOnlyStragglers reports whether some units have ended promptly, and the others hardly end at all.
+// hasOnlyStragglers reports whether further waiting for the step is pointless: some units finished
+// promptly, and hardly any of the rest are finishing.
 func (b backlog) hasOnlyStragglers() bool {
 	if len(b.done) == 0 || b.waited < stragglerFactor*b.median() {
 		return false
@@ -31,7 +35,8 @@ func (b backlog) hasOnlyStragglers() bool {
 	return !drains(b.pending, b.doneAfter(half), half) && !drains(b.earlier+b.pending, b.late, b.waited)
 }
 
-// hadQueue reports whether many of the units that have ended were far slower than the median.
+// hadQueue reports whether more than an eighth of the finished units were far slower than the
+// median, which suggests that they had to queue.
 func (b backlog) hadQueue() bool {
 	return b.doneAfter(max(longStep/2, stragglerFactor*b.median())) > len(b.done)/8
 }
@@ -43,7 +48,8 @@ func (b backlog) doneAfter(d time.Duration) int {
 	return len(b.done) - before
 }
 
-// drains reports whether units end within minDrain, if so many have ended in an interval.
+// drains reports whether the given number of units would finish within minDrain, at a rate of ended
+// units per interval.
 func drains(units, ended int, interval time.Duration) bool {
 	return time.Duration(units)*interval < time.Duration(ended)*minDrain
 }

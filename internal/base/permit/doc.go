@@ -1,10 +1,12 @@
-// Package permit counts the open asks of the classes that have a fixed limit.
+// Package permit enforces fixed limits on the number of concurrent asks. It works like one
+// non-blocking semaphore per [Class] of asks: each ask in progress holds a [Permit].
 //
-// Guarantees:
+// # Guarantees
 //
-//   - No permit is given while its class has as many permits as the limit.
-//   - A permit is returned exactly once: at the answer, or as soon as the asker doesn't wait and no work runs for the ask.
-//   - A class without permits takes no memory.
+//   - No permit is issued while its class is at the limit.
+//   - A permit is released exactly once: when the ask is answered, or when the asker has stopped
+//     waiting and no work is running for the ask.
+//   - A class without outstanding permits uses no memory.
 //
-// The package has no clock and starts no goroutine.
+// The package reads no clock and starts no goroutine.
 package permit

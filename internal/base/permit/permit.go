@@ -8,7 +8,7 @@ import (
 // Class identifies the asks that share a limit.
 type Class struct {
 	Name    string
-	Request reflect.Type // nil if the class has a name
+	Request reflect.Type // type of the class's requests; nil if the class has a name
 }
 
 // String returns the name of the class, or the type of its requests.
@@ -19,26 +19,30 @@ func (c Class) String() string {
 	return c.Name
 }
 
-// Table has the permits of a node. The zero value is ready, and a Table is safe for concurrent use.
+// Table counts a node's outstanding permits by class. The zero value is ready for use, and a Table
+// is safe for concurrent use.
 type Table struct {
 	mu    sync.Mutex
 	taken map[Class]int
 }
 
-// Permit is the place of one ask under a limit. A Permit is safe for concurrent use.
+// Permit counts one ask against the concurrency limit of its class, until the permit is released.
+// It is safe for concurrent use.
 type Permit struct {
 	table *Table
 	class Class
 
-	// The table's lock guards these fields.
+	// working is the number of handlers and other tasks that are running for the ask. Table.mu
+	// guards it and the fields below.
 	working  int
 	awaited  bool
 	returned bool
 	cleanup  func()
 }
 
-// Take returns a permit for an ask whose asker waits, or nil if the class has reached the limit. The permit begins with one
-// piece of work, which the caller has to end.
+// Take returns a permit for an ask of class c, or nil if limit permits are already outstanding. The
+// new permit assumes that the asker is waiting and that one task is running, so the caller must
+// call [Permit.EndWork].
 func (t *Table) Take(c Class, limit int) *Permit {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,7 +59,9 @@ func (t *Table) Take(c Class, limit int) *Permit {
 // Class returns the class for which the permit was taken.
 func (p *Permit) Class() Class { return p.class }
 
-// BeginWork keeps the permit beyond the asker's wait, until [Permit.EndWork]. It reports false if the permit has been returned.
+// BeginWork registers a task that runs for the ask. Until the matching [Permit.EndWork], the permit
+// stays held even if the asker stops waiting. BeginWork returns false if the permit has already
+// been released.
 func (p *Permit) BeginWork() (held bool) {
 	p.change(func() {
 		p.working++
@@ -64,19 +70,23 @@ func (p *Permit) BeginWork() (held bool) {
 	return held
 }
 
-// EndWork records the end of a handler or another piece of work.
+// EndWork records that the ask's handler, or a task registered with [Permit.BeginWork], has
+// finished.
 func (p *Permit) EndWork() { p.change(func() { p.working-- }) }
 
 // EndWait records that the asker expects no answer from this node any more.
 func (p *Permit) EndWait() { p.change(func() { p.awaited = false }) }
 
-// Answer returns the permit, whatever work continues.
+// Answer releases the permit because the ask has been answered, even if work for the ask is still
+// running.
 func (p *Permit) Answer() { p.change(func() { p.awaited, p.working = false, 0 }) }
 
-// AfterReturn calls cleanup once the permit has been returned.
+// AfterReturn registers cleanup to be called when the permit is released, or calls it immediately
+// if that has already happened.
 func (p *Permit) AfterReturn(cleanup func()) { p.change(func() { p.cleanup = cleanup }) }
 
-// change runs f under the lock, and returns the permit if nothing holds the permit afterwards.
+// change runs f under the table's lock. It then releases the permit if the asker is no longer
+// waiting and no work is running.
 func (p *Permit) change(f func()) {
 	t := p.table
 	t.mu.Lock()

@@ -27,4 +27,9 @@
 // steady rhythm. [Registry] keeps one detector for each peer.
 package phi
 
-// Reading order: settings.go, phi.go, window.go, deadline.go, registry.go.
+// Design
+//
+// A Detector keeps the recent intervals between heartbeats in a window, and computes phi from their
+// mean and variance. The window uses exact integer sums, so that rounding errors can't accumulate.
+//
+// Start reading with phi.go, then settings.go and window.go.

@@ -20,11 +20,11 @@ func New(s Settings) *Detector {
 	return &Detector{settings: s, window: window{cap: s.samples()}}
 }
 
-// Heartbeat records a heartbeat at now. It returns the time since the previous one, or 0
-// if there was none or now is before it.
+// Heartbeat records a heartbeat at now. It returns the time since the previous one, or 0 if there
+// was none or now is before it.
 //
-// An interval that ends while the peer is unavailable doesn't count towards the rhythm.
-// Otherwise one long silence would hide the next.
+// If the peer had become unavailable, the interval isn't added to the statistics. Otherwise one
+// long silence would make the detector tolerate the next.
 func (d *Detector) Heartbeat(now time.Time) time.Duration {
 	if !d.heard {
 		// Two samples around the estimate give a standard deviation of a quarter of it.
@@ -37,7 +37,7 @@ func (d *Detector) Heartbeat(now time.Time) time.Duration {
 	}
 	interval := max(now.Sub(d.last), 0)
 	if d.Available(now) {
-		d.window.add(d.settings.lesson(interval))
+		d.window.add(d.settings.clampInterval(interval))
 	}
 	d.last = now
 	return interval
@@ -79,13 +79,13 @@ func (d *Detector) Late(interval time.Duration) bool {
 	return pause > 0 && interval >= pause-pause/3
 }
 
-// level returns −log₁₀ of the probability that a silence still ends when it is y standard
-// deviations longer than the mean. The paper uses the tail of the normal distribution.
-// This is its logistic approximation, 1/(1+exp(y·(1.5976+0.070566·y²))), computed as a
-// logarithm throughout, so that no exponential overflows or underflows.
+// level returns phi: −log₁₀ of the probability that a heartbeat still arrives after a silence that
+// is y standard deviations longer than the mean. The paper uses the tail of the normal
+// distribution. This is its logistic approximation, 1/(1+exp(y·(1.5976+0.070566·y²))), computed as
+// a logarithm throughout, so that no exponential overflows or underflows.
 //
-// Products are rounded separately: otherwise an architecture that fuses a product with the
-// next sum would decide close cases differently.
+// Products are rounded separately, because an architecture with fused multiply-add would otherwise
+// decide close cases differently.
 func level(y float64) float64 {
 	square := float64(y * y)
 	slope := 1.5976 + float64(0.070566*square)

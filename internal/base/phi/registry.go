@@ -37,7 +37,8 @@ func (r *Registry[K]) Heartbeat(peer K, now time.Time) time.Duration {
 	return d.Heartbeat(now)
 }
 
-// Available reports whether peer is available. A peer without heartbeats is.
+// Available reports whether peer is available. A peer that has sent no heartbeat yet counts as
+// available.
 func (r *Registry[K]) Available(peer K, now time.Time) bool {
 	d := r.detectors[peer]
 	return d == nil || d.Available(now)
@@ -68,7 +69,7 @@ func (r *Registry[K]) Late(interval time.Duration) bool {
 	return d.Late(interval)
 }
 
-// Remove removes peer and its rhythm. It does nothing if the peer is unknown.
+// Remove discards peer's detector and heartbeat history. It does nothing if the peer is unknown.
 func (r *Registry[K]) Remove(peer K) { delete(r.detectors, peer) }
 
 // Len returns the number of peers.

@@ -13,9 +13,9 @@ type Settings struct {
 	// Default 8. With a higher value, fewer live peers are suspected and dead ones are
 	// detected a little later; 12 suits noisy virtual machines.
 	Threshold float64
-	// Samples is the number of recent intervals that determine the rhythm. Default 1000,
-	// at most 65536. With a higher value, the detector forgets an old rhythm more slowly
-	// and needs 8 more bytes for each.
+	// Samples is the number of recent heartbeat intervals from which the detector computes its
+	// statistics. Default 1000, at most 65536. With a higher value, the detector adapts more
+	// slowly. Each sample needs 8 bytes.
 	Samples int
 	// MinStdDeviation is the minimum standard deviation assumed. Default 100 ms. A higher
 	// value gives a very regular peer more leeway; with a lower one, a single late
@@ -29,11 +29,11 @@ type Settings struct {
 	// 1 s; set it to the interval of the heartbeats. With a higher value, peers that die
 	// right after their first heartbeat are detected later.
 	FirstEstimate time.Duration
-	// Jitter limits how much one interval affects the rhythm: it counts as at least
-	// FirstEstimate, and at most FirstEstimate plus Jitter. A longer interval was a pause,
-	// which AcceptablePause covers, and short intervals follow a pause. Default 0: no
-	// limit. Set it if the interval of the heartbeats is known, and several detectors
-	// should suspect a peer at the same time, whatever each has seen before.
+	// Jitter limits how much one heartbeat interval affects the detector's statistics. Each
+	// interval is clamped between FirstEstimate and FirstEstimate plus Jitter, because longer
+	// intervals are pauses, which AcceptablePause covers, and shorter ones follow a pause. Default
+	// 0: no limit. Set it if the heartbeat interval is known, and several detectors should suspect
+	// a peer at the same time regardless of their histories.
 	Jitter time.Duration
 	// Fixed makes a [Registry] use [Deadline] detectors: a peer is unavailable after
 	// FirstEstimate plus AcceptablePause without a heartbeat, whatever its rhythm.
@@ -41,8 +41,10 @@ type Settings struct {
 }
 
 const (
-	maxSamples  = 1 << 16
-	maxInterval = 1<<47 - 1 // nanoseconds, 39 hours: the sums of a window stay exact
+	maxSamples = 1 << 16
+	// maxInterval is the longest recorded heartbeat interval, in nanoseconds (39 hours). It keeps
+	// the sums of a window from overflowing.
+	maxInterval = 1<<47 - 1
 )
 
 func (s Settings) threshold() float64 {
@@ -84,8 +86,8 @@ func (s Settings) firstEstimate() time.Duration {
 	return s.FirstEstimate
 }
 
-// lesson returns the value with which an interval enters the rhythm.
-func (s Settings) lesson(interval time.Duration) time.Duration {
+// clampInterval limits a measured heartbeat interval to the range that [Settings.Jitter] allows.
+func (s Settings) clampInterval(interval time.Duration) time.Duration {
 	if s.Jitter <= 0 {
 		return interval
 	}

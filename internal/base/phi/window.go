@@ -9,12 +9,12 @@ import (
 // squares. Both are exact integers (the squares in 128 bits). So they don't drift, however
 // many intervals pass through, and are the same on every machine.
 type window struct {
-	ring []int64 // nanoseconds, 0 … maxInterval
+	ring []int64 // heartbeat intervals in nanoseconds, at most maxInterval each
 	cap  int
 	next int // the slot to overwrite when the ring is full
 
-	sum          uint64 // ≤ 2^16 · 2^47 = 2^63
-	sqHigh, sqLo uint64 // ≤ 2^16 · 2^94 = 2^110
+	sum          uint64 // sum of the intervals; at most 2^16 · 2^47 = 2^63
+	sqHigh, sqLo uint64 // 128-bit sum of the squared intervals; at most 2^110
 }
 
 func (w *window) add(interval time.Duration) {

@@ -1,5 +1,5 @@
-// Package release tells which release of Troupe a program was built with, and words the
+// Package release reports which release of Troupe a program was built with, and formats the error
 // message for two programs that have no protocol version in common.
 //
-// The release is for people to read. No decision depends on it.
+// The release is only informational. No behaviour depends on it.
 package release

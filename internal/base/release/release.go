@@ -10,7 +10,8 @@ import (
 
 const module = "github.com/troupe-go/troupe"
 
-// linked is set with the linker's flag -X, so that a build from a checkout behaves as an installed one.
+// linked overrides the version that [Current] returns. It is set with the linker's -X flag, so that
+// a build from a checkout can behave like an installed release.
 var linked string
 
 // Current returns Troupe's module version in this program, or "" if the build doesn't record it.
@@ -47,10 +48,11 @@ func of(info *debug.BuildInfo) string {
 // Protocol is the range of protocol versions that a program speaks.
 type Protocol struct {
 	Oldest, Newest uint64
-	Release        string // of Troupe; "": unknown
+	Release        string // Troupe release of the program; empty if unknown
 }
 
-// String describes the range and the release. The release may have come from another program.
+// String describes the range of versions and the release. It sanitises the release, which may have
+// been received from another program.
 func (p Protocol) String() string {
 	text := fmt.Sprintf("protocol %d", p.Newest)
 	if p.Oldest != p.Newest {
@@ -67,8 +69,8 @@ func (p Protocol) Overlaps(other Protocol) bool {
 	return max(p.Oldest, other.Oldest) <= min(p.Newest, other.Newest)
 }
 
-// Remedy says which of two programs without a common version to upgrade. name and otherName
-// are what the message calls them.
+// Remedy returns the advice to upgrade the older of two programs that have no protocol version in
+// common. name describes the program that speaks p, and otherName the one that speaks other.
 func (p Protocol) Remedy(name string, other Protocol, otherName string) string {
 	if other.Newest < p.Newest {
 		name = otherName

@@ -1,14 +1,19 @@
-// Package restart counts the consecutive failures of an actor, an entity or a singleton, and chooses the backoff of the restart.
+// Package restart counts the consecutive failures of an actor, an entity or a singleton, and
+// chooses the delay before its restart.
 //
 // # Guarantees
 //
-//   - Consecutive failures double the delay, so that a short outage costs few of the waiting messages.
-//   - With a default backoff, a panic in an ask that follows an answered or refused ask has the shortest delay. No answer resets the
-//     backoff for tells, or a backoff that the program has chosen.
-//   - With a default backoff, the delay after a panic in an ask is a fraction of that ask's remaining time. It is at most a second,
-//     so a caller that repeats a bad request doesn't lock out other callers. In the last quarter of the ask's timeout, the delay is 10 ms.
-//   - An ask that waits at the time of the panic, with less time than the failed ask, shortens that delay, down to 10 ms. A delay that is
-//     already running isn't shortened, so an ask with a timeout of about a second or less can expire during that delay.
+//   - Each consecutive failure doubles the delay, so that few of the queued messages are lost
+//     during a short outage.
+//   - With the default backoff, answering or refusing an ask resets the delay for panics in asks.
+//     It never resets the delay for failures in tells, or a backoff that the program has
+//     configured.
+//   - With the default backoff, the delay after a panic in an ask is at most a fraction of that
+//     ask's remaining time, and at most a second. So a caller that repeats a bad request doesn't
+//     lock out other callers. In the last quarter of the ask's timeout, the delay is 10 ms.
+//   - That delay is shortened, down to 10 ms, if an ask with less remaining time is queued when the
+//     panic occurs. An ask that arrives during the delay doesn't shorten it, and may expire if its
+//     timeout is about a second or less.
 //   - With [Policy].MinForAsks, every panic in an ask has the shortest delay.
-//   - No waiting ask shortens the backoff for tells.
+//   - Queued asks never shorten the delay after a failure in a tell.
 package restart

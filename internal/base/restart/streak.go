@@ -9,45 +9,59 @@ const (
 	// minAskDelay and maxAskDelay bound the default delay after a panic in an ask. The maximum is a fraction of the default
 	// ask timeout, because other callers may have less time than the caller whose request has failed.
 	minAskDelay, maxAskDelay = 10 * time.Millisecond, time.Second
-	// askTimeDivisor limits that delay to a fraction of the ask's remaining time. The asks behind a series of bad requests
-	// would otherwise expire, and no answer would reset the backoff.
+	// askTimeDivisor limits the restart delay after a panic in an ask to an eighth of that ask's
+	// remaining time. Otherwise the asks queued behind a series of bad requests would expire, and
+	// no answer would ever reset the backoff.
 	askTimeDivisor = 8
-	// reserveDivisor gives the fraction of the ask's timeout that doesn't count as remaining. The waiting asks need time for their work.
+	// reserveDivisor excludes the last quarter of an ask's timeout from the time available for
+	// restart delays, because the queued asks still need time to be handled.
 	reserveDivisor = 4
-	// urgentTimeDivisor limits the sum of the delays ahead of an urgent ask to a fraction of that ask's remaining time.
+	// urgentTimeDivisor limits the total of the restart delays that a queued urgent ask (see
+	// [IsUrgent]) must wait through to a quarter of its remaining time.
 	urgentTimeDivisor = 4
 )
 
-// BacksOffAfter is the number of starts without a success from which an actor counts as backing off.
+// BacksOffAfter is the number of consecutive unsuccessful starts after which an actor is considered
+// to be backing off.
 const BacksOffAfter = 3
 
-// LookAhead is the number of waiting messages in a queue among which a panic looks for urgent asks.
+// LookAhead is the number of queued messages that are scanned after a panic, to find asks whose
+// deadlines require a shorter restart delay.
 const LookAhead = 1024
 
-// IsUrgent reports whether an ask that hasn't expired has clearly less time left than an ask ahead of it. The margin keeps
-// concurrent asks with one timeout from counting as urgent.
+// IsUrgent reports whether a queued ask has significantly less time left (remaining) than an ask
+// before it in the queue (ahead). An expired ask is never urgent. The margin keeps concurrent asks
+// with the same timeout from counting as urgent.
 func IsUrgent(remaining, ahead time.Duration) bool {
 	return remaining > 0 && remaining < ahead-ahead/askTimeDivisor
 }
 
-// Panic has the circumstances of a panic. The zero value also stands for any other failure.
+// Panic describes the circumstances of an actor's panic that affect the restart delay. Failures
+// other than panics use the zero value.
 type Panic struct {
-	// AfterAnswer says that the actor had answered or refused an ask since its latest start.
+	// AfterAnswer indicates that the actor answered or refused an ask between its latest start and
+	// the panic.
 	AfterAnswer bool
-	// InAsk says that the actor was handling the ask of another sender than itself.
+	// InAsk indicates that the actor panicked while handling an ask from a sender other than
+	// itself.
 	InAsk bool
 	// InDurableMessage is set if an entity was handling a durable message. Its courier backs off before
 	// the next attempt, so a growing delay of the restart would only lock out the entity's other callers.
 	InDurableMessage bool
-	// Remaining is the time that was left until the deadline of that ask.
+	// Remaining is the time that was left until the deadline of the ask that caused the panic.
 	Remaining time.Duration
-	// Timeout is the time from the arrival of that ask on this node until its deadline.
+	// Timeout is the time between the arrival on this node and the deadline of the ask that caused
+	// the panic.
 	Timeout time.Duration
 
-	urgentDelay time.Duration // the longest delay that the urgent asks allow; 0: there is no such ask
+	// urgentDelay is the longest restart delay that the deadlines of the queued asks allow, or 0 if
+	// none of them is urgent.
+	urgentDelay time.Duration
 }
 
-// NoteWaiting records an ask that waits behind so many messages. An urgent ask has to get its turn even if all those messages panic.
+// NoteWaiting records a queued ask. remaining is the time until its deadline, and behind is the
+// number of messages ahead of it. If the ask is urgent (see [IsUrgent]), the restart delay is
+// shortened so that the ask can be handled in time even if all those messages cause panics.
 func (p *Panic) NoteWaiting(remaining time.Duration, behind int) {
 	if !IsUrgent(remaining, p.Remaining) {
 		return
@@ -56,19 +70,21 @@ func (p *Panic) NoteWaiting(remaining time.Duration, behind int) {
 	p.urgentDelay = min(allowed, cmp.Or(p.urgentDelay, allowed))
 }
 
-// Backoff converts to and from actor.Backoff.
+// Backoff holds the shortest and the longest restart delay. It is convertible to and from
+// actor.Backoff.
 type Backoff struct{ Min, Max time.Duration }
 
-// WithDefaults fills in the fields that the program has left at zero. A default never overrides a
-// chosen field: a low Max lowers the default Min, and a high Min raises Max.
+// WithDefaults returns b with its zero fields taken from defaults. A default never overrides a
+// configured field: a low Max lowers the default Min, and a high Min raises Max.
 func (b Backoff) WithDefaults(defaults Backoff) Backoff {
 	b.Max = max(cmp.Or(b.Max, defaults.Max), b.Min)
 	b.Min = cmp.Or(b.Min, min(defaults.Min, b.Max))
 	return b
 }
 
-// IsChosen reports whether a program's settings replace the short default delays for panics in asks.
-// With minForAsks only a Min does, because no such panic reaches Max.
+// IsChosen reports whether the program has configured b in a way that replaces the short default
+// delays after panics in asks. If minForAsks is set, such panics always use Min, so configuring
+// only Max doesn't count.
 func (b Backoff) IsChosen(minForAsks bool) bool { return b.Min != 0 || b.Max != 0 && !minForAsks }
 
 // Policy holds the settings that determine the delay of a restart.
@@ -76,7 +92,8 @@ type Policy struct {
 	Backoff Backoff
 	// IsDefault is set if the program hasn't chosen the Backoff. Panics in asks then have shorter delays.
 	IsDefault bool
-	// MinForAsks is actor.Supervise.MinBackoffForAsks.
+	// MinForAsks specifies that a panic in an ask always has the shortest restart delay. It is set
+	// from actor.Supervise.MinBackoffForAsks.
 	MinForAsks bool
 }
 
@@ -87,7 +104,8 @@ func (policy Policy) Counts(p Panic) bool {
 
 // Streak counts consecutive failures. The zero value has none.
 type Streak struct {
-	// Failures counts the failures to which the configured backoff has applied.
+	// Failures counts the consecutive failures that used [Policy.Backoff]. It omits panics in asks
+	// that used the shorter default delays.
 	Failures  int
 	askPanics int
 }

@@ -1,3 +1,4 @@
-// Package secret makes the random numbers in names that act as permissions, such as those of asks and of
-// stream endpoints. Whoever has seen some of the numbers can't predict the next.
+// Package secret generates unpredictable numbers for names that act as capabilities, such as the
+// names of asks and of stream endpoints. Seeing some of the numbers doesn't help to predict the
+// others.
 package secret

@@ -6,8 +6,9 @@ import (
 	"math/rand/v2"
 )
 
-// Numbers returns a source for one purpose, whose name has at most 24 bytes. seed is actor.Config.Seed. If it
-// is 0, the key comes from the operating system. Otherwise the numbers repeat, for the sake of simulations.
+// Numbers returns a cryptographically strong random generator. seed is actor.Config.Seed. If it is
+// 0, the key is obtained from the operating system. Otherwise the key is derived from seed and
+// purpose, a label of at most 24 bytes, so that simulations are reproducible.
 func Numbers(seed uint64, purpose string) *rand.ChaCha8 {
 	var key [32]byte
 	if seed == 0 {

@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// Check reports a message that can't be encoded, and later the replies to the message. component
-// describes the recipient, such as `singleton "clock"`. sender is an actor.PID.
+// Check verifies that msg, and later the replies to it, can be encoded, and reports failures to the
+// system's observer. component describes the recipient, such as `singleton "clock"`. sender is an
+// actor.PID.
 type Check func(component string, msg, sender any)
 
-// IsOwn reports whether a type belongs to Troupe. If such a type isn't registered, as events
-// aren't, it never leaves the process.
+// IsOwn reports whether Troupe itself declares typ. If such a type isn't registered, as with
+// Troupe's local events, it is never meant to leave the process.
 func IsOwn(typ reflect.Type) bool {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()

@@ -20,21 +20,23 @@ type Config struct {
 	Scope codec.Scope
 	// MessageTypeOf returns the type argument of an actor.Ref, and nil for other values.
 	MessageTypeOf func(value any) reflect.Type
-	// Report is actor.Observer.Unsendable.
+	// Report is called for each type that can't be sent to another node. It is set from
+	// actor.Observer.Unsendable.
 	Report func(typ reflect.Type, err error)
 }
 
-// Checker checks the messages that components are sent. It finds the replies itself: all that an asker gets, and what the
-// actor that has handled a message sends to the message's sender. It is safe for concurrent use.
+// Checker verifies that the messages sent to components, and the replies, can be encoded. It treats
+// as a reply anything sent to an asker, and anything that the actor that handled a message sends to
+// that message's sender. It is safe for concurrent use.
 type Checker struct {
 	cfg Config
 
 	mu       sync.Mutex
-	requests map[sentRequest]string // the component, for messages with an actor as their sender
-	replies  map[replyRoute]string  // the component
+	requests map[sentRequest]string // receiving component of each request that an actor has sent
+	replies  map[replyRoute]string  // component from which a reply is expected on each route
 	reported map[reflect.Type]bool
 
-	errors opaque.Map // the descriptions of the reported errors
+	errors opaque.Map // set of the descriptions of the errors already reported
 }
 
 type sentRequest struct {
@@ -42,11 +44,12 @@ type sentRequest struct {
 	typ    reflect.Type
 }
 
-// replyRoute is the way of replies. from is nil if to is an asker.
+// replyRoute is the sender and the receiver of an expected reply. If the receiver is an asker, any
+// sender matches, and from is nil.
 type replyRoute struct{ from, to Ref }
 
-// maxRoutes bounds the maps of requests and replies. A full map is cleared, which can only
-// hide the replies that are under way.
+// maxRoutes limits the size of a Checker's maps of requests and expected replies. A full map is
+// cleared; at worst, some pending replies then go unchecked.
 const maxRoutes = 1 << 14
 
 // NewChecker returns a Checker that has seen no message.
@@ -54,7 +57,8 @@ func NewChecker(cfg Config) *Checker {
 	return &Checker{cfg: cfg, requests: map[sentRequest]string{}, replies: map[replyRoute]string{}, reported: map[reflect.Type]bool{}}
 }
 
-// Request checks a message to a component. It returns false for a message that never leaves the process.
+// Request checks that msg, which is addressed to component, can be encoded. It returns false if msg
+// is nil or one of Troupe's local messages, which never leave the process.
 func (c *Checker) Request(component string, msg any) (travels bool) {
 	if !c.encode("a message to "+component, msg) {
 		return false
@@ -63,7 +67,8 @@ func (c *Checker) Request(component string, msg any) (travels bool) {
 	return true
 }
 
-// ExpectReply records the sender of a message that travels.
+// ExpectReply records that sender has sent msg to component, so that the reply can be recognised
+// and checked. isAsker indicates that sender is an ask rather than an actor.
 func (c *Checker) ExpectReply(component string, msg any, sender Ref, isAsker bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,7 +107,8 @@ func (c *Checker) replyFields(component string, msg reflect.Value) {
 	}
 }
 
-// Handling notes which actor handles a message that a component was sent.
+// Handling records that handler is processing msg from sender. If msg was a request to a component,
+// later messages from handler to sender are checked as replies.
 func (c *Checker) Handling(handler, sender Ref, msg any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,7 +117,8 @@ func (c *Checker) Handling(handler, sender Ref, msg any) {
 	}
 }
 
-// Sending checks a message if it is the reply of a component, and returns that component.
+// Sending reports whether msg is a reply from a component. If so, it checks that msg can be
+// encoded, and returns the component's description. toAsker indicates that the receiver is an ask.
 func (c *Checker) Sending(msg any, from, to Ref, toAsker bool) (component string, isReply bool) {
 	route := replyRoute{from, to}
 	if toAsker {
@@ -130,7 +137,9 @@ func (c *Checker) Sending(msg any, from, to Ref, toAsker bool) (component string
 	return component, true
 }
 
-// encode reports a message that can't be encoded. It returns false for what never leaves the process.
+// encode tries to encode msg, and reports a failure to the observer, with what as the message's
+// description. It returns false if msg is nil or one of Troupe's local messages, which never leave
+// the process.
 func (c *Checker) encode(what string, msg any) (travels bool) {
 	if msg == nil {
 		return false
@@ -147,7 +156,7 @@ func (c *Checker) encode(what string, msg any) (travels bool) {
 	return true
 }
 
-// report calls the observer, once for each type.
+// report notifies the observer that typ can't be encoded, at most once for each type.
 func (c *Checker) report(what string, typ reflect.Type, err error) {
 	if missing, ok := errors.AsType[*codec.UnregisteredError](err); ok && missing.Type != nil {
 		typ = missing.Type

@@ -6,23 +6,26 @@ import (
 	"reflect"
 )
 
-// WatchError wraps the error of a component's reply, so that it notices when a program relies on what another node wouldn't
-// receive. remote is err after encoding and decoding.
+// WatchError wraps err, the error in a reply from component. The wrapper reports calls of errors.Is
+// and errors.As that succeed locally but would fail on another node. remote is err after encoding
+// and decoding.
 func (c *Checker) WatchError(component string, err, remote error) error {
 	return &watchedError{error: err, remote: remote, check: c, component: component}
 }
 
-// watchedError is the error of a component's reply.
+// watchedError wraps the error in a component's reply, to detect matches that would fail if the
+// error had been sent to another node.
 type watchedError struct {
 	error
-	remote    error // what another node would receive
+	remote    error // the error as another node would decode it
 	check     *Checker
 	component string
 }
 
 func (e *watchedError) Unwrap() error { return e.error }
 
-// Is reports a target that only the original error matches. The match itself is left to Unwrap.
+// Is notifies the observer if target matches the original error but wouldn't match on another node.
+// It always returns false, so that errors.Is continues with Unwrap.
 func (e *watchedError) Is(target error) bool {
 	if errors.Is(e.error, target) && !errors.Is(e.remote, target) {
 		e.report(reflect.TypeOf(target), fmt.Sprintf("%q", target))
@@ -30,7 +33,9 @@ func (e *watchedError) Is(target error) bool {
 	return false
 }
 
-// As is Is for the types of a program's errors.
+// As notifies the observer if target is a user-defined error type that matches the original error
+// but wouldn't match on another node. It always returns false, so that errors.As continues with
+// Unwrap.
 func (e *watchedError) As(target any) bool {
 	typ := reflect.TypeOf(target).Elem()
 	if typ.Kind() != reflect.Interface && !IsOwn(typ) && !errors.As(e.remote, target) && errors.As(e.error, target) {

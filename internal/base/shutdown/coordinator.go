@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/budget"
 )
 
-// Phase has the settings of a phase; see actor.PhaseConfig.
+// Phase holds the settings of one shutdown phase; see actor.PhaseConfig.
 type Phase struct {
 	Timeout time.Duration
 	// Reserve is the time that earlier phases leave for this phase.
@@ -19,18 +19,22 @@ type Phase struct {
 
 // Config describes the shutdown of a system.
 type Config struct {
-	// Order has the names of all phases; see [Order].
+	// Order lists the names of all phases in the order in which they run, as computed by [Order].
 	Order []string
 	// Describe returns the settings of a phase.
 	Describe func(name string) Phase
-	// StopBudget and StopTimeout are those of actor.Config.
+	// StopBudget is the total time for the shutdown, and StopTimeout the time for stopping the
+	// actors. Both are copied from actor.Config.
 	StopBudget, StopTimeout time.Duration
 }
 
-// The budget of a stop reserves these times for what follows the phases.
+// These parts of the stop budget are reserved for the work after the last phase: stopping the
+// actors, and closing the stores.
 const (
 	actorsReserve = time.Second
-	StoresReserve = time.Second // for the program, which closes its stores when Stop has returned
+	// StoresReserve is the time reserved for the program to close its stores after
+	// actor.System.Stop has returned.
+	StoresReserve = time.Second
 )
 
 // Coordinator runs the phases of one system. It is safe for concurrent use.
@@ -38,11 +42,11 @@ type Coordinator struct {
 	sys      System
 	cfg      Config
 	budget   *budget.Budget
-	held     Latch // the shutdown has waited for a hold
-	finished Latch // all phases have run
+	held     Latch // opens when a call of Hold first blocks the shutdown
+	finished Latch // opens when the last phase has finished
 
 	mu      sync.Mutex             // guards the fields below
-	tasks   map[string][]*stopTask // by phase
+	tasks   map[string][]*stopTask // tasks that haven't started yet, by phase name
 	past    map[string]bool
 	begun   bool
 	reason  string
@@ -84,7 +88,8 @@ func (t *stopTask) cancel() bool {
 	return true
 }
 
-// Add adds a task to an existing phase, unless the phase has begun.
+// Add registers run as a task in phase, which must exist. added is false if the phase has already
+// begun. cancel removes the task unless it has started, and reports whether it did.
 func (c *Coordinator) Add(phase, name string, run func(context.Context) error) (cancel func() bool, added bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -99,7 +104,8 @@ func (c *Coordinator) Add(phase, name string, run func(context.Context) error) (
 // Begin runs the phases in the background, and then stops the actors. It returns false if the shutdown has begun before.
 func (c *Coordinator) Begin(reason string) bool { return c.BeginAt(c.cfg.Order[0], reason) }
 
-// BeginAt is Begin that skips the phases before an existing phase.
+// BeginAt is like [Coordinator.Begin], but skips all phases before the phase named from, which must
+// exist.
 func (c *Coordinator) BeginAt(from, reason string) bool {
 	order := c.cfg.Order[slices.Index(c.cfg.Order, from):]
 	c.mu.Lock()
@@ -127,7 +133,7 @@ func (c *Coordinator) BeginAt(from, reason string) bool {
 	return true
 }
 
-// OnFinished calls f when the phases have ended. f must not block.
+// OnFinished registers f to be called when the last phase has finished. f must not block.
 func (c *Coordinator) OnFinished(f func()) { c.finished.Notify(f) }
 
 func (c *Coordinator) fail(err error) {
@@ -140,7 +146,8 @@ func (c *Coordinator) fail(err error) {
 type Status struct {
 	Begun  bool
 	Reason string
-	// Failure is the error of the strict phase that has ended the phases early, or nil.
+	// Failure is the error of a phase with Strict set, which caused the remaining phases to be
+	// skipped. It is nil if no such phase has failed.
 	Failure error
 }
 
@@ -151,8 +158,9 @@ func (c *Coordinator) Status() Status {
 	return Status{Begun: c.begun, Reason: c.reason, Failure: c.failure}
 }
 
-// reserveFor returns the time to reserve for those of some phases that have tasks, and for what follows the last phase.
-// The caller holds mu.
+// reserveFor returns the total time to reserve for the given phases, for stopping the actors, and
+// for closing the stores. Phases that are disabled or have no tasks need no time. The caller holds
+// c.mu.
 func (c *Coordinator) reserveFor(phases []string) time.Duration {
 	sum := actorsReserve + StoresReserve
 	for _, p := range phases {
@@ -163,7 +171,8 @@ func (c *Coordinator) reserveFor(phases []string) time.Duration {
 	return sum
 }
 
-// stageOf returns a phase as a stage of the budget. The caller holds mu.
+// stageOf returns the timeout and the reserved times of phase p, in the form that the stop budget
+// uses. The caller holds c.mu.
 func (c *Coordinator) stageOf(p string) budget.Stage {
 	phase := c.cfg.Describe(p)
 	later := c.cfg.Order[slices.Index(c.cfg.Order, p)+1:]

@@ -5,29 +5,31 @@ import (
 	"time"
 )
 
-// hold is a reason why the shutdown can't go on.
+// hold blocks the shutdown from advancing to the next phase until its latch opens.
 type hold struct {
 	over Latch
 	why  string
 }
 
-// holdMax is how long actor.System.Stop waits for a hold.
+// holdMax is how long actor.System.Stop keeps waiting while [Coordinator.Hold] blocks the shutdown.
 const holdMax = 30 * time.Second
 
-// Hold keeps the shutdown in its current phase until over opens.
+// Hold keeps the shutdown from leaving its current phase until the latch over opens. why is the
+// reason, which is logged.
 func (c *Coordinator) Hold(over Latch, why string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.holds = append(c.holds, hold{over, why})
 }
 
-// Holding returns the reason of the first hold that isn't over.
+// Holding reports whether any call of [Coordinator.Hold] is still in effect, and returns the reason
+// given by the earliest one.
 func (c *Coordinator) Holding() (why string, held bool) {
 	h, held := c.firstHold()
 	return h.why, held
 }
 
-// firstHold returns the first hold that isn't over; false if there is none.
+// firstHold returns the earliest hold that still blocks the shutdown, or false if there is none.
 func (c *Coordinator) firstHold() (hold, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -38,14 +40,14 @@ func (c *Coordinator) firstHold() (hold, bool) {
 	return c.holds[i], true
 }
 
-// holdCount returns how many holds there have been.
+// holdCount returns how many times [Coordinator.Hold] has been called.
 func (c *Coordinator) holdCount() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.holds)
 }
 
-// awaitHolds waits until nothing keeps the shutdown in its phase.
+// awaitHolds waits until all latches passed to [Coordinator.Hold] have opened.
 func (c *Coordinator) awaitHolds() {
 	for {
 		h, is := c.firstHold()
@@ -58,11 +60,13 @@ func (c *Coordinator) awaitHolds() {
 	}
 }
 
-// LimitHolds opens ended if holds block the shutdown for too long.
+// LimitHolds opens the latch ended if [Coordinator.Hold] blocks the shutdown for too long, so that
+// a caller can stop waiting. The shutdown itself stays blocked.
 func (c *Coordinator) LimitHolds(ended Latch) { c.held.Notify(func() { c.endWhenHeldTooLong(ended) }) }
 
-// endWhenHeldTooLong opens ended once the same holds have blocked the shutdown for holdMax. A hold may include a
-// transfer of messages, which has limits of its own.
+// endWhenHeldTooLong opens the latch ended if, after holdMax, the shutdown is still blocked and no
+// new hold has been added. Otherwise it checks again later. It also keeps waiting during a transfer
+// of messages, which has its own time limits.
 func (c *Coordinator) endWhenHeldTooLong(ended Latch) {
 	before := c.holdCount()
 	check := c.sys.AfterFunc(holdMax, func() {

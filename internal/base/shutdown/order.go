@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// Order returns all phases in the order in which they run: the built-in phases in their own order, and each added phase as
-// early as possible. after has the predecessors of each configured phase. Order fails for an unknown predecessor or a cycle.
+// Order returns all phases in the order in which they run. The phases in builtIn keep their order,
+// and each user-defined phase runs as early as possible. after maps a phase to the phases that must
+// precede it. Order returns an error for an unknown predecessor or a cycle.
 func Order[P ~string](builtIn []P, after map[P][]P) ([]P, error) {
 	all := slices.Clone(builtIn)
 	for _, p := range slices.Sorted(maps.Keys(after)) {

@@ -19,6 +19,8 @@ func (c *Coordinator) runPhase(p string) error {
 	c.mu.Lock()
 	tasks := c.tasks[p]
 	delete(c.tasks, p)
+	// Close the phase in the same critical section, so that Add can't accept a task that would
+	// never run.
 	c.past[p] = true
 	stage := c.stageOf(p)
 	c.mu.Unlock()
@@ -81,7 +83,7 @@ func (c *Coordinator) runStopTask(ctx context.Context, r *phaseRun, t *taskRun) 
 type phaseRun struct {
 	tasks []*taskRun
 	left  atomic.Int32
-	over  Latch // all tasks have returned, or the time is up
+	over  Latch // opens when all tasks have returned or the phase times out
 }
 
 // taskRun is a task of a phase that has begun.
@@ -89,7 +91,7 @@ type taskRun struct {
 	*stopTask
 	selfLimited bool
 	returned    Latch
-	err         error // valid once returned is open
+	err         error // the task's result; read it only after the task has returned
 }
 
 func (c *Coordinator) newPhaseRun(tasks []*stopTask) *phaseRun {
@@ -102,7 +104,8 @@ func (c *Coordinator) newPhaseRun(tasks []*stopTask) *phaseRun {
 	return r
 }
 
-// noteCutOff records the tasks that the end of a shortened phase interrupts.
+// noteCutOff records in b the unfinished tasks of a phase that the stop budget has cut short. It
+// omits tasks that limit their own duration.
 func (r *phaseRun) noteCutOff(b *budget.Budget) {
 	for _, t := range r.tasks {
 		if !t.selfLimited && !t.returned.IsOpen() {

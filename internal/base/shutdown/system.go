@@ -6,15 +6,15 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// System is what a [Coordinator] needs from its actor system.
+// System provides a [Coordinator] with the log, the clock and the executor of its actor system.
 type System interface {
 	Log() *zerolog.Logger
 
-	// Now and AfterFunc are those of actor.Clock.
+	// Now and AfterFunc call the methods of the system's actor.Clock.
 	Now() time.Time
 	AfterFunc(d time.Duration, f func()) Timer
 
-	// Go and Wait are those of actor.Executor.
+	// Go and Wait call the methods of the system's actor.Executor.
 	Go(f func())
 	Wait(l Latch)
 	NewLatch() Latch
@@ -27,10 +27,10 @@ type System interface {
 	StopActors()
 }
 
-// Timer is an actor.Timer.
+// Timer is a timer that can be cancelled. actor.Timer implements it.
 type Timer interface{ Stop() bool }
 
-// Latch is an *actor.Latch.
+// Latch is a one-time signal. *actor.Latch implements it.
 type Latch interface {
 	Open() bool
 	IsOpen() bool

@@ -11,7 +11,8 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// Sink is a slog.Handler without state: each record has all attributes of its logger.
+// Sink is a slog.Handler without WithAttrs and WithGroup. Each record that it receives already
+// contains the attributes and groups of the logger.
 type Sink interface {
 	Enabled(ctx context.Context, level slog.Level) bool
 	Handle(ctx context.Context, record slog.Record) error
@@ -26,7 +27,7 @@ type handler struct {
 	steps []step
 }
 
-// step is a call of WithGroup or of WithAttrs.
+// step records the arguments of one call of WithGroup or WithAttrs.
 type step struct {
 	group string
 	attrs []slog.Attr
@@ -142,8 +143,9 @@ func add(line *zerolog.Event, attr slog.Attr) {
 	}
 }
 
-// addAny adds a value as JSON, or as text if that says more. Package fmt contains the panic of a
-// method that is called on a nil pointer.
+// addAny adds value to line as JSON. It uses text for errors and fmt.Stringers without their own
+// JSON encoding, and for values that can't be marshalled. The text is produced by package fmt,
+// which recovers if a method panics on a nil pointer.
 func addAny(line *zerolog.Event, key string, value any) {
 	switch value.(type) {
 	case json.Marshaler:

@@ -6,28 +6,36 @@ import (
 	"slices"
 )
 
-// The events of remembered entities, which have no registered types.
+// Wire names of the events that record which remembered entities are running. No Go types are
+// registered for these events.
 const (
-	// EntitiesStarted lists ids that have started.
+	// EntitiesStarted is the wire name of the event that lists remembered entities that have
+	// started.
 	EntitiesStarted = "troupe.sharding.EntitiesStarted.v1"
-	// EntitiesStopped lists ids that have stopped.
+	// EntitiesStopped is the wire name of the event that lists remembered entities that have
+	// stopped.
 	EntitiesStopped = "troupe.sharding.EntitiesStopped.v1"
-	// EntitiesRunning replaces all earlier events. Only earlier releases write it.
+	// EntitiesRunning is the wire name of the event that lists all running remembered entities, and
+	// supersedes the earlier events. Only older releases write it.
 	EntitiesRunning = "troupe.sharding.EntitiesRunning.v1"
 )
 
-// The events whose types are registered only on the nodes that run their component.
+// Wire names of the events whose Go types are registered only on nodes that run the corresponding
+// component.
 const (
-	// SagaProgress is a change of a saga.
+	// SagaProgress is the wire name of the event that records a saga's progress.
 	SagaProgress = "troupe.saga.Event.v1"
-	// QueueChange is a change of a durable producer's queue.
+	// QueueChange is the wire name of the event that records a change to a durable producer's
+	// queue.
 	QueueChange = "troupe.delivery.Change.v1"
 )
 
-// Tag marks a system event whose name the application's events have too, such as a deletion.
+// Tag marks an event as one of Troupe's own if its wire name doesn't show that, because application
+// entities store events with the same name, such as deletions.
 const Tag = "troupe.system"
 
-// Is reports whether the event with a name and tags is a system event.
+// Is reports whether the event with the given wire name and tags was stored by one of Troupe's own
+// components.
 func Is(name string, tags []string) bool {
 	return IsUntyped(name) || name == SagaProgress || name == QueueChange || slices.Contains(tags, Tag)
 }
@@ -37,8 +45,9 @@ func IsUntyped(name string) bool {
 	return name == EntitiesStarted || name == EntitiesStopped || name == EntitiesRunning
 }
 
-// PositionsID returns the persistence id under which the entity with a persistence id stores the positions of records that
-// led to no events. The digest bounds the length of the result.
+// PositionsID returns the auxiliary persistence id under which the entity with persistence id id
+// stores its feed positions for records that produced no events. id is hashed to limit the length
+// of the result.
 func PositionsID(id string) string {
 	sum := sha256.Sum256([]byte(id))
 	return fmt.Sprintf("troupe.positions/%x", sum[:16])
