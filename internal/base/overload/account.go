@@ -192,8 +192,9 @@ func (a *Account) backlogOf(q *Queue, n int64, opaque, mayFlood bool) backlog {
 // the heap again.
 const startBytes = 1 << 10
 
-// NoteStart records that an entity is starting, so that the heap is also measured when entity
-// states grow it rather than queues. It may block for a garbage collection.
+// NoteStart records that an entity is starting, and measures the heap if many have started since
+// the last measurement. Entity states use memory that no queue counts. NoteStart may block for a
+// garbage collection.
 func (a *Account) NoteStart() {
 	if h := &a.Heap; h.limit > 0 {
 		h.starts.Add(startBytes)

@@ -86,8 +86,9 @@ func putBounded[K comparable](m map[K]string, key K, component string) {
 	m[key] = component
 }
 
-// replyFields checks the message types of the refs among a message's fields. A reply through such a
-// ref has no sender by which it could be recognised.
+// replyFields checks that M is registered for each actor.Ref[M] field of msg. Replies through such
+// a ref can't be checked when they are sent, because they have no sender by which to recognise
+// them.
 func (c *Checker) replyFields(component string, msg reflect.Value) {
 	msg = reflect.Indirect(msg)
 	if msg.Kind() != reflect.Struct {
