@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxUnknown  = 512 // connections that haven't completed the handshake
-	unknownHost = 64  // of them from one host
+	maxHandshakes        = 512 // limit on connections with an unfinished handshake
+	maxHandshakesPerHost = 64  // limit on unfinished handshakes from a single host
 )
 
 // acceptor manages the connections that other nodes have dialed.
@@ -21,17 +21,19 @@ type acceptor struct {
 	*node
 	others *peers
 	large  budget // memory for incoming large messages
-	ended  func() // called when a connection has ended
+	ended  func() // called after each inbound connection has closed
 
 	mu       sync.Mutex
-	ready    bool             // accept may handle connections
-	early    []transport.Conn // connections from before ready
+	ready    bool             // set once Start has attached the system, or has failed
+	early    []transport.Conn // connections accepted before Start had finished
 	conns    map[uint64]*inbound
 	lastConn uint64
 	gate     *gate
 }
 
-// accept takes a connection that another node dialed.
+// accept starts the handshake on a connection that another node has dialed, or closes the
+// connection if Config.AcceptRate is exceeded. Connections that arrive before Start has finished
+// are queued.
 func (a *acceptor) accept(conn transport.Conn) {
 	a.mu.Lock()
 	if !a.ready {
@@ -50,7 +52,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 	a.lastConn++
 	i := newInbound(a.node, a, &a.large, a.lastConn, conn)
 	a.conns[i.id] = i
-	evicted := a.oldestUnknown(i.host)
+	evicted := a.handshakeToEvict(i.host)
 	a.mu.Unlock()
 	a.alive.begin()
 	if evicted != nil {
@@ -63,6 +65,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 		}
 	})
 	conn.Start(i)
+	// Close may have gone through the connections before this one was registered.
 	if a.over.Load() {
 		i.kill()
 	} else if a.closing.Load() {
@@ -70,20 +73,22 @@ func (a *acceptor) accept(conn transport.Conn) {
 	}
 }
 
-// nobody is the handler of connections that are closed at once.
+// nobody is a transport.Handler that does nothing. It is used for connections that are closed
+// immediately.
 type nobody struct{}
 
 func (nobody) Data([]byte)        {}
 func (nobody) Outgoing() [][]byte { return nil }
 func (nobody) Closed(error)       {}
 
-// oldestUnknown returns the connection to close when too many wait to be let in: in total, or
-// from one host, so that one host can't crowd out the others.
-func (a *acceptor) oldestUnknown(host string) *inbound {
-	if len(a.conns) <= unknownHost {
+// handshakeToEvict returns the connection to close if there are too many unfinished handshakes, either
+// in total or from host. Otherwise it returns nil. The limit per host keeps one host from crowding
+// out the others. The caller holds a.mu.
+func (a *acceptor) handshakeToEvict(host string) *inbound {
+	if len(a.conns) <= maxHandshakesPerHost {
 		return nil
 	}
-	var all, same unknowns
+	var all, same pendingHandshakes
 	for _, i := range a.conns { //det:ok the lowest id is the same in every order
 		if i.open.Load() || i.dead.Load() {
 			continue
@@ -94,28 +99,29 @@ func (a *acceptor) oldestUnknown(host string) *inbound {
 		}
 	}
 	switch {
-	case same.count > unknownHost:
+	case same.count > maxHandshakesPerHost:
 		return same.oldest
-	case all.count > maxUnknown:
+	case all.count > maxHandshakes:
 		return all.oldest
 	}
 	return nil
 }
 
-// unknowns counts the connections that wait to be let in.
-type unknowns struct {
+// pendingHandshakes counts connections with an unfinished handshake, and tracks the oldest one.
+type pendingHandshakes struct {
 	count  int
 	oldest *inbound
 }
 
-func (u *unknowns) add(i *inbound) {
+func (u *pendingHandshakes) add(i *inbound) {
 	u.count++
 	if u.oldest == nil || i.id < u.oldest.id {
 		u.oldest = i
 	}
 }
 
-// open handles the connections that came before the system was attached.
+// open starts to handle inbound connections, beginning with those that were queued before remoting
+// was attached to the system.
 func (a *acceptor) open() {
 	a.mu.Lock()
 	a.ready = true
@@ -127,7 +133,7 @@ func (a *acceptor) open() {
 	}
 }
 
-// abandon closes the connections that came before Start failed.
+// abandon closes the inbound connections that were queued during a Start that has failed.
 func (a *acceptor) abandon() {
 	a.mu.Lock()
 	early := a.early
@@ -161,19 +167,20 @@ func (a *acceptor) reply(conn uint64, frame []byte) {
 	}
 }
 
-// welcome lets a connection in once nothing more is read from the connections that it
-// replaces. The dialer has given those up, and their last messages must not mix with new
-// ones.
+// welcome completes the handshake of the inbound connection with the id conn, and closes the
+// dialer's earlier connections for the same lane. If one of them is still being read, welcome is
+// called again after that read, so that old messages can't interleave with new ones.
 func (a *acceptor) welcome(conn uint64) {
 	i := a.inboundOf(conn)
 	if i == nil {
 		return
 	}
-	if !i.peer.admit(i.who.UID, i.class) { // the same incarnation has come in with more permissions meanwhile
-		_ = i.refuseDialer(&dialerRefusal{who: i.who, why: a.otherClass()}) // the error only says that the connection is over
+	if !i.peer.admit(i.who.UID, i.class) { // the incarnation has meanwhile connected with more permissions
+		// The error only tells a reader to stop.
+		_ = i.refuseDialer(&dialerRefusal{who: i.who, why: a.otherClass()})
 		return
 	}
-	early := false // the dialer has given up a connection that looks open from here
+	early := false // whether the dialer abandoned a connection that looks open here
 	for _, old := range a.sortedConns() {
 		if old != i && old.isLane() && old.lane == i.lane && old.who.Addr == i.who.Addr && old.who.UID == i.who.UID {
 			early = early || !old.dead.Load()
@@ -184,12 +191,14 @@ func (a *acceptor) welcome(conn uint64) {
 	}
 	i.welcome()
 	if early && i.lane == proto.LaneControl {
-		// What has cut that connection may have cut those of this node, too.
+		// The fault that silently broke the peer's connection may also have broken the connections
+		// that this node dialed, so check them.
 		i.peer.post(func(p *assoc.Association, now time.Time) { p.Silent(now, i.who.UID) })
 	}
 }
 
-// admitLifeline implements inboundOwner. The dialer has given up its earlier lifeline.
+// admitLifeline implements inboundOwner. It closes the dialer's earlier lifelines, which the dialer
+// has abandoned, and reports whether the limit on lifelines allows i.
 func (a *acceptor) admitLifeline(i *inbound) bool {
 	others := 0
 	for _, old := range a.sortedConns() {
@@ -210,7 +219,7 @@ func (a *acceptor) refuse(conn uint64, no proto.Refusal) {
 	}
 }
 
-// sortedConns returns the connections in the order in which they came.
+// sortedConns returns the inbound connections in the order in which they were accepted.
 func (a *acceptor) sortedConns() []*inbound {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -221,8 +230,9 @@ func (a *acceptor) sortedConns() []*inbound {
 	return conns
 }
 
-// closeInbound ends the connections of an incarnation that is gone. If gently is set, it
-// first writes the answers that are still queued.
+// closeInbound closes the inbound connections from the incarnation uid at addr, which is gone. If
+// gently is set, it only writes the queued replies first. Otherwise it tells the dialer that it has
+// been declared dead.
 func (a *acceptor) closeInbound(addr string, uid uint64, gently bool) {
 	for _, i := range a.sortedConns() {
 		if !i.open.Load() || i.who.Addr != addr || i.who.UID != uid {
@@ -236,8 +246,8 @@ func (a *acceptor) closeInbound(addr string, uid uint64, gently bool) {
 	}
 }
 
-// closeLessPrivileged ends the connections of an incarnation that were let in with fewer
-// permissions than class has.
+// closeLessPrivileged closes the inbound connections from the incarnation uid at addr that were
+// authenticated with fewer permissions than class grants.
 func (a *acceptor) closeLessPrivileged(addr string, uid uint64, class Class) {
 	for _, i := range a.sortedConns() {
 		if i.open.Load() && i.who.Addr == addr && i.who.UID == uid && i.class > class {
@@ -246,7 +256,8 @@ func (a *acceptor) closeLessPrivileged(addr string, uid uint64, class Class) {
 	}
 }
 
-// classesOf returns the classes of those connections that are still open.
+// classesOf returns the access class of each inbound connection whose id is in conns. It skips
+// connections that have closed.
 func (a *acceptor) classesOf(conns []uint64) (classes []Class) {
 	for _, conn := range conns {
 		if i := a.inboundOf(conn); i != nil {
@@ -263,7 +274,8 @@ func (a *acceptor) hasInbound(addr string, uid uint64) bool {
 	})
 }
 
-// unread reports whether a connection may still bring messages.
+// unread reports whether any inbound connection is still being read, so that more messages may
+// arrive.
 func (a *acceptor) unread() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 func TestOneHostCantCrowdOutOthers(t *testing.T) {
 	r := guarded(t, Config{HandshakeTimeout: time.Hour})
 	var conns []net.Conn
-	for range unknownHost + 1 {
+	for range maxHandshakesPerHost + 1 {
 		c, err := net.Dial("tcp", r.Addr())
 		require.NoError(t, err)
 		defer func() { _ = c.Close() }()
@@ -26,7 +26,7 @@ func TestOneHostCantCrowdOutOthers(t *testing.T) {
 	_, err := conns[0].Read(make([]byte, 1))
 	require.Error(t, err)
 	require.NotContains(t, err.Error(), "timeout", "the oldest is closed, long before its time is over")
-	w := newWireEnd(t, conns[unknownHost])
+	w := newWireEnd(t, conns[maxHandshakesPerHost])
 	h := guest(r)
 	h.From.Cluster = ""
 	w.write(proto.AppendHello(nil, h))
@@ -45,16 +45,16 @@ func TestUnknownsAreCountedByHost(t *testing.T) {
 	for _, i := range r.conns {
 		i.open.Store(true)
 	}
-	require.Nil(t, r.oldestUnknown("known"), "a connection that was let in is never closed")
-	add("a", unknownHost)
-	require.Nil(t, r.oldestUnknown("a"))
+	require.Nil(t, r.handshakeToEvict("known"), "a connection that was let in is never closed")
+	add("a", maxHandshakesPerHost)
+	require.Nil(t, r.handshakeToEvict("a"))
 	add("a", 1)
-	require.Equal(t, uint64(601), r.oldestUnknown("a").id)
-	require.Nil(t, r.oldestUnknown("b"), "another host may still connect")
+	require.Equal(t, uint64(601), r.handshakeToEvict("a").id)
+	require.Nil(t, r.handshakeToEvict("b"), "another host may still connect")
 	for _, host := range []string{"c", "d", "e", "f", "g", "h", "i"} {
-		add(host, unknownHost)
+		add(host, maxHandshakesPerHost)
 	}
-	require.Equal(t, uint64(601), r.oldestUnknown("i").id, "until there are too many in all")
+	require.Equal(t, uint64(601), r.handshakeToEvict("i").id, "until there are too many in all")
 }
 
 // TestLastPlacesAreForMembers: clients that claim more and more addresses don't keep members out.

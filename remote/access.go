@@ -12,18 +12,19 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// Class says what another node may do here; see [Access].
+// Class is the access level of a peer. It determines what the peer may do on this node; see
+// [Access].
 type Class uint8
 
 // The classes, from the one with the most permissions to the one with the fewest.
 const (
-	// Member is one of your own nodes. It may send to and watch every actor.
+	// Member is the class for your own nodes. They may send to and watch every actor.
 	Member Class = iota
-	// Client is a program that you don't control. It may send to and watch the actors in
-	// Access.Exported, and answer asks.
+	// Client is the class for programs that you don't control. They may send to and watch the
+	// actors in Access.Exported, and answer asks.
 	Client
-	// Observer may watch the actors in Access.Exported, and answer asks. It may send
-	// nothing else.
+	// Observer is the class for peers that may only watch the actors in Access.Exported and answer
+	// asks.
 	Observer
 
 	classCount = 3
@@ -37,24 +38,22 @@ func (c Class) String() string {
 	return fmt.Sprintf("class %d", uint8(c))
 }
 
-// Access assigns classes to other nodes, and says what each class may do here. With the
-// zero value every node that is let in is a member, and no other node may stop actors of
-// this one, reach them by selections, or start new ones.
+// Access assigns a [Class] to each peer, and specifies what each class may do on this node. With
+// the zero value, every peer that completes the handshake has the class Member, and no peer may
+// stop this node's actors, send to them through selections, or spawn new ones.
 //
-// The class of a node depends on its certificate (see Certificates) and on the secret
-// that it has proved to know. If the two disagree, the class with fewer permissions
-// counts.
+// A peer's class depends on its certificate (see Certificates) and on the secret with which it
+// authenticated. If the two disagree, the class with fewer permissions applies.
 type Access struct {
-	// Default is the class of nodes that no certificate or secret assigns to one. Default
-	// Member.
+	// Default is the class of peers whose class isn't determined by a certificate or a secret.
+	// Default Member.
 	Default Class
-	// Certificates assign classes by the names in certificates; the first match counts.
-	// If TLS.Allow is set, it has to allow these nodes too.
+	// Certificates assign classes to peers by the names in their certificates. The first match
+	// applies. If TLS.Allow is set, it has to allow these peers too.
 	Certificates []CertificateClass
-	// ClientSecrets and ObserverSecrets are the secrets of clients and observers, as
-	// Config.Secrets are the secrets of members. A client sets its secret as
-	// Config.Secrets on its own node. At most two each, and only together with
-	// Config.Secrets. See [Remote.SetSecretsOf].
+	// ClientSecrets and ObserverSecrets are the secrets that authenticate a peer as a Client or an
+	// Observer. That peer sets the secret as its own Config.Secrets. Each list holds at most two
+	// secrets, and requires that Config.Secrets is set on this node. See [Remote.SetSecretsOf].
 	ClientSecrets, ObserverSecrets []Secret
 	// Exported lists the paths of the actors that clients may send to and watch:
 	// "/user/api" is one actor, "/user/api/*" are its children, "/user/api/**" is everything
@@ -65,8 +64,8 @@ type Access struct {
 	// Kill or StopActor, or by messages of a type registered with codec.PermissionStop.
 	// Default none.
 	Stop []Class
-	// Select lists the classes that may send to selections (actor.System.Select). These
-	// reach every actor here, whatever Exported says. Default none.
+	// Select lists the classes that may send to selections (actor.System.Select). A selection can
+	// reach every actor on this node, regardless of Exported. Default none.
 	Select []Class
 	// Spawn lists the classes that may start the actors offered by [Remote.Offer]. Default
 	// none.
@@ -75,12 +74,12 @@ type Access struct {
 
 // CertificateClass assigns a class to nodes by a name in their certificates.
 type CertificateClass struct {
-	// Name is a pattern as in TLS.Allow.
+	// Name is a pattern for a name in the peer's certificate, with the syntax of TLS.Allow.
 	Name  string
 	Class Class
 }
 
-// check returns an error that says what is wrong with the settings.
+// check validates the access settings. secrets is the length of Config.Secrets.
 func (a Access) check(secrets int) error {
 	if a.Default >= classCount {
 		return fmt.Errorf("Default: there is no %v", a.Default)
@@ -112,8 +111,8 @@ func (a Access) check(secrets int) error {
 	return nil
 }
 
-// classOf returns the class of a node with that certificate, which may be nil. If the
-// node has proved to know a secret, bySecret is the class of the secret.
+// classOf returns the class of a peer that presented certificate, which may be nil. proved is true
+// if the peer authenticated with a secret, and bySecret is then the class of that secret.
 func (a Access) classOf(certificate *x509.Certificate, proved bool, bySecret Class) Class {
 	class, known := a.Default, false
 	if certificate != nil && len(a.Certificates) > 0 {
@@ -127,6 +126,7 @@ func (a Access) classOf(certificate *x509.Certificate, proved bool, bySecret Cla
 	}
 	switch {
 	case proved && known:
+		// A larger Class value has fewer permissions.
 		return max(class, bySecret)
 	case proved:
 		return bySecret
@@ -148,14 +148,14 @@ func (a Access) denied(class Class) codec.Permission {
 	return d
 }
 
-// operation is what a node can do with an actor here.
+// operation is an action that a peer attempts on an actor of this node.
 type operation uint8
 
 const (
 	opTell operation = iota
 	opWatch
 	opUnwatch
-	opTerminated // an actor of the peer has ended, and one here watches it
+	opTerminated // tell a local watcher that an actor of the peer has stopped
 	opStop
 	operationCount
 )
@@ -168,11 +168,13 @@ func (o operation) String() string {
 type pathKind uint8
 
 const (
-	pathExported pathKind = iota // Access.Exported names it
-	pathReply                    // it waits for an answer
-	pathUser                     // the users' actors
-	pathGuardian                 // takes selections and requests to spawn, whose types demand permissions
-	pathInternal                 // the runtime's actors, and everything else
+	pathExported pathKind = iota // a path that matches Access.Exported
+	pathReply                    // an ask, or another temporary receiver of replies
+	pathUser                     // an application actor that isn't exported
+	// pathGuardian is /user or /user/spawned, which receive selections and spawn requests. Those
+	// message types require their own permissions.
+	pathGuardian
+	pathInternal // the runtime's actors, and everything else
 	pathKindCount
 )
 
@@ -180,17 +182,18 @@ func (kind pathKind) String() string {
 	return [...]string{"exported", "reply", "user", "guardian", "internal"}[kind]
 }
 
-// The parent of the actors that other nodes have started; see [Remote.Offer].
+// The name and the path of the parent of all actors that other nodes have spawned here; see
+// [Remote.Offer].
 const (
 	spawnedName = "spawned"
 	spawnedPath = "/user/" + spawnedName
 )
 
-// replyPrefix begins the paths of asks and of other receivers that wait for an answer.
+// replyPrefix is the path prefix of asks and of other temporary receivers of replies.
 const replyPrefix = "/temp/"
 
-// pathKindOf returns the kind of a path. A path that isn't canonical is internal, so no
-// spelling gets around the rules.
+// pathKindOf classifies an actor path for the access rules. A path that isn't canonical counts as
+// internal, so that an unusual spelling can't bypass the rules.
 func (a Access) pathKindOf(path string) pathKind {
 	switch {
 	case !strings.HasPrefix(path, "/"), strings.Contains(path, "//"), strings.HasSuffix(path, "/"):
@@ -207,16 +210,18 @@ func (a Access) pathKindOf(path string) pathKind {
 	return pathInternal
 }
 
-// ruling is one cell of the table of rules.
+// ruling is an entry of the rules table: an operation is allowed never, always, or only if
+// configured.
 type ruling uint8
 
 const (
 	never ruling = iota
 	always
-	granted // if the operation's list in Access has the class
+	granted // allowed if Access lists the class for this operation
 )
 
-// rules says what each class may do for each kind of path. Everything else is forbidden.
+// rules specifies whether an operation is allowed, by operation, kind of path and class of the
+// peer. Combinations that aren't listed are forbidden.
 var rules = [operationCount][pathKindCount][classCount]ruling{
 	opTell: {
 		pathExported: {Member: always, Client: always, Observer: never},
@@ -252,13 +257,13 @@ var rules = [operationCount][pathKindCount][classCount]ruling{
 	},
 }
 
-// permits reports whether a class may do something with the actor at a path.
+// permits reports whether a peer of the given class may perform op on the actor at path.
 func (a Access) permits(class Class, op operation, path string) bool {
 	if class >= classCount || op >= operationCount {
 		return false
 	}
 	if class == Member && op != opStop {
-		return true // all rules allow it, and this runs for every message
+		return true // fast path for every message; the table gives the same result
 	}
 	switch rules[op][a.pathKindOf(path)][class] {
 	case always:
@@ -269,8 +274,8 @@ func (a Access) permits(class Class, op operation, path string) bool {
 	return false
 }
 
-// lacking returns the error for an operation that a class may not do with the actor at a
-// path. It names the setting of this node that would allow it.
+// lacking returns the error for a peer of the given class that may not perform op on the actor at
+// path. The error names the setting of this node that would allow the operation.
 func (a Access) lacking(class Class, op operation, path string) error {
 	setting := "that node's Access.Exported would have to name it"
 	switch kind := a.pathKindOf(path); {
@@ -286,8 +291,8 @@ func (a Access) lacking(class Class, op operation, path string) error {
 	return fmt.Errorf("%w: a node of the class %v may not %v %.100q; %s", codec.ErrDenied, class, op, path, setting)
 }
 
-// withSetting adds to the error of a message whose type demands a permission: it names
-// the setting of this node that grants the permission.
+// withSetting extends a codec.DeniedError with the name of the setting that would grant the missing
+// permission to class. It returns other errors unchanged.
 func withSetting(class Class, err error) error {
 	denied, ok := errors.AsType[*codec.DeniedError](err)
 	if !ok {
@@ -308,7 +313,8 @@ func withSetting(class Class, err error) error {
 	return fmt.Errorf("%w; that node's %s would have to list the class %v", err, strings.Join(settings, " and "), class)
 }
 
-// operationOf returns what a system message does.
+// operationOf returns the operation that a system message of the given kind performs, or false if
+// the kind is unknown.
 func operationOf(kind byte) (operation, bool) {
 	switch kind {
 	case wire.SystemWatch:

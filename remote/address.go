@@ -58,10 +58,11 @@ func checkDialable(addr string) error {
 	return nil
 }
 
-// maxLabel is how many bytes a host name may have between two dots.
+// maxLabel is the maximum length in bytes of one dot-separated label of a host name.
 const maxLabel = 63
 
-// checkHostName returns an error if a host can't be looked up.
+// checkHostName returns an error if host, the host part of addr, isn't a syntactically valid host
+// name.
 func checkHostName(addr, host string) error {
 	bad := func(why string) error {
 		return fmt.Errorf("address %q: the host %q %s; write the one by which the other nodes reach this one", addr, host, why)

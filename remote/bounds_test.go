@@ -215,7 +215,7 @@ func TestAFloodIsShedAndOthersGetIn(t *testing.T) {
 			synctest.Wait()
 		}
 		require.EqualValues(t, 900, r.Stats().Shed)
-		require.LessOrEqual(t, r.Stats().Connections, unknownHost)
+		require.LessOrEqual(t, r.Stats().Connections, maxHandshakesPerHost)
 		h := guest(r)
 		h.From.Addr = "good:1"
 		c := crudely(t, net, "good:1", r)

@@ -5,30 +5,32 @@ import (
 	"sync"
 )
 
-// budget is the memory that a node grants to the large messages of all its peers. A
-// connection that finds too little left waits in line. It is safe for concurrent use.
+// budget limits the memory for incoming large messages from all peers together. Requests that can't
+// be satisfied wait in first-in, first-out order. It is safe for concurrent use.
 type budget struct {
 	mu      sync.Mutex
 	free    int
-	waiting []claim
+	waiting []reservation
 }
 
-type claim struct {
-	owner uint64 // a connection
+type reservation struct {
+	owner uint64 // id of the inbound connection that waits for memory
 	bytes int
 	then  func()
 }
 
-// reserve takes n bytes. If they aren't free it returns false, and calls then once they
-// are, on the goroutine that freed them.
+// reserve reserves n bytes for the connection owner, and reports whether it could do so
+// immediately. If not, the request is queued, and the function then is called once the bytes are
+// reserved, on the goroutine that freed them.
 func (b *budget) reserve(owner uint64, n int, then func()) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	// Don't overtake queued requests, or small messages could starve a large one.
 	if len(b.waiting) == 0 && n <= b.free {
 		b.free -= n
 		return true
 	}
-	b.waiting = append(b.waiting, claim{owner, n, then})
+	b.waiting = append(b.waiting, reservation{owner, n, then})
 	return false
 }
 
@@ -40,18 +42,19 @@ func (b *budget) release(n int) {
 	call(ready)
 }
 
-// load returns how much of total is taken, and how many connections wait in line.
+// load returns how many of the budget's total bytes are reserved, and how many connections wait for
+// memory.
 func (b *budget) load(total int) (taken, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return total - b.free, len(b.waiting)
 }
 
-// withdraw takes an owner out of the line. It returns false if the owner isn't in it.
+// withdraw cancels the queued request of the connection owner, and reports whether there was one.
 func (b *budget) withdraw(owner uint64) bool {
 	b.mu.Lock()
 	n := len(b.waiting)
-	b.waiting = slices.DeleteFunc(b.waiting, func(c claim) bool { return c.owner == owner })
+	b.waiting = slices.DeleteFunc(b.waiting, func(c reservation) bool { return c.owner == owner })
 	found := len(b.waiting) < n
 	ready := b.ready()
 	b.mu.Unlock()
@@ -59,8 +62,9 @@ func (b *budget) withdraw(owner uint64) bool {
 	return found
 }
 
-// ready removes the claims from the line that can be met now.
-func (b *budget) ready() []claim {
+// ready reserves memory for as many requests at the front of the queue as possible, and removes and
+// returns them. The caller holds b.mu, and runs their callbacks after unlocking.
+func (b *budget) ready() []reservation {
 	n := 0
 	for n < len(b.waiting) && b.waiting[n].bytes <= b.free {
 		b.free -= b.waiting[n].bytes
@@ -71,7 +75,7 @@ func (b *budget) ready() []claim {
 	return ready
 }
 
-func call(ready []claim) {
+func call(ready []reservation) {
 	for _, c := range ready {
 		c.then()
 	}

@@ -35,7 +35,7 @@ func (r *endpoint) Flush(ctx context.Context) error {
 		if !each[i].IsOpen() {
 			err := actor.ErrTimeout
 			if ctx.Err() != nil {
-				err = cmp.Or(r.sys.Wait(ctx, each[i]), err) // has the cause of ctx
+				err = cmp.Or(r.sys.Wait(ctx, each[i]), err) // Wait's error includes the cause of ctx
 			}
 			return fmt.Errorf("%s hasn't confirmed all messages of this node: %w", p.addr, err)
 		}
@@ -43,7 +43,8 @@ func (r *endpoint) Flush(ctx context.Context) error {
 	return nil
 }
 
-// controlReceipts is the system's transit.ControlReceipts.
+// controlReceipts implements transit.ControlReceipts. It returns a latch that opens when each peer
+// in addrs has read the control messages sent so far, or its control connection has closed.
 func (r *endpoint) controlReceipts(addrs []string) *actor.Latch {
 	var each []*actor.Latch
 	for _, addr := range addrs {
@@ -54,7 +55,8 @@ func (r *endpoint) controlReceipts(addrs []string) *actor.Latch {
 	return allOf(each)
 }
 
-// progressOf returns a counter that changes while any of the peers takes user messages, or awaited system messages.
+// progressOf returns a function whose result keeps changing while any of the peers reads user
+// messages, or acknowledges system messages that Flush or Close is waiting for.
 func progressOf(peers []*peer) func() uint64 {
 	return func() (n uint64) {
 		for _, p := range peers {
@@ -64,6 +66,8 @@ func progressOf(peers []*peer) func() uint64 {
 	}
 }
 
+// beginClose starts a graceful shutdown of remoting: it refuses new messages, and sends a goodbye
+// frame to every peer. Further calls do nothing.
 func (r *endpoint) beginClose() {
 	if !r.closing.CompareAndSwap(false, true) {
 		return
@@ -72,6 +76,7 @@ func (r *endpoint) beginClose() {
 	r.lifelines.close()
 	peers := r.sortedPeers()
 	r.leavingMu.Lock()
+	// The extra count is released below, so that the shutdown also proceeds if there are no peers.
 	r.leaving = len(peers) + 1
 	r.flushTimer = backpressure.Idle(r.clock, r.cfg.FlushTimeout, progressOf(peers))(r.finish)
 	r.leavingMu.Unlock()
@@ -81,7 +86,8 @@ func (r *endpoint) beginClose() {
 	r.left()
 }
 
-// left counts the peers that have had their goodbye.
+// left records that the shutdown handshake (the goodbye) with one peer has finished, and completes
+// the shutdown if nothing else is pending.
 func (r *endpoint) left() {
 	r.leavingMu.Lock()
 	r.leaving--
@@ -89,6 +95,8 @@ func (r *endpoint) left() {
 	r.finishSoon()
 }
 
+// finish closes the listener and all connections. It opens r.closed when the last connection has
+// closed, or after a timeout.
 func (r *endpoint) finish() {
 	if !r.over.CompareAndSwap(false, true) {
 		return
@@ -118,8 +126,8 @@ func (r *endpoint) finish() {
 	})
 }
 
-// abandonConnections ends Close although connections are still open. It first accounts
-// for the messages on them, which may have been read.
+// abandonConnections lets Close return although some connections haven't closed in time. It first
+// counts their unconfirmed messages as lost or in doubt.
 func (r *endpoint) abandonConnections() {
 	r.log().Warn().Int("connections", r.alive.count()).Msg("connections did not end in time")
 	peers := r.sortedPeers()
@@ -142,8 +150,9 @@ func (r *endpoint) abandonConnections() {
 	settled()
 }
 
-// finishSoon closes everything once all goodbyes are said and the other nodes have ended
-// their streams. So what they sent before they got the goodbye is still read.
+// finishSoon completes the shutdown if all peers have been notified and have closed their
+// connections to this node. Waiting for those connections ensures that messages sent before the
+// notification are still read.
 func (r *endpoint) finishSoon() {
 	r.leavingMu.Lock()
 	said := r.flushTimer != nil && r.leaving == 0

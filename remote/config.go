@@ -12,159 +12,163 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// Config has the settings of remoting. The zero value listens on a free port of the
-// loopback interface. Sizes are in bytes; the size of a message includes its envelope.
+// Config holds the settings of remoting. The zero value listens on a free port of the loopback
+// interface. Sizes are in bytes; the size of a message includes its envelope.
 type Config struct {
-	// Listen is the "host:port" to accept connections at. An empty host means the
-	// loopback interface; anything wider needs TLS, or Secrets with Plaintext. Port 0
-	// means a free one. Default "127.0.0.1:0".
+	// Listen is the "host:port" at which this node accepts connections. An empty host means the
+	// loopback interface; any other interface requires TLS, or Secrets with Plaintext. Port 0
+	// selects a free port. Default "127.0.0.1:0".
 	Listen string
 	// Advertise is the "host:port" by which other nodes know and reach this one. It is required if
 	// Listen names all interfaces. Default: the address bound, with the host name if Listen has one.
 	Advertise string
-	// Cluster is a name that both ends of a connection must have in common. It keeps
-	// clusters apart that share a network, but is no protection. Default empty.
+	// Cluster is a name that must be equal at both ends of a connection. It prevents accidental
+	// connections between clusters that share a network, but doesn't stop an attacker. Default
+	// empty.
 	Cluster string
-	// Secrets are the secrets that all nodes share. Both ends of a connection prove to each other that
-	// they know one before they read anything else. A node proves itself with the first
-	// and accepts the second as well; see [Remote.SetSecrets]. At most two. A secret
-	// keeps untrusted peers out but encrypts nothing. Default none: every node that reaches the
-	// port is let in.
+	// Secrets are the shared secrets with which nodes authenticate each other. Both ends of a
+	// connection must prove that they know a secret before any message is read. There are at most
+	// two: a node authenticates itself with the first, and accepts either from its peers; see
+	// [Remote.SetSecrets]. Secrets don't encrypt the traffic. Default none: every node that reaches
+	// the port is accepted.
 	Secrets []Secret
 	// Plaintext permits listening beyond the loopback interface with a secret but without
 	// TLS. Anyone on the network path can then read all traffic, and change it after the
 	// handshake. Default false: Start refuses. It has no effect without a secret.
 	Plaintext bool
-	// Keys are the keys whose TLS method made TCP.TLS. If set, their files are watched:
-	// when they change they are loaded again, connections with certificates that are no
-	// longer valid end, and the others are replaced within a minute, without a loss.
-	// Default nil: call Keys.Reload, [Remote.RevalidateCertificates] and
-	// [Remote.RotateConnections] yourself.
+	// Keys are the TLS certificate files to watch for changes. They must be the keys whose TLS
+	// method created TCP.TLS. When the files change, they are reloaded, connections with
+	// certificates that are no longer valid are closed, and the other connections are replaced
+	// within a minute, without losing messages. Default nil: call Keys.Reload,
+	// [Remote.RevalidateCertificates] and [Remote.RotateConnections] yourself.
 	Keys *transport.Keys
 	// KeysEvery is how often the files of Keys are checked. Default 10 s. With a shorter
 	// time, a revocation takes effect sooner.
 	KeysEvery time.Duration
-	// RotateEvery is how often this node replaces its outbound
-	// connections and revalidates all certificates. Every peer then has to
-	// authenticate again, as after [Remote.RotateConnections]. It applies where there are certificates or
-	// secrets. Default 24 h; negative: only when Keys change. Shorter limits how long a
-	// leaked key is of use.
+	// RotateEvery is how often this node replaces its outbound connections and revalidates all
+	// certificates. Every peer then has to authenticate again, as after [Remote.RotateConnections].
+	// It only applies if certificates or secrets are in use. Default 24 h; negative: only when Keys
+	// change. A shorter interval limits how long a leaked key can be used.
 	RotateEvery time.Duration
-	// Access says which nodes are members, clients or observers, and what each of them may do here.
-	// Default: every node that is let in is a member.
+	// Access specifies which peers are members, clients or observers, and what each class may do on
+	// this node. Default: every node that is accepted is a member.
 	Access Access
 	// Transport is the network transport between nodes. Default [transport.TCP], which encrypts if its TLS is set.
 	Transport transport.Transport
 
-	// FrameMax is the largest message that travels on the ordinary connections. Both
-	// nodes must allow its size. Larger frames delay the messages behind them and let a
-	// peer claim more memory. At least 4 KiB. Default 256 KiB.
+	// FrameMax is the size of the largest message that is sent in one piece, on the ordinary
+	// connections. The smaller of the two nodes' limits applies. Larger frames delay the messages
+	// behind them, and let a peer occupy more memory. At least 4 KiB. Default 256 KiB.
 	FrameMax int
-	// LargeMax is the largest message that is sent or accepted at all. Both nodes must
-	// allow its size. Messages larger than FrameMax travel in parts on a separate
-	// connection. They keep their order with the other messages for their receiver, and don't delay other receivers.
-	// A node grants all its peers together room for four such messages at a time. Types
-	// have their own limits, see codec.MaxSize. Default 64 MiB; negative: none are sent
-	// or accepted.
+	// LargeMax is the size of the largest message that this node sends or accepts. The smaller of
+	// the two nodes' limits applies. Messages larger than FrameMax are sent in parts on a separate
+	// connection. They stay in order with the other messages for their receiver, and don't delay
+	// other receivers. A node reserves at most four times LargeMax for incoming large messages from
+	// all peers together. Message types have their own limits; see codec.MaxSize. Default 64 MiB;
+	// negative: no large messages are sent or accepted.
 	LargeMax int
-	// LargeBufferMax is how many bytes of large messages may wait for one
-	// node; 256 messages at most. Default LargeMax.
+	// LargeBufferMax is the size of the outbound buffer for large messages to one node. The buffer
+	// holds at most 256 messages. Default LargeMax.
 	LargeBufferMax int
-	// LargeTo are paths of actors whose messages all travel on the connection for large
-	// messages, whatever their size. That saves round trips if sizes alternate. "/user/images/*"
-	// means all children, "/user/images/**" everything below. At most 64. Default none.
+	// LargeTo lists the paths of remote actors to which all messages are sent on the connection for
+	// large messages, regardless of size. If an actor receives both small and large messages, this
+	// saves the round trips that keep the two connections in order. "/user/images/*" matches all
+	// children, and "/user/images/**" all descendants. At most 64. Default none.
 	LargeTo []string
 	// Connections is how many connections carry ordinary messages to one node. A receiver
 	// always uses the same one, so its messages keep their order; all entities of a type count as one receiver.
 	// More connections let a
 	// node with many processors decode in parallel; they share BufferMax. From 1 to 16. Default 1.
 	Connections int
-	// CompressFrom is the minimum size of bodies to compress (s2), if that makes
-	// them smaller and the other node accepts it. Lower saves network and costs processor
-	// time. Default 1 KiB; negative: never, and nothing compressed is accepted.
+	// CompressFrom is the minimum size of a message body that is compressed with S2. A body is only
+	// sent compressed if that makes it smaller and the peer accepts compression. A lower value
+	// saves bandwidth and costs processor time. Default 1 KiB; negative: never, and nothing
+	// compressed is accepted.
 	CompressFrom int
-	// BackpressureTimeout is how long Tell waits when the buffer for a node is full and
-	// the node takes no messages. While the node takes messages, however slowly, Tell
-	// waits as long as it has to, so nothing is lost by sending too fast. Once a node has
-	// taken none for this long, Tell doesn't wait for it again until it does. TryTell and
-	// Ask never wait. Default 500 ms; negative: Tell doesn't wait either.
+	// BackpressureTimeout is how long Tell waits when the buffer for a peer is full and the peer
+	// reads no messages. As long as the peer keeps reading, however slowly, Tell waits without a
+	// limit, so sending too fast loses nothing. After the timeout, Tell doesn't wait for that peer
+	// again until the peer resumes reading. TryTell and Ask never wait. Default 500 ms; negative:
+	// Tell doesn't wait either.
 	BackpressureTimeout time.Duration
 	// BufferMax is the size of the outbound buffer for ordinary messages to one node. When the
 	// buffer is full, Tell waits (see BackpressureTimeout) and TryTell returns
-	// [actor.ErrBackpressure]. Asks and their answers may exceed a full buffer by a quarter.
-	// Larger hides slow nodes for longer, and costs up to twice
-	// as much memory for each of them. Default 4 MiB.
+	// [actor.ErrBackpressure]. Asks and their answers may exceed the limit by a quarter. A larger
+	// buffer shields senders from a slow peer for longer, and each slow peer costs up to twice
+	// BufferMax in memory. Default 4 MiB.
 	BufferMax int
 	// ControlBufferMax is the size of the outbound buffer for control messages to one node. Default 8 MiB.
 	ControlBufferMax int
 
-	// MemoryMax is the memory budget of this process. While a garbage
-	// collection would leave less than a tenth of it free, user messages from other nodes
-	// become dead letters here, with the reason DropOverloaded, and their askers get
-	// [actor.ErrOverloaded]. Control and system messages, types registered with
-	// codec.HighPriority and answers to asks of this node still pass. Other messages pass
-	// again once 15 % are free, after a second at least; see [Overloaded]. Lower leaves
-	// more to other processes, and refuses sooner. Default: the limit that the system's
-	// Memory has (GOMEMLIMIT) when remoting starts. If there is none, or MemoryMax is
-	// negative, nothing is refused.
+	// MemoryMax is the memory budget of this process. While live memory (the memory that a garbage
+	// collection can't free) exceeds 90 % of the budget, user messages from other nodes become dead
+	// letters with the reason DropOverloaded, and their askers receive [actor.ErrOverloaded].
+	// Control and system messages, types registered with codec.HighPriority, and answers to this
+	// node's asks are still accepted. The refusal lasts at least a second, and until 15 % of the
+	// budget is free; see [Overloaded]. A lower value leaves more memory to other processes, and
+	// refuses messages sooner. Default: the limit of the system's Memory (GOMEMLIMIT) when remoting
+	// starts. If there is no such limit, or MemoryMax is negative, nothing is refused.
 	MemoryMax int64
 
-	// HandshakeTimeout bounds connecting and the handshake. Default 5 s.
+	// HandshakeTimeout is the time limit for opening a connection and completing its handshake.
+	// Default 5 s.
 	HandshakeTimeout time.Duration
-	// FrameTimeout is how long a frame may take from its first byte to its last. A
-	// connection that exceeds it is closed after once to twice that time. Shorter ends
-	// slow attackers sooner, and slow networks too. Default 10 s.
+	// FrameTimeout is how long an incoming frame may take from its first byte to its last. A
+	// connection that exceeds the limit is closed within twice that time. A shorter timeout
+	// disconnects deliberately slow attackers sooner, but also peers on slow networks. Default
+	// 10 s.
 	FrameTimeout time.Duration
-	// AcceptRate is how many connections are accepted each second, half as many from one
-	// host. Connections beyond that are closed at once, and their nodes try again. Lower
-	// spares the processor, higher lets more nodes start at the same moment. Default 200;
-	// negative: no limit.
+	// AcceptRate is the maximum number of connections that this node accepts per second. A single
+	// host may use half of that rate. Excess connections are closed immediately, and their dialers
+	// retry. A lower rate saves processor time, and a higher rate lets more nodes start
+	// simultaneously. Default 200; negative: no limit.
 	AcceptRate int
-	// DeliverBy is how long messages wait for a connection before they become dead
-	// letters. Longer survives longer outages, and delivers older messages after them.
-	// Default 20 s.
+	// DeliverBy is how long messages wait for a connection before they become dead letters. With a
+	// larger value, messages survive longer outages, but may be older when they arrive. Default
+	// 20 s.
 	DeliverBy time.Duration
 	// GiveUpAfter is how long system messages (watch, terminated, stop) may stay
 	// unacknowledged before the peer is quarantined. Default 10 min, or 24 h in a cluster with zones.
 	GiveUpAfter time.Duration
-	// ReconnectMax is the longest pause between attempts to connect. The first pause is
-	// 50 ms, each further one twice as long, less a random part of up to half. Shorter
-	// finds a node that is back sooner, and bothers one that isn't more often. Default 1
-	// s.
+	// ReconnectMax is the longest pause between attempts to connect. The pause starts at 50 ms and
+	// doubles after each attempt; random jitter shortens it by up to half. A smaller value
+	// reconnects sooner to a node that has recovered, but dials a node that is down more often.
+	// Default 1 s.
 	ReconnectMax time.Duration
-	// StreamTimeout detects connections that stay open but deliver nothing, as behind a faulty
-	// proxy. The kernel doesn't notice such a fault. StreamTimeout is the time between pings on
-	// connections in use; a connection whose ping stays unanswered for as long is
-	// replaced. Shorter loses less, but must leave enough time for BufferMax bytes to get
-	// through the slowest line. Default 1 min.
+	// StreamTimeout is the interval between pings on connections that are in use, and also the time
+	// limit for the answer. A connection whose ping isn't answered in time is replaced. This
+	// detects connections that stay open but deliver nothing, for example through a faulty proxy,
+	// which the kernel doesn't notice. A shorter timeout loses fewer messages, but must leave
+	// enough time to send BufferMax bytes over the slowest link. Default 1 min.
 	StreamTimeout time.Duration
-	// IdleAfter is how long a connection without traffic stays open. It is closed within
-	// twice that time. Shorter frees sockets sooner, and the next message waits for a
+	// IdleAfter is how long a connection without traffic stays open. It is closed within twice that
+	// time. A smaller value frees sockets sooner, but the next message has to wait for a new
 	// handshake. Default 5 min.
 	IdleAfter time.Duration
-	// ForgetAfter is how long a peer may be idle before this node checks that the peer still exists. A peer that doesn't
-	// answer is declared gone. After twice that time its address is forgotten,
-	// together with the incarnations there that were declared gone: if one of them were
-	// still alive, it would be let in again. Connected nodes and members of a cluster are
-	// not probed. Shorter frees the memory of nodes that come and go sooner. Once 10 000
-	// addresses are known, nodes idle for twice IdleAfter are probed at once. Default 6
-	// h.
+	// ForgetAfter is how long a peer may be idle before this node checks that the peer still
+	// exists. A peer that doesn't answer is declared gone. After twice that time, this node forgets
+	// the address, including which of its incarnations were declared gone; if one of them were
+	// still running, it could connect again. Connected peers and members of a cluster are not
+	// checked. A smaller value frees the memory for short-lived peers sooner. Once 10 000 addresses
+	// are known, peers that have been idle for twice IdleAfter are checked immediately. Default
+	// 6 h.
 	ForgetAfter time.Duration
-	// IgnoreFailures switches off the heartbeats that find nodes with watched actors
-	// dead. Package cluster sets it: it judges failures itself, and calls
-	// [Remote.Quarantine].
+	// IgnoreFailures switches off remoting's own failure detection, which sends heartbeats to the
+	// nodes of watched actors. Package cluster sets it, because a cluster detects failures itself
+	// and then calls [Remote.Quarantine].
 	IgnoreFailures bool
-	// Heartbeat is the time between heartbeats to nodes with watched actors. Shorter
-	// finds deaths sooner and costs traffic. Default 1 s.
+	// Heartbeat is the interval between heartbeats to the nodes of watched actors. A shorter
+	// interval detects failures sooner, and causes more traffic. Default 1 s.
 	Heartbeat time.Duration
-	// AcceptablePause is how much longer than usual a node's heartbeats may be missing
-	// before it is declared dead. Longer tolerates longer stalls, and finds deaths later
-	// by as much. Default 10 s.
+	// AcceptablePause is how much longer than usual a node's heartbeats may be missing before it is
+	// declared dead. A larger value tolerates longer stalls, and delays the detection of failures
+	// by the same amount. Default 10 s.
 	AcceptablePause time.Duration
-	// FlushTimeout is how long [Remote.Flush] and [Remote.Close] wait while no peer
-	// accepts any messages. Then it bounds, at 1 s or more, the end of connections. Longer
-	// tolerates longer pauses of other nodes, and delays the stop if one is dead. Default 1 s.
-	// With the default, Flush on a member of a cluster waits as long as the failure detector does.
+	// FlushTimeout is how long [Remote.Flush] and [Remote.Close] wait while no peer accepts any
+	// messages. Close then waits up to the same time again, but with a limit of at least 1 s, for
+	// the connections to close. A larger value tolerates longer pauses of peers, but delays the
+	// shutdown if a peer is dead. Default 1 s. With the default, Flush on a member of a cluster
+	// waits as long as the failure detector does.
 	FlushTimeout time.Duration
 
 	// OrdinaryLanes is the former name of Connections, and applies if that field isn't set.
@@ -181,7 +185,8 @@ type Config struct {
 	RenewEvery time.Duration `setting:"-"`
 }
 
-// withDefaults fills in what isn't set. In the result, 0 means that something is switched off.
+// withDefaults returns c with defaults in place of unset fields. In the result, 0 means that a
+// feature is switched off.
 func (c Config) withDefaults() Config {
 	c = c.withFallbacks()
 	c.Listen = listenAddr(c.Listen)
@@ -212,15 +217,17 @@ func (c Config) withDefaults() Config {
 
 const flushTimeoutDefault = time.Second
 
-// orOff returns the default for 0, and 0 for a negative value, which switches something off.
+// orOff resolves a setting that a negative value switches off. It returns standard if v is 0, 0 if
+// v is negative, and otherwise v.
 func orOff[T int | time.Duration](v, standard T) T { return max(cmp.Or(v, standard), 0) }
 
-const largeShare = 4 // large messages of full size that may arrive at the same time
+const largeShare = 4 // number of maximum-size messages that may arrive concurrently
 
-// largeRoom is how much memory all incoming large messages together may take.
-func (c Config) largeRoom() int { return largeShare * c.LargeMax }
+// largeCapacity returns how many bytes all incoming large messages together may occupy.
+func (c Config) largeCapacity() int { return largeShare * c.LargeMax }
 
-// capabilities returns what this node offers to others.
+// capabilities returns the protocol version, features and size limit that this node offers in
+// handshakes.
 func (c Config) capabilities() proto.Capabilities {
 	can := proto.Capabilities{Version: proto.Version, Features: proto.FeatureNotices | proto.FeatureCauses | proto.FeatureLifelines, LargeMax: c.LargeMax}
 	if c.CompressFrom > 0 {
@@ -229,8 +236,9 @@ func (c Config) capabilities() proto.Capabilities {
 	return can
 }
 
-// window returns the limits for system messages. Heartbeats and gossip queue behind the window and behind resent
-// messages, so both are small: on a link of 1 Mbit/s, the window takes a second.
+// window returns the limits for unacknowledged system messages. Heartbeats and gossip share their
+// connection, so the amounts in flight and resent at once are small: on a link of 1 Mbit/s, a full
+// window takes a second to send.
 func (c Config) window() assoc.WindowLimits {
 	return assoc.WindowLimits{
 		Count: 4096, Bytes: min(128<<10, c.ControlBufferMax/4),
@@ -266,7 +274,8 @@ func (c Config) limits() assoc.Limits {
 	return l
 }
 
-// listenAddr fills in the host: without one, only the loopback interface is opened.
+// listenAddr returns the address to bind for the setting listen. A missing host becomes the
+// loopback interface.
 func listenAddr(listen string) string {
 	if listen == "" {
 		return net.JoinHostPort(loopback, "0")

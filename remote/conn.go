@@ -9,15 +9,18 @@ import (
 )
 
 var (
-	// errNoMore ends a stream that this node no longer reads.
+	// errNoMore stops the processing of input from a connection that this node is closing.
 	errNoMore = errors.New("stream is over")
-	// errSilent ends an open stream that delivers nothing.
+	// errSilent is the reason for closing a connection that looks open, but on which the peer
+	// doesn't answer.
 	errSilent = errors.New("nothing comes back on it")
-	// errUnanswered ends an attempt to connect that took too long.
+	// errUnanswered is the reason for abandoning a dial whose handshake has timed out.
 	errUnanswered = errors.New("no answer to the handshake in time")
-	// errNotDrained ends a stream that was about to be replaced.
+	// errNotDrained is the reason for closing a connection during rotation, if the peer doesn't
+	// confirm the last messages in time.
 	errNotDrained = errors.New("the connection was about to be replaced, but the peer didn't confirm in time what it had received")
-	// errClosing is the cause of messages that are dropped because remoting ends.
+	// errClosing is the cause reported for messages that are dropped because remoting is shutting
+	// down.
 	errClosing = errors.New("remoting of this node is closed, or about to be")
 )
 
@@ -29,7 +32,8 @@ func certificateOf(c transport.Conn) *x509.Certificate {
 	return nil
 }
 
-// channelBinding identifies an encrypted connection at both ends; nil: not encrypted.
+// channelBinding returns bytes that uniquely identify an encrypted connection, and are equal at
+// both ends. It returns nil if c isn't encrypted.
 func channelBinding(c transport.Conn) []byte {
 	if s, ok := asSecure(c); ok {
 		return s.ChannelBinding()
@@ -45,7 +49,8 @@ func revalidate(c transport.Conn) error {
 	return nil
 }
 
-// makeLifeline returns the addresses of both ends; none if the transport doesn't promise what a lifeline needs.
+// makeLifeline turns c into a lifeline, and returns the canonical addresses of its two ends. Both
+// are empty if the transport doesn't support lifelines.
 func makeLifeline(c transport.Conn) (local, remote string) {
 	if l, ok := c.(transport.LifelineConn); ok {
 		local, remote = l.MakeLifeline()
@@ -53,8 +58,9 @@ func makeLifeline(c transport.Conn) (local, remote string) {
 	return canonical(local), canonical(remote)
 }
 
-// canonical removes what two ends of a direct connection may spell differently: the IPv6 form of
-// an IPv4 address, and the zone, which names a local interface.
+// canonical normalises addr, so that both ends of a direct connection spell it identically. It
+// converts an IPv4-mapped IPv6 address to IPv4, and removes the IPv6 zone, which names a local
+// interface.
 func canonical(addr string) string {
 	a, err := netip.ParseAddrPort(addr)
 	if err != nil {

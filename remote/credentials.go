@@ -20,8 +20,8 @@ type keyReloader struct {
 	failed string // the last logged error
 }
 
-// pollKeys loads the keys again when their files have changed. A timer calls it, and
-// it reads the files on a goroutine of the executor.
+// pollKeys reloads the TLS keys if their files have changed, and schedules the next check. It is
+// called by a timer, so it leaves the file I/O to a goroutine of the executor.
 func (r *endpoint) pollKeys(k *keyReloader) {
 	if r.closing.Load() {
 		return

@@ -15,49 +15,53 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// delivery decodes and delivers the messages of an inbound connection. Only Data touches
-// it.
+// delivery decodes the messages of one inbound connection, and passes them to their receivers. It
+// has no lock, because only inbound.Data uses it.
 //
-// A message names its receiver, its sender and its type, each by index or by name. The
-// first time that a name comes, delivery checks what it leads to, and remembers the
-// result. An index stands for a name that was remembered before.
+// A frame identifies its receiver, sender and message type either by name or by an index into a
+// table of frequent names. delivery resolves and checks each name when it first occurs, and caches
+// the result. Only names that have passed this check are assigned an index.
 type delivery struct {
-	node     *node
-	peer     *peer  // nil: the dialer hasn't proved itself yet
-	from     string // the network address of the connection
-	who      proto.Identity
-	class    Class
-	denied   codec.Permission
-	lane     proto.LaneID
-	got      uint64    // messages that have arrived on this lane, including its former connections
-	refusing bool      // memory is short, and new work is refused
-	arrived  time.Time // see arrival; zero: the clock wasn't read for this piece
+	node   *node
+	peer   *peer  // the node that dialed; nil until it has authenticated
+	from   string // network address of the connection's remote end
+	who    proto.Identity
+	class  Class
+	denied codec.Permission
+	lane   proto.LaneID
+	// got is the number of messages that have arrived on this lane, including on its earlier
+	// connections.
+	got      uint64
+	refusing bool      // set while low memory makes this node refuse new work
+	arrived  time.Time // when the current read arrived; zero until first needed
 
 	receivers names[*receiver]
 	senders   names[actor.PID]
 	types     names[*codec.Decoding]
 	indexes   indexes
-	port      actor.Port // a copy, which collects the messages of this connection
-	key       []byte     // scratch
-	ask       receiver   // scratch
-	links     []link     // unused ones, for the next asks
+	port      actor.Port // private copy of the port, to batch this connection's messages
+	key       []byte     // reusable buffer for building cache keys
+	ask       receiver   // reusable receiver value for messages addressed to asks
+	links     []link     // preallocated links for replying to the next incoming asks
 
-	delivered uint64 // messages not yet added to the peer's instruments
+	delivered uint64 // delivered messages not yet added to the peer's statistics
 	sampling  sampling
-	exit      *decoderExit // nil, except while a goroutine ends that a decoder has ended
+	exit      *decoderExit // set while a decoder's or tracer's runtime.Goexit unwinds
 }
 
-// decoderExit notes that a decoder or a tracer has called runtime.Goexit, and that its message is dealt with.
+// decoderExit records that a decoder or a tracer has called runtime.Goexit, and that the message in
+// question has already been delivered or dropped.
 type decoderExit struct {
-	fatal error // ends the connection; nil: it goes on
+	fatal error // reason to close the connection; nil to continue reading
 }
 
-// rejection is why a message that has arrived becomes a dead letter.
+// rejection is an error that turns an incoming message into a dead letter. Other delivery errors
+// close the connection.
 type rejection struct {
 	reason actor.DropReason
 	cause  error
-	uid    uint64 // the incarnation of this node that the message is for; 0: the current one
-	fatal  error  // ends the connection; nil: it goes on
+	uid    uint64 // incarnation that the message addresses; 0 for the current one
+	fatal  error  // reason to close the connection as well; usually nil
 }
 
 func (r *rejection) Error() string { return r.cause.Error() }
@@ -69,7 +73,8 @@ var (
 	errMemory      = errors.New("that node is short of memory; see Config.MemoryMax")
 )
 
-// message delivers a message by its fields. An error ends the connection.
+// message parses the body of a message frame, decompresses it if necessary, and delivers the
+// message. If it returns an error, the connection must be closed.
 func (d *delivery) message(body []byte) error {
 	var m proto.Message
 	if err := m.Read(body); err != nil {
@@ -92,7 +97,8 @@ func (d *delivery) unpack(body []byte) ([]byte, error) {
 	return proto.Unpack(body, max(d.node.self.FrameMax, d.node.self.Can.LargeMax))
 }
 
-// deliver hands a message to its receiver, or makes it a dead letter.
+// deliver decodes m and passes it to its receiver, or reports it as a dead letter. It only returns
+// an error if the connection must be closed.
 func (d *delivery) deliver(m *proto.Message) error {
 	var to *receiver
 	var from actor.PID
@@ -119,6 +125,8 @@ func (d *delivery) deliver(m *proto.Message) error {
 	} else {
 		typ, err = d.typeOf(m.Name)
 	}
+	// When memory is low, refuse by type before decoding allocates anything. Answers to asks are
+	// exempt, because they complete work instead of starting it.
 	short := d.refusing && !to.actor.IsZero()
 	if short && (err != nil || !mayPassShortage(typ.Type())) {
 		return d.reject(m, &rejection{reason: actor.DropOverloaded, cause: errMemory})
@@ -154,8 +162,9 @@ func (d *delivery) deliver(m *proto.Message) error {
 	return nil
 }
 
-// arrival returns when the current piece of data arrived, so that its asks share one reading of the clock.
-// All of them were sent before that time, so no deadline ends earlier here than for its asker.
+// arrival returns when the bytes of the current Data call arrived. It reads the clock once for all
+// asks in those bytes. They were all sent before that time, so a deadline computed from it never
+// expires earlier than the asker's own.
 func (d *delivery) arrival() time.Time {
 	if d.arrived.IsZero() {
 		d.arrived = d.node.clock.Now()
@@ -163,7 +172,8 @@ func (d *delivery) arrival() time.Time {
 	return d.arrived
 }
 
-// collectTraced shows a message to the tracer and collects it, even if the tracer ends the goroutine.
+// collectTraced reports the arrival of msg to the tracer, and then queues msg for its receiver,
+// even if the tracer calls runtime.Goexit.
 func (d *delivery) collectTraced(to *receiver, msg any, from actor.PID, trace actor.Trace) {
 	returned := false
 	defer func() {
@@ -176,7 +186,8 @@ func (d *delivery) collectTraced(to *receiver, msg any, from actor.PID, trace ac
 	returned = true
 }
 
-// collect passes a decoded message on.
+// collect adds a message for an actor to the batch that flushBatch delivers. A message for an ask
+// is delivered immediately.
 func (d *delivery) collect(to *receiver, msg any, from actor.PID) {
 	if !to.actor.IsZero() {
 		d.port.Collect(to.actor, msg, from)
@@ -185,10 +196,10 @@ func (d *delivery) collect(to *receiver, msg any, from actor.PID) {
 	}
 }
 
-func (d *delivery) handOver() { d.port.Flush() }
+func (d *delivery) flushBatch() { d.port.Flush() }
 
-// receiver looks up the receiver of a message that gives it by name, and checks whether
-// the peer may send there.
+// receiver resolves the receiver of m, which m identifies by name instead of by index, and checks
+// that the peer may send to it.
 func (d *delivery) receiver(m *proto.Message) (*receiver, error) {
 	var e proto.Envelope
 	if err := e.ReadTarget(m); err != nil {
@@ -222,15 +233,15 @@ func (d *delivery) receiver(m *proto.Message) (*receiver, error) {
 	return to, nil
 }
 
-// sender looks up the sender of a message that gives it by name, and checks whether the
-// peer can speak for it.
+// sender resolves the sender of m, which m identifies by name instead of by index, and checks that
+// the peer may send on that sender's behalf.
 func (d *delivery) sender(m *proto.Message) (actor.PID, error) {
 	form := m.Flags & proto.SenderForm
 	var s proto.Sender
 	if err := s.Read(m); err != nil {
 		return actor.PID{}, err
 	}
-	ask := wire.IsAskPath(string(s.Path)) // an ask sends once, so it is never remembered
+	ask := wire.IsAskPath(string(s.Path)) // an ask sends only one message, so it isn't cached
 	if !ask {
 		d.key = append(append(d.key[:0], form), m.Sender...)
 		if pid, ok := d.senders.find(d.key); ok || form == proto.SenderNobody {
@@ -256,10 +267,12 @@ func (d *delivery) sender(m *proto.Message) (actor.PID, error) {
 	return pid, nil
 }
 
-// linksAtOnce is how many links to asks share an allocation. An ask that stays open keeps the memory of all of them.
+// linksAtOnce is how many links for replying to asks are allocated together. It is small, because
+// one unanswered ask keeps the whole allocation alive.
 const linksAtOnce = 4
 
-// askerAt returns the ref of an ask. Most asks are on the connection's peer, which spares them the node's table of peers and its lock.
+// askerAt returns the ref for replying to the ask at loc. Most asks are on this connection's peer,
+// in which case askerAt avoids a lookup in the node's table of peers, and that table's lock.
 func (d *delivery) askerAt(loc *actor.Location) actor.PID {
 	if loc.Addr != d.peer.addr || loc.Addr == d.node.self.Addr || loc.Addr == "" {
 		return d.node.sys.RefOf(*loc)
@@ -298,7 +311,7 @@ func (d *delivery) decode(t *codec.Decoding, to *receiver, m *proto.Message) (ms
 	scope.Denied = d.denied
 	returned := false
 	defer func() {
-		if !returned { // the codec turns panics into errors
+		if !returned { // runtime.Goexit: the codec turns panics into errors
 			d.exit = &decoderExit{fatal: d.reject(m, d.undecodable(m, to, errDecoderExit))}
 		}
 	}()
@@ -321,8 +334,8 @@ func (r *receiver) name() string {
 	return r.path
 }
 
-// undecodable counts and logs a message that can't be decoded, or whose type its sender
-// may not use.
+// undecodable counts and logs a message that can't be decoded, or whose type the peer may not send,
+// and returns the rejection for it. An err that indicates a malformed frame is returned unchanged.
 func (d *delivery) undecodable(m *proto.Message, to *receiver, err error) error {
 	if errors.Is(err, proto.ErrMalformed) {
 		return err
@@ -351,8 +364,8 @@ func (d *delivery) nameOf(m *proto.Message) string {
 	return string(m.Name)
 }
 
-// reject makes a message a dead letter. It returns the error if that has to end the
-// connection.
+// reject reports m as a dead letter if err is a rejection. It returns an error if the connection
+// must be closed, which is always the case for other kinds of err.
 func (d *delivery) reject(m *proto.Message, err error) error {
 	why, ok := errors.AsType[*rejection](err)
 	if !ok {
@@ -365,6 +378,8 @@ func (d *delivery) reject(m *proto.Message, err error) error {
 	if err != nil {
 		return err
 	}
+	// Leave a forged sender out of the dead letter, so that nothing is attributed or reported to
+	// it.
 	if why.cause == errForged {
 		e.From = proto.Sender{}
 	} else if m.IsForwarded() {
@@ -379,11 +394,13 @@ func (d *delivery) reject(m *proto.Message, err error) error {
 	return why.fatal
 }
 
-// errUndecodableRate ends a connection on which too many messages can't be decoded.
+// errUndecodableRate is the reason for closing a connection on which too many messages can't be
+// decoded.
 var errUndecodableRate = errors.New("more than 100 messages a second can't be decoded; do both nodes have the same types under the same names?")
 
-// countUndecodable returns an error if too many messages can't be decoded. Types that aren't
-// registered here don't count: a newer release may send some.
+// countUndecodable counts the decoding error err, and returns an error if the peer has exceeded the
+// permitted rate. Unregistered types aren't counted, because a newer release may legitimately send
+// them.
 func (d *delivery) countUndecodable(err error) error {
 	if errors.Is(err, codec.ErrUnregistered) {
 		return nil
@@ -397,27 +414,30 @@ func (d *delivery) countUndecodable(err error) error {
 	return errUndecodableRate
 }
 
-// isRefused reports whether a message is refused because memory is short. head is its
-// beginning, which may be too short to tell.
+// isRefused reports whether a large message must be refused because this node is low on memory.
+// head is the start of the message; if it is too short to decide, the result is false.
 func (d *delivery) isRefused(head []byte) bool {
 	if !d.refusing {
 		return false
 	}
 	e, err := proto.ReadEnvelopeHead(head)
 	if err != nil || wire.IsAskPath(string(e.Path)) {
-		return false // an answer ends work and begins none
+		return false // an answer completes work instead of starting it
 	}
 	t, err := d.node.sys.Registry().Named(string(e.Name))
 	return err != nil || !mayPassShortage(t)
 }
 
-// refused makes a dead letter of a refused message. Only its beginning was kept.
+// refused reports a dead letter for a large message that was refused because of low memory. head is
+// the start of the message; the rest was discarded.
 func (d *delivery) refused(head []byte) error {
 	var m proto.Message
 	if err := m.Read(head[1:]); err != nil {
 		return err
 	}
 	d.got++
+	// Memory may have recovered since the first part arrived, but the truncated message must still
+	// be refused.
 	now := d.refusing
 	d.refusing = true
 	err := d.deliver(&m)

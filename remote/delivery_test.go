@@ -98,7 +98,7 @@ func BenchmarkDelivery(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			d.handOver()
+			d.flushBatch()
 		})
 	}
 }

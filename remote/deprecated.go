@@ -133,7 +133,8 @@ type CertifiedConn interface {
 	Recheck() error
 }
 
-// asSecure returns c as a secure connection, whichever of the two forms it has.
+// asSecure returns c as a transport.SecureConn, adapting the deprecated [SecureConn] if necessary.
+// It returns false if c implements neither.
 func asSecure(c transport.Conn) (transport.SecureConn, bool) {
 	switch c := c.(type) {
 	case transport.SecureConn:
@@ -149,7 +150,8 @@ type formerSecure struct{ SecureConn }
 func (c formerSecure) ChannelBinding() []byte       { return c.Binding() }
 func (c formerSecure) VerifyAddr(addr string) error { return c.Entitled(addr) }
 
-// asCertified returns c as a connection with a certificate, whichever of the two forms it has.
+// asCertified returns c as a transport.CertifiedConn, adapting the deprecated [CertifiedConn] if
+// necessary. It returns false if c implements neither.
 func asCertified(c transport.Conn) (transport.CertifiedConn, bool) {
 	switch c := c.(type) {
 	case transport.CertifiedConn:

@@ -1,45 +1,62 @@
 // Package remote connects actor systems over TCP or TLS, so that refs work across processes.
 // Package cluster starts remoting itself; a program without a cluster calls [Start].
 //
+// # Usage
+//
+// [Start] attaches remoting to an actor system. From then on, the system's refs include its network
+// address, so they can be sent inside messages and used on other nodes. actor.System.RefAt creates
+// a ref from an address and a path. The events [Connected], [Gone], [DeclaredDead], [NotConnected]
+// and [ConnectionLost] are published on the system's event stream.
+//
+// A node dials several connections to each peer. The control connection carries heartbeats, system
+// messages (watch, unwatch, terminated and stop) and control messages, which are messages whose
+// types are registered as such, for example gossip. One or more connections carry ordinary
+// messages, and another one is opened if there are large messages. Messages only travel from the
+// node that dialed a connection; the opposite direction carries acknowledgements.
+//
 // # Guarantees
 //
-//   - A message to an actor of another node arrives at most once. Messages between one sender and
-//     one receiver keep their order, whatever their sizes and [Config.Connections]. On the connections,
-//     only control messages overtake others. docs/concepts/delivery.md lists the exceptions that arise
-//     elsewhere, such as with selections.
-//   - No message is lost silently, and none is lost while a connection lasts. When a connection
-//     ends, [ConnectionLost] reports how many of its messages were not read, or may not have been
-//     read. Messages that never leave become dead letters with a reason. Tell applies backpressure:
-//     it waits for a node that is slower than its senders, as long as the node accepts any messages
+//   - A message to an actor on another node arrives at most once. Messages from one sender to one
+//     receiver keep their order, regardless of their sizes and of [Config.Connections]. Within
+//     remoting, only control messages overtake other messages. docs/concepts/delivery.md lists the
+//     exceptions that arise elsewhere, such as with selections.
+//   - No message is lost silently, and none is lost while its connection stays open. When a
+//     connection breaks, [ConnectionLost] reports how many of its messages were not read, or may
+//     not have been read. Messages that can't be sent become dead letters with a reason. Tell
+//     applies backpressure: it waits for a slow peer as long as that peer keeps accepting messages
 //     ([Config.BackpressureTimeout]).
 //   - A connection that the network has dropped silently is replaced within seconds if a watched
-//     node doesn't answer, or a missing answer is reported to [Remote.CheckConnection].
-//   - System messages (watch, unwatch, terminated, stop) between two incarnations arrive exactly
-//     once and in order, or one of the incarnations is declared gone. Terminated comes after the
-//     messages that the actor had sent before. A burst waits for room in a window of 128 KiB, without
-//     blocking its senders, so a million watches may begin or end at once. An unwatch cancels a watch that
-//     still waits, and neither is sent.
-//   - A watcher gets exactly one Terminated for each watched incarnation, even if its node dies, restarts
-//     or is quarantined.
+//     node doesn't answer heartbeats, or if the program calls [Remote.CheckConnection].
+//   - System messages between two incarnations arrive exactly once and in order, unless one of the
+//     incarnations is declared gone. Terminated arrives after the messages that the stopped actor
+//     had sent. At most 128 KiB of system messages are in flight, and the rest are queued without
+//     blocking their senders, so a million watches may be added or removed at once. An unwatch
+//     cancels a watch that is still queued, and neither is sent.
+//   - A watcher receives exactly one Terminated for each watched incarnation, even if the watched
+//     actor's node dies, restarts or is quarantined.
 //   - An incarnation of a node is identified by its uid. Messages for one incarnation are never
 //     delivered to the next incarnation at the same address. Quarantine applies permanently to one
-//     uid, and the next incarnation is admitted immediately. To learn which incarnation is at an
-//     address, a node probes the address, and never relies on a delayed message.
-//   - Control messages, system messages and heartbeats have a separate connection, so they never queue behind
-//     ordinary messages. Large messages travel in parts ([Config.LargeMax]), and delay only small messages
-//     for receivers of large ones.
-//   - For a cluster with proof of death, a node keeps lifelines: idle connections that a running process ends only
-//     with a reset. Only an orderly end of a lifeline whose two ends see the same addresses and ports counts as
-//     the end of a process. A lifeline's failures don't affect other connections, and cause no events.
-//   - Whatever arrives at the port, the process doesn't panic, keeps accepting other connections,
-//     and allocates no more than one frame and a read buffer of 256 KiB for each connection, and
-//     four large messages in all.
-//   - With [Config.Secrets] or TLS, an unauthenticated peer gets no further than a greeting and a
-//     proof, each of fixed layout and at most 4 KiB. Both ends authenticate on every connection.
-//   - Memory for each peer is bounded: twice [Config.BufferMax] and [Config.ControlBufferMax], up to four
-//     times while the messages of a broken connection are encoded again; [Config.LargeBufferMax], and BufferMax behind large messages; and
-//     512 MiB of system messages, or 128 MiB once the peer has acknowledged none for 30 s; beyond those limits the peer is declared gone. Nodes
-//     that come and go are forgotten ([Config.ForgetAfter]).
+//     uid, and the next incarnation can connect immediately. To learn which incarnation is at an
+//     address, a node dials the address; it never relies on a message, which may have been delayed.
+//   - Control messages, system messages and heartbeats never queue behind ordinary messages. Large
+//     messages are sent in parts ([Config.LargeMax]), and delay only those small messages whose
+//     receivers are also waiting for a large message.
+//   - For a cluster with proof of death, a node keeps lifelines: idle connections that a running
+//     process only ever closes with a reset. An orderly close therefore proves that the process has
+//     exited, provided that both ends of the lifeline see the same addresses and ports. A
+//     lifeline's failures don't affect other connections, and cause no events.
+//   - No input on the port makes the process panic or stop accepting other connections. Input can
+//     make it allocate at most one frame and a read buffer of 256 KiB per connection, plus four
+//     large messages in total.
+//   - With [Config.Secrets] or TLS, a node reads nothing from an unauthenticated peer except two
+//     handshake frames, each with a fixed layout and at most 4 KiB. Both ends authenticate on every
+//     connection.
+//   - The memory for each peer is bounded. Ordinary and control messages use twice
+//     [Config.BufferMax] and [Config.ControlBufferMax], or up to four times while the messages of a
+//     broken connection are encoded again. Large messages use [Config.LargeBufferMax], plus
+//     BufferMax for the small messages queued behind them. System messages use 512 MiB, or 128 MiB
+//     once the peer has acknowledged none for 30 s; beyond these two limits the peer is declared
+//     gone. Peers that have disappeared are eventually forgotten ([Config.ForgetAfter]).
 //
 // # Duties
 //
@@ -47,37 +64,59 @@
 //   - Choose how peers are authenticated. By default there is no authentication, and remoting
 //     listens on the loopback interface only. TLS (package transport) provides encryption and
 //     mutual authentication. [Config.Secrets] authenticates both ends with a shared secret, and
-//     encrypts nothing. The names of clusters prevent mistakes, not attacks.
-//   - Trust members. A member may send to every actor, and name any sender that lives on a third
-//     node. Admit programs that you don't control as a [Client] or an [Observer]; see [Access].
+//     encrypts nothing. Cluster names prevent mistakes, not attacks.
+//   - Give the class [Member] only to nodes that you trust. Such a node may send to every actor,
+//     and may claim that a message is from any actor on a third node. Give programs that you don't
+//     control the class [Client] or [Observer]; see [Access].
 //   - Stop the system, or call [Remote.Close], so that other nodes are notified instead of having
 //     to detect a failure.
-//   - In a cluster, let the cluster judge failures: [Config.IgnoreFailures] and [Remote.Quarantine].
+//   - In a cluster, leave failure detection to the cluster; see [Config.IgnoreFailures] and
+//     [Remote.Quarantine].
 //
-// # Tour
+// # Goroutines
 //
-// [Start] attaches remoting to a system. From then on refs have an address, travel inside messages
-// and work where they arrive; actor.System.RefAt makes a ref from an address and a path. A node
-// dials each of its peers with one connection for control messages, one or more for ordinary
-// messages, and one for large messages if there are any. Only acknowledgements travel in the
-// opposite direction. [Connected], [Gone], [DeclaredDead], [NotConnected] and [ConnectionLost] are
-// published on the system's event stream.
-//
-// No goroutine of this package outlives a call. The package runs inside calls of its transport
-// (package [github.com/troupe-go/troupe/remote/transport]), of timers and of senders, which is why
-// the same code runs on TCP, in memory (testkit/memnet) and in the simulator (testkit/simtest).
+// This package has no long-running goroutines. Its code runs inside calls from the transport
+// (package [github.com/troupe-go/troupe/remote/transport]), from timers and from senders. That is
+// why the same code runs on TCP, in memory (testkit/memnet) and in the simulator (testkit/simtest).
 package remote
 
-// Reading order: from the bottom layer up. A file uses files of lower layers, and files listed before it
-// in its own:
+// # Design
 //
-//	remote     remote, endpoint, spawn, close, revalidate, rotate, credentials, stats, start
-//	incoming   frame_deadline, reply_stream, greeting, parts, indexes, delivery, inbound, accept
-//	sending    header, link, peers, lifeline_conn, lifelines
-//	peer       outbox, announcer, unwritten, introduction, outbound, peer_class, route, outbox_drop, postponed, peer, receipt
-//	node       gate, undecodable, instruments, secret_table, node, names, admission
-//	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, last_messages, spawner
+// Remoting has to keep messages in order and account for every loss, although connections break and
+// peers restart at the same address. The decisions are separated from the I/O. internal/proto
+// encodes and decodes frames, internal/queue buffers outgoing frames, and internal/assoc is a
+// protocol core that decides when to dial, retry or give up. This package connects the three to the
+// transport and to the actor system.
 //
-// Below them are the packages internal/queue (messages that wait to be sent, and when to write them) and
-// internal/assoc (decisions about one address), both on internal/proto (bytes), and transport, which
-// knows none of these.
+// The traffic to a peer is divided into lanes: one for control traffic, one or more for ordinary
+// messages, and one for large messages. A lane is a send queue together with its current
+// connection, which is also called a stream. The queue outlives its connections. The probe lane has
+// no queue: it only performs a handshake, to find out which incarnation is at the address.
+//
+// An endpoint implements Remote. It consists of a node (settings and state shared by all parts),
+// the table of peers, the acceptor and the lifelines.
+//
+// To send, a remote ref calls its link, which encodes the message on the sender's goroutine and
+// appends the frame to one of the peer's sendQueues. An outbound connection passes the frames to
+// the transport. On the receiving node, an inbound connection splits the bytes into frames, and its
+// delivery checks permissions, decodes the messages and puts them into mailboxes, all on the
+// transport's goroutine. While a connection is open, user messages bypass the association.
+//
+// Everything else, including system messages, timers and changes of connections, is an input for
+// the association, and goes through peer.post. The goroutine that finds no other goroutine applying
+// inputs becomes the peer's runner, and applies them until none are left. The association therefore
+// needs no lock, and its effects can post further inputs. Senders read the peer's state from atomic
+// snapshots, such as sendQueues.known. Each mutex guards fields of its own type, and none is held
+// while user encoders or decoders run.
+//
+// Three invariants preserve the order of messages:
+//
+//   - A replacement connection is welcomed only after the reader of the old connection has stopped
+//     (acceptor.welcome).
+//   - A large message waits until the earlier ordinary messages have been read, and later small
+//     messages for its receiver use the lane for large messages until it has been read
+//     (link.sendLarge, link.follow).
+//   - A Terminated records how many messages had been queued on the other lanes, and the receiving
+//     node holds it back until they have arrived or those lanes fall silent (link.SendSystem).
+//
+// Start reading with link.go, then peer.go and inbound.go.

@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// endpoint assembles the parts of remoting behind a [Remote].
+// endpoint implements [Remote]. It combines the shared node state, the table of peers, the inbound
+// connections and the lifelines.
 type endpoint struct {
 	*node
 	*peers
@@ -20,7 +21,8 @@ type endpoint struct {
 	plaintext bool
 	offers    offers
 
-	leavingMu  sync.Mutex
+	leavingMu sync.Mutex
+	// leaving counts the peers whose shutdown handshake is still in progress.
 	leaving    int
 	flushTimer actor.Timer
 	closed     actor.Latch
@@ -37,7 +39,8 @@ func (r *endpoint) met(addr string) { r.lifelines.met(addr) }
 
 var errEarlierSelf = errors.New("the ref is of an earlier incarnation of this node")
 
-// linkTo returns the way to an actor of another node.
+// linkTo returns the link through which a ref sends to the remote actor at to. The link drops all
+// messages if to is on an earlier incarnation of this node, or if the limit on peers is reached.
 func (r *endpoint) linkTo(to actor.Location) actor.Link {
 	if to.Addr == r.self.Addr {
 		return &deadLink{node: r.node, to: to, reason: actor.DropStopped, cause: errEarlierSelf}

@@ -8,37 +8,37 @@ type Connected struct {
 	UID  uint64
 }
 
-// TypesDiffer is published after Connected if that node had other message types in its registry than this
-// one when remoting started. That is normal during a rolling upgrade, and for nodes with different tasks.
-// Messages that can't be decoded are dropped, and logged the first time for each type.
+// TypesDiffer is published after [Connected] if the peer and this node had different message types
+// registered when they started remoting. That is normal during a rolling upgrade, and for nodes
+// with different tasks. Messages that can't be decoded are dropped, and logged once per type.
 type TypesDiffer struct {
 	Addr string
 	UID  uint64
 }
 
-// Gone is published once for each incarnation of another node that has ended: it was
-// replaced, stopped, or declared dead. Watchers of its actors have got their Terminated.
+// Gone is published once for each incarnation of a peer that has been replaced, has stopped, or has
+// been declared dead. By then, Terminated has been sent to the local watchers of its actors.
 type Gone struct {
 	Addr   string
 	UID    uint64
 	Reason string
 }
 
-// DeclaredDead is published when another node refuses this one because it has declared
-// this incarnation dead. Only a restart of this system helps.
+// DeclaredDead is published when a peer refuses a connection because it has declared this node's
+// incarnation dead. This system must be restarted before it can communicate with that peer again.
 type DeclaredDead struct {
-	// By is the address of that node, UID its incarnation.
+	// By and UID are the address and the incarnation of the peer that has declared this node dead.
 	By  string
 	UID uint64
 }
 
-// ConnectionLost is published when a connection to another node broke, or ended with
-// unread messages on it. Messages that had not been sent yet go out on the next
-// connection, and system messages are repeated until they arrive.
+// ConnectionLost is published when a connection to a peer has broken, or was closed before all its
+// messages were read. Messages that were still queued are sent on the next connection, and system
+// messages are resent until they arrive.
 type ConnectionLost struct {
 	Addr string
 	UID  uint64
-	// Control is true for the connection for control messages.
+	// Control is true if the lost connection was the one for control messages.
 	Control bool
 	// Lost is how many messages the other node has certainly not read. They
 	// count as dropped for the reason [actor.DropConnectionLost].
@@ -47,14 +47,14 @@ type ConnectionLost struct {
 	InDoubt uint64
 }
 
-// Overloaded is published when this node begins to refuse new work from other nodes
-// because memory is short, and when it accepts it again; see Config.MemoryMax. It is
-// published at most twice a second.
+// Overloaded is published when this node starts to refuse new work from other nodes because it is
+// low on memory, and again when it resumes accepting work; see Config.MemoryMax. It is published at
+// most twice a second.
 type Overloaded struct {
 	// Refusing reports whether new work is refused from now on.
 	Refusing bool
-	// Needed is how many bytes in use a garbage collection would not free, Max is the
-	// limit.
+	// Needed is the live memory in bytes, which a garbage collection would not free. Max is the
+	// memory limit in bytes.
 	Needed, Max int64
 }
 
@@ -64,29 +64,30 @@ type Overloaded struct {
 type Throttled struct {
 	Addr string
 	UID  uint64
-	// Control is true for the connection for control messages.
+	// Control is true if the closed connection was the one for control messages.
 	Control bool
-	// For is how long that incarnation can't open this connection again: one second at
-	// first, then twice as long each time, up to a minute. It is one second again
-	// once a minute has passed since the last time.
+	// For is how long the peer's incarnation is barred from reopening the connection. The time
+	// starts at one second, and doubles with each repetition, up to a minute. It returns to one
+	// second after a minute without throttling.
 	For time.Duration
 }
 
-// Denied is published when another node tried something that its class doesn't permit;
-// see [Access]. It never happens if all nodes are configured well.
+// Denied is published when a peer has attempted an operation that its class doesn't permit; see
+// [Access]. This never happens between correctly configured nodes.
 type Denied struct {
 	Addr  string
 	UID   uint64
 	Class Class
-	// What is what the node tried to do, and Path the actor that it tried it with, as
-	// that node spelled it.
+	// What describes the denied operation. Path is the path of the target actor, as the peer sent
+	// it.
 	What, Path string
 }
 
 // KeysLoaded is published when the files of Config.Keys have changed and were loaded
 // again.
 type KeysLoaded struct {
-	// Expires is the earliest end in the chain of the certificate now in use.
+	// Expires is the earliest expiry time in the chain of the certificate that is in use after the
+	// reload.
 	Expires time.Time
 	// Ended is how many connections were closed because the other end's certificate is no
 	// longer valid.
@@ -97,6 +98,6 @@ type KeysLoaded struct {
 // [Remote.RotateConnections].
 type ConnectionRotated struct {
 	Addr string
-	// Control is true for the connection for control messages.
+	// Control is true if the replaced connection was the one for control messages.
 	Control bool
 }

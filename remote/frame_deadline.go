@@ -8,25 +8,26 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// incompleteChecks is how many checks in a row have to find the same frame incomplete.
-// One isn't enough: after this process was frozen, the first check runs before the data
-// that has arrived meanwhile is read.
+// incompleteChecks is how many consecutive checks must find the same frame incomplete before its
+// connection is closed. One check isn't enough: after a pause of this process, the first check runs
+// before the data that arrived during the pause is read.
 const incompleteChecks = 3
 
-// errFrameLate ends a connection on which only part of a frame has arrived in time.
+// errFrameLate is the reason for closing a connection on which a frame wasn't completed within
+// Config.FrameTimeout.
 var errFrameLate = errors.New("a frame was begun and not completed in time")
 
-// frameDeadline ends connections whose frames take too long from the first byte to the
-// last. It costs one store for each piece of data, and an occasional timer.
+// frameDeadline detects incoming frames that take too long from their first byte to their last. It
+// costs at most one atomic store per read, and an occasional timer.
 type frameDeadline struct {
-	frame atomic.Uint64 // number of the incomplete frame; 0: none
-	armed atomic.Bool   // a check is scheduled
+	frame atomic.Uint64 // ordinal of the partly received frame; 0 if there is none
+	armed atomic.Bool   // set while a check of the deadline is scheduled
 	over  atomic.Bool
 	timer atomic.Pointer[actor.Timer]
 }
 
-// note says which frame is incomplete after a piece of data, 0 for none. If one stays
-// incomplete for longer than within, late is called.
+// note records, after a read, the ordinal of the frame that is partly received, or 0 if there is
+// none. If the same frame stays incomplete for longer than within, late is called.
 func (d *frameDeadline) note(clock actor.Clock, frame uint64, within time.Duration, late func()) {
 	if d.frame.Load() != frame {
 		d.frame.Store(frame)
@@ -50,6 +51,8 @@ func (d *frameDeadline) check(clock actor.Clock, within time.Duration, late func
 	case d.over.Load():
 	case now == 0:
 		d.armed.Store(false)
+		// A concurrent note may have stored a frame and scheduled no check, because armed was still
+		// set.
 		if next := d.frame.Load(); next != 0 && d.armed.CompareAndSwap(false, true) {
 			d.checkLater(clock, within, late, next, incompleteChecks)
 		}

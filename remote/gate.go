@@ -6,16 +6,16 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
-// gate limits how many connections are accepted each second, in total and, at half the
-// rate, from one host. So a host that floods the port doesn't keep the others out.
+// gate limits the rate at which inbound connections are accepted. A single host may use only half
+// of the rate, so that a host that floods the port can't lock out the others.
 type gate struct {
-	rate  float64 // a second; 0: no limit
+	rate  float64 // connections accepted per second; 0 means no limit
 	all   bucket
-	hosts *simplelru.LRU[string, *bucket] // the hosts that connected last
-	shed  uint64                          // connections that weren't accepted
+	hosts *simplelru.LRU[string, *bucket] // rate limiter of each host that has connected recently
+	shed  uint64                          // number of connections refused by the rate limit
 }
 
-// gateHosts is how many hosts have a limit at the same time.
+// gateHosts is the maximum number of hosts whose connection rates are tracked.
 const gateHosts = 4096
 
 func newGate(rate int) *gate {
@@ -40,8 +40,8 @@ func (g *gate) take(now time.Time, host string) bool {
 	return ok
 }
 
-// bucket holds the permits for one second, which are refilled evenly. The zero value is
-// full.
+// bucket is a token bucket that holds one second's worth of tokens, and refills continuously. The
+// zero value is full.
 type bucket struct {
 	used float64
 	at   time.Time

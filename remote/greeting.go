@@ -11,34 +11,37 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// greeting is the acceptor's half of a handshake: it checks who the dialer claims to be.
+// greeting is the accepting node's side of a handshake. It validates the dialer's hello frame, and
+// authenticates the dialer.
 type greeting struct {
 	node *node
 	conn transport.Conn
 
-	asked   *unproved                     // the dialer still has to answer a challenge
-	session atomic.Pointer[proto.Session] // set once the dialer has proved itself
-	class   Class                         // of the secret with which it did
+	asked   *unproved                     // handshake state while the dialer's proof is awaited, or nil
+	session atomic.Pointer[proto.Session] // set once the dialer has proved that it knows a secret
+	class   Class                         // access class of the secret that the dialer has used
 }
 
-// unproved is a hello whose sender has still to prove that it knows a secret.
+// unproved holds the hello frame and the handshake transcript of a dialer that has yet to prove
+// that it knows a secret.
 type unproved struct {
 	hello proto.Hello
 	said  proto.Transcript
 }
 
+// dialerRefusal is the error with which this node refuses the handshake of a dialer.
 type dialerRefusal struct {
 	who proto.Identity
 	why proto.Refusal
-	// note is what this node logs in place of the refusal's text, which is worded for the dialer.
+	// note, if set, is logged instead of the refusal's text, which is worded for the dialer.
 	note string
 }
 
 func (t *dialerRefusal) Error() string { return t.why.Text }
 
-// next takes the next frame of the dialer. It returns the hello once everything about it
-// is right, or else the challenge to answer with. A [dialerRefusal] error is sent to the
-// dialer.
+// next handles the dialer's next handshake frame. It returns the dialer's hello once all checks
+// have passed, or a challenge frame to send if the dialer must first prove that it knows a secret.
+// If the error is a [dialerRefusal], the caller sends the refusal to the dialer.
 func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, challenge []byte, err error) {
 	if g.asked != nil {
 		hello, err = g.proof(kind, body)
@@ -82,7 +85,8 @@ func (g *greeting) otherVersion(addr string, theirs release.Protocol) *dialerRef
 	return &dialerRefusal{who: proto.Identity{Addr: addr}, why: proto.RefuseVersion(self, theirs), note: "that node " + proto.Mismatch(self, theirs)}
 }
 
-// proof takes the answer to the challenge. The dialer has one attempt.
+// proof verifies the dialer's answer to the authentication challenge, and returns the dialer's
+// hello if the answer is correct. The dialer has only one attempt per connection.
 func (g *greeting) proof(kind proto.Kind, body []byte) (*proto.Hello, error) {
 	if kind != proto.KindProof {
 		return nil, fmt.Errorf("%w: kind %d instead of a proof", proto.ErrMalformed, kind)
@@ -98,7 +102,8 @@ func (g *greeting) proof(kind proto.Kind, body []byte) (*proto.Hello, error) {
 	return &a.hello, nil
 }
 
-// checkCertificate checks whether the dialer's certificate is for the address that it claims.
+// checkCertificate returns a refusal and false if the dialer's certificate isn't valid for the
+// address that it claims in h. Unencrypted connections always pass.
 func (g *greeting) checkCertificate(h proto.Hello) (proto.Refusal, bool) {
 	if s, ok := asSecure(g.conn); ok {
 		if err := s.VerifyAddr(h.From.Addr); err != nil {

@@ -10,24 +10,30 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
 
-// draft is a message that is about to be queued.
+// draft holds the routing and encoding decisions for one outgoing message, while link.Send prepares
+// its frame.
 type draft struct {
-	typ       *codec.Type
-	sender    uint64 // serial number; 0: none, or not an actor of this node
-	ask       uint64 // number of the ask that sends it; 0: none
-	from      actor.Location
-	answer    bool // from an actor to an ask, which takes it from anybody: it names no sender
+	typ    *codec.Type
+	sender uint64 // serial number of the sending local actor; otherwise 0
+	ask    uint64 // number of the local ask that sends the message, or 0
+	from   actor.Location
+	// answer is set for a message from an actor to an ask. The frame omits the sender, because an
+	// ask accepts its answer from any sender.
+	answer    bool
 	kind      proto.LaneID
 	lane      *queue.Lane
 	form      *proto.Form
-	header    *queue.Header // nil: not cached
+	header    *queue.Header // cached frame header for the message, or nil
 	carried   wire.Carried
-	timeout   time.Duration // how much longer the sender waits for an answer; 0: it is no ask
-	forwarded bool          // an actor has handled the request of the ask
-	order     string        // the path whose earlier messages it follows
+	timeout   time.Duration // time left until the ask times out; 0 if not an ask
+	forwarded bool          // set if an actor has already handled the ask's request
+	// order is the actor path whose earlier messages this message must not overtake. It is normally
+	// the receiver's path.
+	order string
 }
 
-// receiver returns the unit within which msg keeps its order.
+// receiver returns the ordering key of msg: the actor path and, for a message to an entity or the
+// like, the key of that receiver. Messages with equal ordering keys arrive in order.
 func (d *draft) receiver(msg any) queue.Receiver {
 	if m, ok := msg.(wire.Addressed); ok {
 		return queue.Receiver{Path: d.order, Key: string(m.ReceiverKey())}
@@ -35,24 +41,29 @@ func (d *draft) receiver(msg any) queue.Receiver {
 	return queue.Receiver{Path: d.order}
 }
 
-// nameSender looks up the location of the sender. Asks are known by their number.
+// nameSender stores the location of the sender from in d, if the frame needs it. An ask is
+// identified by its number instead, and an answer has no sender.
 func (d *draft) nameSender(from actor.PID) {
 	if d.ask == 0 && !d.answer {
 		d.from = from.Location()
 	}
 }
 
-// destination is where the messages of a link go, with the headers of the last messages.
+// destination is the remote actor that a link sends to, together with the cached frame headers of
+// recent messages.
 type destination struct {
-	to  actor.Location
-	ask bool // the destination is an ask, and there is one lane, so all answers share their headers
+	to actor.Location
+	// ask is set if the destination is an ask and there is only one ordinary lane. All answers to
+	// the peer can then share one header cache.
+	ask bool
 
 	headers    queue.HeaderCache
-	askHeaders queue.HeaderCache  // of messages that asks send
-	answers    *queue.HeaderCache // to asks of the peer
+	askHeaders queue.HeaderCache  // cached frame header for requests sent by local asks
+	answers    *queue.HeaderCache // header cache shared by all answers to the peer's asks
 }
 
-// cache returns the cache for the headers of messages from asks, or from other senders.
+// cache returns the header cache to use for a message to this destination. ask is true if the
+// message's sender is an ask.
 func (r *destination) cache(ask bool) *queue.HeaderCache {
 	switch {
 	case r.ask:
@@ -63,8 +74,8 @@ func (r *destination) cache(ask bool) *queue.HeaderCache {
 	return &r.headers
 }
 
-// appendHeader appends a frame up to its body, and caches the header if that is worth it.
-// The sender lives on self.
+// appendHeader appends the part of d's frame that precedes the body, and caches that header if it
+// is likely to be reused. self is the identity of this node.
 func (r *destination) appendHeader(b []byte, self *proto.Identity, d *draft) []byte {
 	switch h := d.header; {
 	case h == nil:
@@ -83,7 +94,8 @@ func (r *destination) appendHeader(b []byte, self *proto.Identity, d *draft) []b
 	return b
 }
 
-// recurs reports whether other messages may have the same header.
+// recurs reports whether later messages may have the same frame header as d, so that the header can
+// be cached.
 func (r *destination) recurs(d *draft) bool {
 	switch {
 	case d.lane == nil:
@@ -94,7 +106,7 @@ func (r *destination) recurs(d *draft) bool {
 	return d.sender != 0 || d.from.Path == ""
 }
 
-// headerOf returns the header of messages like d, whose frame starts with b.
+// headerOf creates a cacheable header from the message d and its encoded header bytes b.
 func (r *destination) headerOf(self *proto.Identity, d *draft, b []byte) *queue.Header {
 	switch {
 	case r.ask:

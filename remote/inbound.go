@@ -17,39 +17,42 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// inbound is a connection that another node dialed: one lane of that node. The handshake
-// settles who is at the other end, for the whole life of the connection.
+// inbound is a connection that a peer has dialed to send messages to this node. It implements
+// transport.Handler. The handshake determines the peer's identity and permissions for the lifetime
+// of the connection.
 type inbound struct {
 	id    uint64
 	owner inboundOwner
-	host  string      // of the other end, for counting
-	timer actor.Timer // runs until the handshake is done
+	host  string      // remote host, for the per-host limit on handshakes
+	timer actor.Timer // closes the connection if the handshake times out
 	replyStream
 	greeting greeting
 
-	lifeline atomic.Bool // it carries nothing, and belongs to no association
-	open     atomic.Bool // the welcome was sent
-	dead     atomic.Bool // further input is ignored
+	lifeline atomic.Bool // set if this is a lifeline, which belongs to no association
+	open     atomic.Bool // set once this node has accepted the handshake
+	dead     atomic.Bool // set once further input is to be ignored
 
 	mu         sync.Mutex
-	busy       bool       // Data is running
-	successors []*inbound // connections that take over when Data has ended
-	stopping   bool       // nothing more is read, and the sender has to be told
-	last       []byte     // what else to tell the sender
+	busy       bool       // set while a call of Data is running
+	successors []*inbound // replacement connections that wait for Data to return
+	stopping   bool       // set once stop has ended reading; the dialer must be notified
+	last       []byte     // refusal frame to send last, after reading has stopped
 	linger     actor.Timer
 	over       bool
 
-	// Only Data touches the rest. Other goroutines may read who, class and lane after the
-	// hello.
-	frames    proto.Splitter
-	unlimited bool
-	said      uint64    // the last message number that the sender was told
-	unsaid    int       // bytes read since the last call of confirmProgress that read the clock
-	saidAt    time.Time // when the sender last got a sign of progress
+	// frames splits the input into frames. This field and those below it are only used by Data,
+	// except that other goroutines may read who, class and lane once the dialer's hello has been
+	// handled.
+	frames proto.Splitter
+	// unlimited is set once the handshake's small frame limit has been raised to Config.FrameMax.
+	unlimited        bool
+	said             uint64    // message count that was last confirmed to the dialer
+	unconfirmedBytes int       // bytes read since the last call of confirmProgress
+	confirmedAt      time.Time // when confirmProgress last sent a confirmation
 	delivery
 	parts    parts
-	pacer    queue.ReadPacer // of ordinary messages
-	skipped  int             // frames of unknown kinds
+	pacer    queue.ReadPacer // decides when the reader of ordinary messages pauses
+	skipped  int             // number of frames ignored because their kind is unknown
 	deadline frameDeadline
 }
 
@@ -57,21 +60,24 @@ type inbound struct {
 // been read.
 const receivedEvery = 4096
 
-// While data arrives, the sender gets a sign of progress every progressEvery, but at most one for progressBytes.
+// While data keeps arriving, this node confirms its progress to the sender. Between two such
+// confirmations, at least progressEvery passes and at least progressBytes are read.
 const (
 	progressEvery = 100 * time.Millisecond
 	progressBytes = 8 << 10
 )
 
-// inboundOwner is what an inbound connection needs of the layer above it.
+// inboundOwner is the interface through which an inbound connection calls the acceptor.
 type inboundOwner interface {
-	// peerAt returns the peer at an address; false: there are too many.
+	// peerAt returns the peer at addr, creating it if necessary. It returns false if the limit on
+	// peers is reached.
 	peerAt(addr string, class Class) (*peer, bool)
-	// welcome lets a connection in.
+	// welcome completes the handshake of the inbound connection with the id conn.
 	welcome(conn uint64)
-	// admitLifeline ends the dialer's earlier lifelines; false: there are too many lifelines.
+	// admitLifeline closes the earlier lifelines of i's dialer. It returns false if there are too
+	// many lifelines to accept i.
 	admitLifeline(i *inbound) bool
-	// closed forgets a connection that has ended.
+	// closed unregisters a connection that has closed.
 	closed(i *inbound)
 }
 
@@ -84,7 +90,7 @@ func newInbound(n *node, owner inboundOwner, large *budget, id uint64, conn tran
 	return i
 }
 
-// hostOf returns the host of a network address, for counting.
+// hostOf returns the host part of addr, or all of addr if it has no port.
 func hostOf(addr string) string {
 	if host, _, err := net.SplitHostPort(addr); err == nil {
 		return host
@@ -97,6 +103,8 @@ func (i *inbound) Data(b []byte) {
 		return
 	}
 	defer i.leave()
+	// Frames stay small until the handshake is complete, so that an unauthenticated peer can't make
+	// this node buffer much.
 	if !i.unlimited && i.open.Load() {
 		i.unlimited = true
 		i.frames.Max = i.node.cfg.FrameMax
@@ -106,7 +114,8 @@ func (i *inbound) Data(b []byte) {
 	i.read(b, len(b))
 }
 
-// read handles b, the unread end of a piece of size bytes.
+// read processes the frames in b. b is the unprocessed remainder of a Data call that delivered size
+// bytes.
 func (i *inbound) read(b []byte, size int) {
 	returned := false
 	defer func() {
@@ -124,9 +133,9 @@ func (i *inbound) read(b []byte, size int) {
 	i.finishPiece(size, err)
 }
 
-// interrupted runs while the goroutine that reads b ends. After a decoder's runtime.Goexit it reads
-// the rest of b, so that only one message is lost. Otherwise the state is unknown, and the
-// connection ends.
+// interrupted is called from a deferred function if the goroutine exits or panics while it
+// processes b. If a decoder has called runtime.Goexit, interrupted processes the rest of b, so that
+// only one message is lost. In any other case the state is unknown, so it closes the connection.
 func (i *inbound) interrupted(b []byte, size int) {
 	exit := i.exit
 	i.exit = nil
@@ -140,16 +149,20 @@ func (i *inbound) interrupted(b []byte, size int) {
 	}
 }
 
-// finishPiece delivers and confirms what was read of a piece, which ended with err.
+// finishPiece completes a Data call of size bytes: it delivers the batched messages, updates the
+// statistics, and sends the confirmations that are due. If err reports bad input, it closes the
+// connection.
 func (i *inbound) finishPiece(size int, err error) {
-	i.handOver()
+	// Deliver before publishing the position. A Terminated that waits for this position would
+	// otherwise overtake the batched messages.
+	i.flushBatch()
 	i.flushPosition()
 	i.count(size)
 	if i.got-i.said >= receivedEvery {
 		i.confirmReceived()
 	}
-	i.unsaid += size
-	if i.unsaid >= progressBytes {
+	i.unconfirmedBytes += size
+	if i.unconfirmedBytes >= progressBytes {
 		i.confirmProgress()
 	}
 	switch {
@@ -160,7 +173,8 @@ func (i *inbound) finishPiece(size int, err error) {
 	}
 }
 
-// feedOrdinary reads a piece of a stream of messages.
+// feedOrdinary processes bytes from a connection for ordinary messages. It uses the read pacer, so
+// that the receivers' replies are written in batches.
 func (i *inbound) feedOrdinary(b []byte) error {
 	before := i.got
 	i.pacer.Begin()
@@ -175,16 +189,17 @@ func (i *inbound) pause() { i.pacer.Pause(i.got, i.yield) }
 
 // yield delivers the messages read so far, and lets the receivers run.
 func (i *inbound) yield() {
-	i.handOver()
+	i.flushBatch()
 	if c, ok := i.conn.(transport.YieldingConn); ok {
 		c.Yield()
 	}
 }
 
-// count adds what has been read to the peer's instruments.
+// count adds the given number of received bytes, and the messages delivered since the last call, to
+// the peer's statistics.
 func (i *inbound) count(bytes int) {
 	if i.peer == nil {
-		return // the dialer hasn't proved itself
+		return // the dialer hasn't authenticated yet
 	}
 	i.peer.instruments.receivedBytes.Add(uint64(bytes))
 	if i.delivered > 0 {
@@ -193,10 +208,10 @@ func (i *inbound) count(bytes int) {
 	}
 }
 
-// late ends the connection because a frame wasn't completed in time.
+// late closes the connection because a frame wasn't completed within Config.FrameTimeout.
 func (i *inbound) late() { i.bad(errFrameLate, "") }
 
-// bad ends the connection because of bad input.
+// bad counts and logs the invalid input that err describes, and closes the connection.
 func (i *inbound) bad(err error, peer string) {
 	if i.dead.Load() {
 		return
@@ -206,7 +221,8 @@ func (i *inbound) bad(err error, peer string) {
 	i.kill()
 }
 
-// enter begins a call of Data. It returns false if the connection is over.
+// enter marks a call of Data as running. It returns false if the connection's input is to be
+// ignored.
 func (i *inbound) enter() bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -214,7 +230,8 @@ func (i *inbound) enter() bool {
 	return i.busy
 }
 
-// leave ends a call of Data, and lets in the connections that waited for it.
+// leave marks a call of Data as finished, and performs the work that had to wait for it: a
+// requested stop, and the handshakes of replacement connections.
 func (i *inbound) leave() {
 	i.mu.Lock()
 	successors, stopping := i.successors, i.stopping
@@ -228,8 +245,8 @@ func (i *inbound) leave() {
 	}
 }
 
-// replace ends the connection in favour of another one. If it returns false, something is
-// still being read, and the other connection is let in after that.
+// replace closes i because the connection by supersedes it, and reports whether by may be welcomed
+// immediately. If not, a call of Data is still running on i, and welcomes by when it returns.
 func (i *inbound) replace(by *inbound) bool {
 	i.mu.Lock()
 	i.dead.Store(true)
@@ -242,6 +259,7 @@ func (i *inbound) replace(by *inbound) bool {
 	return done
 }
 
+// kill closes the connection immediately, without notifying the dialer.
 func (i *inbound) kill() {
 	i.dead.Store(true)
 	i.conn.Close()
@@ -261,7 +279,9 @@ func (i *inbound) frame(b []byte) error {
 	if kind == proto.KindMessage {
 		return i.message(body)
 	}
-	i.handOver()
+	// Deliver the batch before any protocol frame is handled. The answer to a ping or goodbye
+	// promises that all earlier messages have been delivered.
+	i.flushBatch()
 	switch kind {
 	case proto.KindSystem:
 		return i.system(body)
@@ -283,7 +303,8 @@ func (i *inbound) frame(b []byte) error {
 	return nil
 }
 
-// message delivers a message, after a pause if one is due.
+// message handles the body of a message frame. If it is time to do so, it first lets the receivers
+// of earlier messages run, and offers the dialer a new table of name indexes.
 func (i *inbound) message(body []byte) error {
 	if i.pacer.PauseDue(i.got) && i.lane.Stream() == proto.StreamOrdinary {
 		i.pause()
@@ -296,7 +317,8 @@ func (i *inbound) message(body []byte) error {
 	return i.delivery.message(body)
 }
 
-// part takes a part of a large message, and delivers the message with the last one.
+// part handles one part of a large message, and delivers the message when its last part has
+// arrived.
 func (i *inbound) part(body []byte) error {
 	if i.lane != proto.LaneLarge {
 		return fmt.Errorf("%w: part of a message on the %v stream", proto.ErrMalformed, i.lane)
@@ -317,7 +339,7 @@ func (i *inbound) part(body []byte) error {
 	return err
 }
 
-// stalled ends the connection because a large message makes no progress.
+// stalled closes the connection because the rest of a large message isn't arriving.
 func (i *inbound) stalled() {
 	i.node.log().Warn().Str("peer", wire.Printable(i.who.Addr)).Stringer("for", stalledAfter).Msg("connection closed: a large message has stalled")
 	i.kill()
@@ -351,13 +373,14 @@ func (i *inbound) number(kind proto.Kind, n uint64) error {
 	return nil
 }
 
-// otherClass refuses a node that claims to be an incarnation with more permissions here.
+// otherClass returns the refusal for a dialer that claims to be an incarnation which has already
+// connected with a more privileged class.
 func (n *node) otherClass() proto.Refusal {
 	return proto.Refusal{Code: proto.RefusedName, UID: n.self.UID, Text: "this address belongs to a node of another class"}
 }
 
-// refuseDialer refuses a dialer that has not yet proved who it is. One that keeps dialing for the
-// same reason is only mentioned once.
+// refuseDialer sends the refusal t to an unauthenticated dialer, and returns errNoMore. It logs
+// each combination of dialer and reason only once.
 func (i *inbound) refuseDialer(t *dialerRefusal) error {
 	i.node.stats.refused.Add(1)
 	peer, no := wire.Printable(t.who.Addr), t.why
@@ -371,6 +394,7 @@ func (i *inbound) refuseDialer(t *dialerRefusal) error {
 	return errNoMore
 }
 
+// greet handles a frame that arrives before the dialer has been authenticated.
 func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	if i.lifeline.Load() {
 		return fmt.Errorf("%w: kind %d on a lifeline", proto.ErrMalformed, kind)
@@ -389,11 +413,12 @@ func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	if h.Lifeline != 0 && h.Lane == proto.LaneProbe {
 		return i.acceptLifeline(h)
 	}
-	return i.requestAdmission(h)
+	return i.requestWelcome(h)
 }
 
-// acceptLifeline keeps the connection open and idle. The transport turns every close by this process into a
-// reset, so no other code has to know that a bare end of this stream would declare the process dead.
+// acceptLifeline accepts or declines the lifeline that h requests. An accepted lifeline stays open
+// and idle. An orderly close would signal that this process has exited, so the transport turns
+// every close into a reset, and other code can close the connection like any other.
 func (i *inbound) acceptLifeline(h *proto.Hello) error {
 	n := i.node
 	i.who, i.lane, i.class = h.From, h.Lane, i.greeting.classOf()
@@ -409,11 +434,14 @@ func (i *inbound) acceptLifeline(h *proto.Hello) error {
 	return nil
 }
 
-// isLane reports whether the connection is an open lane of an association.
+// isLane reports whether the connection has completed its handshake and belongs to an association,
+// as opposed to being a lifeline.
 func (i *inbound) isLane() bool { return i.open.Load() && !i.lifeline.Load() }
 
-// requestAdmission asks the association to let the dialer in.
-func (i *inbound) requestAdmission(h *proto.Hello) error {
+// requestWelcome passes the authenticated hello h to the dialer's association, which decides
+// whether to accept the connection. It refuses the dialer itself if there are too many peers, if
+// the dialer's class conflicts with an earlier connection, or if the dialer is throttled.
+func (i *inbound) requestWelcome(h *proto.Hello) error {
 	i.class = i.greeting.classOf()
 	i.denied = i.node.cfg.Access.denied(i.class)
 	p, ok := i.owner.peerAt(h.From.Addr, i.class)
@@ -436,7 +464,8 @@ func (i *inbound) requestAdmission(h *proto.Hello) error {
 	return nil
 }
 
-// welcome lets messages in.
+// welcome completes the handshake by sending the welcome frame. From then on, the connection
+// accepts messages.
 func (i *inbound) welcome() {
 	i.timer.Stop()
 	i.open.Store(true)
@@ -445,7 +474,7 @@ func (i *inbound) welcome() {
 	}), i.greeting.session.Load()))
 }
 
-// refuse sends a refusal, and ends the connection once it is written.
+// refuse sends the refusal r to the dialer, and then shuts the connection down.
 func (i *inbound) refuse(r proto.Refusal) {
 	b := proto.AppendRefusal(nil, r)
 	if i.open.Load() {
@@ -477,12 +506,14 @@ func (i *inbound) Closed(err error) {
 	i.owner.closed(i)
 }
 
-// finish ends the connection once the queued answers are written.
+// finish stops reading, and closes the connection once the queued replies are written.
 func (i *inbound) finish() {
 	i.dead.Store(true)
 	i.closeWritten()
 }
 
+// flushPosition publishes how many user messages have been read on this connection's lane, for the
+// system messages that must not overtake them.
 func (i *inbound) flushPosition() {
 	if i.lane.CarriesMessages() && i.open.Load() {
 		i.peer.arrived(i.who.UID, i.lane, i.got)
@@ -510,21 +541,22 @@ func (i *inbound) confirmReceived() {
 	}
 }
 
-// confirmProgress tells the sender that this node still reads, even within a message. The sender can't see that by
-// itself, because the network may buffer many seconds of data. Only Data calls it.
+// confirmProgress tells the sender that this node is still reading, even in the middle of a
+// message. The sender can't infer that from its writes, because the network may buffer many seconds
+// of data. Only Data calls it.
 func (i *inbound) confirmProgress() {
-	i.unsaid = 0
+	i.unconfirmedBytes = 0
 	if !i.open.Load() || i.dead.Load() || !i.lane.CarriesMessages() {
 		return
 	}
-	if now := i.arrival(); now.Sub(i.saidAt) >= progressEvery && i.reply(proto.AppendNumber(nil, proto.KindReceived, i.got)) {
-		i.said, i.saidAt = i.got, now
+	if now := i.arrival(); now.Sub(i.confirmedAt) >= progressEvery && i.reply(proto.AppendNumber(nil, proto.KindReceived, i.got)) {
+		i.said, i.confirmedAt = i.got, now
 	}
 }
 
-// stop stops reading. It tells the sender how many messages were read, and with the
-// refusal last why. The sender then closes the connection: if this end did, data in
-// flight could keep the sender from reading the answer.
+// stop stops reading, and sends the dialer the number of messages read, followed by the refusal
+// frame last. It leaves closing to the dialer: if this node closed the connection with data still
+// in flight, the dialer might never read those two frames.
 func (i *inbound) stop(last []byte) {
 	i.mu.Lock()
 	again := i.stopping
@@ -537,7 +569,8 @@ func (i *inbound) stop(last []byte) {
 	}
 }
 
-// stopped sends the last frames of the connection. Nothing more is read.
+// stopped sends the final message count and the refusal frame, after reading has stopped. It closes
+// the connection if the dialer doesn't do so in time.
 func (i *inbound) stopped() {
 	if i.peer != nil && i.open.Load() {
 		i.reply(proto.AppendNumber(nil, proto.KindStopped, i.got))

@@ -8,16 +8,18 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// indexes resolve the indexes that messages on an inbound stream may use in place of
-// names. This end chooses the most frequent names, offers a table of them, and uses it
-// once the peer confirms that it writes by it. The zero value offers nothing.
+// indexes manages the name table of an inbound connection. The table lets the peer send a short
+// index instead of the name of a receiver, sender or message type. This node chooses the most
+// frequent names, offers them as a table, and switches to that table when the peer confirms it. The
+// zero value never offers a table.
 type indexes struct {
 	tally *proto.Tally
 	table *indexTable
-	next  *indexTable // offered, and not confirmed yet
+	next  *indexTable // table offered to the peer but not yet confirmed, or nil
 }
 
-// indexTable has the receivers, senders and types that the indexes of a table stand for.
+// indexTable is a name table together with the resolved receiver, sender or message type for each
+// index.
 type indexTable struct {
 	names     *proto.NameTable
 	receivers []receiver
@@ -25,12 +27,12 @@ type indexTable struct {
 	types     []*codec.Decoding
 }
 
-// receiver is the actor or the ask that a message goes to.
+// receiver is the local actor or ask to which an incoming message is addressed.
 type receiver struct {
-	actor actor.PID // zero: it goes to an ask
-	path  string    // of the actor
-	ask   []byte    // path of the ask; part of the frame
-	id    uint64    // of the ask
+	actor actor.PID // the receiving actor; zero if the receiver is an ask
+	path  string    // path of the receiving actor
+	ask   []byte    // path of the receiving ask; aliases the frame's bytes
+	id    uint64    // id of the receiving ask
 }
 
 var errIndex = fmt.Errorf("%w: an index that is not in the table", proto.ErrMalformed)
@@ -76,8 +78,9 @@ func (x *indexes) expand(m *proto.Message) error {
 	return x.table.names.Expand(m)
 }
 
-// offer chooses the most frequent names for the next table, and returns its frames; nil
-// if the table would not change.
+// offer builds the next name table from the most frequent names, and returns the frames that offer
+// it to the peer. It returns nil if the table would add no names, or an earlier offer is
+// unconfirmed.
 func (x *indexes) offer() []byte {
 	if x.next != nil {
 		return nil
@@ -94,10 +97,11 @@ func (x *indexes) offer() []byte {
 	return proto.AppendTable(nil, version, keys)
 }
 
-// withdraw forgets an offer that couldn't be sent.
+// withdraw discards the offered name table, because the offer couldn't be sent.
 func (x *indexes) withdraw() { x.next = nil }
 
-// taken notes that the peer writes by the table that was offered.
+// taken switches to the offered name table, after the peer who has confirmed that it uses the given
+// version. It resolves all names in the table, and fails if that version wasn't offered.
 func (x *indexes) taken(n *node, who proto.Identity, version uint64) error {
 	t := x.next
 	if t == nil || t.names.Version != version {

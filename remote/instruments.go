@@ -8,44 +8,43 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Stats are counts since the start, except where a field says otherwise.
+// Stats holds the remoting statistics of a node. Counters are cumulative since remoting started.
 type Stats struct {
 	// Traffic sums up the traffic with all nodes.
 	Traffic
-	// BadInput counts connections that were closed because of bad input, Undecodable
-	// messages that could not be decoded, and Skipped frames of kinds that this version
-	// doesn't know.
+	// BadInput counts connections that were closed because of invalid input. Undecodable counts
+	// messages that could not be decoded. Skipped counts frames that were ignored because this
+	// release doesn't know their kind.
 	BadInput, Undecodable, Skipped uint64
 	// Throttled counts connections that were closed because more than 100 messages a
 	// second on them could not be decoded; see the event [Throttled]. BadInput includes
 	// them.
 	Throttled uint64
-	// Shed counts connections that were closed at once because too many came in one second; see
-	// Config.AcceptRate.
+	// Shed counts inbound connections that were closed immediately because Config.AcceptRate was
+	// exceeded.
 	Shed uint64
-	// Refused counts handshakes that were refused: another cluster, a wrong secret, a certificate for
-	// another address.
+	// Refused counts handshakes that this node has refused, for example because of a different
+	// cluster name, a wrong secret, or a certificate for another address.
 	Refused uint64
-	// Forged counts messages that were dropped because the node that sent them can't
-	// speak for the sender that they name.
+	// Forged counts messages that were dropped because they named a sender on whose behalf the peer
+	// may not send.
 	Forged uint64
 	// Denied counts messages and requests that the class of the peer doesn't permit; see
 	// [Access].
 	Denied uint64
-	// CertificateExpires is the earliest end in the chain of the certificate in use; zero without
-	// Config.Keys.
-	// Alert on it.
+	// CertificateExpires is the earliest expiry time in the chain of this node's certificate, or
+	// zero if Config.Keys isn't set. Set up an alert for it.
 	CertificateExpires time.Time
 	// Plaintext reports whether other machines can connect while traffic isn't encrypted.
 	Plaintext bool
-	// Overloaded reports whether new work from other nodes is refused because memory is
-	// short. Overloads counts how often that has begun. Dropped includes the refused
-	// messages.
+	// Overloaded reports whether this node is refusing new work from other nodes because it is low
+	// on memory. Overloads counts the periods of overload. The refused messages are counted in
+	// Dropped.
 	Overloaded bool
 	Overloads  uint64
-	// MemoryNeeded is how many bytes a garbage collection would not free, at most a
-	// quarter of a second ago, and MemoryMax the limit; see Config.MemoryMax. Both are 0
-	// without a limit.
+	// MemoryNeeded is the live memory in bytes, which a garbage collection would not free; it is
+	// sampled four times a second. MemoryMax is the limit; see Config.MemoryMax. Both are 0 if
+	// there is no limit.
 	MemoryNeeded, MemoryMax int64
 	// Peers is how many addresses are known, and Connections how many connections are open.
 	Peers, Connections int
@@ -59,7 +58,8 @@ type Stats struct {
 	Barred uint64
 }
 
-// PeerStats are the counts of one peer since it became known; see Config.ForgetAfter.
+// PeerStats holds the statistics for one peer. The counters restart if the peer is forgotten; see
+// Config.ForgetAfter.
 type PeerStats struct {
 	// Addr is the peer's address, and UID the incarnation known to be there, 0 if none.
 	Addr string
@@ -67,14 +67,15 @@ type PeerStats struct {
 	// OtherTypes reports whether the peer has registered other message types than this
 	// node; see [TypesDiffer].
 	OtherTypes bool
-	// Unacknowledged is how many system messages (watch, terminated, stop) the peer has
-	// not acknowledged yet. At 20 000, or 8 MiB of them, it is declared gone.
+	// Unacknowledged is how many system messages (watch, terminated, stop) the peer has not
+	// acknowledged yet. The peer is declared gone if 512 MiB of them are queued, or 128 MiB after
+	// 30 s without an acknowledgement.
 	Unacknowledged int
-	// Phi is the failure detector's suspicion that the node is dead. A verdict at 1 would
-	// be wrong once in ten times, and at 8, where the node is declared gone, once in a
-	// hundred million. It is updated with every heartbeat. It is 0 if no actor here
-	// watches one of that node, and with Config.IgnoreFailures: a cluster has its own
-	// detectors.
+	// Phi is the failure detector's level of suspicion that the peer is dead. Declaring the peer
+	// dead at 1 would be wrong once in ten times. At 8, where the peer is declared gone, that is
+	// wrong once in a hundred million times. Phi is updated with every heartbeat. It is 0 if no
+	// local actor watches an actor of the peer, or if Config.IgnoreFailures is set, as it is in a
+	// cluster.
 	Phi float64
 	Traffic
 }
@@ -91,27 +92,27 @@ type Traffic struct {
 	// Queued is how many user messages wait to be sent, and QueuedBytes how many bytes
 	// all queues hold; see Config.BufferMax.
 	Queued, QueuedBytes int
-	// Dropped counts, by reason, the messages to and from that node that remoting here
-	// made dead letters; nil if there were none.
+	// Dropped counts the outgoing and incoming messages that this node's remoting has dropped, by
+	// reason. It is nil if there were none.
 	Dropped map[actor.DropReason]uint64
 	// Encoding is how long it takes to encode the body of a message, and Decoding to
 	// decode it.
 	Encoding, Decoding Timing
-	// InDoubt counts messages on broken connections that the node may or may not have
-	// read. Those that it says it hasn't read are in Dropped.
+	// InDoubt counts messages on broken connections that the peer may or may not have read.
+	// Messages that the peer has certainly not read are counted in Dropped instead.
 	InDoubt uint64
-	// Lost counts connections that broke while they were in use, Reconnects connections
-	// that were opened again after a failure, and Failed the attempts that failed.
+	// Lost counts open connections that broke. Reconnects counts connections that were reopened
+	// after a failure. Failed counts unsuccessful attempts to connect.
 	Lost, Reconnects, Failed uint64
-	// Quarantined counts incarnations that this node has declared gone without knowing
-	// that they had ended: they were unreachable, too slow to acknowledge, or passed to
-	// [Remote.Quarantine]. Gone counts all that have ended, including those that said
-	// goodbye or were replaced.
+	// Quarantined counts incarnations that this node has declared gone although they might still be
+	// running: they were unreachable, too slow to acknowledge, or passed to [Remote.Quarantine].
+	// Gone counts all incarnations that are gone, including those that shut down gracefully or were
+	// replaced.
 	Quarantined, Gone uint64
 }
 
-// Timing is how long something takes. Only a sample is measured, to keep the cost
-// negligible.
+// Timing summarises how long it takes to encode or decode messages. Only a sample of the messages
+// is measured, to keep the cost negligible.
 type Timing struct {
 	// Samples is the number of measurements, at least one for every 256 messages.
 	Samples uint64
@@ -156,7 +157,7 @@ func (t *Traffic) add(o Traffic) {
 	t.Gone += o.Gone
 }
 
-// sampleEvery is how many messages are encoded for each one that is timed.
+// sampleEvery is the sampling interval for timing codecs: one in this many messages is timed.
 const sampleEvery = 256
 
 // sampling decides which messages are timed. One goroutine at a time uses it.
@@ -185,9 +186,9 @@ func (s *stopwatch) timing() Timing {
 	return s.t
 }
 
-// instruments count the traffic between this node and a peer. Single messages are counted
-// where a lock is held anyway, or nothing is shared: see queue.Lane and
-// inbound.delivered.
+// instruments holds the traffic counters for one peer. To avoid an atomic operation per message,
+// queue.Lane counts sent messages under its own lock, and received messages are added once per
+// read.
 type instruments struct {
 	received, sentBytes, receivedBytes, inDoubt  atomic.Uint64
 	lost, reconnects, failed, quarantined, ended atomic.Uint64
@@ -212,7 +213,7 @@ func (n *instruments) dropMany(reason actor.DropReason, many uint64) {
 	n.dropped[reason] += many
 }
 
-// traffic reads the instruments.
+// traffic returns a snapshot of the counters.
 func (n *instruments) traffic() Traffic {
 	t := Traffic{
 		Received: n.received.Load(), SentBytes: n.sentBytes.Load(), ReceivedBytes: n.receivedBytes.Load(),
@@ -226,7 +227,7 @@ func (n *instruments) traffic() Traffic {
 	return t
 }
 
-// take reads the instruments and resets them.
+// take returns a snapshot of the counters, and resets them.
 func (n *instruments) take() Traffic {
 	t := n.traffic()
 	for _, c := range []*atomic.Uint64{&n.received, &n.sentBytes, &n.receivedBytes, &n.inDoubt, &n.lost, &n.reconnects, &n.failed, &n.quarantined, &n.ended} {
@@ -243,9 +244,9 @@ func (n *instruments) take() Traffic {
 	return t
 }
 
-// counters count what belongs to no single peer.
+// counters holds the statistics that are kept for the whole node instead of per peer.
 type counters struct {
 	badInput, throttled, refused, forged, denied, undecodable, skipped, controlFull atomic.Uint64
 
-	nobody instruments // of messages for addresses that have no peer
+	nobody instruments // counts messages dropped for addresses without a peer entry
 }

@@ -11,21 +11,26 @@ import (
 
 const secretDemanded = "demands a shared secret: set Config.Secrets"
 
-// introduction is the dialer's half of a handshake: it proves who this node is, and checks who answers.
+// introduction is the dialing node's side of a handshake. It authenticates this node to the
+// acceptor, and verifies the acceptor's identity.
 type introduction struct {
-	self    *proto.Identity
-	addr    string
-	secret  Secret         // proves this node; zero: no proof
-	hello   []byte         // the body that was sent
-	session *proto.Session // after the challenge; touched by Data only
+	self   *proto.Identity
+	addr   string
+	secret Secret // secret that this node authenticates with; may be zero
+	hello  []byte // body of the hello frame, kept for the handshake transcript
+	// session holds the keys and the transcript for the proofs of the secret. It is nil until the
+	// acceptor's challenge arrives, and only Data uses it.
+	session *proto.Session
 }
 
-// acceptorRefusal ends a connection that the acceptor has refused, or whose acceptor doesn't fit.
+// acceptorRefusal is the error for a dialed connection that the acceptor has refused, or whose
+// acceptor has failed this node's checks.
 type acceptorRefusal struct{ why proto.Refusal }
 
 func (r *acceptorRefusal) Error() string { return r.why.Text }
 
-// introduce completes a hello with what this node says about itself, and returns the first bytes of the connection.
+// introduce starts a handshake as the dialer. It adds the identity and capabilities of n to the
+// hello h, and returns the handshake state and the first bytes to write.
 func introduce(n *node, secret Secret, h proto.Hello) (introduction, []byte) {
 	can := n.self.Can
 	h.Version, h.Oldest, h.From, h.Features, h.LargeMax = can.Version, proto.OldestVersion, n.self, can.Features, can.LargeMax
@@ -37,8 +42,9 @@ func introduce(n *node, secret Secret, h proto.Hello) (introduction, []byte) {
 	return introduction{self: &n.self, addr: h.To, secret: secret, hello: first[len(proto.Magic)+proto.HeaderSize+1:]}, first
 }
 
-// next takes the next frame of the acceptor. It returns the acceptor's identity once this node is let in, or else the
-// proof to answer with.
+// next handles the acceptor's next handshake frame. For a valid welcome it returns the acceptor's
+// identity, and for a challenge it returns the proof frame to send. A refusal is returned as an
+// error.
 func (g *introduction) next(conn transport.Conn, kind proto.Kind, body []byte) (who *proto.Identity, proof []byte, err error) {
 	switch kind {
 	case proto.KindRefusal:
@@ -56,7 +62,7 @@ func (g *introduction) next(conn transport.Conn, kind proto.Kind, body []byte) (
 func (g *introduction) welcomed(body []byte) (*proto.Identity, error) {
 	if !g.secret.IsZero() {
 		var ok bool
-		if body, ok = g.proven(proto.KindWelcome, body); !ok {
+		if body, ok = g.verifyAnswer(proto.KindWelcome, body); !ok {
 			return nil, otherSecret("does not prove that it knows the shared secret: give both nodes the same secret")
 		}
 	}
@@ -74,7 +80,8 @@ func (g *introduction) welcomed(body []byte) (*proto.Identity, error) {
 	return &w.From, nil
 }
 
-// challenged answers a challenge with a proof, once.
+// challenged returns the frame that answers the acceptor's challenge by proving that this node
+// knows the secret. A second challenge is an error.
 func (g *introduction) challenged(conn transport.Conn, body []byte) ([]byte, error) {
 	if g.secret.IsZero() {
 		return nil, otherSecret(secretDemanded)
@@ -89,29 +96,32 @@ func (g *introduction) challenged(conn transport.Conn, body []byte) ([]byte, err
 	return proto.AppendProof(nil, g.session.DialerProof()), nil
 }
 
-// proven checks the acceptor's proof, and cuts it off its answer.
-func (g *introduction) proven(kind proto.Kind, answer []byte) ([]byte, bool) {
+// verifyAnswer checks the proof of the secret at the end of the acceptor's answer. It returns the
+// answer without the proof, and whether the proof is valid.
+func (g *introduction) verifyAnswer(kind proto.Kind, answer []byte) ([]byte, bool) {
 	if g.session == nil {
 		return nil, false
 	}
 	return g.session.Open(kind, answer)
 }
 
-// otherSecret refuses a node that, as far as this one can tell, doesn't share the secret.
+// otherSecret returns the handshake error for an acceptor that apparently doesn't share this node's
+// secret.
 func otherSecret(why string) error {
 	return &acceptorRefusal{proto.Refusal{Code: proto.RefusedSecret, Text: why}}
 }
 
-// preRelease refuses a build from before release 0.2.
+// preRelease returns the handshake error for an acceptor that runs a build older than release 0.2.
 func preRelease() error { return &acceptorRefusal{proto.Refusal{Code: proto.RefusedVersion}} }
 
-// handshakeRefused reads a refusal in place of a welcome. If nodes share a secret, only a node
-// that knows it can declare this one dead.
+// handshakeRefused converts a refusal frame that arrived during the handshake into an error. If
+// this node uses a secret, a refusal that declares it dead or outdated only counts if the acceptor
+// proves that it knows the secret.
 func (g *introduction) handshakeRefused(body []byte) error {
 	if g.secret.IsZero() {
 		return g.refused(body)
 	}
-	if proved, ok := g.proven(proto.KindRefusal, body); ok {
+	if proved, ok := g.verifyAnswer(proto.KindRefusal, body); ok {
 		return g.refused(proved)
 	}
 	r, err := proto.ReadRefusal(body)
@@ -119,7 +129,7 @@ func (g *introduction) handshakeRefused(body []byte) error {
 		return err
 	}
 	if r.Code == proto.RefusedSecret && g.session == nil {
-		return preRelease() // it hasn't read the hello's offer of a proof; every release answers with a challenge
+		return preRelease() // every release would have sent a challenge first
 	}
 	if r.Code == proto.RefusedGone || r.Code == proto.RefusedStale {
 		return fmt.Errorf("%w: a verdict without proof of the shared secret", proto.ErrMalformed)

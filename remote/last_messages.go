@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// probeIDBase separates the IDs of probes from the IDs that programs give to an actor.Identify.
+// probeIDBase is added to the IDs of the actor.Identify messages that [lastMessages] sends, to
+// distinguish them from IDs that the application chooses.
 const probeIDBase = 0xf3a9_6c1d << 32
 
 // lastMessages tells a stopping node whether its spawned actors have received everything that the
@@ -22,7 +23,7 @@ type lastMessages struct {
 	active atomic.Bool // set once the node stops, so that deliveries take no lock before then
 
 	mu     sync.Mutex
-	byName map[string]*ownerTraffic // has at most one entry for each spawned actor
+	byName map[string]*ownerTraffic // traffic from the owner's node, by name of the spawned actor
 }
 
 // ownerTraffic records what has arrived for one spawned actor from its owner's node.

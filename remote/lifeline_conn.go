@@ -11,8 +11,9 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// lifelineConn is one attempt to keep a lifeline. It sends nothing after the handshake: with unread
-// bytes in its socket, an ending process would cause a reset, which proves nothing.
+// lifelineConn is the dialing end of one lifeline connection. It sends nothing after the handshake:
+// if the peer exited with unread bytes in its socket, the connection would be reset, and a reset
+// isn't proof of death.
 type lifelineConn struct {
 	node   *node
 	to     lifeline.Peer
@@ -22,9 +23,10 @@ type lifelineConn struct {
 	conn    transport.Conn
 	cancel  func()
 	dropped bool
-	greet   []byte // waits to be written
+	greet   []byte // handshake frame that waits to be written
 
-	// Only Data touches the rest.
+	// introduction is the state of the handshake. Once the connection has started, only Data uses
+	// this field and those below it.
 	introduction
 	frames      proto.Splitter
 	route       proto.Route
@@ -39,7 +41,7 @@ func newLifelineConn(n *node, to lifeline.Peer, secret Secret, report func(*life
 	return c
 }
 
-// dial begins the attempt, which the caller has counted as alive.
+// dial starts to connect. The caller has already counted the connection in node.alive.
 func (c *lifelineConn) dial() {
 	cancel := c.node.transport.Dial(c.to.Addr, c.dialed)
 	c.mu.Lock()
@@ -69,7 +71,7 @@ func (c *lifelineConn) dialed(conn transport.Conn, err error) {
 	conn.Flush()
 }
 
-// drop ends the connection, or the attempt.
+// drop closes the connection, or cancels the dial if it is still in progress.
 func (c *lifelineConn) drop() {
 	c.mu.Lock()
 	c.dropped = true
@@ -82,7 +84,8 @@ func (c *lifelineConn) drop() {
 	}
 }
 
-// hasInvalidCertificate reports whether the peer would be refused now.
+// hasInvalidCertificate reports whether a new handshake would refuse the certificate that the peer
+// has presented on this connection.
 func (c *lifelineConn) hasInvalidCertificate() bool {
 	c.mu.Lock()
 	conn := c.conn
@@ -107,7 +110,8 @@ func (c *lifelineConn) Data(b []byte) {
 	switch {
 	case refused && no.why.Code == proto.RefusedLifeline && no.why.UID == c.to.UID:
 		c.report(c, assoc.LifelineDeclined{})
-	case err != nil, c.established && c.frames.Incomplete() != 0: // the first byte of a notice suffices
+	// Any byte after the handshake invalidates the lifeline.
+	case err != nil, c.established && c.frames.Incomplete() != 0:
 		c.report(c, assoc.LifelineVoid{})
 	}
 }
@@ -118,7 +122,7 @@ func (c *lifelineConn) frame(b []byte) error {
 		return c.answer(kind, body)
 	}
 	if c.established || kind != proto.KindLifeline {
-		return errNoMore // every further frame is a notice
+		return errNoMore // any further frame means that the peer is closing the lifeline
 	}
 	theirs, err := proto.ReadLifeline(body)
 	if err != nil {

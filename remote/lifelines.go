@@ -11,23 +11,24 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// lifelines is the node's lifeline.Keeper: it carries out what each assoc.Lifeline decides. It reads
-// what the associations know, and never changes them.
+// lifelines implements lifeline.Keeper. It dials and closes lifeline connections as directed by one
+// assoc.Lifeline state machine per peer. It reads the state of the associations, but never changes
+// it.
 type lifelines struct {
 	node  *node
 	peers *peers
 
 	mu     sync.Mutex
-	kept   []*keptLifeline // in the order of Keep
+	kept   []*keptLifeline // current lifelines, in the order that was passed to Keep
 	chance *rand.Rand
 	closed bool
 }
 
-// keptLifeline is the lifeline to one incarnation. The keeper's lock guards it.
+// keptLifeline is the state of the lifeline to one incarnation. It is guarded by lifelines.mu.
 type keptLifeline struct {
 	to      lifeline.Peer
 	core    assoc.Lifeline
-	conn    *lifelineConn // nil: none
+	conn    *lifelineConn // current connection or dial; nil if there is none
 	timer   actor.Timer
 	dropped bool
 }
@@ -46,7 +47,8 @@ func (k *lifelines) Keep(peers []lifeline.Peer) {
 	}
 }
 
-// replace returns the new lifelines, and the connections of those that have ended.
+// replace sets the peers to which lifelines are kept. It returns the added lifelines, which the
+// caller must start, and the connections of the removed ones, which the caller must close.
 func (k *lifelines) replace(peers []lifeline.Peer) (added []*keptLifeline, unwanted []*lifelineConn) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -89,7 +91,7 @@ func (k *lifelines) Reports() []lifeline.Report {
 	return reports
 }
 
-// close ends all lifelines that this node has dialed, for good.
+// close closes all lifelines that this node has dialed, and prevents new ones.
 func (k *lifelines) close() {
 	k.mu.Lock()
 	k.closed = true
@@ -97,7 +99,8 @@ func (k *lifelines) close() {
 	k.Keep(nil)
 }
 
-// met dials the lifelines that have waited for a handshake with addr.
+// met is called when a handshake has revealed a new incarnation at addr. It dials the lifelines
+// that were waiting to learn whether that incarnation supports them.
 func (k *lifelines) met(addr string) {
 	k.mu.Lock()
 	kept := k.kept
@@ -109,7 +112,7 @@ func (k *lifelines) met(addr string) {
 	}
 }
 
-// connections returns the current connections and attempts.
+// connections returns all lifeline connections, including those that are still being dialed.
 func (k *lifelines) connections() (all []*lifelineConn) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -128,7 +131,7 @@ func (k *lifelines) renew() {
 	}
 }
 
-// revalidate ends the connections to peers whose certificates would be refused now.
+// revalidate closes the lifelines to peers whose certificates are no longer valid.
 func (k *lifelines) revalidate() {
 	for _, c := range k.connections() {
 		if c.hasInvalidCertificate() {
@@ -139,7 +142,8 @@ func (k *lifelines) revalidate() {
 
 func (k *lifelines) check(l *keptLifeline) { k.step(l, nil, nil) }
 
-// step applies an input that comes from a connection, or a check if from is nil.
+// step passes an input from the connection from to the state machine of l, and performs the
+// resulting effect. If from is nil, the input is an assoc.LifelineCheck instead.
 func (k *lifelines) step(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) {
 	effect, conn := k.decide(l, from, input)
 	switch effect {
@@ -162,7 +166,8 @@ func (k *lifelines) debug(to lifeline.Peer, text string) {
 	k.node.log().Debug().Str("peer", to.Addr).Uint64("uid", to.UID).Msg(text)
 }
 
-// decide returns the effect of an input, and the connection that the effect concerns.
+// decide advances the state machine of l under the lock, and returns the effect together with the
+// connection to apply it to. It ignores input from a connection that has been replaced.
 func (k *lifelines) decide(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) (assoc.LifelineEffect, *lifelineConn) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -178,7 +183,7 @@ func (k *lifelines) decide(l *keptLifeline, from *lifelineConn, input assoc.Life
 	switch effect {
 	case assoc.LifelineDial:
 		secret, _ := k.node.secrets.Load().first(Member)
-		conn = newLifelineConn(k.node, l.to, p.spelled(secret), func(c *lifelineConn, in assoc.LifelineInput) { k.step(l, c, in) })
+		conn = newLifelineConn(k.node, l.to, p.secretVariant(secret), func(c *lifelineConn, in assoc.LifelineInput) { k.step(l, c, in) })
 		l.conn = conn
 		k.node.alive.begin()
 	case assoc.LifelineDrop, assoc.LifelineProof:
@@ -198,7 +203,8 @@ func (l *keptLifeline) stopTimer() {
 	}
 }
 
-// supportOf returns whether an incarnation understands lifelines. p may be nil.
+// supportOf returns whether the incarnation uid of the peer p supports lifelines, if that is known.
+// p may be nil.
 func supportOf(p *peer, uid uint64) assoc.Support {
 	if p == nil || uid == 0 {
 		return assoc.SupportUnknown

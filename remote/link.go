@@ -15,11 +15,11 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
 
-// link is the way to one actor of a peer.
+// link implements actor.Link: it encodes and queues the messages for one actor on a peer.
 type link struct {
 	destination
 	peer  *peer
-	large bool // all messages to it travel on the connection for large ones
+	large bool // set if the actor's path matches Config.LargeTo
 	toAsk bool
 }
 
@@ -29,7 +29,7 @@ func newLink(p *peer, to actor.Location) *link {
 	return l
 }
 
-// init makes a zero link lead to an actor.
+// init initialises a zero link for sending to the actor to on the peer p.
 func (l *link) init(p *peer, to *actor.Location) {
 	l.peer, l.to, l.answers = p, *to, &p.answers
 	l.large = matchesAny(p.node.cfg.LargeTo, to.Path)
@@ -37,8 +37,9 @@ func (l *link) init(p *peer, to *actor.Location) {
 	l.ask = l.toAsk && p.node.limits.Lanes == 1 // with several lanes, the path decides the lane
 }
 
-// Send encodes the message and puts it into the queue of its connection. If the encoding
-// for that connection changes meanwhile, it encodes again.
+// Send encodes msg, and appends it to the appropriate send queue of the peer. If the connection's
+// name table or compression changes in the meantime, Send encodes msg again. If the queue is full
+// and mayBlock is set, Send may return a latch that opens when the caller should retry.
 func (l *link) Send(msg any, from actor.PID, mayBlock bool) (retry *actor.Latch, err error) {
 	p := l.peer
 	r := p.node
@@ -84,14 +85,15 @@ func (l *link) Send(msg any, from actor.PID, mayBlock bool) (retry *actor.Latch,
 		if result.Status == queue.Stale {
 			d.form, d.header = d.lane.Form(), nil
 			d.nameSender(from)
-			known = p.known.Load() // another incarnation may take smaller frames
+			known = p.known.Load() // a new incarnation may have a smaller frame limit
 			continue
 		}
 		return l.sent(&result, &d, msg, from, known)
 	}
 }
 
-// modeOf returns how a message competes for room. No sender waits for the control lane.
+// modeOf returns the flags that determine how a full send queue treats the message d. Senders of
+// control messages never wait.
 func (l *link) modeOf(d *draft, mayBlock bool) (mode queue.Mode) {
 	if d.kind == proto.LaneControl {
 		return 0
@@ -108,8 +110,8 @@ func (l *link) modeOf(d *draft, mayBlock bool) (mode queue.Mode) {
 	return mode
 }
 
-// draft decides how a message is sent. It fills in d, which is too large to be returned
-// cheaply.
+// draft chooses the codec, the lane and any cached header for msg, and stores them in d. The draft
+// is passed in because it is too large to return cheaply.
 func (l *link) draft(d *draft, msg any, from actor.PID) error {
 	r := l.peer.node
 	d.sender = r.port.Serial(from)
@@ -118,7 +120,8 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 	} else if d.sender == 0 {
 		d.ask = r.port.AskNumber(from)
 	}
-	if d.sender != 0 || d.answer || d.ask != 0 || from.IsZero() { // other senders are many, and short-lived
+	// Other senders are too short-lived to be cached.
+	if d.sender != 0 || d.answer || d.ask != 0 || from.IsZero() {
 		if h := l.cache(d.ask != 0).Find(d.sender, msg); h != nil && (d.ask == 0 || !l.ask) {
 			d.typ, d.kind, d.lane, d.form, d.header = h.Type, h.Lane.ID, h.Lane, h.Form, h
 			return nil
@@ -165,7 +168,7 @@ func (l *link) encode(s *scratchBuffer, d *draft, msg any) error {
 	return nil
 }
 
-// append appends the body, and times a sample of the calls.
+// append appends the encoded body of msg to b. It times a sample of the calls for the statistics.
 func (p *peer) append(s *scratchBuffer, t *codec.Type, b []byte, msg any) ([]byte, error) {
 	r := p.node
 	if !s.sampling.due() {
@@ -189,12 +192,12 @@ func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, mo
 		if err := l.encodeLarge(s, d, msg, from, known); err != nil {
 			return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 		}
-		if !l.toAsk { // an ask takes only one message
+		if !l.toAsk { // an ask receives only one message, so order is irrelevant
 			to, after = d.receiver(msg), l.peer.receipt(ordinary, true)
 		}
 	}
 	frame := s.buf
-	s.buf = nil // the queue keeps it
+	s.buf = nil // the queue takes ownership of the buffer
 	result := l.peer.large.PutAfter(frame, to, after, mode)
 	return l.sent(&result, d, msg, from, known)
 }
@@ -206,8 +209,9 @@ func (l *link) encodeLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, 
 	return l.encode(s, d, msg)
 }
 
-// follow sends a small message behind a large one for the same receiver, and reports whether there was one. If
-// not, the scratch buffer still has a frame for the ordinary connection.
+// follow keeps a small message from overtaking a large one. If a large message for the same
+// receiver is unconfirmed, follow sends msg on the connection for large messages, and returns true
+// and the results for Send. Otherwise it returns false, and leaves the frame in s unchanged.
 func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, mode queue.Mode, known *incarnations) (bool, *actor.Latch, error) {
 	to := d.receiver(msg)
 	if !l.peer.large.Leads(to) {
@@ -226,8 +230,8 @@ func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, mode 
 	return true, retry, err
 }
 
-// IsReady reports whether the peer is connected and takes messages. A router passes the messages for which one routee
-// has no room only to such routees.
+// IsReady reports whether the peer is connected and its send queues haven't stalled. When one
+// routee has no free capacity, a router diverts messages only to routees that are ready.
 func (l *link) IsReady() bool {
 	p := l.peer
 	known := p.known.Load()
@@ -237,15 +241,17 @@ func (l *link) IsReady() bool {
 	return !p.large.HasStalled() && !p.lanes[p.ordinaryLane(l.to.Path)].(*queue.Lane).HasStalled()
 }
 
-// TakesNotices reports whether the peer understands the notices about asks, if it has been met.
+// TakesNotices reports whether the peer understands notices that an ask was forwarded or cancelled.
+// known is false if there hasn't been a handshake with the link's incarnation yet.
 func (l *link) TakesNotices() (takes, known bool) {
 	present := &l.peer.known.Load().present
 	known = present.UID != 0 && (l.to.UID == 0 || l.to.UID == present.UID)
 	return known && present.Can.Features&proto.FeatureNotices != 0, known
 }
 
-// SendCause sends the notice that a handler of the ask has failed, if the peer understands it. A request that came through
-// a third node may be from a peer that hasn't been met. The notice then waits for a handshake, as an answer would.
+// SendCause notifies the remote ask that the handler of its request has failed, if the peer
+// supports such notices. If the request was forwarded by a third node, the peer's features may
+// still be unknown; the notice then waits for a handshake, as an answer would.
 func (l *link) SendCause(notice any) {
 	p := l.peer
 	if p.node.closing.Load() || p.known.Load().isGone(l.to.UID) {
@@ -258,21 +264,23 @@ func (l *link) SendCause(notice any) {
 		}
 		p.postponed.add(func() { l.offerCause(notice) })
 		a.Demand(now, p.ordinaryLane(l.to.Path))
-		if a.Peer().UID != 0 { // the ask is of another incarnation than the known one
+		if a.Peer().UID != 0 { // the ask belongs to a different incarnation than the known one
 			a.Named(now, l.to.UID)
 		}
 	})
 }
 
-// offerCause sends the notice of a failed handler if the peer is known to take it. An older release would fail the ask.
+// offerCause sends the notice that an ask's handler has failed, but only if the peer is known to
+// support it. An older release would fail the ask on receiving the notice.
 func (l *link) offerCause(notice any) {
 	takes, _ := l.TakesNotices()
 	if takes && l.peer.known.Load().present.Can.Features&proto.FeatureCauses != 0 {
-		_, _ = l.Send(notice, actor.PID{}, false) // a lost notice is no dead letter
+		_, _ = l.Send(notice, actor.PID{}, false) // a lost notice isn't reported as a dead letter
 	}
 }
 
-// Arrivals is behind actor.Arrivals.
+// Arrivals implements actor.Arrivals. It returns a counter that grows whenever data of user
+// messages arrives from the peer.
 func (l *link) Arrivals() uint64 { return l.peer.arrivals.Load() }
 
 // Enqueued returns how many user messages were ever put into the queues for the peer.
@@ -285,10 +293,13 @@ func (l *link) Enqueued() (n uint64) {
 	return n
 }
 
-// Receipt is behind actor.Receipt.
+// Receipt implements actor.Receipt. It returns a latch that opens when all user messages sent to
+// the peer so far have been read or lost.
 func (l *link) Receipt() *actor.Latch { return l.peer.receipts() }
 
-// sent does what remains after a message was put into the queue.
+// sent acts on the result of queueing msg, and returns the results for Send. If the queue refused
+// msg, sent drops it or tells the caller to retry. Otherwise it writes to the connection, or
+// requests a connection, if result asks for that.
 func (l *link) sent(result *queue.Result, d *draft, msg any, from actor.PID, known *incarnations) (retry *actor.Latch, err error) {
 	p := l.peer
 	switch {
@@ -328,6 +339,8 @@ func (l *link) SendSystem(kind byte, sender actor.PID) {
 		Kind: kind, ToUID: l.to.UID, ToPath: l.to.Path, ToID: l.to.ID,
 		FromAnyUID: from.UID == 0, FromPath: from.Path, FromID: from.ID,
 	}
+	// Terminated uses the control connection, so it could overtake the actor's last messages. Tell
+	// the peer how many messages to wait for on the other lanes.
 	if kind == wire.SystemTerminated {
 		lane := l.peer.ordinaryLane(l.to.Path)
 		f.Lane, f.After = uint8(lane.Index()), l.peer.lanes[lane].Position()
@@ -336,8 +349,8 @@ func (l *link) SendSystem(kind byte, sender actor.PID) {
 	l.peer.post(func(a *assoc.Association, now time.Time) { a.Send(now, f) })
 }
 
-// deadLink leads nowhere: to an earlier incarnation of this node, or to a node beyond the
-// limit.
+// deadLink is a link that drops every message. It is used for actors on an earlier incarnation of
+// this node, and for new addresses once the limit on peers is reached.
 type deadLink struct {
 	node   *node
 	to     actor.Location
@@ -351,14 +364,16 @@ func (d *deadLink) Send(msg any, from actor.PID, _ bool) (retry *actor.Latch, er
 	return nil, d.node.drop(d.to, msg, from, d.reason, d.cause)
 }
 
-// SendSystem answers a watch with the actor's end.
+// SendSystem answers a watch by reporting the actor's node as gone, so that the watcher receives
+// Terminated. It ignores other system messages.
 func (d *deadLink) SendSystem(kind byte, _ actor.PID) {
 	if kind == wire.SystemWatch {
 		d.node.port.NodeGone(d.to.Addr, d.to.UID)
 	}
 }
 
-// drop counts a dead letter for the peer.
+// drop reports msg as a dead letter, counts it in the peer's statistics, and returns the error for
+// the sender.
 func (p *peer) drop(to actor.Location, msg any, from actor.PID, reason actor.DropReason, cause error) error {
 	p.instruments.drop(reason)
 	p.post(func(*assoc.Association, time.Time) {}) // so that the peer is remembered, and appears in the statistics
@@ -369,7 +384,7 @@ func (p *peer) refuseToEncode(to actor.Location, msg any, from actor.PID, err er
 	r := p.node
 	typ := reflect.TypeOf(msg)
 	if missing, ok := errors.AsType[*codec.UnregisteredError](err); ok && missing.Type != nil {
-		typ = missing.Type // msg may be the envelope of many types
+		typ = missing.Type // msg may be a wrapper around many different types
 	}
 	r.warnOnce(fmt.Sprintf("encode %v", typ), func() {
 		r.log().Warn().Stringer("to", to).Err(err).Msg("message can't be sent to another node")

@@ -8,23 +8,24 @@ import (
 )
 
 const (
-	memoryEvery    = 250 * time.Millisecond // between two checks
-	headroomLeast  = 10                     // percent of the limit; below it, new work is refused
-	headroomEnough = 15                     // percent of the limit; from there on, it is accepted again
-	refusalLeast   = time.Second            // a refusal lasts at least this long
-	collectAfter   = 5 * time.Second        // a refusal that lasts this long starts a garbage collection
+	memoryEvery    = 250 * time.Millisecond // interval between checks of the memory in use
+	headroomLeast  = 10                     // new work is refused below this percentage of free memory
+	headroomEnough = 15                     // work is accepted again at this percentage of free memory
+	refusalLeast   = time.Second            // minimum duration of a period in which work is refused
+	collectAfter   = 5 * time.Second        // interval between forced GCs while work is refused
 )
 
 // memoryGate decides by the memory in use whether new work from other nodes is accepted.
 // To avoid flapping, a refusal lasts at least a second, and until there is clearly enough
 // memory again.
 type memoryGate struct {
-	max      int64 // bytes
+	max      int64 // memory limit in bytes
 	refusing bool
 	since    time.Time
 }
 
-// step takes the bytes in use, and reports whether they change the decision.
+// step updates a.refusing from needed, the live memory in bytes, and reports whether a.refusing has
+// changed.
 func (a *memoryGate) step(now time.Time, needed int64) (turned bool) {
 	percent := int64(headroomLeast)
 	if a.refusing {
@@ -57,20 +58,20 @@ func (n *node) checkMemory(a *memoryGate, collected time.Time) {
 	needed := memory.Live()
 	n.overload.needed.Store(needed)
 	if a.step(now, needed) {
-		n.turned(a, needed)
+		n.publishOverload(a, needed)
 		collected = now
 	}
 	if a.refusing && now.Sub(collected) >= collectAfter {
-		// An idle process rarely collects garbage, which would count as memory in use for
-		// minutes.
+		// An idle process rarely collects garbage, so memory that is no longer needed would count
+		// as live for minutes.
 		collected = now
 		n.sys.Executor().Go(memory.Collect)
 	}
 	n.after(memoryEvery, func() { n.checkMemory(a, collected) })
 }
 
-// turned publishes that this node has begun or ceased to refuse new work.
-func (n *node) turned(a *memoryGate, needed int64) {
+// publishOverload applies, logs and publishes a decision to start or stop refusing new work.
+func (n *node) publishOverload(a *memoryGate, needed int64) {
 	n.overload.refusing.Store(a.refusing)
 	if a.refusing {
 		n.overload.begun.Add(1)
@@ -81,11 +82,13 @@ func (n *node) turned(a *memoryGate, needed int64) {
 	n.sys.Publish(Overloaded{Refusing: a.refusing, Needed: needed, Max: a.max})
 }
 
-// mayPassShortage reports whether a node that is short of memory decodes messages of a type.
+// mayPassShortage reports whether messages of type t are still decoded while this node is low on
+// memory. passesShortage then decides about each decoded message.
 func mayPassShortage(t *codec.Type) bool { return t.HighPriority() || shedding.IsPrivate(t.GoType()) }
 
-// passesShortage reports whether such a node accepts a decoded message. It accepts the messages of Troupe's protocols,
-// except for requests that begin new work, and work that frees memory.
+// passesShortage reports whether the decoded msg is accepted while this node is low on memory. That
+// applies to high-priority types, to work that frees memory, and to the messages of Troupe's own
+// protocols unless they are requests that start new work.
 func passesShortage(t *codec.Type, msg any, isAsk bool) bool {
 	return t.HighPriority() || shedding.IsPaced(msg) || !isAsk && shedding.IsOwn(msg, false)
 }

@@ -5,14 +5,15 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
-// namesMax is how many names of each kind a connection remembers.
+// namesMax is the capacity of each of a connection's caches of receivers, senders and message
+// types.
 const namesMax = 1024
 
-// names remembers what the names on a connection lead to, so each is looked up and
-// checked once. When it is full, the least recently used name makes room, so a peer that
-// names many things can't push out the names in use. The zero value is ready.
+// names caches the resolved value of each name that arrives on a connection, so that a name is
+// looked up and checked only once. A full cache evicts the least recently used name, which keeps
+// the frequent names cached. The zero value is ready to use.
 type names[V any] struct {
-	byHash *simplelru.LRU[uint64, named[V]] // finds a name in a buffer without a copy
+	byHash *simplelru.LRU[uint64, named[V]] // entries by hash of the name, so that lookups don't copy it
 }
 
 type named[V any] struct {

@@ -23,7 +23,7 @@ const (
 	maxScratch = 2 * proto.FrameMaxDefault
 )
 
-// node has what every part of remoting needs of this node.
+// node holds the settings, identity and state of the local node, which all parts of remoting share.
 type node struct {
 	sys       *actor.System
 	port      actor.Port
@@ -42,7 +42,9 @@ type node struct {
 	acceptsLifelines atomic.Bool
 	lastMessages     lastMessages
 
-	alive   liveCount // of connections
+	alive liveCount // connections and cleanup work that Close waits for
+	// closing is set when the shutdown begins, and new messages are refused. over is set later,
+	// when the listener and the connections are being closed.
 	closing atomic.Bool
 	over    atomic.Bool
 
@@ -52,12 +54,13 @@ type node struct {
 	suppressed int
 
 	timersMu   sync.Mutex
-	timers     map[uint64]func() bool // started by after
+	timers     map[uint64]func() bool // stop function of each timer that node.after has started
 	lastTimer  uint64
 	timersOver bool
 }
 
-// log returns the logger. It isn't kept, because its level may change.
+// log returns the logger for remoting. The logger isn't cached, because the system's log level may
+// change.
 func (n *node) log() *zerolog.Logger {
 	l := n.sys.Log().With().Str("part", "remote").Logger()
 	return &l
@@ -86,8 +89,9 @@ func (n *node) warnOnce(key string, warn func()) {
 	}
 }
 
-// scratchBuffer is a buffer to encode a message in. No lock is held meanwhile, since the
-// methods that encode are user code.
+// scratchBuffer is a pooled buffer in which one message is encoded. Messages aren't encoded
+// directly into a send queue, because encoders are user code and must not run under the queue's
+// lock.
 type scratchBuffer struct {
 	buf, packed []byte
 	sampling    sampling
@@ -143,8 +147,9 @@ func (n *node) stopTimers() {
 // untrustedLogRate limits how many lines a second are logged about untrusted peers.
 const untrustedLogRate = 5
 
-// logUntrusted begins a log line about a node that wasn't let in, or misbehaves. It returns
-// nil if there are too many lines; the next line then says how many were left out.
+// logUntrusted starts a rate-limited warning about a peer that was refused or has misbehaved. Over
+// the limit it returns nil, which discards the line; the next line that is logged includes the
+// number of suppressed lines.
 func (n *node) logUntrusted() *zerolog.Event {
 	now := n.clock.Now()
 	n.linesMu.Lock()
@@ -161,25 +166,27 @@ func (n *node) logUntrusted() *zerolog.Event {
 	return e
 }
 
-// drop makes a message a dead letter and returns the error for its sender.
+// drop reports msg as a dead letter, and returns the error for its sender.
 func (n *node) drop(to actor.Location, msg any, from actor.PID, reason actor.DropReason, cause error) error {
 	n.port.Drop(to, msg, from, reason, cause)
 	return &actor.DeadLetterError{Reason: reason, Cause: cause}
 }
 
-// Undecodable takes the place of a message in a dead letter if the message can't be decoded, or
-// isn't decoded because memory is short.
+// Undecodable takes the place of the message in a dead letter if the message can't be decoded, or
+// wasn't decoded because the node is low on memory.
 type Undecodable struct {
-	// Name is the name of the message's type, Size the length of its body in bytes. Of a
-	// message that wasn't received completely, only the bytes that arrived count.
+	// Name is the wire name of the message's type, and Size is the length of its body in bytes. For
+	// a message that was only partly received, Size is the length of that part.
 	Name string
 	Size int
 }
 
-// deadLetters makes dead letters of envelopes that author wrote for the node at addr.
+// deadLetters reports encoded messages as dead letters, and decodes them for that purpose if
+// possible. The node author has encoded the envelopes, and they are addressed to the node at addr.
 func (n *node) deadLetters(addr string, envelopes []proto.Envelope, author proto.Identity, reason actor.DropReason, cause error) {
 	msgs := make([]any, len(envelopes))
-	// A decoder must not end the goroutine that applies the inputs of a peer.
+	// Isolate the decoders: a runtime.Goexit in one of them must not kill the goroutine that
+	// applies a peer's inputs. The outer loop resumes after such a message.
 	for next := 0; next < len(envelopes) && reason != actor.DropDecode && reason != actor.DropOverloaded; next++ {
 		callback.Isolate(func() {
 			for ; next < len(envelopes); next++ {
@@ -214,7 +221,7 @@ func (n *node) deny(who proto.Identity, class Class, what string, path string, w
 type liveCount struct {
 	mu   sync.Mutex
 	n    int
-	none func() // called when n is 0, once set
+	none func() // optional callback for when the count drops to 0
 }
 
 func (l *liveCount) begin() {
@@ -257,7 +264,7 @@ func (n *node) stoppingNow() proto.Refusal {
 	return proto.Refusal{Code: proto.RefusedClosing, UID: n.self.UID, Text: "this node is stopping"}
 }
 
-// closeTimeout returns how long connections may take to end once remoting is over.
+// closeTimeout returns how long this node waits for a connection to close gracefully.
 func (n *node) closeTimeout() time.Duration { return max(n.cfg.FlushTimeout, time.Second) }
 
 // actorAt returns the ref to an actor of this node; id 0 means whichever incarnation has
@@ -268,16 +275,18 @@ func (n *node) actorAt(path string, id uint64) actor.PID {
 
 func (n *node) isOver() bool { return n.over.Load() }
 
-// overload says whether memory is short.
+// overload holds the result of the latest memory check, for inbound connections and for the
+// statistics.
 type overload struct {
 	refusing    atomic.Bool
-	begun       atomic.Uint64 // times
+	begun       atomic.Uint64 // number of times that the node has become overloaded
 	needed, max atomic.Int64
 }
 
 func (n *node) currentSecrets() []Secret { return n.secrets.Load()[Member] }
 
-// until returns the time that remains until t. The machine's clock has a shortcut for it.
+// until returns the time that remains until t. It uses the clock's faster MonotonicUntil method if
+// there is one.
 func (n *node) until(t time.Time) time.Duration {
 	if c, ok := n.clock.(interface{ MonotonicUntil(time.Time) time.Duration }); ok {
 		return c.MonotonicUntil(t)

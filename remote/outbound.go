@@ -12,68 +12,74 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// outboundHost is what an outbound connection needs of its peer.
+// outboundHost is the interface through which an outbound connection reports to the peer value that
+// owns it.
 type outboundHost interface {
 	post(input func(*assoc.Association, time.Time))
 	laneUp(o *outbound, who proto.Identity)
 	laneDown(o *outbound, err error)
 	laneRefused(o *outbound, r proto.Refusal)
-	// drained is called once the peer has read everything that was sent on the stream;
-	// see pingLast.
+	// drained is called when the remote node has answered the final ping on o, and so has read
+	// everything that was sent on o.
 	drained(a *assoc.Association, now time.Time, o *outbound)
-	// streamEnded is the last call. The peer's association makes it.
+	// streamEnded is called after o has closed or failed to connect. It is the last call for o, and
+	// runs as an input passed to post.
 	streamEnded(o *outbound)
 }
 
-// outbound is a connection that this node dialed, for one queue of a peer. The other
-// direction carries the answer to the handshake, and acknowledgements.
+// outbound is a connection that this node has dialed in order to send the frames of one send queue
+// to a peer. It implements transport.Handler. The peer only sends back handshake frames and
+// acknowledgements.
 type outbound struct {
-	host outboundHost
-	box  *outbox
-	open *openStreams
-	kind proto.LaneID
+	host   outboundHost
+	queues *sendQueues
+	open   *openStreams
+	kind   proto.LaneID
 
 	mu     sync.Mutex
 	conn   transport.Conn
 	cancel func()
 	ended  bool
-	greet  []byte // written before what the queue has: the hello, a proof, or the last ping
+	greet  []byte // hello, proof or final ping to write before any queued frames
 
-	pongs    uint64
-	lastPong uint64 // number of the pong after which everything was read; 0: the stream stays
+	pongs uint64
+	// lastPong is the ordinal of the pong that will answer the final ping on this connection. It is
+	// 0 unless the connection is being drained.
+	lastPong uint64
 
 	introduction
-	class Class // that the secret is for
+	class Class // access class of the secret used in the handshake
 
-	frames proto.Splitter // touched by Data only
+	frames proto.Splitter // splits the peer's replies into frames; only Data uses it
 	tables proto.TableReader
-	uid    uint64 // the incarnation that has answered; touched by Data only
+	uid    uint64 // peer's incarnation, after the handshake; only Data uses it
 
 	stream queue.Stream
 	rest   unwritten
-	over   actor.Latch // the stream has ended
+	over   actor.Latch // opens when the connection has closed or the dial has failed
 
-	// Only the runner of the peer touches the rest.
-	to      uint64 // the incarnation that the stream led to once it was open
-	broken  bool   // it ended while it was in use
-	settled bool   // the messages on it are accounted for
+	// The remaining fields are only used within peer.run, and need no lock.
+	to      uint64 // peer's incarnation, set when the lane opens
+	broken  bool   // set if the connection failed after it had opened
+	settled bool   // set once the connection's lost messages have been reported
 }
 
-// newOutbound returns a stream for a lane. If secret isn't zero, this node proves itself
-// by it.
-func newOutbound(host outboundHost, box *outbox, open *openStreams, lane proto.LaneID, secret Secret, class Class) *outbound {
-	o := &outbound{host: host, box: box, open: open, kind: lane, class: class, frames: proto.Splitter{Max: proto.SmallFrameMax}}
-	o.introduction, o.greet = introduce(box.node, secret, proto.Hello{Lane: lane, To: box.addr})
+// newOutbound returns a connection for lane that hasn't been dialed yet. Unless secret is zero,
+// this node authenticates with it; class is the access class of that secret.
+func newOutbound(host outboundHost, queues *sendQueues, open *openStreams, lane proto.LaneID, secret Secret, class Class) *outbound {
+	o := &outbound{host: host, queues: queues, open: open, kind: lane, class: class, frames: proto.Splitter{Max: proto.SmallFrameMax}}
+	o.introduction, o.greet = introduce(queues.node, secret, proto.Hello{Lane: lane, To: queues.addr})
 	return o
 }
 
 func (o *outbound) dial() {
-	o.box.node.alive.begin()
-	cancel := o.box.node.transport.Dial(o.box.addr, o.dialed)
+	o.queues.node.alive.begin()
+	cancel := o.queues.node.transport.Dial(o.queues.addr, o.dialed)
 	o.mu.Lock()
 	o.cancel = cancel
 	ended := o.ended
 	o.mu.Unlock()
+	// close may have run before cancel was stored, and then couldn't cancel the dial.
 	if ended {
 		cancel()
 	}
@@ -99,7 +105,7 @@ func (o *outbound) dialed(conn transport.Conn, err error) {
 	conn.Flush()
 }
 
-// close ends the connection, or the attempt.
+// close closes the connection, or cancels the dial if it is still in progress.
 func (o *outbound) close() {
 	o.mu.Lock()
 	o.ended = true
@@ -117,14 +123,15 @@ func (o *outbound) Outgoing() [][]byte {
 	if size == 0 {
 		return nil
 	}
-	o.box.instruments.sentBytes.Add(uint64(size))
+	o.queues.instruments.sentBytes.Add(uint64(size))
 	if o.stream.IsOpened() {
-		o.box.noteMoved(o.kind)
+		o.queues.noteMoved(o.kind)
 	}
 	return pieces
 }
 
-// take returns all that waits to be written.
+// take removes and returns the next frames to write: a pending handshake frame or final ping, or
+// else frames from the send queue.
 func (o *outbound) take() [][]byte {
 	o.mu.Lock()
 	greet := o.greet
@@ -136,7 +143,7 @@ func (o *outbound) take() [][]byte {
 	case o.kind == proto.LaneProbe:
 		return nil
 	}
-	return o.box.lanes[o.kind].Take(&o.stream)
+	return o.queues.lanes[o.kind].Take(&o.stream)
 }
 
 func (o *outbound) Data(b []byte) {
@@ -173,7 +180,7 @@ func (o *outbound) frame(b []byte) error {
 	case proto.KindReceived, proto.KindStopped:
 		n, err := proto.ReadNumber(body)
 		if err == nil {
-			o.box.noteMoved(o.kind)
+			o.queues.noteMoved(o.kind)
 			o.stream.Confirm(n, kind == proto.KindStopped)
 		}
 		return err
@@ -186,29 +193,31 @@ func (o *outbound) frame(b []byte) error {
 	case proto.KindRefusal:
 		return o.refused(body)
 	}
-	return nil // a newer version sends it
+	return nil // ignore kinds of frames that a newer release has added
 }
 
-// table reads a part of a table of indexes, and uses the table once it is complete.
+// table handles one frame of a name table that the peer offers. Once the table is complete,
+// outgoing messages use its indexes instead of names.
 func (o *outbound) table(body []byte) error {
 	t, err := o.tables.Frame(body)
-	if l, ok := o.box.lanes[o.kind].(*queue.Lane); ok && t != nil {
+	if l, ok := o.queues.lanes[o.kind].(*queue.Lane); ok && t != nil {
 		l.Adopt(&o.stream, t)
 	}
 	return err
 }
 
-// credit lets more of the large messages go out.
+// credit handles a flow-control frame with which the peer allows more bytes of large messages to be
+// sent.
 func (o *outbound) credit(body []byte) error {
 	n, err := proto.ReadNumber(body)
-	if l, ok := o.box.lanes[o.kind].(*queue.Large); ok && err == nil {
+	if l, ok := o.queues.lanes[o.kind].(*queue.Large); ok && err == nil {
 		l.Grant(&o.stream, n)
 	}
 	return err
 }
 
-// answer reads the peer's side of the handshake, from the answer to the hello until the
-// peer has let this node in or refused it.
+// answer handles a handshake frame from the peer. It answers a challenge, or reports the completed
+// handshake to o.host. A refusal is returned as an error.
 func (o *outbound) answer(kind proto.Kind, body []byte) error {
 	who, proof, err := o.next(o.conn, kind, body)
 	switch {
@@ -235,7 +244,7 @@ func (o *outbound) Closed(err error) {
 	o.host.post(func(*assoc.Association, time.Time) { o.host.streamEnded(o) })
 }
 
-// pong takes the answer to a ping. Only the runner of the peer calls it.
+// pong handles the peer's answer to a ping on this connection. It is only called within peer.run.
 func (o *outbound) pong(a *assoc.Association, now time.Time) {
 	a.Pong(now, o.uid, o.kind)
 	o.mu.Lock()
@@ -243,16 +252,16 @@ func (o *outbound) pong(a *assoc.Association, now time.Time) {
 	pongs, last := o.pongs, o.pongs == o.lastPong
 	o.mu.Unlock()
 	if o.kind != proto.LaneProbe {
-		o.box.lanes[o.kind].Answered(&o.stream, pongs)
+		o.queues.lanes[o.kind].Answered(&o.stream, pongs)
 	}
 	if last {
 		o.host.drained(a, now, o)
 	}
 }
 
-// pingLast writes a ping behind everything that the transport has taken, for the
-// incarnation uid. Its answer is the pong with that number: everything before it has been
-// read.
+// pingLast writes a final ping for the incarnation uid, after all frames that have left the send
+// queue. pong is the ordinal of the expected answer on this connection. That answer proves that the
+// peer has read everything.
 func (o *outbound) pingLast(uid, pong uint64) {
 	o.mu.Lock()
 	o.greet, o.lastPong = proto.AppendNumber(nil, proto.KindPing, uid), pong
@@ -260,15 +269,16 @@ func (o *outbound) pingLast(uid, pong uint64) {
 	o.conn.Flush()
 }
 
-// settle accounts for the messages on a stream that has ended. Those that the other end
-// has not read are lost; if it could not say how many it has read, those that were written are in doubt.
+// settle counts the unconfirmed messages of a closed connection, and publishes ConnectionLost. If
+// the peer has sent its final message count, they are all lost. Otherwise, those that were passed
+// to the transport are in doubt.
 func (o *outbound) settle() {
 	missing, certain := o.stream.Missing()
 	if o.settled || missing == 0 && !o.broken {
 		return
 	}
 	o.settled = true
-	b := o.box
+	b := o.queues
 	lost := ConnectionLost{Addr: b.addr, UID: o.to, Control: o.kind == proto.LaneControl}
 	lost.Lost = missing
 	if !certain {
@@ -285,6 +295,8 @@ func (o *outbound) settle() {
 	b.node.sys.Publish(lost)
 }
 
+// openStreams lists a peer's newest outbound connection for each lane, so that certificates can be
+// revalidated from any goroutine.
 type openStreams struct {
 	mu  sync.Mutex
 	all [proto.LaneMax]*outbound

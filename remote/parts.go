@@ -8,32 +8,34 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// stalledAfter is how long a large message may make no progress once there is room for
-// it. Then its connection is given up, because other messages need the room.
+// stalledAfter is how long an incoming large message may make no progress while memory is reserved
+// for it. Its connection is then closed, to free the memory for other messages.
 const stalledAfter = 10 * time.Second
 
-// parts joins the parts of large messages on one connection. It grants credit to the
-// sender while there is memory in the budget that all connections share.
+// parts reassembles the large messages that arrive in parts on one connection. It reserves memory
+// for each message in a budget that all connections share, and only then allows the sender to send
+// the rest of the message.
 type parts struct {
 	node    *node
 	budget  *budget
-	conn    uint64 // the owner of memory in the budget
+	conn    uint64 // id of the connection, which identifies it to the budget
 	back    *replyStream
 	stalled func() // called when a message makes no progress for too long
 
 	mu       sync.Mutex
 	assembly *proto.Assembly
 	message  uint64 // number of the message that is arriving
-	held     int    // bytes taken from the budget
-	waits    bool   // for memory in the budget
+	held     int    // bytes reserved in the budget for the current message
+	waits    bool   // set while the current message waits for memory
 	over     bool
-	timer    actor.Timer // runs while a message arrives
-	seen     uint64      // progress of the message when the timer was set
+	timer    actor.Timer // checks for a stall; nil unless a message is being collected
+	seen     uint64      // bytes that had been received at the last check for a stall
 }
 
-// add takes the fields of the next part. With the last part it returns the message; call
-// next once that is handled. isRefused decides by the beginning of a message whether it
-// is refused; then the rest isn't kept, and whole is false.
+// add handles the body of the next part frame. After the last part it returns the message, and the
+// caller must call next when it has handled that message. isRefused is called with the start of
+// each message. If it returns true, the remaining parts are discarded, only the start is returned,
+// and whole is false.
 func (p *parts) add(body []byte, isRefused func(head []byte) bool) (message []byte, whole bool, err error) {
 	p.mu.Lock()
 	if p.assembly == nil {
@@ -51,19 +53,21 @@ func (p *parts) add(body []byte, isRefused func(head []byte) bool) (message []by
 		return message, !discarded, err
 	}
 	if begins && !refused {
-		p.claim(total)
+		p.requestMemory(total)
 	}
 	p.grant()
 	return nil, false, nil
 }
 
+// next releases the memory of the completed message, and allows the sender to start another.
 func (p *parts) next() {
 	p.release(false)
 	p.grant()
 }
 
-// claim asks for room for a message that has begun.
-func (p *parts) claim(total int) {
+// requestMemory requests total bytes from the memory budget for a message whose first part has arrived, and
+// starts the timer that detects a stall.
+func (p *parts) requestMemory(total int) {
 	p.mu.Lock()
 	if p.over {
 		p.mu.Unlock()
@@ -79,9 +83,12 @@ func (p *parts) claim(total int) {
 	}
 }
 
-// reserved notes that there is room for a message.
+// reserved is called when the budget has reserved total bytes for the message with the given
+// number. It allows the sender to continue.
 func (p *parts) reserved(message uint64, total int) {
 	p.mu.Lock()
+	// The message may have been completed, or the connection closed, while the reservation was
+	// being granted.
 	if !p.waits || p.message != message {
 		p.mu.Unlock()
 		p.budget.release(total)
@@ -120,8 +127,8 @@ func (p *parts) checkStalled() {
 	}
 }
 
-// release gives back the memory of the message that is arriving. over says that no other
-// message follows.
+// release returns the current message's memory to the budget, or cancels the request for it. over
+// is true if the connection has closed.
 func (p *parts) release(over bool) {
 	p.mu.Lock()
 	held, waited := p.held, p.waits

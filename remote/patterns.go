@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// maxPatterns is how many patterns of paths a setting may have.
+// maxPatterns is the maximum number of path patterns in one setting.
 const maxPatterns = 64
 
-// checkPatterns returns an error if a pattern matches no path, or there are too many.
+// checkPatterns returns an error if a pattern for actor paths is malformed, or if there are too
+// many patterns.
 func checkPatterns(patterns []string) error {
 	if len(patterns) > maxPatterns {
 		return fmt.Errorf("%d patterns, at most %d", len(patterns), maxPatterns)
@@ -36,8 +37,8 @@ func matchesAny(patterns []string, path string) bool {
 	return false
 }
 
-// matchesPath reports whether a pattern matches a path. In a pattern, * stands for any one name, and **
-// at the end for one or more.
+// matchesPath reports whether pattern matches an actor path. In a pattern, * matches one path
+// element, and a final ** matches one or more.
 func matchesPath(pattern, path string) bool {
 	for pattern != "" && path != "" {
 		var want, name string

@@ -17,12 +17,14 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// peer carries out what the association with one address decides. Inputs are queued, and
-// applied one after the other by the runner: the goroutine that posts an input while no
-// other goroutine applies any. So inputs have an order, no goroutine waits, and no lock
-// is held while effects call out.
+// peer drives the association with one remote address: it passes inputs to the assoc.Association
+// state machine, and performs the resulting effects.
+//
+// Inputs are queued by post, and applied one at a time in run. A goroutine that posts an input
+// calls run itself, unless another goroutine is already doing so. Inputs are thus serialised
+// without blocking any goroutine, and no lock is held while effects are performed.
 type peer struct {
-	outbox
+	sendQueues
 	peerClass
 	host peerHost
 	open openStreams
@@ -31,39 +33,46 @@ type peer struct {
 	inputs  []func(*assoc.Association, time.Time)
 	running bool
 
-	// What the runner publishes for other goroutines.
+	// unacknowledged is the number of system messages that the peer hasn't acknowledged. run copies
+	// it from the association, so that other goroutines can read it.
 	unacknowledged atomic.Int64
 	flushed        atomic.Uint64 // acknowledged system messages, updated only while Flush or Close waits for them
-	phi            atomic.Uint64 // bits of a float64
+	phi            atomic.Uint64 // failure detector's suspicion level, as math.Float64bits
 
 	undecodable undecodableQuotas
 
-	// reached is how many messages have been read from the incoming streams.
+	// reachedMu guards reached, which counts the user messages that have been read from the peer on
+	// each lane.
 	reachedMu sync.Mutex
 	reached   proto.Position
-	holding   atomic.Bool   // system messages wait for the incoming streams
-	arrivals  atomic.Uint64 // pieces read from the streams of user messages
+	holding   atomic.Bool   // set while received system messages wait for earlier user messages
+	arrivals  atomic.Uint64 // number of reads from the peer's connections for user messages
 
-	// Only the runner touches the rest.
+	// announcer logs and publishes events about the peer. This field and those below it are only
+	// used within run, and need no lock.
 	announcer
-	assoc        *assoc.Association
-	remembered   bool                // by the host
-	streams      []*outbound         // by proto.LaneID
-	live         []*outbound         // dialed, and not yet both ended and accounted for
-	rotating     [proto.LaneMax]bool // the stream is being replaced
-	timer        actor.Timer
-	timerAt      time.Time
-	stopsArrived *actor.Latch // nil: no Flush waits for stops
+	assoc      *assoc.Association
+	remembered bool                // set while this peer is registered in peers.kept
+	streams    []*outbound         // current outbound connections, indexed by proto.LaneID
+	live       []*outbound         // outbound connections whose closing hasn't been handled yet
+	rotating   [proto.LaneMax]bool // for each lane, whether its connection is being rotated
+	timer      actor.Timer
+	timerAt    time.Time
+	// stopsArrived opens when the peer has acknowledged all stop messages that were delayed by flow
+	// control. It is nil unless a Flush waits for that.
+	stopsArrived *actor.Latch
 	postponed    postponed
 }
 
-// peerHost is what a peer needs of the layers above it.
+// peerHost is the interface through which a peer calls the endpoint, which owns the table of peers
+// and the inbound connections.
 type peerHost interface {
 	remember(p *peer)
 	forget(p *peer)
-	met(addr string) // another incarnation is known there
+	met(addr string) // called when a new incarnation becomes known at addr
 
-	// About connections that other nodes have dialed:
+	// reply sends frame back on the inbound connection with the id conn. The other methods of this
+	// group also act on inbound connections; see acceptor.
 	reply(conn uint64, frame []byte)
 	welcome(conn uint64)
 	refuse(conn uint64, no proto.Refusal)
@@ -72,18 +81,19 @@ type peerHost interface {
 	closeInbound(addr string, uid uint64, gently bool)
 	closeLessPrivileged(addr string, uid uint64, than Class)
 
-	left() // the goodbye to a peer is over
+	left() // called when the shutdown handshake with a peer has finished
 }
 
 func newPeer(n *node, host peerHost, addr string) *peer {
 	p := &peer{host: host, assoc: assoc.New(n.self, addr, n.limits, n.sys.Rand("remote/"+addr))}
-	p.outbox.init(n, addr)
-	p.announcer = announcer{box: &p.outbox}
+	p.sendQueues.init(n, addr)
+	p.announcer = announcer{queues: &p.sendQueues}
 	p.streams = make([]*outbound, len(p.lanes))
 	return p
 }
 
-// post applies an input: now, unless another goroutine is the runner.
+// post queues input for the peer's association. If no other goroutine is applying inputs, post
+// applies the queued inputs before it returns. It may be called from within an input.
 func (p *peer) post(input func(*assoc.Association, time.Time)) {
 	p.inputMu.Lock()
 	p.inputs = append(p.inputs, input)
@@ -96,6 +106,8 @@ func (p *peer) post(input func(*assoc.Association, time.Time)) {
 	p.run()
 }
 
+// run applies the queued inputs and performs their effects, until no input is left. At most one
+// goroutine executes run at a time.
 func (p *peer) run() {
 	for {
 		p.inputMu.Lock()
@@ -112,8 +124,10 @@ func (p *peer) run() {
 		p.perform(now)
 		p.checkHeld(now)
 		p.arm(now)
-		p.show(now)
+		p.publishState(now)
 		p.inputMu.Lock()
+		// Check for inputs and clear running under one lock, or an input posted in between would be
+		// left in the queue.
 		if len(p.inputs) == 0 {
 			p.running = false
 			p.inputMu.Unlock()
@@ -123,8 +137,9 @@ func (p *peer) run() {
 	}
 }
 
-// show publishes state that only the runner may read.
-func (p *peer) show(now time.Time) {
+// publishState copies statistics from the association into atomic fields that other goroutines can
+// read. It also wakes a Flush whose stop messages have been acknowledged.
+func (p *peer) publishState(now time.Time) {
 	p.unacknowledged.Store(int64(p.assoc.Unacknowledged()))
 	p.phi.Store(math.Float64bits(p.assoc.Phi(now)))
 	if p.stopsArrived != nil || p.node.closing.Load() {
@@ -136,8 +151,9 @@ func (p *peer) show(now time.Time) {
 	}
 }
 
-// checkHeld checks the position of the incoming streams again after their readers were
-// told that system messages wait for it: it may have changed in between.
+// checkHeld sets p.holding, which makes the readers of inbound connections report their progress
+// while system messages wait for earlier user messages. It then checks that progress itself,
+// because a reader may have advanced just before the flag was set.
 func (p *peer) checkHeld(now time.Time) {
 	held := p.assoc.IsHolding()
 	p.holding.Store(held)
@@ -148,7 +164,7 @@ func (p *peer) checkHeld(now time.Time) {
 	}
 }
 
-// arm schedules tick for the next time at which something is due.
+// arm sets the peer's timer to call tick at the association's next deadline.
 func (p *peer) arm(now time.Time) {
 	at, ok := p.assoc.Next()
 	if !ok || p.node.isOver() {
@@ -199,19 +215,19 @@ func (p *peer) dial(lane proto.LaneID) {
 	if lane != proto.LaneProbe {
 		p.connectErr.CompareAndSwap(nil, &NotConnectedError{Addr: p.addr, Cause: CauseSilent, Text: textDialing})
 	}
-	o := newOutbound(p, &p.outbox, &p.open, lane, p.spelled(secret), class)
+	o := newOutbound(p, &p.sendQueues, &p.open, lane, p.secretVariant(secret), class)
 	p.streams[lane] = o
 	p.live = append(p.live, o)
 	o.dial()
 }
 
-// laneUp, laneDown and laneRefused implement outboundHost. They ignore streams that were
-// given up.
+// laneUp implements outboundHost: it tells the association that the handshake on o has succeeded.
+// Like laneDown and laneRefused, it ignores a connection that has been abandoned.
 func (p *peer) laneUp(o *outbound, who proto.Identity) {
 	p.post(func(a *assoc.Association, now time.Time) {
 		switch {
 		case p.streams[o.kind] != o:
-		case p.disproved(o.kind, o.class, who.UID):
+		case p.forgetImpostor(o.kind, o.class, who.UID):
 			p.dialAgain(a, now, o)
 		default:
 			p.answered = who.UID
@@ -221,8 +237,8 @@ func (p *peer) laneUp(o *outbound, who proto.Identity) {
 	})
 }
 
-// dialAgain ends a stream that was answered, before anything was sent on it, and has
-// another one dialed with what is known now.
+// dialAgain closes o, whose handshake has shown that this node used the wrong secret, and lets the
+// association dial again. No message has been sent on o yet.
 func (p *peer) dialAgain(a *assoc.Association, now time.Time, o *outbound) {
 	p.instruments.failed.Add(1)
 	p.streams[o.kind] = nil
@@ -249,9 +265,9 @@ func (p *peer) laneDown(o *outbound, err error) {
 	})
 }
 
-// lostStream notes that an open stream broke.
+// lostStream counts and logs that the open connection o has broken.
 func (p *peer) lostStream(o *outbound, err error) {
-	o.broken = true // published once it is known which messages have arrived
+	o.broken = true // settle publishes ConnectionLost once the losses are known
 	p.instruments.lost.Add(1)
 	p.lost(o.kind, err)
 }
@@ -274,6 +290,8 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 		if p.streams[o.kind] != o {
 			return
 		}
+		// The peer may have the same secret without surrounding white space, so alternate between
+		// the two forms.
 		if r.Code == proto.RefusedSecret {
 			p.trimSecret.Store(o.secret.trimmed != nil)
 			if p.trimSecret.Load() {
@@ -281,7 +299,7 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 				return
 			}
 		}
-		if (r.Code == proto.RefusedName || r.Code == proto.RefusedSecret) && p.disproved(o.kind, o.class, 0) {
+		if (r.Code == proto.RefusedName || r.Code == proto.RefusedSecret) && p.forgetImpostor(o.kind, o.class, 0) {
 			p.dialAgain(a, now, o)
 			return
 		}
@@ -296,8 +314,8 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 	})
 }
 
-// streamEnded implements outboundHost: it accounts for a stream that has ended, or never
-// had a connection, and forgets it.
+// streamEnded implements outboundHost. It reports the lost messages of o, which has closed or
+// failed to connect, and unregisters o.
 func (p *peer) streamEnded(o *outbound) {
 	o.settle()
 	o.over.Open()
@@ -305,7 +323,7 @@ func (p *peer) streamEnded(o *outbound) {
 	p.node.alive.end()
 }
 
-// closeStream ends the stream of a lane at once.
+// closeStream closes the outbound connection of lane immediately.
 func (p *peer) closeStream(lane proto.LaneID) {
 	if o := p.streams[lane]; o != nil {
 		p.streams[lane] = nil
@@ -316,8 +334,9 @@ func (p *peer) closeStream(lane proto.LaneID) {
 	}
 }
 
-// leaveStream lets a stream end once everything on it has been read. The lane may already
-// have another stream.
+// leaveStream detaches the outbound connection of lane, and closes it once the peer has read
+// everything on it, or after Config.StreamTimeout. The lane may open a new connection in the
+// meantime.
 func (p *peer) leaveStream(lane proto.LaneID) {
 	o := p.streams[lane]
 	if o == nil || lane == proto.LaneProbe {
@@ -331,7 +350,7 @@ func (p *peer) leaveStream(lane proto.LaneID) {
 	p.node.after(p.node.cfg.StreamTimeout, o.close) // up to Config.BufferMax bytes are read before the answer
 }
 
-// end closes everything, and drops the messages that wait.
+// end closes all outbound connections to the peer, and drops the queued messages.
 func (p *peer) end() {
 	for lane := range p.streams {
 		p.closeStream(proto.LaneID(lane))
@@ -339,18 +358,20 @@ func (p *peer) end() {
 	for _, o := range p.live {
 		o.close()
 	}
-	p.outbox.end()
+	p.sendQueues.end()
 }
 
-// settle accounts for the messages on streams that should have ended by now.
+// settle reports the unconfirmed messages on connections that have failed to close in time during a
+// shutdown.
 func (p *peer) settle() {
 	for _, o := range p.live {
 		o.settle()
 	}
 }
 
-// drain begins to replace a stream. Only a ping still goes out on it; the answer says
-// that everything before it has been read.
+// drain starts to replace the connection of lane without losing messages. It detaches the send
+// queue, and sends a final ping. The answer proves that the peer has read all earlier messages, and
+// triggers drained.
 func (p *peer) drain(lane proto.LaneID) {
 	o, l := p.streams[lane], p.lanes[lane]
 	uid, open := p.assoc.IsOpen(lane)
@@ -372,13 +393,14 @@ func (p *peer) drain(lane proto.LaneID) {
 	})
 }
 
-// drained implements outboundHost, and continues with a new stream.
+// drained implements outboundHost. The peer has read everything on o, so o is closed, and replaced
+// if it is still its lane's connection. During a shutdown, the lane resumes using o instead.
 func (p *peer) drained(a *assoc.Association, now time.Time, o *outbound) {
 	switch {
 	case p.streams[o.kind] != o:
 		o.close()
 	case p.node.closing.Load():
-		p.lanes[o.kind].Attach(&o.stream) // a goodbye may wait there
+		p.lanes[o.kind].Attach(&o.stream) // the goodbye frame may be waiting in the queue
 	default:
 		p.rotating[o.kind] = true
 		a.Redial(now, o.kind)
@@ -409,7 +431,7 @@ func (p *peer) carryOut(now time.Time, e assoc.Effect) {
 		p.dropWaiting(p.assoc, now, e, p.lastFailure)
 	case assoc.Write:
 		if !p.lanes[e.Lane].Write(e.Frame) {
-			r.stats.controlFull.Add(1) // it is kept, and sent again when there is room
+			r.stats.controlFull.Add(1) // the association keeps system messages, and resends them later
 		}
 	case assoc.Reply:
 		p.host.reply(e.Conn, e.Frame)
@@ -430,8 +452,8 @@ func (p *peer) carryOut(now time.Time, e assoc.Effect) {
 	}
 }
 
-// closeAs ends the stream of a lane. If a message was queued on the lane meanwhile, it
-// demands a new one.
+// closeAs closes the connection of e.Lane, gracefully if e specifies that. If a message was queued
+// on the lane in the meantime, it requests a new connection.
 func (p *peer) closeAs(now time.Time, e assoc.Close) {
 	if e.Unanswered {
 		cause, text := causeOf(errUnanswered)
@@ -447,7 +469,8 @@ func (p *peer) closeAs(now time.Time, e assoc.Close) {
 	}
 }
 
-// opened lets messages flow on a lane.
+// opened attaches the send queue of e.Lane to its new connection, so that the queued messages are
+// sent.
 func (p *peer) opened(now time.Time, e assoc.Open) {
 	if e.Again {
 		p.instruments.reconnects.Add(1)
@@ -465,7 +488,8 @@ func (p *peer) opened(now time.Time, e assoc.Open) {
 	}
 }
 
-// announce carries out the effects that only report something.
+// announce handles the association's effects that report news about the peer, such as a new
+// incarnation or one that is gone.
 func (p *peer) announce(e assoc.Effect) {
 	switch e := e.(type) {
 	case assoc.Met:
@@ -482,7 +506,8 @@ func (p *peer) announce(e assoc.Effect) {
 	}
 }
 
-// ended ends everything with an incarnation that is gone.
+// ended cleans up after an incarnation that is gone. It closes the incarnation's inbound
+// connections, drops the messages queued for it, notifies the actor system, and publishes Gone.
 func (p *peer) ended(e assoc.Ended) {
 	was := p.known.Load().present
 	p.publishKnown(p.assoc.Peer())
@@ -516,7 +541,7 @@ func (p *peer) deliverSystem(e assoc.Deliver) {
 	r, m := p.node, &e.Message
 	op, ok := operationOf(m.Kind)
 	if !ok {
-		return // a newer version sends it
+		return // ignore kinds that a newer release has added
 	}
 	if class := p.classOf(e.From.UID); !r.cfg.Access.permits(class, op, m.ToPath) {
 		p.denySystem(e, class, op)
@@ -530,7 +555,8 @@ func (p *peer) deliverSystem(e assoc.Deliver) {
 	r.port.DeliverSystem(m.Kind, r.sys.RefOf(to), r.sys.RefOf(from))
 }
 
-// arrived notes that data of an incarnation was read on a lane, and how many messages in total.
+// arrived records that data from the incarnation uid was read on lane, bringing the lane's total to
+// n messages. It releases the system messages that were waiting for those messages.
 func (p *peer) arrived(uid uint64, lane proto.LaneID, n uint64) {
 	p.arrivals.Add(1)
 	p.reachedMu.Lock()
@@ -553,7 +579,8 @@ func (p *peer) reachedBy(uid uint64) proto.Position {
 	return p.reached
 }
 
-// remember keeps the peer, because this node uses it.
+// remember registers p in the table of peers that are in use, so that its state isn't garbage
+// collected.
 func (p *peer) remember(now time.Time) {
 	if !p.remembered {
 		p.remembered = true
@@ -562,15 +589,17 @@ func (p *peer) remember(now time.Time) {
 	}
 }
 
-// knownAlive reports whether the current incarnation is known to be alive although this node hasn't
-// used it: it is connected, or the cluster judges its members.
+// knownAlive reports whether an idle peer can be assumed to be alive without probing it. That is
+// the case if it has a connection to this node, or if it is a member whose failure the cluster
+// would detect.
 func (p *peer) knownAlive() bool {
 	uid := p.assoc.Peer().UID
 	return p.node.cfg.IgnoreFailures && p.isMember(uid) || p.host.hasInbound(p.addr, uid)
 }
 
-// admit notes the class of an incarnation that is let in, and reports whether it may be
-// let in.
+// admit records the access class of a new connection from the incarnation uid, and reports whether
+// the connection may be accepted. It closes less privileged connections that have claimed the same
+// uid.
 func (p *peer) admit(uid uint64, class Class) bool {
 	ok, impostor := p.peerClass.admit(uid, class)
 	if impostor {
@@ -579,8 +608,8 @@ func (p *peer) admit(uid uint64, class Class) bool {
 	return ok
 }
 
-// denySystem refuses a system message. If an ask waits for the end of an actor that its
-// node may not watch, the ask is told.
+// denySystem reports a system message that the peer's class doesn't permit. If the message is a
+// watch from an ask, denySystem sends the ask a failure, because no Terminated will ever follow.
 func (p *peer) denySystem(e assoc.Deliver, class Class, op operation) {
 	m, who, n := &e.Message, e.From, p.node
 	why := n.cfg.Access.lacking(class, op, m.ToPath)

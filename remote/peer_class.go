@@ -6,32 +6,37 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
+// peerClass tracks the access class of the node at one address, and chooses the secret for dialing
+// that address. It also keeps a client or an observer from impersonating a member.
 type peerClass struct {
-	admitted   atomic.Pointer[admitted] // the last incarnation that was let in
-	trimSecret atomic.Bool              // the peer has refused the secret with the white space at its ends
+	admitted atomic.Pointer[admitted] // most recent incarnation whose connection was accepted
+	// trimSecret is set if the peer has refused the untrimmed secret. The next handshake then uses
+	// the secret without leading and trailing white space.
+	trimSecret atomic.Bool
 
-	// Only the runner touches the rest.
-	probes   int    // how often the address was asked who is there
+	// The remaining fields are only used within peer.run, and need no lock.
+	probes   int    // number of probe connections dialed to the address
 	answered uint64 // the incarnation that last answered when this node dialed
 }
 
-// admitted is an incarnation that was let in, and the class that it has proved.
+// admitted is an incarnation whose inbound connection was accepted, together with the access class
+// that it authenticated as.
 type admitted struct {
 	uid   uint64
 	class Class
 }
 
-// forbids reports whether an incarnation must not come in as a class: it was let in with
-// more permissions before, and a node that only knows a lesser secret must not pass for
-// it.
+// forbids reports whether to refuse a connection that claims the incarnation uid with the given
+// class, because uid has already connected with more permissions. This keeps a node that knows a
+// less privileged secret from impersonating that incarnation. a may be nil.
 func (a *admitted) forbids(uid uint64, class Class) bool {
 	return a != nil && a.uid == uid && a.class < class
 }
 
-// admit notes the class of an incarnation that is let in, and reports whether it may be
-// let in. It doesn't note nodes that only knock: they may not be who they claim to be. If
-// the same incarnation had come in as a lesser class, that was an impostor, and its
-// connections have to end.
+// admit records the class of a connection from the incarnation uid. It must only be called once the
+// association has accepted the claimed identity. ok is false if uid has connected with more
+// permissions before. impostor is true if uid has connected with fewer permissions before; the
+// caller must then close those earlier connections.
 func (c *peerClass) admit(uid uint64, class Class) (ok, impostor bool) {
 	for {
 		was := c.admitted.Load()
@@ -47,7 +52,8 @@ func (c *peerClass) admit(uid uint64, class Class) (ok, impostor bool) {
 	}
 }
 
-// classOf returns the class of an incarnation; the least one if it never came in.
+// classOf returns the access class of the incarnation uid. If none is recorded, it returns
+// Observer, the least privileged class.
 func (c *peerClass) classOf(uid uint64) Class {
 	if a := c.admitted.Load(); a != nil && a.uid == uid {
 		return a.class
@@ -55,28 +61,29 @@ func (c *peerClass) classOf(uid uint64) Class {
 	return Observer
 }
 
-// isMember reports whether an incarnation counts as a member, which it does unless it is
-// known as something else.
+// isMember reports whether the incarnation uid has the class Member, which is assumed unless it has
+// connected with another class.
 func (c *peerClass) isMember(uid uint64) bool {
 	a := c.admitted.Load()
 	return a == nil || a.uid != uid || a.class == Member
 }
 
-// secret returns the secret by which this node proves itself to the peer, and its class.
-// To a node that came in as a client, that is the secret of the clients.
+// secret returns the secret with which this node authenticates to the peer, and that secret's
+// class. For example, if the peer has connected as a client, it returns the client secret.
 func (c *peerClass) secret(table *secretTable) (Secret, Class) {
 	return table.first(c.last())
 }
 
-// spelled returns a secret in the form that the peer accepts.
-func (c *peerClass) spelled(secret Secret) Secret {
+// secretVariant returns secret without its surrounding white space if the peer has refused the
+// untrimmed form, and otherwise secret itself.
+func (c *peerClass) secretVariant(secret Secret) Secret {
 	if c.trimSecret.Load() && secret.trimmed != nil {
 		return Secret{material: secret.trimmed}
 	}
 	return secret
 }
 
-// last returns the class of the last incarnation that was let in.
+// last returns the class of the most recently accepted incarnation, or Member if there is none.
 func (c *peerClass) last() Class {
 	if a := c.admitted.Load(); a != nil {
 		return a.class
@@ -84,10 +91,11 @@ func (c *peerClass) last() Class {
 	return Member
 }
 
-// probeSecret returns the secret for asking the address who is there, while nodes of some
-// classes knock and claim to be there. At first it is the secret of the class with the
-// most permissions, so a member answers if another node has claimed its address. Then it
-// alternates with the secrets of the knockers' classes.
+// probeSecret returns the secret, and its class, for a probe that finds out which incarnation is at
+// the address. pendingInbounds are the classes of the inbound connections that claim the address.
+// The first probe uses the most privileged of these classes and the last accepted one, so that a
+// member can answer even if an impostor claims its address. Every second probe uses the class of
+// the latest claimant instead.
 func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Secret, Class) {
 	class := c.last()
 	c.probes++
@@ -101,11 +109,12 @@ func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Se
 	return table.first(class)
 }
 
-// disproved reports whether a node was let in that had claimed another node's address.
-// This node has dialed the address to prove itself as a lesser class, and a different
-// node answered, or refused; the node that was let in has never answered there. It is
-// forgotten, so the next attempt meets a member.
-func (c *peerClass) disproved(lane proto.LaneID, as Class, answers uint64) bool {
+// forgetImpostor detects a client or observer that has connected under another node's address. This
+// node has dialed the address with the secret of the class as, and the incarnation answers has
+// responded (0 for a refusal). If the recorded incarnation is a different one and has never
+// answered at the address, forgetImpostor deletes the record and returns true. The next dial then
+// uses the members' secret.
+func (c *peerClass) forgetImpostor(lane proto.LaneID, as Class, answers uint64) bool {
 	a := c.admitted.Load()
 	return lane != proto.LaneProbe && as != Member && a != nil && a.class != Member && a.uid != answers && a.uid != c.answered &&
 		c.admitted.CompareAndSwap(a, nil)

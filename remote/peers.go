@@ -12,29 +12,30 @@ import (
 )
 
 const (
-	maxPeers      = 10_000      // addresses
-	maxNonMembers = 7_500       // addresses, if a client or an observer brings a new one
-	evictEvery    = time.Minute // between two attempts to make room
+	maxPeers      = 10_000      // limit on the number of known peer addresses
+	maxNonMembers = 7_500       // new clients and observers are refused at this many peers
+	evictEvery    = time.Minute // minimum interval between attempts to evict idle peers
 )
 
 var errTooManyPeers = fmt.Errorf("%d addresses are known already, which is the limit", maxPeers)
 
-// peers are the other nodes that this one knows, by address.
+// peers is the table of the other nodes that this node knows, by address.
 type peers struct {
 	*node
 	host peerHost
 
-	// all has one peer for each address, for as long as something refers to it.
+	// all maps each address to its unique peer value. An entry disappears when nothing else refers
+	// to the peer.
 	all intern.Map[string, peer]
 
 	mu        sync.RWMutex
-	kept      map[string]*peer // those about which there is something to remember
-	past      Traffic          // with peers that have been forgotten
-	evictedAt time.Time        // the last attempt to make room
+	kept      map[string]*peer // peers whose state must be retained, by address
+	past      Traffic          // accumulated traffic of the peers that have been forgotten
+	evictedAt time.Time        // time of the last attempt to evict idle peers
 }
 
-// peer returns the peer at an address. It makes a new one if there is room for a node of that
-// class: the last places are for members.
+// peer returns the peer at addr, and creates it if necessary. It returns false if the table is
+// full. Classes other than Member have a lower limit, so that they can't lock out members.
 func (d *peers) peer(addr string, class Class) (*peer, bool) {
 	if p := d.all.Get(addr); p != nil {
 		return p, true
@@ -46,21 +47,20 @@ func (d *peers) peer(addr string, class Class) (*peer, bool) {
 		most = maxNonMembers
 	}
 	if d.all.Len() >= most && d.all.Get(addr) == nil {
-		d.makeRoom()
+		d.evictIdle()
 		return nil, false
 	}
 	return d.all.GetOrMake(addr, func() *peer { return newPeer(d.node, d.host, addr) }), true
 }
 
-// known returns the peer at an address if there is something to remember about it, or
-// nil.
+// known returns the peer at addr, or nil if that peer has never been used or has been forgotten.
 func (d *peers) known(addr string) *peer {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.kept[addr]
 }
 
-// sortedPeers returns the peers with something to remember, by address.
+// sortedPeers returns the peers that are in use, sorted by address.
 func (d *peers) sortedPeers() []*peer {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -77,7 +77,8 @@ func (d *peers) remember(p *peer) {
 	d.kept[p.addr] = p
 }
 
-// forget lets go of a peer. Its counts stay in the total.
+// forget removes p from the peers that are in use, and adds its traffic counters to the node's
+// total.
 func (d *peers) forget(p *peer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -85,9 +86,9 @@ func (d *peers) forget(p *peer) {
 	d.past.add(p.takeTraffic())
 }
 
-// makeRoom has idle peers checked earlier than usual. It is called with the lock, and
-// returns before they are.
-func (d *peers) makeRoom() {
+// evictIdle schedules an early check of all idle peers, so that those which no longer exist are
+// forgotten. It doesn't wait for the result. The caller holds d.mu.
+func (d *peers) evictIdle() {
 	now := d.clock.Now()
 	if !d.evictedAt.IsZero() && now.Sub(d.evictedAt) < evictEvery {
 		return

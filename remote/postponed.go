@@ -1,9 +1,11 @@
 package remote
 
-// maxPostponed is how many notices wait for the handshake with one peer. Further notices are lost.
+// maxPostponed limits the notices about failed ask handlers that wait for the handshake with one
+// peer. Further notices are discarded.
 const maxPostponed = 1024
 
-// postponed has the functions that send notices once the features of a peer are known. Only the peer's runner uses it.
+// postponed is a list of functions that send notices about failed ask handlers, once a handshake
+// has shown whether the peer supports them. It is only used within peer.run.
 type postponed []func()
 
 func (p *postponed) add(send func()) {
@@ -12,7 +14,7 @@ func (p *postponed) add(send func()) {
 	}
 }
 
-// run calls the functions, and forgets them.
+// run calls the postponed functions, and clears the list.
 func (p *postponed) run() {
 	all := *p
 	*p = nil

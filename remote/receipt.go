@@ -9,7 +9,9 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// receipt returns the receipt for the messages put into a lane so far, or nil; see queue.Queue.
+// receipt returns a latch that opens when all messages queued on lane so far have been read or
+// lost, or nil if there is nothing to wait for. If broken is set, the latch also covers messages
+// that may still arrive on a broken connection.
 func (p *peer) receipt(lane proto.LaneID, broken bool) *actor.Latch {
 	read, demand := p.lanes[lane].Receipt(broken)
 	if demand {
@@ -46,7 +48,8 @@ func (p *peer) controlReceipt() *actor.Latch {
 	return settled
 }
 
-// stopsReceipt returns a latch that opens when the peer has the stops that have waited for the window, or is gone.
+// stopsReceipt returns a latch that opens when the peer has acknowledged all stop messages that
+// were delayed by flow control, or when the peer is gone.
 func (p *peer) stopsReceipt() *actor.Latch {
 	arrived := &actor.Latch{}
 	p.post(func(*assoc.Association, time.Time) {
@@ -58,7 +61,7 @@ func (p *peer) stopsReceipt() *actor.Latch {
 	return arrived
 }
 
-// allOf returns a latch that opens when all latches are open that aren't nil.
+// allOf returns a latch that opens when all the given latches are open. It ignores nil entries.
 func allOf(latches []*actor.Latch) *actor.Latch {
 	all := &actor.Latch{}
 	var left atomic.Int64

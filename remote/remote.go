@@ -7,11 +7,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Remote connects an actor system to others. Make one with [Start]. All methods
-// are safe for concurrent use.
+// Remote connects an actor system to other actor systems. Create one with [Start]. All methods are
+// safe for concurrent use.
 type Remote struct{ endpoint operations }
 
-// operations hides the generic containers of an endpoint from the packages that name a [Remote].
+// operations is the method set of endpoint. [Remote] holds this interface instead of a pointer, so
+// that the generic container types inside endpoint are hidden from the packages that use Remote.
 type operations interface {
 	Addr() string
 	Bound() string
@@ -39,93 +40,98 @@ func (r *Remote) Addr() string { return r.endpoint.Addr() }
 // proxies and address translation.
 func (r *Remote) Bound() string { return r.endpoint.Bound() }
 
-// Quarantine declares the incarnation uid of the node at addr permanently dead. Its
-// connections are closed, watchers of its actors get their Terminated, and it is refused
-// when it connects again. Uid 0 means the incarnation that is known; if none is, nothing
-// happens. Another incarnation at the same address is let in at once. Quarantine returns
-// before all of that is done.
+// Quarantine declares the incarnation uid of the node at addr permanently dead. Its connections are
+// closed, the watchers of its actors receive Terminated, and it is refused if it connects again. A
+// uid of 0 means the currently known incarnation; if none is known, nothing happens. A new
+// incarnation at the same address can connect immediately. Quarantine may return before it has
+// taken effect.
 func (r *Remote) Quarantine(addr string, uid uint64) { r.endpoint.Quarantine(addr, uid) }
 
-// Probe asks an address who is there, even if it was asked a moment ago. [Connected]
-// reports an incarnation that wasn't known, [NotConnected] that there was no answer.
+// Probe dials addr to find out which incarnation is there, without waiting for the backoff after an
+// earlier attempt. [Connected] is published if a new incarnation answers, and [NotConnected] if the
+// attempt fails.
 func (r *Remote) Probe(addr string) { r.endpoint.Probe(addr) }
 
-// CheckConnection finds out whether the connections to a node still work. Call it when the
-// incarnation uid doesn't answer although it should, and again while that lasts. If it answers
-// on a new connection, and half a second later still not on the open ones, a firewall has
-// forgotten these, or the host has moved: they are replaced, and [ConnectionLost] says what may
-// be lost. Nothing happens if another incarnation is known, or none. CheckConnection doesn't
-// block.
+// CheckConnection checks whether the connections to the node at addr still work. Call it when an
+// expected answer from the incarnation uid is missing, and repeat the call while the silence lasts.
+// It doesn't block, and does nothing unless uid is the known incarnation.
+//
+// The check pings the peer, and also dials a new connection. If the peer answers on the new
+// connection but not, within another half second, on the existing one, then a firewall has probably
+// dropped the connections or the host has moved. The broken connections are replaced, and
+// [ConnectionLost] reports how many messages may be lost.
 func (r *Remote) CheckConnection(addr string, uid uint64) { r.endpoint.CheckConnection(addr, uid) }
 
 // PeerUID returns the uid of the incarnation known to be at addr, or 0.
 func (r *Remote) PeerUID(addr string) uint64 { return r.endpoint.PeerUID(addr) }
 
-// Stats returns the counts of this node. It is slow with many peers: call it every few
-// seconds, not for every message.
+// Stats returns the remoting statistics of this node. It is slow with many peers, so call it every
+// few seconds, not for every message.
 func (r *Remote) Stats() Stats { return r.endpoint.Stats() }
 
-// Config returns the configuration in force, with the defaults filled in; 0 means that
-// something is switched off. Secrets are the ones from the start, even after
-// [Remote.SetSecrets].
+// Config returns the effective configuration, with the defaults filled in; 0 means that a feature
+// is switched off. The secrets are those passed to [Start], even after [Remote.SetSecrets].
 func (r *Remote) Config() Config { return r.endpoint.Config() }
 
-// PeerStats returns the counts of every peer, in the order of their addresses.
+// PeerStats returns the statistics for every peer, sorted by address.
 func (r *Remote) PeerStats() []PeerStats { return r.endpoint.PeerStats() }
 
-// Offer lets nodes of the classes in Access.Spawn start actors of a kind here. Other
-// nodes can start nothing else. The actors live below /user/spawned, at most 10 000 at a
-// time; clients reach them if Access.Exported has "/user/spawned/*". Offer fails if the
-// kind is offered already, or the path /user/spawned is taken.
+// Offer registers construct under the name kind, so that peers whose class is in Access.Spawn can
+// start such actors on this node with [Remote.Spawn]. Peers can only start kinds that are offered.
+// The actors are children of /user/spawned, and at most 10 000 run at a time. Clients can reach
+// them if Access.Exported includes "/user/spawned/*". Offer fails if kind is already offered, or if
+// another actor has the path /user/spawned.
 func (r *Remote) Offer(kind string, construct Constructor, opts ...actor.SpawnOption) error {
 	return r.endpoint.Offer(kind, construct, opts...)
 }
 
-// Spawn asks the node at addr to start an actor, and returns its ref. Like an ask, it
-// waits until ctx ends, or for the system's ask timeout. If it returns an error, the
-// actor may have been started nevertheless; set an Owner so that it ends.
+// Spawn asks the node at addr to start an actor, and returns its ref. Like an ask, it waits until
+// ctx is done, or for the system's ask timeout. The actor may have started even if Spawn returns an
+// error; set req.Owner so that such an actor is eventually stopped.
 func (r *Remote) Spawn(ctx context.Context, addr string, req SpawnRequest) (actor.PID, error) {
 	return r.endpoint.Spawn(ctx, addr, req)
 }
 
-// SetSecrets replaces Config.Secrets. This node proves itself with the first secret, and
-// accepts both from others. Existing connections stay; see [Remote.RotateConnections]. To
-// change the secret of a cluster without an interruption, set (old, new) on all nodes,
-// then (new, old), then (new). SetSecrets fails if there are more than two secrets, if
-// one is the zero value, and if it would switch between demanding a secret and demanding
-// none.
+// SetSecrets replaces Config.Secrets. This node authenticates with the first secret, and accepts
+// either secret from its peers. Existing connections stay open; see [Remote.RotateConnections]. To
+// change a cluster's secret without an interruption, set (old, new) on all nodes, then (new, old),
+// then (new).
+//
+// SetSecrets fails if there are more than two secrets, if one is the zero value, or if the call
+// would switch authentication by secret on or off.
 func (r *Remote) SetSecrets(secrets ...Secret) error { return r.SetSecretsOf(Member, secrets...) }
 
-// SetSecretsOf is SetSecrets for one class: it replaces Config.Secrets,
-// Access.ClientSecrets or Access.ObserverSecrets. Without secrets for a class, no further
-// node is let in as a client or an observer by secret.
+// SetSecretsOf is like [Remote.SetSecrets], but replaces the secrets of the given class:
+// Config.Secrets, Access.ClientSecrets or Access.ObserverSecrets. If the list for Client or
+// Observer is empty, new connections can't obtain that class with a secret.
 func (r *Remote) SetSecretsOf(class Class, secrets ...Secret) error {
 	return r.endpoint.SetSecretsOf(class, secrets...)
 }
 
-// RevalidateCertificates checks the certificates behind all connections again. It ends
-// the connections to nodes that would be refused now, because the certificate was
-// revoked, has expired, comes from an authority that is no longer trusted, or has no
-// allowed name. A connection that this node dialed is replaced instead, as by
-// [Remote.RotateConnections], unless the certificate is revoked: the other end may have a
-// new one by now. RevalidateCertificates returns how many connections have ended. With
-// Config.Keys it is called whenever their files have changed.
+// RevalidateCertificates checks the peers' certificates on all open connections again, and returns
+// how many connections it has closed. It closes a connection if the certificate is revoked, has
+// expired, was issued by an authority that is no longer trusted, or has no allowed name.
+//
+// Unless the certificate is revoked, a connection that this node has dialed is instead replaced as
+// by [Remote.RotateConnections], because the peer may have a new certificate by now. If Config.Keys
+// is set, RevalidateCertificates is called automatically whenever the files change.
 func (r *Remote) RevalidateCertificates() int { return r.endpoint.RevalidateCertificates() }
 
-// RotateConnections replaces the connections that this node has dialed by new ones, so
-// that changed certificates and secrets apply to them too. The replacements are spread
-// evenly over the time over. Nothing is lost: everything sent on a connection has arrived
-// before it ends, and new messages wait for the next connection. A large message that is
-// partly sent starts over there. RotateConnections returns at once.
+// RotateConnections replaces the connections that this node has dialed, so that changed
+// certificates and secrets apply to them. It returns immediately, and spreads the replacements
+// evenly across the duration over. No message is lost: a connection is closed after everything sent
+// on it has arrived, and new messages wait for its replacement. A partly sent large message is sent
+// again from its start.
 func (r *Remote) RotateConnections(over time.Duration) { r.endpoint.RotateConnections(over) }
 
-// Close says goodbye to the other nodes, waits until they have what was sent to them (see
-// Config.FlushTimeout), closes all connections and waits for their end. The system
-// calls it when it stops. Closing twice is allowed.
+// Close notifies the peers that this node is stopping, and waits until they have received the
+// messages sent to them (see Config.FlushTimeout). It then closes all connections, and waits until
+// they are closed. The actor system calls Close when it stops. It is safe to call Close more than
+// once.
 func (r *Remote) Close() { r.endpoint.Close() }
 
-// Flush waits until the other nodes have passed the messages sent so far to their receivers, or those
-// messages are lost. Flush returns an error if ctx ends first, or if no node takes anything for
-// Config.FlushTimeout. During a stop, the budget of the stop limits Flush too. A cluster calls it before
-// the node is removed.
+// Flush waits until the peers have passed all messages sent so far to their receivers, or those
+// messages are lost. It returns an error if ctx is done first, or if no peer reads anything for
+// Config.FlushTimeout. During a shutdown, the stop budget also limits the wait. A cluster calls
+// Flush before the node is removed.
 func (r *Remote) Flush(ctx context.Context) error { return r.endpoint.Flush(ctx) }

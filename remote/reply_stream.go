@@ -7,23 +7,23 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-const maxReplyBuffer = 64 << 10 // bytes that may wait to be written
+const maxReplyBuffer = 64 << 10 // limit on the unwritten reply bytes of an inbound connection
 
-// replyStream is the direction of an inbound connection that carries answers. It is safe for
-// concurrent use.
+// replyStream buffers the protocol frames, such as acknowledgements, that this node sends back on
+// an inbound connection. It is safe for concurrent use.
 type replyStream struct {
 	conn transport.Conn
 
 	replyMu sync.Mutex
-	back    []byte    // waits for the transport
-	flight  []byte    // is being written
-	pieces  [1][]byte // flight, for the transport to consume
-	greeted bool      // the magic was written
-	closing bool      // the connection ends when everything is written
+	back    []byte    // reply bytes not yet passed to the transport
+	flight  []byte    // bytes of the write in progress
+	pieces  [1][]byte // backing array for the result of Outgoing
+	greeted bool      // set once the proto.Magic prefix has been queued
+	closing bool      // set if the connection is to close after the last write
 }
 
-// reply sends frames, unless too much waits already. Only frames whose loss is harmless
-// are sent this way.
+// reply queues frames for the dialer, and reports whether they fitted into the buffer. If not, they
+// are discarded, so callers must tolerate their loss.
 func (w *replyStream) reply(frames []byte) bool {
 	w.replyMu.Lock()
 	if !w.greeted {
@@ -39,7 +39,7 @@ func (w *replyStream) reply(frames []byte) bool {
 	return room
 }
 
-// closeWritten ends the connection when everything is written.
+// closeWritten closes the connection once all queued replies are written.
 func (w *replyStream) closeWritten() {
 	w.replyMu.Lock()
 	w.closing = true

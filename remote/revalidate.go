@@ -16,7 +16,7 @@ func (r *endpoint) RevalidateCertificates() int {
 	ended := 0
 	for _, i := range r.sortedConns() {
 		if !i.open.Load() {
-			continue // asking would wait for its handshake
+			continue // reading the certificate would block on the TLS handshake
 		}
 		if err := revalidate(i.conn); err != nil {
 			ended++
@@ -35,7 +35,9 @@ func (r *endpoint) RevalidateCertificates() int {
 	return ended
 }
 
-// revalidate reports whether it has ended a stream.
+// revalidate checks the peer's certificate on o again, and reports whether it has closed o. If the
+// certificate is invalid but not revoked, a connection for messages is rotated instead, and the
+// result is false.
 func (p *peer) revalidate(o *outbound) bool {
 	err := revalidate(o.conn)
 	if err == nil {

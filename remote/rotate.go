@@ -32,11 +32,13 @@ func (r *endpoint) RotateConnections(over time.Duration) {
 	}
 }
 
-// rotateShare is the part of Config.RotateEvery over which one rotation is spread.
+// rotateShare determines how long a periodic rotation of all connections takes: it is spread over
+// Config.RotateEvery / rotateShare.
 const rotateShare = 24
 
-// rotateEvery revalidates certificates and rotates connections once in d, while the node
-// runs. It starts at a random time, so the nodes of a cluster don't all rotate at once.
+// rotateEvery revalidates certificates and rotates connections at least once per interval d, until
+// remoting closes. The times are randomised, so that the nodes of a cluster don't all rotate at
+// once.
 func (r *endpoint) rotateEvery(d time.Duration, chance *rand.Rand) {
 	rest := d - d/rotateShare
 	r.after(rest-time.Duration(chance.Int64N(int64(rest/2)+1)), func() {

@@ -8,8 +8,9 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// checkLarge returns an error if a message of that size can't travel in parts.
-func (b *outbox) checkLarge(typ *codec.Type, to actor.Location, size int, known *incarnations) error {
+// checkLarge returns an error if a message of size bytes can't be sent in parts, because it exceeds
+// the limit for large messages or is a control message.
+func (b *sendQueues) checkLarge(typ *codec.Type, to actor.Location, size int, known *incarnations) error {
 	most := b.largeMaxOf(known)
 	if size <= most && !typ.Control() {
 		return nil
@@ -24,16 +25,18 @@ func (b *outbox) checkLarge(typ *codec.Type, to actor.Location, size int, known 
 	return tooLarge{size: size, most: most, node: to.Addr, control: typ.Control()}
 }
 
-// largeForm returns how messages in parts are encoded for a peer.
-func (b *outbox) largeForm(known *incarnations) *proto.Form {
+// largeForm returns the encoding options for large messages to the peer. Until the peer's features
+// are known, the messages aren't compressed.
+func (b *sendQueues) largeForm(known *incarnations) *proto.Form {
 	if known.present.UID == 0 {
 		return proto.BareForm
 	}
 	return b.formFor(known.present)
 }
 
-// formFor returns how messages are encoded on a new stream to a peer.
-func (b *outbox) formFor(peer proto.Identity) *proto.Form {
+// formFor returns the initial encoding options for a connection to peer: no name table, and
+// compression if both nodes support it.
+func (b *sendQueues) formFor(peer proto.Identity) *proto.Form {
 	f := &proto.Form{}
 	if peer.Can.Features&proto.FeatureS2 != 0 {
 		f.S2 = b.node.cfg.CompressFrom
@@ -41,10 +44,11 @@ func (b *outbox) formFor(peer proto.Identity) *proto.Form {
 	return f
 }
 
-// ordinaryLane returns the lane of the receiver at a path. The sender doesn't count, because every ask has a sender
-// of its own, and must still follow the earlier messages of its goroutine. Nor do incarnations count: a ref may or may
-// not name the actor's incarnation.
-func (b *outbox) ordinaryLane(path string) proto.LaneID {
+// ordinaryLane chooses which of the ordinary connections carries the messages for the actor at
+// path. The choice ignores the sender, because each ask is a new sender, but must not overtake
+// earlier messages from the same goroutine. It also ignores the actor's incarnation, which only
+// some refs include.
+func (b *sendQueues) ordinaryLane(path string) proto.LaneID {
 	n := uint64(b.node.limits.Lanes)
 	if n == 1 {
 		return proto.LaneOrdinary
@@ -52,17 +56,18 @@ func (b *outbox) ordinaryLane(path string) proto.LaneID {
 	return proto.OrdinaryLane(int((xxhash.Sum64String(path) >> 32) % n))
 }
 
-// frameMaxOf returns the size of the largest frame that a peer takes.
-func (b *outbox) frameMaxOf(known *incarnations) int {
+// frameMaxOf returns the size limit for frames to the peer: the smaller of the two nodes' limits,
+// or this node's limit until the peer's is known.
+func (b *sendQueues) frameMaxOf(known *incarnations) int {
 	if n := known.present.FrameMax; n != 0 && n < b.node.self.FrameMax {
 		return n
 	}
 	return b.node.self.FrameMax
 }
 
-// largeMaxOf returns the size of the largest message in parts that a peer takes. Until
-// that is known, it is the limit of this node.
-func (b *outbox) largeMaxOf(known *incarnations) int {
+// largeMaxOf returns the size limit for large messages to the peer. Until the first handshake, it
+// returns this node's own limit.
+func (b *sendQueues) largeMaxOf(known *incarnations) int {
 	if known.present.UID == 0 {
 		return b.node.self.Can.LargeMax
 	}

@@ -11,7 +11,7 @@ import (
 
 // TestOrdinaryLanes: many receivers use all lanes.
 func TestOrdinaryLanes(t *testing.T) {
-	p := &outbox{node: &node{limits: assoc.Limits{Lanes: 5}}}
+	p := &sendQueues{node: &node{limits: assoc.Limits{Lanes: 5}}}
 	used := map[proto.LaneID]bool{}
 	for n := range 200 {
 		lane := p.ordinaryLane("/user/" + string(rune('a'+n)))

@@ -11,26 +11,28 @@ import (
 )
 
 const (
-	minSecret      = 16 // bytes
-	secretDistinct = 6  // different bytes
+	minSecret      = 16 // minimum length of a secret in bytes
+	secretDistinct = 6  // minimum number of distinct byte values in a secret
 	maxSecrets     = 2
 )
 
-// Secret is known to all nodes of a cluster and to no one else. It is never printed:
-// every way of formatting it gives "***". The zero value is no secret, and is refused
-// where one is needed. A Secret may be copied, and used concurrently.
+// Secret is a shared secret with which nodes authenticate each other. It is never printed: all
+// formatting produces "***". The zero value is invalid, and is refused where a secret is required.
+// A Secret may be copied, and used concurrently.
 type Secret struct {
-	// material is a function because package fmt follows pointers, and doesn't call the
-	// methods of unexported fields.
+	// material returns the keys derived from the secret. It is a function so that package fmt can't
+	// print the keys: fmt follows pointers, and doesn't call the formatting methods of a Secret in
+	// an unexported field.
 	material func() *proto.SecretKeys
-	// trimmed is the material of the secret without white space or a byte order mark at its ends, or
-	// nil if it has none. Release 0.2 doesn't trim, so a node proves material first.
+	// trimmed returns the keys derived from the secret after white space and a byte order mark are
+	// removed from its ends. It is nil if there is nothing to remove. A dialer tries the untrimmed
+	// keys first, because release 0.2 doesn't trim secrets.
 	trimmed func() *proto.SecretKeys
 }
 
-// NewSecret makes a secret from at least 16 bytes; use 32 random ones. It fails if b is
-// shorter, or has fewer than six different bytes. Nodes whose secrets differ only in white space or a
-// byte order mark at the ends accept each other.
+// NewSecret creates a secret from b, which should be 32 random bytes. It fails if b is shorter than
+// 16 bytes, or has fewer than six distinct byte values. Nodes accept each other if their secrets
+// differ only in white space or a byte order mark at the ends.
 func NewSecret(b []byte) (Secret, error) {
 	if len(b) < minSecret {
 		return Secret{}, fmt.Errorf("secret of %d bytes: at least %d are needed; take 32 random ones", len(b), minSecret)
@@ -55,8 +57,8 @@ func NewSecret(b []byte) (Secret, error) {
 	return s, nil
 }
 
-// ReadSecret makes a secret from the content of a file, without white space at its ends. It
-// blocks while it reads.
+// ReadSecret creates a secret from the content of the file at path, without leading and trailing
+// white space. It blocks while it reads the file.
 func ReadSecret(path string) (Secret, error) {
 	b, err := setting.ReadSecret(path)
 	if err != nil {
@@ -83,7 +85,7 @@ func (Secret) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(hidden)) }
 // MarshalText returns "***", for JSON and the like.
 func (Secret) MarshalText() ([]byte, error) { return []byte(hidden), nil }
 
-// IsZero reports whether s is the zero value, which is no secret.
+// IsZero reports whether s is the zero value, which holds no secret.
 func (s Secret) IsZero() bool { return s.material == nil }
 
 func checkSecrets(secrets []Secret) error {

@@ -47,7 +47,8 @@ func (r *endpoint) Spawn(ctx context.Context, addr string, req SpawnRequest) (ac
 	return pid, nil
 }
 
-// nothingOffered reports whether the other node had no actor to take the request.
+// nothingOffered reports whether err shows that the peer has no actor for handling spawn requests,
+// which is the case until it calls Offer.
 func nothingOffered(err error) bool {
 	letter, ok := errors.AsType[*actor.DeadLetterError](err)
 	return ok && letter.Reason == actor.DropStopped

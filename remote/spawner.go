@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	maxSpawned = 10_000 // live actors that other nodes have started
-	maxKind    = 255    // bytes of the name of a kind
+	maxSpawned = 10_000 // limit on running actors that other nodes have spawned here
+	maxKind    = 255    // maximum length of SpawnRequest.Kind in bytes
 )
 
 // SpawnRequest asks another node to start an actor, for [Remote.Spawn].
@@ -30,13 +30,14 @@ type SpawnRequest struct {
 	// Args is passed to the constructor. Its type must be registered on both nodes. May be
 	// nil.
 	Args any
-	// Owner, if set, is the actor that the new one works for. When the owner ends, or its
-	// node is gone, the new actor finishes its work and stops; a node that stops waits up to
-	// 10 s for that work. Default: it lives until it stops itself, or its node stops.
+	// Owner, if set, is the actor that the new actor works for. When the owner stops or its node is
+	// gone, the new actor finishes its work and stops. If the new actor's own node shuts down, it
+	// waits up to 10 s for that work. Default: the actor runs until it stops itself, or its node
+	// stops.
 	Owner actor.PID
 }
 
-// AppendWire appends the request.
+// AppendWire appends the wire encoding of the request to b.
 func (r SpawnRequest) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendString(b, r.Kind)
 	b = r.Owner.Location().Append(b)
@@ -58,8 +59,8 @@ func (r *SpawnRequest) DecodeWire(s codec.Scope, b []byte) (err error) {
 	return err
 }
 
-// Constructor makes the factory of an actor from the arguments of a [SpawnRequest]. It runs on
-// the turn of an actor and must not block.
+// Constructor creates an actor's factory from the arguments of a [SpawnRequest]. It is called
+// during the turn of the actor that handles spawn requests, and must not block.
 type Constructor func(args any) (factory func() actor.Actor, err error)
 
 // offers are the kinds of actors that other nodes may start here.
@@ -76,8 +77,8 @@ type offer struct {
 // spawner is the parent of the actors that other nodes have started.
 type spawner struct {
 	offers *offers
-	alive  map[actor.PID]actor.PID   // children and their owners
-	owned  map[actor.PID][]actor.PID // by owner
+	alive  map[actor.PID]actor.PID   // owner of each running child; zero if it has no owner
+	owned  map[actor.PID][]actor.PID // running children of each owner
 }
 
 func (s *spawner) Receive(ctx *actor.Context) {
@@ -106,7 +107,7 @@ func (s *spawner) spawn(ctx *actor.Context, o SpawnRequest) (actor.PID, error) {
 	if len(s.alive) >= maxSpawned {
 		return actor.PID{}, fmt.Errorf("%d actors started by other nodes live here, which is the limit", maxSpawned)
 	}
-	factory, err := constructed(found.construct, o.Args)
+	factory, err := callConstructor(found.construct, o.Args)
 	if err != nil {
 		return actor.PID{}, err
 	}
@@ -126,9 +127,9 @@ func (s *spawner) spawn(ctx *actor.Context, o SpawnRequest) (actor.PID, error) {
 	return pid, nil
 }
 
-// constructed calls the constructor. A panic or runtime.Goexit in it becomes an error: it must not
-// end the actors that were started before.
-func constructed(c Constructor, args any) (factory func() actor.Actor, err error) {
+// callConstructor calls c with args. It converts a panic or runtime.Goexit into an error, because a
+// failure of the spawner would stop all actors that it has spawned.
+func callConstructor(c Constructor, args any) (factory func() actor.Actor, err error) {
 	switch v, returned := callback.Isolate(func() { factory, err = c(args) }); {
 	case v != nil:
 		return nil, fmt.Errorf("its constructor panicked: %v", v)
@@ -140,8 +141,8 @@ func constructed(c Constructor, args any) (factory func() actor.Actor, err error
 	return factory, err
 }
 
-// ended forgets a child that has ended, or stops the children of an owner that has, once
-// they have finished their work.
+// ended handles the termination of who. If who is an owner, the actors that it owns are told to
+// finish their work and stop. If who is a spawned actor, it is unregistered.
 func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 	for _, child := range s.owned[who] {
 		ctx.Tell(child, lifecycle.Drain{Within: maxWorkWait})
@@ -173,8 +174,9 @@ func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 }
 
 const (
-	// maxWorkWait is how long an actor whose owner has ended may take for its stash and for the work
-	// that it has started with actor.Go, once it has handled its mailbox.
+	// maxWorkWait is how long a spawned actor may keep running after its owner has stopped and it
+	// has handled its mailbox. It can use that time for its stash and for work started with
+	// actor.Go.
 	maxWorkWait = 30 * time.Second
 	// lastMessagesWait is how long a stopping node waits before it probes an owner. An owner that
 	// doesn't know of the stop, or has only just learned of it, may still send during that time.
@@ -218,7 +220,8 @@ func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID, last 
 	})
 }
 
-// stopOwned stops the actors that have an owner behind their messages, and waits for their end.
+// stopOwned tells each spawned actor that has an owner to stop after it has handled its queued
+// messages, and waits until all have stopped.
 func stopOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
 	owned, err := actor.Ask(ctx, spawner, listOwned{})
 	if err != nil {
@@ -284,8 +287,9 @@ func neededProbes(last *lastMessages, owned []ownedActor) (probes []ownerProbe) 
 	return probes
 }
 
-// pingOwners waits for a round trip to one owner on each node, and returns the time taken. On a slow
-// connection, this keeps the rounds from running out while data is still in transit.
+// pingOwners makes a round trip to one owner on each node, and returns the total time. On a slow
+// connection, this wait keeps awaitLastMessages from using up its rounds while data is still in
+// transit.
 func pingOwners(ctx context.Context, sys *actor.System, owned []ownedActor) time.Duration {
 	began, asked := sys.Clock().Now(), map[string]bool{}
 	for _, o := range owned {

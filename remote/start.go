@@ -12,10 +12,10 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// Start binds the address, attaches remoting to the system and accepts connections. It fails if the
-// address can't be bound, the certificate of Config.Keys isn't for the advertised host, or the system has
-// remoting already. When the system stops, remoting says goodbye
-// to the other nodes and ends too.
+// Start binds cfg.Listen, attaches remoting to sys, and starts to accept connections. It fails if
+// cfg is invalid, the address can't be bound, the certificate of Config.Keys isn't valid for the
+// advertised host, or sys already has remoting. When sys stops, remoting notifies the peers and
+// shuts down.
 func Start(sys *actor.System, cfg Config) (*Remote, error) {
 	r, err := startEndpoint(sys, cfg)
 	if err != nil {
@@ -80,12 +80,13 @@ func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	}
 	sys.Stopped().Notify(func() {
 		r.beginClose()
-		sys.Executor().Go(r.Close) // the executor ends after the goodbye
+		sys.Executor().Go(r.Close) // keeps the executor running until the peers are notified
 	})
 	return r, nil
 }
 
-// protection describes for the log what keeps untrusted peers out.
+// protection returns the end of the startup log message, which describes the authentication and
+// encryption in use.
 func protection(secure, secret bool) string {
 	switch {
 	case secure && secret:
@@ -103,7 +104,7 @@ func newEndpoint(sys *actor.System, cfg Config) *endpoint {
 	r := &endpoint{node: n, peers: &peers{node: n, kept: map[string]*peer{}}}
 	r.acceptor = &acceptor{node: n, others: r.peers, ended: r.finishSoon, conns: map[uint64]*inbound{}, gate: newGate(cfg.AcceptRate)}
 	r.lifelines = &lifelines{node: n, peers: r.peers}
-	r.large.free = cfg.largeRoom()
+	r.large.free = cfg.largeCapacity()
 	r.peers.host = r
 	return r
 }

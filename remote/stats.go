@@ -18,7 +18,7 @@ func (r *endpoint) Stats() Stats {
 	if r.cfg.Keys != nil {
 		s.CertificateExpires = r.cfg.Keys.Expires()
 	}
-	s.LargeReserved, s.LargeWaiting = r.large.load(r.cfg.largeRoom())
+	s.LargeReserved, s.LargeWaiting = r.large.load(r.cfg.largeCapacity())
 	o := &r.overload
 	s.Overloaded, s.Overloads, s.MemoryNeeded, s.MemoryMax = o.refusing.Load(), o.begun.Load(), o.needed.Load(), o.max.Load()
 	c := &r.stats

@@ -17,55 +17,57 @@ import (
 // happen up to twenty times a second for each node that something is sent to.
 type NotConnected struct {
 	Addr  string
-	UID   uint64 // of the incarnation that has answered; 0: unknown
+	UID   uint64 // incarnation that refused the connection; 0 if unknown
 	Cause Cause
-	// Text says what the node at the address did or is, and the fix: "refuses the
-	// connection: nothing listens there".
+	// Text describes the problem and, where possible, the fix. It continues a sentence whose
+	// subject is Addr, for example "refuses the connection: nothing listens there".
 	Text string
 }
 
-// NotConnectedError is the cause of dead letters that have waited for a connection without
-// success, and part of the error of an ask that has. Its fields are the fields of [NotConnected].
+// NotConnectedError explains why there is no connection to a peer. It is the cause of dead letters,
+// and part of the errors of asks, whose messages have waited for a connection in vain. It has the
+// same fields as [NotConnected].
 type NotConnectedError NotConnected
 
 // Error names the address, the cause and the fix.
 func (e *NotConnectedError) Error() string { return e.Addr + " " + e.Text }
 
-// Cause is why a node isn't connected to another one.
+// Cause classifies why an attempt to connect to a peer has failed.
 type Cause uint8
 
-// The causes.
+// The reasons why an attempt to connect can fail.
 const (
-	// CauseRefused: the machine is there, and nothing listens at the address.
+	// CauseRefused means that the host is reachable, but nothing listens on the port.
 	CauseRefused Cause = iota + 1
-	// CauseUnknown: the host name can't be looked up.
+	// CauseUnknown means that the host name can't be resolved.
 	CauseUnknown
-	// CauseSilent: there is no answer: the machine is down, or can't be reached.
+	// CauseSilent means that there is no answer, because the host is down or can't be reached.
 	CauseSilent
-	// CauseTLS: one of the two uses TLS and the other doesn't, or they don't trust
-	// each other's certificates.
+	// CauseTLS means that only one of the two nodes uses TLS, or that one doesn't trust the other's
+	// certificate.
 	CauseTLS
-	// CauseSecret: the two nodes don't have a secret in common.
+	// CauseSecret means that the two nodes have no secret in common.
 	CauseSecret
-	// CauseCluster: the node there belongs to another cluster.
+	// CauseCluster means that the peer has a different cluster name.
 	CauseCluster
-	// CauseAddress: the node there is known by another address.
+	// CauseAddress means that the peer advertises a different address than the one that was dialed.
 	CauseAddress
-	// CauseSelf: it is this very node, which is known by another address.
+	// CauseSelf means that the dialed address leads back to this node, which advertises a different
+	// address.
 	CauseSelf
-	// CauseVersion: the two nodes have no version of the protocol in common.
+	// CauseVersion means that the two nodes have no protocol version in common.
 	CauseVersion
-	// CauseGone: the node there has declared this incarnation dead; see [DeclaredDead].
+	// CauseGone means that the peer has declared this node's incarnation dead; see [DeclaredDead].
 	CauseGone
-	// CauseOther: anything else, see the text.
+	// CauseOther is any other failure. NotConnected.Text has the details.
 	CauseOther
 )
 
-// textDialing describes a node to which a connection is being opened.
+// textDialing is the text of a NotConnectedError while the attempt to connect is still in progress.
 const textDialing = "hasn't answered the attempt to connect yet: it may be down or unreachable, or the port may belong to another program"
 
-// causeOf returns why there is no connection, or why it ended before the handshake was
-// done.
+// causeOf converts the error of a failed dial or handshake into the cause and text for
+// [NotConnected].
 func causeOf(err error) (Cause, string) {
 	var dns *net.DNSError
 	var timeout net.Error
@@ -86,7 +88,8 @@ func causeOf(err error) (Cause, string) {
 	return CauseOther, "can't be reached: " + wire.Printable(err.Error())
 }
 
-// causeOfRefusal returns what the refusal of the node at addr means for this one.
+// causeOfRefusal converts the refusal f from the node at addr into the cause and text for
+// [NotConnected]. self is the identity of this node.
 func causeOfRefusal(f proto.Refusal, self proto.Identity, addr string) (Cause, string) {
 	switch f.Code {
 	case proto.RefusedSelf:

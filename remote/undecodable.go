@@ -9,23 +9,23 @@ import (
 )
 
 const (
-	maxUndecodable     = 100         // undecodable messages a second; more end the connection
-	minThrottle        = time.Second // how long the peer is then kept away, the first time
-	maxThrottle        = time.Minute // and at most
-	throttleResetAfter = time.Minute // without another violation
+	maxUndecodable     = 100         // undecodable messages per second that a connection may carry
+	minThrottle        = time.Second // first reconnect ban after too many undecodable messages
+	maxThrottle        = time.Minute // longest reconnect ban after too many undecodable messages
+	throttleResetAfter = time.Minute // time without a violation that resets the ban to its minimum
 )
 
 // undecodableQuota limits the undecodable messages of one incarnation on one lane.
 type undecodableQuota struct {
 	uid        uint64
 	spent      bucket
-	until      time.Time // the incarnation is not let in before that time
-	violations int       // since the last reset
+	until      time.Time // time until which the incarnation may not reconnect
+	violations int       // times that the quota was exceeded since the last reset
 }
 
-// take counts an undecodable message. If there are too many, it returns how long the
-// incarnation is kept away: longer each time, unless throttleResetAfter has passed since the
-// last time.
+// take counts an undecodable message from the incarnation uid. If the quota is exceeded, over is
+// true, and wait is how long uid may not reconnect. wait grows with each violation, unless
+// throttleResetAfter has passed since the previous wait expired.
 func (q *undecodableQuota) take(now time.Time, uid uint64) (wait time.Duration, over bool) {
 	if q.uid != uid {
 		*q = undecodableQuota{uid: uid}
@@ -42,12 +42,13 @@ func (q *undecodableQuota) take(now time.Time, uid uint64) (wait time.Duration, 
 	return wait, true
 }
 
-// isThrottled reports whether the incarnation is kept away.
+// isThrottled reports whether the incarnation uid is still barred from reconnecting.
 func (q *undecodableQuota) isThrottled(now time.Time, uid uint64) bool {
 	return q.uid == uid && now.Before(q.until)
 }
 
-// undecodableQuotas are the quotas of a peer, by lane. It is safe for concurrent use.
+// undecodableQuotas holds a peer's quota of undecodable messages for each lane. It is safe for
+// concurrent use.
 type undecodableQuotas struct {
 	mu     sync.Mutex
 	byLane map[proto.LaneID]*undecodableQuota

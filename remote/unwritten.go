@@ -6,24 +6,27 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// maxWrite is about how many bytes the transport gets at once. Its next request shows that a slow peer still reads.
+// maxWrite is the approximate number of bytes passed to the transport at once. It is small, because
+// each request of the transport for more bytes shows that a slow peer is still reading.
 const maxWrite = 128 << 10
 
-// unwritten has what a stream has taken from its queue, and the transport hasn't got yet.
+// unwritten holds the frames that an outbound connection has removed from its send queue, but
+// hasn't passed to the transport yet.
 type unwritten struct {
 	mu     sync.Mutex
-	chunks [][]byte // of whole frames
-	at     int      // bytes of the first chunk that the transport has got
+	chunks [][]byte // buffers to write, each consisting of whole frames
+	at     int      // bytes of the first chunk already passed to the transport
 
-	pieces [][]byte // for the transport to consume; only next touches the slice
+	pieces [][]byte // reusable result of next, which the transport may modify
 }
 
-// next returns the next bytes to write. If there are none, it calls take for more. Its calls don't overlap.
+// next returns roughly maxWrite bytes at most for the transport to write, and their total size. If
+// u is empty, it first calls take to refill u. Calls of next must not overlap.
 func (u *unwritten) next(take func() [][]byte) (pieces [][]byte, size int) {
 	u.mu.Lock()
 	if len(u.chunks) == 0 {
 		u.mu.Unlock()
-		chunks := take() // wakes senders
+		chunks := take() // without the lock, because take wakes blocked senders
 		u.mu.Lock()
 		u.chunks = chunks
 	}
@@ -42,7 +45,8 @@ func (u *unwritten) next(take func() [][]byte) (pieces [][]byte, size int) {
 	return u.pieces, size
 }
 
-// discard gives up the rest, and returns how many messages the transport hasn't got completely.
+// discard empties u, and returns how many of its messages hadn't been passed to the transport
+// completely.
 func (u *unwritten) discard() (messages uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// maxCluster is how many bytes the name of a cluster may have.
+// maxCluster is the maximum length of a cluster name in bytes.
 const maxCluster = 255
 
 // Validate returns an error that names every setting that is wrong, and the fix.
@@ -21,7 +21,7 @@ func (c Config) Validate() error {
 	return errors.Join(c.checkSigns(), c.checkSizes(), c.checkAddresses(), c.checkTransport(), c.checkAccess())
 }
 
-// checkSigns returns an error for settings that must not be negative.
+// checkSigns returns an error for each setting that is negative but must not be.
 func (c Config) checkSigns() error {
 	var wrong []error
 	for _, s := range []struct {
@@ -74,7 +74,8 @@ func (c Config) checkSizes() error {
 	return nil
 }
 
-// checkTransport returns an error if the transport can't be used, or not with Keys.
+// checkTransport returns an error if c.Transport is invalid, or if c.Keys is set for a TCP
+// transport without TLS.
 func (c Config) checkTransport() error {
 	if v := reflect.ValueOf(c.Transport); v.Kind() == reflect.Pointer && v.IsNil() {
 		return fmt.Errorf("Transport is a nil %T; leave it out for the default", c.Transport)
@@ -91,7 +92,7 @@ func (c Config) checkTransport() error {
 	return nil
 }
 
-// checkAccess returns an error for what is wrong with the rules that keep untrusted peers out.
+// checkAccess validates the cluster name, the secrets and the access rules.
 func (c Config) checkAccess() error {
 	if !proto.IsPlain(c.Cluster, maxCluster) {
 		return fmt.Errorf("Cluster %.40q: at most %d visible ASCII characters", c.Cluster, maxCluster)
@@ -120,8 +121,9 @@ func (c Config) checkAddresses() error {
 	return nil
 }
 
-// checkExposed returns an error if remoting must not listen at a bound address. Hosts
-// that aren't IP addresses belong to in-memory networks.
+// checkExposed returns an error if other machines can reach the address bound, and it is protected
+// neither by TLS (secure) nor by Secrets with Plaintext. A host that isn't an IP address belongs to
+// an in-memory network, and always passes.
 func (c Config) checkExposed(bound string, secure bool) error {
 	host, _, err := net.SplitHostPort(bound)
 	if err != nil {
@@ -139,7 +141,8 @@ func (c Config) checkExposed(bound string, secure bool) error {
 	return nil
 }
 
-// advertised returns the address by which other nodes know this one, once it is bound.
+// advertised returns the address by which other nodes know this node, given the address that the
+// listener has bound.
 func (c Config) advertised(bound string) (string, error) {
 	if c.Advertise != "" {
 		return c.Advertise, nil

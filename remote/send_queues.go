@@ -12,38 +12,44 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
 
-// outbox has the messages that wait to be sent to a peer, and what senders have to know
-// about the peer.
-type outbox struct {
+// sendQueues holds the queues of outgoing messages for one peer, and the state of the peer that
+// senders read concurrently.
+type sendQueues struct {
 	node  *node
 	addr  string
-	lanes []queue.Queue // by proto.LaneID; nil for the probe
-	flow  queue.Flow    // of the ordinary ones
-	large *queue.Large  // one of lanes
+	lanes []queue.Queue // send queues, indexed by proto.LaneID; nil for LaneProbe
+	flow  queue.Flow    // decides when the queues of ordinary messages are written
+	large *queue.Large  // send queue for large messages; also an element of lanes
 
-	// moved counts the signs that the peer takes user messages, by proto.LaneID.
+	// moved counts the writes and the peer's confirmations on each connection for user messages,
+	// indexed by proto.LaneID. Blocked senders keep waiting as long as the count changes.
 	moved [proto.LaneMax]atomic.Uint64
 
-	answers queue.HeaderCache // of messages to asks
+	answers queue.HeaderCache // cached frame header for answers to the peer's asks
 
 	instruments instruments
-	countedSent atomic.Uint64 // messages that are in the total already, or that another lane counts
+	// countedSent is subtracted from the queues' message counts to avoid counting twice. It covers
+	// messages that were already added to the node's total, or moved from one queue to another.
+	countedSent atomic.Uint64
 
-	// known can be read without a lock.
+	// known is an immutable snapshot of the peer's current and former incarnations, which senders
+	// read without a lock.
 	known atomic.Pointer[incarnations]
-	// connectErr is why the last attempt to connect has failed or isn't done; nil: it succeeded.
+	// connectErr explains why the latest attempt to connect has failed or is still pending. It is
+	// nil after a successful handshake.
 	connectErr atomic.Pointer[NotConnectedError]
 }
 
-// incarnations are the incarnations of the node at an address.
+// incarnations lists the current incarnation at a peer's address, and the incarnations that are
+// gone.
 type incarnations struct {
 	present proto.Identity
-	gone    []uint64 // never to be talked to again
+	gone    []uint64 // uids of the incarnations that are permanently gone
 }
 
 func (i *incarnations) isGone(uid uint64) bool { return uid != 0 && slices.Contains(i.gone, uid) }
 
-func (b *outbox) init(n *node, addr string) {
+func (b *sendQueues) init(n *node, addr string) {
 	b.node, b.addr = n, addr
 	b.lanes = make([]queue.Queue, proto.LaneFixed+n.limits.Lanes-1)
 	for k := range b.lanes {
@@ -63,16 +69,17 @@ func (b *outbox) init(n *node, addr string) {
 	b.known.Store(&incarnations{})
 }
 
-// noteMoved records a sign that the peer reads a lane.
-func (b *outbox) noteMoved(lane proto.LaneID) {
+// noteMoved records that data has been written or confirmed on lane, which shows that the peer is
+// still reading.
+func (b *sendQueues) noteMoved(lane proto.LaneID) {
 	if lane.CarriesMessages() {
 		b.moved[lane].Add(1)
 		b.node.departed.Add(1)
 	}
 }
 
-// progress returns a number that changes while the peer takes user messages.
-func (b *outbox) progress() (n uint64) {
+// progress returns a counter that keeps growing while the peer reads user messages.
+func (b *sendQueues) progress() (n uint64) {
 	for k := range b.lanes {
 		if proto.LaneID(k).CarriesMessages() {
 			n += b.moved[k].Load()
@@ -81,15 +88,16 @@ func (b *outbox) progress() (n uint64) {
 	return n
 }
 
-// closeLane takes the stream away from a lane, and reports whether messages wait.
-func (b *outbox) closeLane(lane proto.LaneID) bool {
+// closeLane detaches the send queue of lane from its connection, and reports whether the queue
+// needs a new connection.
+func (b *sendQueues) closeLane(lane proto.LaneID) bool {
 	waiting, dropped := b.lanes[lane].Close()
 	b.dropFrames(dropped, actor.DropBackpressure, nil)
 	return waiting
 }
 
-// end drops the messages that wait, and all later ones.
-func (b *outbox) end() {
+// end closes all send queues permanently, and reports the queued messages as dead letters.
+func (b *sendQueues) end() {
 	for _, l := range b.lanes {
 		if l != nil {
 			b.dropFrames(l.End(), actor.DropUnreachable, errClosing)
@@ -100,16 +108,18 @@ func (b *outbox) end() {
 // dropsAtOnce is how many dropped frames are decoded together.
 const dropsAtOnce = 256
 
-// dropFrames makes dead letters of frames that were never sent.
-func (b *outbox) dropFrames(frames [][]byte, reason actor.DropReason, cause error) {
-	if reason == actor.DropQuarantined || reason == actor.DropUnreachable { // those reasons alone leave the outcome open
+// dropFrames reports message frames that were never sent as dead letters.
+func (b *sendQueues) dropFrames(frames [][]byte, reason actor.DropReason, cause error) {
+	// An asker would otherwise treat these reasons as in doubt.
+	if reason == actor.DropQuarantined || reason == actor.DropUnreachable {
 		cause = askoutcome.Unsent(cause)
 	}
 	var envelopes []proto.Envelope
 	for some := range slices.Chunk(frames, dropsAtOnce) {
 		envelopes = envelopes[:0]
 		for _, f := range some {
-			if e, err := proto.ReadEnvelope(f[1:]); err == nil { // always: this node encoded it
+			// Can't fail, because this node encoded the frame.
+			if e, err := proto.ReadEnvelope(f[1:]); err == nil {
 				b.instruments.drop(reason)
 				envelopes = append(envelopes, e)
 			}
@@ -118,10 +128,10 @@ func (b *outbox) dropFrames(frames [][]byte, reason actor.DropReason, cause erro
 	}
 }
 
-// sendInParts moves messages to the connection for large ones: they waited for an
-// ordinary lane, and turned out larger than the frames that the peer takes there. It
-// reports whether the association has to be told that the connection is needed.
-func (b *outbox) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]byte) (demand bool) {
+// sendInParts handles frames that were queued on lane, but exceed the size limit that the handshake
+// with peer has revealed. It moves them to the queue for large messages if possible, and drops them
+// otherwise. It reports whether the caller must request a connection for large messages.
+func (b *sendQueues) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]byte) (demand bool) {
 	for _, f := range frames {
 		reason, cause := actor.DropTooLarge, error(tooLarge{size: len(f), most: peer.FrameMax, node: b.addr})
 		if lane.Stream() == proto.StreamOrdinary && proto.Kind(f[0]) == proto.KindMessage && len(f) <= peer.Can.LargeMax {
@@ -138,12 +148,13 @@ func (b *outbox) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]
 	return demand
 }
 
-// withLength returns a copy of a frame that a queue has handed back, with its length.
+// withLength returns a copy of frame with the length prefix restored. Queues return frames without
+// that prefix.
 func withLength(frame []byte) []byte {
 	return proto.EndFrame(append(make([]byte, proto.HeaderSize, proto.HeaderSize+len(frame)), frame...), 0)
 }
 
-func (b *outbox) traffic() Traffic {
+func (b *sendQueues) traffic() Traffic {
 	t := b.instruments.traffic()
 	t.Sent = b.put() - b.countedSent.Load()
 	for _, l := range b.lanes {
@@ -156,8 +167,8 @@ func (b *outbox) traffic() Traffic {
 	return t
 }
 
-// takeTraffic returns the counts and starts over.
-func (b *outbox) takeTraffic() Traffic {
+// takeTraffic returns the peer's traffic counters, and resets them.
+func (b *sendQueues) takeTraffic() Traffic {
 	t := b.instruments.take()
 	sent := b.put()
 	t.Sent = sent - b.countedSent.Swap(sent)
@@ -165,7 +176,7 @@ func (b *outbox) takeTraffic() Traffic {
 }
 
 // put returns how many messages were ever put into a queue.
-func (b *outbox) put() (n uint64) {
+func (b *sendQueues) put() (n uint64) {
 	for _, l := range b.lanes {
 		if l != nil {
 			n += l.Position()
@@ -174,11 +185,11 @@ func (b *outbox) put() (n uint64) {
 	return n
 }
 
-// tooLarge is the error of a message that is larger than a node takes.
+// tooLarge is the error for a message that exceeds the size limit for a peer.
 type tooLarge struct {
-	size, most int // bytes
+	size, most int // size of the message and the limit, in bytes
 	node       string
-	control    bool // so it can't travel in parts
+	control    bool // set for a control message, which can't be sent in parts
 }
 
 func (e tooLarge) Error() string {
@@ -189,8 +200,8 @@ func (e tooLarge) Error() string {
 	return fmt.Sprintf("%d bytes, and at most %d go to %s: %s", e.size, e.most, e.node, fix)
 }
 
-// hasWaitingMessages reports whether messages of programs wait for a connection.
-func (b *outbox) hasWaitingMessages() bool {
+// hasWaitingMessages reports whether any ordinary or large messages are queued for the peer.
+func (b *sendQueues) hasWaitingMessages() bool {
 	for k, l := range b.lanes {
 		if l == nil || proto.LaneID(k) == proto.LaneControl {
 			continue

@@ -10,9 +10,10 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
 
-// dropWaiting drops the messages of a lane. If the peer turns out to take no large messages, the small ones that
-// have followed them return to their ordinary lanes.
-func (b *outbox) dropWaiting(a *assoc.Association, now time.Time, e assoc.DropWaiting, cause error) {
+// dropWaiting reports the messages queued on e.Lane as dead letters. If the reason is that the peer
+// accepts no large messages, the small messages that were queued behind the large ones are moved to
+// their ordinary queues instead.
+func (b *sendQueues) dropWaiting(a *assoc.Association, now time.Time, e assoc.DropWaiting, cause error) {
 	if e.Lane == proto.LaneProbe {
 		return
 	}
@@ -23,8 +24,10 @@ func (b *outbox) dropWaiting(a *assoc.Association, now time.Time, e assoc.DropWa
 	b.dropFrames(frames, e.Reason, cause)
 }
 
-// sendOrdinary puts a frame that was encoded for an unknown peer into its ordinary lane, and reports whether it could.
-func (b *outbox) sendOrdinary(a *assoc.Association, now time.Time, frame []byte) bool {
+// sendOrdinary moves a frame from the queue for large messages to its receiver's ordinary queue,
+// and reports whether it fitted. The frame was encoded before the handshake, so any peer can read
+// it.
+func (b *sendQueues) sendOrdinary(a *assoc.Association, now time.Time, frame []byte) bool {
 	e, err := proto.ReadEnvelopeHead(frame)
 	if err != nil || len(frame) > b.frameMaxOf(b.known.Load()) {
 		return false
