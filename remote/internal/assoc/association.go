@@ -12,83 +12,99 @@ import (
 )
 
 const (
-	maxGone            = 64 // incarnations remembered as gone
-	maxPendingInbounds = 16 // connections that wait until the address has been asked
+	maxGone            = 64 // number of dead incarnations remembered per address
+	maxPendingInbounds = 16 // limit on inbound connections that wait for a probe's result
 )
 
-// Association is everything that this node knows about one address.
+// Association is the state machine for the connections and system messages between this node and
+// one remote address. It is not safe for concurrent use.
 type Association struct {
 	self proto.Identity
 	addr string
 	lim  Limits
-	rand *rand.Rand // spreads the waits between attempts; nil: they aren't spread
+	rand *rand.Rand // source of jitter for redial delays; nil disables jitter
 
-	peer            proto.Identity // the current incarnation; UID 0: unknown
-	gone            []uint64       // newest last
+	peer            proto.Identity // current incarnation at the address; UID is 0 if unknown
+	gone            []uint64       // uids of the incarnations that are gone, newest last
 	pendingInbounds []pendingInbound
-	suspect         uint64 // an incarnation, other than the known one, that messages refer to; 0: none
-	doubted         bool   // the current incarnation is asked whether it is still there
+	// unconfirmedUID is a uid that an outgoing message has addressed, but that differs from the known
+	// incarnation. A probe is finding out which of the two is current. It is 0 otherwise.
+	unconfirmedUID uint64
+	probingIdle    bool // set while a probe checks that a long-idle peer still exists
 
-	lanes []lane // by proto.LaneID: the fixed ones and Limits.Lanes ordinary ones
+	lanes []lane // state of each outbound connection, indexed by proto.LaneID
 
 	out         outWindow
 	in          inWindow
-	ackConn     uint64              // the connection on which an acknowledgement is due; 0: none
-	unsent      []proto.SystemFrame // for an incarnation that hasn't answered yet
-	unsentAt    time.Time           // when the first of them was added
-	unsentBytes int                 // their estimated size
-	held        []heldSystem        // arrived in order, waiting for messages on other lanes
+	ackConn     uint64              // inbound connection that is owed an acknowledgement, or 0
+	unsent      []proto.SystemFrame // system messages awaiting a handshake with their incarnation
+	unsentAt    time.Time           // when system messages started to wait for a handshake
+	unsentBytes int                 // estimated size of the system messages in unsent
+	held        []heldSystem        // received system messages that wait for earlier user messages
 
-	reached   proto.Position           // of the other lanes, while messages are held
-	arrivedAt [proto.LaneMax]time.Time // when data last arrived on each lane, while messages were held
+	reached proto.Position // user messages read on each lane, as last passed to Progress
+	// arrivedAt is when data last arrived on each lane. It is only updated while system messages
+	// wait for earlier user messages.
+	arrivedAt [proto.LaneMax]time.Time
 
 	watch   heartbeat
 	silence silence
 	leaving leaveStep
-	usedAt  time.Time // when the address was last used; zero: never, or it is forgotten
+	usedAt  time.Time // when the address was last used; zero if never or forgotten
 
 	effects []Effect
 }
 
-// Limits are the times and sizes of an association.
+// Limits holds the timeouts and size limits of an association.
 type Limits struct {
-	Lanes  int // ordinary lanes
+	Lanes  int // number of connections for ordinary messages
 	Window WindowLimits
 
-	Handshake time.Duration // to connect and shake hands
-	Redial    actor.Backoff // between attempts to connect
-	CoolDown  time.Duration // how long this node leaves a peer alone that has refused it
+	Handshake time.Duration // time limit for connecting and completing the handshake
+	Redial    actor.Backoff // backoff between attempts to connect
+	CoolDown  time.Duration // wait before redialing a peer that has refused this node
 	DeliverBy time.Duration // how long messages wait for a connection
 
-	GiveUp        time.Duration // how long a known incarnation may leave system messages unacknowledged
-	GiveUpUnknown time.Duration // the same for an address that has never answered
-	Stuck         time.Duration // after that long without acknowledgements, an open stream is dialed again
-	Answer        time.Duration // how much longer an answer may take on an open stream than on a new one
-	HoldMax       time.Duration // how long a system message waits for other lanes on which nothing arrives
+	GiveUp time.Duration // how long a known incarnation may leave system messages unacknowledged
+	// GiveUpUnknown is how long system messages wait for a first handshake with their incarnation,
+	// before that incarnation is declared gone.
+	GiveUpUnknown time.Duration
+	// Stuck is how long an open control connection may leave system messages unacknowledged before
+	// it is replaced.
+	Stuck time.Duration
+	// Answer is how long to keep waiting for a pong on the control connection after the peer has
+	// answered on a new connection. The control connection then counts as half-open.
+	Answer time.Duration
+	// HoldMax is how long a received system message waits for earlier user messages while no data
+	// arrives on their connections.
+	HoldMax time.Duration
 
-	Silence time.Duration // how long the answer to a ping on a lane of user messages may take
-	Idle    time.Duration // between two checks whether an open stream is used
-	Forget  time.Duration // an address unused for that long is probed, and then forgotten
+	Silence time.Duration // ping interval and timeout on connections for user messages
+	Idle    time.Duration // interval between checks for unused connections
+	Forget  time.Duration // idle time after which an address is probed or forgotten
 
-	Heartbeat time.Duration // between two pings of a watched node; 0: the cluster detects failures
+	// Heartbeat is the interval between pings to a peer with watched actors. It is 0 if the cluster
+	// detects failures instead.
+	Heartbeat time.Duration
 	Phi       phi.Settings
 }
 
-// pendingInbound is a connection of an incarnation other than the known one. It is answered once
-// the address itself has been asked who is there.
+// pendingInbound is an inbound connection that claims a different incarnation than the known one.
+// Its handshake is answered once a probe has shown which incarnation is at the address.
 type pendingInbound struct {
 	conn  uint64
 	from  proto.Identity
 	until time.Time
 }
 
-// New returns the association of self with an address. With a nil rand, the waits between
-// attempts aren't spread.
+// New returns the association between the node self and the address addr. rand provides jitter for
+// redial delays, and may be nil.
 func New(self proto.Identity, addr string, lim Limits, rand *rand.Rand) *Association {
 	return &Association{self: self, addr: addr, lim: lim, rand: rand, lanes: make([]lane, proto.LaneFixed+lim.Lanes-1)}
 }
 
-// Effects returns what has to be done since the last call, in order.
+// Effects removes and returns the effects that have been queued since the last call. The caller
+// must perform them in order.
 func (a *Association) Effects() []Effect {
 	effects := a.effects
 	a.effects = nil
@@ -105,7 +121,9 @@ func (a *Association) Gone() []uint64 { return a.gone }
 
 func (a *Association) isGone(uid uint64) bool { return slices.Contains(a.gone, uid) }
 
-// Incoming handles a connection whose hello is acceptable in general.
+// Incoming decides whether to accept the inbound connection conn from the incarnation from, whose
+// hello the caller has already validated. It emits [Welcome] or [Refuse], possibly after probing
+// the address.
 func (a *Association) Incoming(now time.Time, conn uint64, from proto.Identity) {
 	a.Used(now)
 	switch {
@@ -121,14 +139,15 @@ func (a *Association) Incoming(now time.Time, conn uint64, from proto.Identity) 
 	case len(a.pendingInbounds) >= maxPendingInbounds:
 		a.emit(Refuse{Conn: conn, Code: proto.RefusedBusy, Text: "too many connections that claim this address"})
 	default:
-		// The hello may be a delayed one from a dead process. So ask the address itself
-		// who lives there.
+		// This may be a restart, or a delayed hello from a process that has since died. Dial the
+		// address to find out which incarnation is there.
 		a.pendingInbounds = append(a.pendingInbounds, pendingInbound{conn: conn, from: from, until: now.Add(a.lim.Handshake)})
 		a.Probe(now)
 	}
 }
 
-// PendingInbounds returns the connections that wait until the address has been asked.
+// PendingInbounds returns the ids of the inbound connections that wait for a probe to confirm their
+// incarnation.
 func (a *Association) PendingInbounds() (conns []uint64) {
 	for _, k := range a.pendingInbounds {
 		conns = append(conns, k.conn)
@@ -136,7 +155,8 @@ func (a *Association) PendingInbounds() (conns []uint64) {
 	return conns
 }
 
-// confirmAt is when the first knocker has waited too long for the address to answer.
+// confirmAt returns when the oldest inbound connection that waits for a probe's result times out,
+// or zero if there is none.
 func (a *Association) confirmAt() time.Time {
 	if len(a.pendingInbounds) == 0 {
 		return time.Time{}
@@ -151,28 +171,30 @@ func (a *Association) refuseUnconfirmed(now time.Time, _ ShellState) {
 	}
 }
 
-// Probe asks the address who is there.
+// Probe dials the address to find out which incarnation is there, unless a probe is already in
+// progress.
 func (a *Association) Probe(now time.Time) {
 	if p := a.lanes[proto.LaneProbe].phase; p == laneIdle || p == laneWaiting {
 		a.dial(now, proto.LaneProbe)
 	}
 }
 
-// Named notes that a message or watch refers to an incarnation by its uid. If that isn't
-// the known incarnation, one of the two is out of date.
+// Named records that an outgoing message or watch addresses the incarnation uid. If a different
+// incarnation is known, one of the two is outdated, and Named starts a probe to find out which.
 func (a *Association) Named(now time.Time, uid uint64) {
-	if uid == 0 || a.peer.UID == 0 || uid == a.peer.UID || a.isGone(uid) || a.suspect != 0 {
+	if uid == 0 || a.peer.UID == 0 || uid == a.peer.UID || a.isGone(uid) || a.unconfirmedUID != 0 {
 		return
 	}
-	a.suspect = uid
+	a.unconfirmedUID = uid
 	a.Probe(now)
 }
 
-// settle draws the conclusions once the address has said who is there: it answers the
-// knockers, and declares gone the incarnations that were referred to and aren't there.
+// settle is called when a dial has shown that the incarnation with the uid there is at the address.
+// It accepts or refuses the pending inbound connections. Other incarnations that outgoing messages
+// have addressed are declared gone.
 func (a *Association) settle(now time.Time, there uint64) {
-	if a.suspect != 0 && a.suspect != there && there == a.peer.UID {
-		a.endIncarnation(now, a.suspect, Replaced)
+	if a.unconfirmedUID != 0 && a.unconfirmedUID != there && there == a.peer.UID {
+		a.endIncarnation(now, a.unconfirmedUID, Replaced)
 	}
 	for there == a.peer.UID && len(a.unsent) > 0 {
 		a.endIncarnation(now, a.unsent[0].ToUID, Replaced)
@@ -187,10 +209,11 @@ func (a *Association) settle(now time.Time, there uint64) {
 			a.emit(Refuse{Conn: k.conn, Code: proto.RefusedStale, Text: "another incarnation answers at this address"})
 		}
 	}
-	a.pendingInbounds, a.suspect, a.doubted = nil, 0, false
+	a.pendingInbounds, a.unconfirmedUID, a.probingIdle = nil, 0, false
 }
 
-// learn notes which incarnation is there.
+// learn makes peer the current incarnation. If a different incarnation was known, that one is
+// declared gone.
 func (a *Association) learn(now time.Time, peer proto.Identity) {
 	if a.peer.UID == peer.UID {
 		return
@@ -202,19 +225,19 @@ func (a *Association) learn(now time.Time, peer proto.Identity) {
 	a.emit(Met{Peer: peer})
 	for k := range a.lanes {
 		if l := &a.lanes[k]; l.phase == laneWaiting {
-			l.until = now // the node is there: no reason to wait any longer
+			l.until = now // the peer is up, so skip the rest of the backoff
 		}
 	}
-	for _, m := range a.takeUnsent(peer.UID) { // the others are settled once the address itself has answered
+	for _, m := range a.takeUnsent(peer.UID) { // settle handles the messages for other incarnations
 		a.Send(now, m)
 	}
-	if a.suspect == peer.UID {
-		a.suspect = 0
+	if a.unconfirmedUID == peer.UID {
+		a.unconfirmedUID = 0
 	}
 }
 
-// Quarantine ends an incarnation permanently, because the user or the cluster demands it.
-// uid 0 means the current one.
+// Quarantine declares the incarnation uid permanently gone, at the request of the application or
+// the cluster. A uid of 0 means the current incarnation.
 func (a *Association) Quarantine(now time.Time, uid uint64) {
 	if uid == 0 {
 		uid = a.peer.UID
@@ -225,7 +248,8 @@ func (a *Association) Quarantine(now time.Time, uid uint64) {
 	a.endIncarnation(now, uid, Quarantined)
 }
 
-// endIncarnation permanently ends all communication with an incarnation.
+// endIncarnation declares the incarnation uid permanently gone, discards its system messages,
+// closes its connections, and emits [Ended].
 func (a *Association) endIncarnation(now time.Time, uid uint64, why Reason) {
 	a.Used(now)
 	again := a.isGone(uid)
@@ -236,13 +260,15 @@ func (a *Association) endIncarnation(now time.Time, uid uint64, why Reason) {
 		}
 	}
 	if uid == a.peer.UID {
+		// This incarnation will never acknowledge the goodbye, so don't let the shutdown wait for
+		// it.
 		if a.leaving == leaveOrdinary || a.leaving == leaveControl {
 			a.leaving = leaveDone
 			a.emit(Left{})
 		}
 		a.peer = proto.Identity{}
 		a.out, a.in, a.held, a.ackConn = outWindow{}, inWindow{}, nil, 0
-		a.watch, a.silence, a.doubted = heartbeat{}, silence{}, false
+		a.watch, a.silence, a.probingIdle = heartbeat{}, silence{}, false
 		for k := range a.lanes {
 			if l := &a.lanes[k]; l.phase == laneOpen && l.uid == uid {
 				a.toIdle(now, proto.LaneID(k), why == Stopped)
@@ -250,8 +276,8 @@ func (a *Association) endIncarnation(now time.Time, uid uint64, why Reason) {
 		}
 	}
 	a.takeUnsent(uid)
-	if a.suspect == uid {
-		a.suspect = 0
+	if a.unconfirmedUID == uid {
+		a.unconfirmedUID = 0
 	}
 	a.emit(Ended{UID: uid, Why: why, Again: again})
 }

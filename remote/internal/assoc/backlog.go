@@ -7,10 +7,11 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// backlog is the queue of system messages that wait for the window. They have no numbers yet, so an unwatch can cancel its watch, and
-// watches that begin and end faster than the link carries them take no room. The zero value is empty.
+// backlog queues the system messages that don't fit into the send window yet. They have no sequence
+// numbers, so an unwatch can cancel a queued watch; short-lived watches therefore don't pile up on
+// a slow connection. The zero value is an empty queue.
 type backlog struct {
-	messages list.List // of proto.SystemBody
+	messages list.List // queued proto.SystemBody values, oldest first
 	watches  map[proto.SystemBody]*list.Element
 	bytes    int
 	stops    int
@@ -36,7 +37,8 @@ func (b *backlog) push(m proto.SystemFrame) {
 	}
 }
 
-// cancelWatch removes the watch that an unwatch ends, and reports whether that watch was waiting.
+// cancelWatch removes the queued watch that corresponds to unwatch, and reports whether there was
+// one.
 func (b *backlog) cancelWatch(unwatch proto.SystemFrame) bool {
 	watch := unwatch
 	watch.Kind = wire.SystemWatch
@@ -61,7 +63,7 @@ func (b *backlog) remove(e *list.Element) proto.SystemBody {
 		delete(b.watches, body)
 	}
 	if b.len() == 0 {
-		*b = backlog{} // a map never shrinks
+		*b = backlog{} // release the map, because Go maps never shrink
 	}
 	return body
 }

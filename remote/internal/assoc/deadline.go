@@ -6,17 +6,21 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// ShellState is what an association has to know about the shell when time passes.
+// ShellState is a snapshot of state outside the association, such as that of the send queues.
+// Package remote passes it to [Association.Tick] and [Association.Leave].
 type ShellState struct {
-	Wanted     [proto.LaneMax]bool   // messages wait on the lane
-	Unused     [proto.LaneMax]bool   // the lane was closed because nothing was sent since the last check
-	Sent       [proto.LaneMax]uint64 // messages ever sent on the lane
-	KnownAlive bool                  // the current incarnation is known to be alive, although it isn't used
-	Watched    bool                  // an actor here watches an actor of the current incarnation
+	Wanted [proto.LaneMax]bool // for each lane, whether its send queue needs a connection
+	// Unused is set for each lane whose send queue was detached from its connection, because
+	// nothing was sent since the last idle check.
+	Unused     [proto.LaneMax]bool
+	Sent       [proto.LaneMax]uint64 // total number of messages ever queued on each lane
+	KnownAlive bool                  // whether the idle peer can be assumed alive without a probe
+	Watched    bool                  // whether a local actor watches an actor of the peer
 }
 
-// laneDeadlines and deadlines list everything that an association does by the clock, in
-// the order in which Tick does it: when it is due (zero: never), and what happens then.
+// laneDeadlines and deadlines list the timed actions of each lane and of the whole association, in
+// the order in which Tick runs them. In each entry, at returns when the action is due, or zero if
+// it isn't scheduled, and act performs it.
 var (
 	laneDeadlines = [...]struct {
 		at  func(*Association, proto.LaneID) time.Time
@@ -46,7 +50,7 @@ var (
 
 func isDue(now, at time.Time) bool { return !at.IsZero() && !now.Before(at) }
 
-// Tick does everything that is due. It may be called at any time.
+// Tick runs all timed actions that are due at now. Calling it early or repeatedly is harmless.
 func (a *Association) Tick(now time.Time, s ShellState) {
 	for k := range a.lanes {
 		for _, d := range &laneDeadlines {
@@ -62,7 +66,7 @@ func (a *Association) Tick(now time.Time, s ShellState) {
 	}
 }
 
-// Next returns when Tick next has something to do; false: never.
+// Next returns the earliest deadline at which Tick must be called, or false if there is none.
 func (a *Association) Next() (time.Time, bool) {
 	var first time.Time
 	add := func(at time.Time) {
@@ -81,12 +85,12 @@ func (a *Association) Next() (time.Time, bool) {
 	return first, !first.IsZero()
 }
 
-// IsIdleCheckDue reports whether Tick will check if an open lane is used, and so needs
-// [ShellState].Unused.
+// IsIdleCheckDue reports whether a Tick at now will check if the connection of lane is unused. If
+// so, the caller must fill in [ShellState].Unused.
 func (a *Association) IsIdleCheckDue(now time.Time, lane proto.LaneID) bool {
 	return isDue(now, a.idleCheckAt(lane))
 }
 
-// IsDisuseCheckDue reports whether Tick will check if the address is used, and so needs
-// [ShellState].Vouched.
+// IsDisuseCheckDue reports whether a Tick at now will check if the long-idle peer still exists. If
+// so, the caller must fill in [ShellState].KnownAlive.
 func (a *Association) IsDisuseCheckDue(now time.Time) bool { return isDue(now, a.disusedAt()) }

@@ -2,12 +2,13 @@ package assoc
 
 import "time"
 
-// Used notes that the address is in use.
+// Used records activity for the address, which postpones probing and forgetting it.
 func (a *Association) Used(now time.Time) { a.usedAt = now }
 
-// quiet reports whether nothing is going on with the address.
+// quiet reports whether the association is completely idle: it has no outbound connections, no
+// pending system messages, and no probe, heartbeat or shutdown in progress.
 func (a *Association) quiet() bool {
-	if len(a.pendingInbounds)+len(a.unsent)+len(a.held)+a.out.kept.len() > 0 || a.suspect != 0 || a.watch.on || a.doubted || a.leaving != leaveNot {
+	if len(a.pendingInbounds)+len(a.unsent)+len(a.held)+a.out.kept.len() > 0 || a.unconfirmedUID != 0 || a.watch.on || a.probingIdle || a.leaving != leaveNot {
 		return false
 	}
 	for k := range a.lanes {
@@ -18,20 +19,22 @@ func (a *Association) quiet() bool {
 	return true
 }
 
-// disusedAt is when to check an address that has been unused for a long time.
+// disusedAt returns when the idle address is due to be probed or forgotten, or zero if it is in
+// use.
 func (a *Association) disusedAt() time.Time {
 	switch {
 	case a.usedAt.IsZero() || !a.quiet():
 		return time.Time{}
 	case a.peer.UID == 0 && len(a.gone) > 0:
-		return a.usedAt.Add(2 * a.lim.Forget) // by then, incarnations that don't know yet that they are gone have knocked
+		// Gives quarantined nodes that still run time to dial and be refused.
+		return a.usedAt.Add(2 * a.lim.Forget)
 	}
 	return a.usedAt.Add(a.lim.Forget)
 }
 
-// checkDisuse probes the incarnation that may still be at an unused address, unless the
-// shell vouches for it. If there is none, the address is forgotten, with its whole
-// history.
+// checkDisuse handles an address that has been idle for a long time. If an incarnation is known,
+// checkDisuse probes it, unless s.KnownAlive is set. Otherwise it forgets the address, including
+// its list of dead incarnations.
 func (a *Association) checkDisuse(now time.Time, s ShellState) {
 	a.Used(now)
 	switch {
@@ -39,24 +42,26 @@ func (a *Association) checkDisuse(now time.Time, s ShellState) {
 		a.gone, a.usedAt = nil, time.Time{}
 		a.emit(Forget{})
 	case !s.KnownAlive:
-		a.doubted = true
+		a.probingIdle = true
 		a.Probe(now)
 	}
 }
 
-// PeerLimitReached notes that this node knows too many addresses: an address that has been unused
-// for twice Limits.Idle is checked now.
+// PeerLimitReached is called when this node's table of peers is full. If the address has been idle
+// for twice Limits.Idle, it is probed or forgotten ahead of schedule. knownAlive suppresses the
+// probe.
 func (a *Association) PeerLimitReached(now time.Time, knownAlive bool) {
 	if a.quiet() && !a.usedAt.IsZero() && !now.Before(a.usedAt.Add(2*a.lim.Idle)) {
 		a.checkDisuse(now, ShellState{KnownAlive: knownAlive})
 	}
 }
 
-// probeFailed notes that the address hasn't answered a probe.
+// probeFailed gives up on a probe that the address hasn't answered. If the probe was checking a
+// long-idle incarnation, that incarnation is declared gone.
 func (a *Association) probeFailed(now time.Time) {
-	a.suspect, a.silence = 0, silence{}
-	if a.doubted {
-		a.doubted = false
+	a.unconfirmedUID, a.silence = 0, silence{}
+	if a.probingIdle {
+		a.probingIdle = false
 		a.endIncarnation(now, a.peer.UID, Unused)
 	}
 }

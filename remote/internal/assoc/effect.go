@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// Effect is something for the shell to do; it is one of the types below.
+// Effect is an action that an [Association] asks its caller to perform, such as [Dial], or an event
+// that it reports, such as [Ended].
 type Effect interface{ text() string }
 
 // Text describes effects in a few words each, for tests and logs.
@@ -21,57 +22,59 @@ func Text(effects []Effect) string {
 }
 
 type (
-	// Dial connects a lane and says hello.
+	// Dial asks the caller to open a connection for Lane, and to start its handshake.
 	Dial struct{ Lane proto.LaneID }
-	// Close ends the connection of a lane.
+	// Close asks the caller to close the outbound connection of Lane.
 	Close struct {
 		Lane       proto.LaneID
-		Gentle     bool // after everything on it has been read
-		Unanswered bool // the handshake has taken too long
+		Gentle     bool // close only after the peer has read everything that was sent
+		Unanswered bool // set if the reason for closing is a handshake timeout
 	}
-	// Lost reports that the connection of a lane is as good as broken. A Close follows.
+	// Lost reports that the connection of Lane counts as broken, because the peer doesn't answer on
+	// it. A [Close] follows.
 	Lost struct {
 		Lane proto.LaneID
 		UID  uint64
 	}
-	// Open lets messages flow on a lane to the incarnation UID.
+	// Open asks the caller to start sending the queued messages of Lane, whose handshake with the
+	// incarnation UID is complete.
 	Open struct {
 		Lane  proto.LaneID
 		UID   uint64
-		Again bool // earlier attempts had failed
+		Again bool // set if the connection was reopened after a failure
 	}
-	// DropWaiting drops the messages that wait on a lane.
+	// DropWaiting asks the caller to report the messages queued on Lane as dead letters.
 	DropWaiting struct {
 		Lane   proto.LaneID
 		Reason actor.DropReason
 	}
-	// Write puts a frame on a lane.
+	// Write asks the caller to queue a protocol frame on Lane. The zero Lane is the control lane.
 	Write struct {
 		Lane  proto.LaneID
 		Frame []byte
 	}
-	// Reply sends a frame back on a connection that the peer has dialed.
+	// Reply asks the caller to send Frame back on the inbound connection Conn.
 	Reply struct {
 		Conn  uint64
 		Frame []byte
 	}
-	// Welcome lets in a connection that has knocked.
+	// Welcome asks the caller to accept the handshake of the inbound connection Conn.
 	Welcome struct{ Conn uint64 }
-	// Refuse turns away a connection that has knocked.
+	// Refuse asks the caller to refuse the handshake of the inbound connection Conn.
 	Refuse struct {
 		Conn uint64
 		Code proto.RefusalCode
 		Text string
 	}
-	// Met reports which incarnation is at the address.
+	// Met reports that Peer has become the known incarnation at the address.
 	Met struct{ Peer proto.Identity }
 	// Ended reports that an incarnation is permanently gone.
 	Ended struct {
-		UID   uint64 // 0: one that has never answered
+		UID   uint64 // incarnation that is gone; 0 if the address never answered
 		Why   Reason
-		Again bool // it was gone before
+		Again bool // set if the incarnation had already been reported as gone
 	}
-	// Deliver hands over a system message.
+	// Deliver asks the caller to pass a received system message to the local actor system.
 	Deliver struct {
 		From    proto.Identity
 		Message proto.SystemFrame
@@ -81,11 +84,12 @@ type (
 		UID  uint64
 		Text string
 	}
-	// Incompatible reports that the two nodes can't talk to each other with their settings.
+	// Incompatible reports that the two nodes can't connect, because their settings or protocol
+	// versions don't match.
 	Incompatible struct{ Text string }
-	// Left reports that this node's goodbye is over.
+	// Left reports that the shutdown handshake started by [Association.Leave] has finished.
 	Left struct{}
-	// Forget reports that there is nothing left to remember about the address.
+	// Forget reports that the association has no state left, so the caller may discard it.
 	Forget struct{}
 )
 
@@ -106,7 +110,7 @@ func (Incompatible) text() string   { return "misfit" }
 func (Left) text() string           { return "left" }
 func (Forget) text() string         { return "forget" }
 
-// frameText names a frame of the protocol itself.
+// frameText returns a short description of the protocol frame b, such as "ack 3".
 func frameText(b []byte) string {
 	kind, body := proto.Kind(b[proto.HeaderSize]), b[proto.HeaderSize+1:]
 	switch kind {
@@ -115,7 +119,7 @@ func frameText(b []byte) string {
 	case proto.KindGoodbyeAck:
 		return "goodbye-ack"
 	}
-	n, err := proto.ReadNumber(body) // of a system message: its sequence number
+	n, err := proto.ReadNumber(body) // for a system message, this is its sequence number
 	if err != nil {
 		return fmt.Sprintf("kind %d", kind)
 	}
@@ -128,16 +132,16 @@ func frameText(b []byte) string {
 // Reason is why an incarnation is gone.
 type Reason uint8
 
-// The reasons.
+// The reasons why an incarnation can be gone.
 const (
 	Replaced    Reason = iota + 1 // another incarnation is at the address
-	Stopped                       // its system has stopped
-	Unreachable                   // the failure detector says so
+	Stopped                       // the peer has announced that its actor system has stopped
+	Unreachable                   // the failure detector has given up on the peer's heartbeats
 	Overflow                      // too many system messages are unacknowledged
 	GaveUp                        // system messages were unacknowledged for too long
-	Refused                       // it has declared this node dead
-	Quarantined                   // the user or the cluster has demanded it
-	Unused                        // it was unused for a long time, and doesn't answer
+	Refused                       // the peer has declared this node dead
+	Quarantined                   // the application or the cluster has quarantined the peer
+	Unused                        // the peer was idle for a long time, and didn't answer a probe
 )
 
 // String describes the reason.
@@ -147,8 +151,8 @@ func (r Reason) String() string {
 		"unused for long, and it does not answer"}[r]
 }
 
-// IsVerdict reports whether this node has declared the incarnation gone, without knowing
-// that it has ended.
+// IsVerdict reports whether r is this node's own decision to give up on an incarnation that may
+// still be running.
 func (r Reason) IsVerdict() bool {
 	switch r {
 	case Unreachable, Overflow, GaveUp, Quarantined, Unused:

@@ -7,22 +7,26 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// maxUnanswered is how many pings may be without an answer before the connection is checked.
+// maxUnanswered is how many consecutive heartbeats may go unanswered before the association checks
+// whether the control connection is half-open.
 const maxUnanswered = 2
 
-// heartbeat detects the failure of the peer while actors here watch its actors.
+// heartbeat is the state of the failure detection for the peer. It only runs while local actors
+// watch actors of the peer.
 type heartbeat struct {
 	on         bool
 	uid        uint64
 	next       time.Time
 	phi        *phi.Detector
-	unanswered int // pings since the last answer
+	unanswered int // heartbeats since the peer's last answer
 }
 
-// Watched returns the incarnation whose heartbeat is checked, 0 if none is.
+// Watched returns the uid of the incarnation that is monitored with heartbeats, or 0 if there is
+// none.
 func (a *Association) Watched() uint64 { return a.watch.uid }
 
-// Phi returns the suspicion that the watched incarnation has failed, 0 if none is watched.
+// Phi returns the failure detector's suspicion level for the peer, or 0 if the peer isn't
+// monitored.
 func (a *Association) Phi(now time.Time) float64 {
 	if !a.watch.on {
 		return 0
@@ -30,7 +34,8 @@ func (a *Association) Phi(now time.Time) float64 {
 	return a.watch.phi.Phi(now)
 }
 
-// startHeartbeat begins to check the heartbeat of the current incarnation.
+// startHeartbeat starts to monitor the current incarnation with heartbeats, unless it is monitored
+// already.
 func (a *Association) startHeartbeat(now time.Time) {
 	if a.watch.on {
 		return
@@ -39,11 +44,11 @@ func (a *Association) startHeartbeat(now time.Time) {
 	a.watch.phi.Heartbeat(now) // the handshake was its first sign of life
 }
 
-// Pong handles a sign of life of the incarnation uid. On the control lane it is a
-// heartbeat.
+// Pong records that the incarnation uid has answered a ping on lane. An answer on the control lane
+// also counts as a heartbeat for the failure detector.
 func (a *Association) Pong(now time.Time, uid uint64, lane proto.LaneID) {
 	if lane != proto.LaneControl {
-		a.lanes[lane].asking = false
+		a.lanes[lane].awaitingPong = false
 		return
 	}
 	if uid == a.peer.UID {
@@ -55,7 +60,7 @@ func (a *Association) Pong(now time.Time, uid uint64, lane proto.LaneID) {
 	}
 }
 
-// heartbeatAt is when the next ping is due.
+// heartbeatAt returns when the next heartbeat is due, or zero if the peer isn't monitored.
 func (a *Association) heartbeatAt() time.Time {
 	if !a.watch.on {
 		return time.Time{}

@@ -10,28 +10,33 @@ import (
 type lanePhase uint8
 
 const (
-	laneIdle    lanePhase = iota // no connection, and none is needed
-	laneDialing                  // connecting or shaking hands
-	laneOpen                     // the peer has answered
-	laneWaiting                  // for the next attempt
+	laneIdle    lanePhase = iota // the lane has no connection, and needs none
+	laneDialing                  // the dial or the handshake is in progress
+	laneOpen                     // the handshake is complete, and messages can be sent
+	laneWaiting                  // the lane is backing off before the next dial
 )
 
+// lane is the state of one outbound connection to the peer, including its redial backoff.
 type lane struct {
-	phase          lanePhase
-	uid            uint64    // open: the incarnation at the other end
-	since          time.Time // open: since then
-	until          time.Time // dialing: give up; waiting: dial again if it is still needed; open: check whether it is used
+	phase lanePhase
+	uid   uint64    // incarnation at the other end, while the connection is open
+	since time.Time // when the current connection was opened
+	// until is the deadline of the current phase: the handshake timeout while dialing, the next
+	// dial while waiting, and the next idle check while open.
+	until          time.Time
 	attempts       int
-	failing        time.Time // attempts have failed since then; zero: they don't fail
-	goodbyePending bool      // the goodbye on it hasn't been answered yet
+	failing        time.Time // start of the current series of connection failures, or zero
+	goodbyePending bool      // set while the lane's goodbye frame is unacknowledged
 
-	// Lanes of user messages, while open:
-	pingAt time.Time // when to check for signs of life
-	pinged uint64    // messages sent on it at the last ping
-	asking bool      // that ping hasn't been answered yet
+	// The remaining fields detect a dead connection. They only apply to open lanes for user
+	// messages.
+	pingAt       time.Time // when to send the next ping, or time out the last one
+	pinged       uint64    // the lane's message count when the last ping was sent
+	awaitingPong bool      // set while the lane's last ping is unanswered
 }
 
-// IsOpen reports whether the peer has answered on a lane, and which incarnation of it.
+// IsOpen reports whether lane has a connection with a completed handshake, and returns the
+// incarnation at its other end.
 func (a *Association) IsOpen(lane proto.LaneID) (uid uint64, open bool) {
 	l := &a.lanes[lane]
 	return l.uid, l.phase == laneOpen
@@ -40,7 +45,7 @@ func (a *Association) IsOpen(lane proto.LaneID) (uid uint64, open bool) {
 // IsIdle reports whether a lane has no connection and needs none.
 func (a *Association) IsIdle(lane proto.LaneID) bool { return a.lanes[lane].phase == laneIdle }
 
-// Demand notes that there is something to send on a lane.
+// Demand tells the association that lane has something to send. An idle lane starts to dial.
 func (a *Association) Demand(now time.Time, lane proto.LaneID) {
 	if a.lanes[lane].phase == laneIdle {
 		a.dial(now, lane)
@@ -69,8 +74,9 @@ func (a *Association) dial(now time.Time, lane proto.LaneID) {
 	a.emit(Dial{Lane: lane})
 }
 
-// withoutLarge postpones the lane for large messages until it is known whether the peer takes
-// any, and drops them if it doesn't.
+// withoutLarge is called instead of dialing the lane for large messages if the peer isn't known to
+// accept any. Before the first handshake, it postpones the dial and opens the control lane to find
+// out. Otherwise it drops the queued messages.
 func (a *Association) withoutLarge(now time.Time) {
 	if a.peer.UID != 0 {
 		a.coolDown(now, proto.LaneLarge, actor.DropTooLarge)
@@ -84,7 +90,8 @@ func (a *Association) withoutLarge(now time.Time) {
 	a.Demand(now, proto.LaneControl)
 }
 
-// LaneUp notes that the handshake of a dialed lane is done, and who answered.
+// LaneUp tells the association that the outbound connection of lane has completed its handshake
+// with the incarnation peer.
 func (a *Association) LaneUp(now time.Time, lane proto.LaneID, peer proto.Identity) {
 	l := &a.lanes[lane]
 	if l.phase != laneDialing {
@@ -118,8 +125,9 @@ func (a *Association) opened(now time.Time, id proto.LaneID, uid uint64) {
 	}
 }
 
-// LaneDown notes that a connection has ended or couldn't be opened. wanted says whether
-// messages wait on the lane.
+// LaneDown tells the association that the connection of lane has closed, or couldn't be opened.
+// wanted is true if messages are queued on the lane. A lane that is still needed is redialed after
+// a backoff.
 func (a *Association) LaneDown(now time.Time, lane proto.LaneID, wanted bool) {
 	l := &a.lanes[lane]
 	if l.phase == laneIdle || l.phase == laneWaiting {
@@ -138,15 +146,16 @@ func (a *Association) LaneDown(now time.Time, lane proto.LaneID, wanted bool) {
 	l.phase, l.uid, l.until = laneWaiting, 0, now.Add(a.spread(wait))
 }
 
-// LaneRefused notes that the other end has refused this node.
+// LaneRefused tells the association that the peer has sent the refusal r on the connection of lane.
 func (a *Association) LaneRefused(now time.Time, lane proto.LaneID, r proto.Refusal) {
 	if lane == proto.LaneProbe {
-		a.doubted = false // the address has answered
+		a.probingIdle = false // the address has answered
 	}
 	switch r.Code {
 	case proto.RefusedGone:
 		if a.isGone(r.UID) {
-			a.coolDown(now, lane, actor.DropQuarantined) // it only answers our own verdict
+			// The peer only echoes this node's decision to declare it dead.
+			a.coolDown(now, lane, actor.DropQuarantined)
 			return
 		}
 		a.emit(DeclaredDead{UID: r.UID, Text: r.Text})
@@ -162,8 +171,9 @@ func (a *Association) LaneRefused(now time.Time, lane proto.LaneID, r proto.Refu
 	}
 }
 
-// toIdle ends the connection of a lane. A gentle end waits until everything on it has
-// been read. The shell then checks whether messages were queued on the lane meanwhile.
+// toIdle closes the connection of the lane id, and makes the lane idle. If gentle is set, the
+// connection closes only after the peer has read everything. Package remote calls Demand again if a
+// message was queued in the meantime.
 func (a *Association) toIdle(now time.Time, id proto.LaneID, gentle bool) {
 	a.leftLane(now, id)
 	if id != proto.LaneProbe {
@@ -173,8 +183,8 @@ func (a *Association) toIdle(now time.Time, id proto.LaneID, gentle bool) {
 	a.emit(Close{Lane: id, Gentle: gentle})
 }
 
-// coolDown ends a connection to a node that must not or will not talk to this one, and
-// leaves the address alone for Limits.CoolDown.
+// coolDown handles a peer that refuses the lane id, or that is quarantined. It closes the
+// connection, drops the queued messages, and waits Limits.CoolDown before the lane may dial again.
 func (a *Association) coolDown(now time.Time, id proto.LaneID, reason actor.DropReason) {
 	a.leftLane(now, id)
 	a.emit(Close{Lane: id})
@@ -182,28 +192,29 @@ func (a *Association) coolDown(now time.Time, id proto.LaneID, reason actor.Drop
 	a.lanes[id] = lane{phase: laneWaiting, until: now.Add(a.lim.CoolDown)}
 }
 
-// lose ends a stream that looks open but delivers nothing: half of the connection is
-// gone.
+// lose closes a half-open connection, which looks open but delivers nothing, and reports it as
+// lost. wanted is true if messages are queued on lane.
 func (a *Association) lose(now time.Time, lane proto.LaneID, wanted bool) {
 	a.emit(Lost{Lane: lane, UID: a.lanes[lane].uid})
 	a.emit(Close{Lane: lane})
 	a.LaneDown(now, lane, wanted)
 }
 
-// needed reports whether a lane has a reason to be open.
+// needed reports whether lane needs a connection. wanted is true if messages are in the lane's send
+// queue.
 func (a *Association) needed(lane proto.LaneID, wanted bool) bool {
 	switch lane {
 	case proto.LaneProbe:
-		return len(a.pendingInbounds) > 0 || a.suspect != 0 || a.doubted || a.silence.noted && a.silence.until.IsZero()
+		return len(a.pendingInbounds) > 0 || a.unconfirmedUID != 0 || a.probingIdle || a.silence.noted && a.silence.until.IsZero()
 	case proto.LaneControl:
 		return wanted || a.out.kept.len() > 0 || len(a.unsent) > 0 && a.peer.UID == 0
 	}
 	return wanted
 }
 
-// spread shortens a wait by up to half of it, so nodes that wait for the same peer don't
-// all come back at the same moment. The random part of an [actor.Backoff] is too small for
-// that, and would make the longest wait longer.
+// spread shortens wait by a random amount of up to half, so that nodes don't all redial the same
+// peer at once. The jitter of an [actor.Backoff] is too small for that, and would exceed the
+// maximum wait.
 func (a *Association) spread(wait time.Duration) time.Duration {
 	if a.rand == nil || wait < 2 {
 		return wait
@@ -211,9 +222,10 @@ func (a *Association) spread(wait time.Duration) time.Duration {
 	return wait - time.Duration(a.rand.Int64N(int64(wait/2)))
 }
 
-// The deadlines of a lane; see laneDeadlines.
+// The following pairs of functions are the entries of laneDeadlines. A zero time means that the
+// action isn't scheduled.
 
-// idleCheckAt is when to check whether an open lane is still used.
+// idleCheckAt returns when to check whether the open connection of lane is still in use.
 func (a *Association) idleCheckAt(lane proto.LaneID) time.Time {
 	if l := &a.lanes[lane]; l.phase == laneOpen && (lane != proto.LaneControl || a.out.kept.len() == 0) {
 		return l.until
@@ -228,7 +240,7 @@ func (a *Association) checkIdle(now time.Time, lane proto.LaneID, s ShellState) 
 	}
 }
 
-// answerAt is when a handshake has taken too long.
+// answerAt returns when the dial and handshake of lane time out.
 func (a *Association) answerAt(lane proto.LaneID) time.Time {
 	if l := &a.lanes[lane]; l.phase == laneDialing {
 		return l.until
@@ -241,7 +253,7 @@ func (a *Association) giveUpDialing(now time.Time, lane proto.LaneID, s ShellSta
 	a.LaneDown(now, lane, s.Wanted[lane])
 }
 
-// redialAt is when the wait between two attempts is over.
+// redialAt returns when the backoff of lane expires, so that it may dial again.
 func (a *Association) redialAt(lane proto.LaneID) time.Time {
 	if l := &a.lanes[lane]; l.phase == laneWaiting {
 		return l.until
@@ -257,7 +269,8 @@ func (a *Association) redial(now time.Time, lane proto.LaneID, s ShellState) {
 	}
 }
 
-// stuckAt is when an open control lane has brought no acknowledgement for too long.
+// stuckAt returns when the open control connection counts as broken, because no system message has
+// been acknowledged for Limits.Stuck.
 func (a *Association) stuckAt(lane proto.LaneID) time.Time {
 	l := &a.lanes[lane]
 	if lane != proto.LaneControl || l.phase != laneOpen || a.out.kept.len() == 0 {
@@ -274,7 +287,7 @@ func (a *Association) endStuck(now time.Time, lane proto.LaneID, _ ShellState) {
 	a.lose(now, lane, true)
 }
 
-// signOfLifeAt is when to check an open lane of user messages for signs of life.
+// signOfLifeAt returns when an open connection for user messages is next checked with a ping.
 func (a *Association) signOfLifeAt(lane proto.LaneID) time.Time {
 	if l := &a.lanes[lane]; l.phase == laneOpen && lane.CarriesMessages() {
 		return l.pingAt
@@ -282,15 +295,15 @@ func (a *Association) signOfLifeAt(lane proto.LaneID) time.Time {
 	return time.Time{}
 }
 
-// checkSignOfLife pings a lane on which messages were sent, and ends a connection on which the
-// last ping wasn't answered.
+// checkSignOfLife closes the connection of lane if its previous ping is unanswered. Otherwise it
+// sends a new ping, provided that messages have been sent since the previous one.
 func (a *Association) checkSignOfLife(now time.Time, lane proto.LaneID, s ShellState) {
 	l := &a.lanes[lane]
 	l.pingAt = now.Add(a.lim.Silence)
-	if l.asking {
+	if l.awaitingPong {
 		a.lose(now, lane, s.Wanted[lane])
 	} else if s.Sent[lane] != l.pinged {
-		l.asking, l.pinged = true, s.Sent[lane]
+		l.awaitingPong, l.pinged = true, s.Sent[lane]
 		a.emit(Write{Lane: lane, Frame: proto.AppendNumber(nil, proto.KindPing, l.uid)})
 	}
 }

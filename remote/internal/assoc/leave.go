@@ -7,18 +7,21 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// leaveStep is how far this node's goodbye has come.
+// leaveStep is the current step of the shutdown handshake, in which this node sends goodbye frames
+// to the peer.
 type leaveStep uint8
 
 const (
 	leaveNot      leaveStep = iota
-	leaveOrdinary           // the lanes of user messages say goodbye
-	leaveControl            // then the control lane
+	leaveOrdinary           // awaiting goodbye acknowledgements on the user message lanes
+	leaveControl            // awaiting the goodbye acknowledgement on the control lane
 	leaveDone
 )
 
-// Leave says goodbye: first on the lanes of user messages, so that everything sent before
-// arrives, then on the control lane, which ends this incarnation for the peer.
+// Leave starts to notify the peer that this node is shutting down. It first sends a goodbye frame
+// on each lane for user messages, whose acknowledgement proves that all earlier messages have
+// arrived. The goodbye on the control lane is sent last, because it makes the peer treat this
+// incarnation as gone. [Left] reports the completion.
 func (a *Association) Leave(now time.Time, s ShellState) {
 	if a.leaving != leaveNot {
 		return
@@ -34,8 +37,9 @@ func (a *Association) Leave(now time.Time, s ShellState) {
 	a.ordinaryGoodbyeDone(now)
 }
 
-// ordinaryGoodbyeDone continues with the control lane once all others have said goodbye, and the peer has all
-// stops. The goodbye overtakes the rest of the backlog.
+// ordinaryGoodbyeDone sends the final goodbye frame on the control lane, provided that the peer has
+// acknowledged the goodbyes on all other lanes, and all delayed stop messages. It doesn't wait for
+// other queued system messages.
 func (a *Association) ordinaryGoodbyeDone(now time.Time) {
 	goodbyePending := func(l lane) bool { return l.goodbyePending }
 	if a.leaving == leaveOrdinary && !slices.ContainsFunc(a.lanes, goodbyePending) && !a.HasDelayedStops() {
@@ -48,7 +52,8 @@ func (a *Association) leaveNext(now time.Time) {
 	case leaveOrdinary:
 		a.leaving = leaveControl
 		if a.peer.UID != 0 {
-			// Even if nothing was sent to the peer yet: it may watch an actor here.
+			// Notify the peer even if this node has never sent to it, because it may watch a local
+			// actor.
 			a.emit(Write{Lane: proto.LaneControl, Frame: proto.AppendBare(nil, proto.KindGoodbye)})
 			a.Demand(now, proto.LaneControl)
 			return
@@ -60,7 +65,8 @@ func (a *Association) leaveNext(now time.Time) {
 	}
 }
 
-// GoodbyeAcked notes that the peer has read everything that was sent on a lane.
+// GoodbyeAcked records that the peer has acknowledged the goodbye frame on lane, and so has read
+// everything before it.
 func (a *Association) GoodbyeAcked(now time.Time, lane proto.LaneID) {
 	switch {
 	case lane == proto.LaneControl && a.leaving == leaveControl:
@@ -71,15 +77,18 @@ func (a *Association) GoodbyeAcked(now time.Time, lane proto.LaneID) {
 	}
 }
 
-// leftLane continues the goodbye when a lane has lost its connection during it.
+// leftLane is called when lane loses its connection. A shutdown then stops waiting for the
+// acknowledgement of that lane's goodbye frame.
 func (a *Association) leftLane(now time.Time, lane proto.LaneID) { a.GoodbyeAcked(now, lane) }
 
-// Goodbye handles the peer's goodbye. On the control lane it says that the peer's system
-// has stopped; on the others it only asks whether everything has arrived.
+// Goodbye acknowledges a goodbye frame that the incarnation uid has sent on the inbound connection
+// conn. On the control lane, the frame means that the peer's system has stopped, so the incarnation
+// is declared gone. On other lanes it only requests the acknowledgement.
 func (a *Association) Goodbye(now time.Time, conn, uid uint64, lane proto.LaneID) {
 	a.Flush()
 	a.emit(Reply{Conn: conn, Frame: proto.AppendBare(nil, proto.KindGoodbyeAck)})
 	if lane == proto.LaneControl && uid == a.peer.UID {
+		// endIncarnation would discard the system messages that are still held back.
 		a.deliverHeld(len(a.held))
 		a.endIncarnation(now, uid, Stopped)
 	}

@@ -11,24 +11,25 @@ import (
 )
 
 const (
-	minLifelineRetry = 100 * time.Millisecond
-	maxLifelineRetry = 4 * time.Second
-	lifelineStable   = 10 * time.Second // a lifeline that has lasted so long starts the backoff over
-	lifelineReview   = time.Minute      // until an indirect or declined lifeline is tried again
+	minLifelineRetry     = 100 * time.Millisecond
+	maxLifelineRetry     = 4 * time.Second
+	lifelineStable       = 10 * time.Second // a lifeline that stays open this long resets the backoff
+	lifelineRecheckAfter = time.Minute      // delay before retrying a declined or proxied lifeline
 )
 
-// Lifeline decides when to dial the lifeline to one incarnation, and whether the lifeline's end proves the end of
-// that incarnation's process. It has at most one connection, and must get no input about earlier connections.
+// Lifeline is the state machine for the lifeline to one incarnation. It decides when to dial, and
+// whether a closed connection proves that the incarnation's process has exited. It manages one
+// connection at a time, and the caller must not pass it input from earlier connections.
 type Lifeline struct {
 	// Handshake limits the time from the dial until the lifeline is established.
 	Handshake time.Duration
-	// Chance spreads the retries; nil: they aren't spread.
+	// Chance is the source of jitter for retries. If it is nil, there is no jitter.
 	Chance *rand.Rand
 
 	phase    lifelinePhase
 	state    lifeline.State
 	detail   string
-	due      time.Time // of the next dial, or the end of the handshake; zero: none
+	due      time.Time // time of the next dial or the handshake timeout; may be zero
 	openedAt time.Time
 	failures int
 }
@@ -38,34 +39,39 @@ type lifelinePhase uint8
 const (
 	lifelineWaiting lifelinePhase = iota
 	lifelineDialing
-	lifelineOpen // established, and direct
+	lifelineOpen // established, with no proxy or NAT between the two ends
 	lifelineProven
 )
 
-// Support is what the association's handshakes have shown about an incarnation.
+// Support indicates whether an incarnation supports lifelines, according to the association's
+// handshake with it.
 type Support uint8
 
 // The values of Support.
 const (
 	SupportUnknown Support = iota // the incarnation isn't the known one at its address
 	Supported
-	Unsupported // its release has no lifelines
+	Unsupported // the incarnation runs a release without lifelines
 )
 
 // LifelineInput is an input of [Lifeline.Step].
 type LifelineInput interface{ lifelineInput() }
 
 type (
-	// LifelineCheck says that time has passed, or that the association has met an incarnation.
+	// LifelineCheck is the input for when the time returned by [Lifeline.Next] is reached, or when
+	// a handshake has shown whether the peer supports lifelines.
 	LifelineCheck struct{ Support Support }
-	// LifelineOpened says that the right incarnation has accepted, and which routes both ends see.
+	// LifelineOpened reports that the intended incarnation has accepted the lifeline. Own and
+	// Theirs are the connection's addresses as seen by this node and by the peer.
 	LifelineOpened struct{ Own, Theirs proto.Route }
-	// LifelineDeclined says that the incarnation accepts no lifeline.
+	// LifelineDeclined reports that the incarnation has refused the lifeline.
 	LifelineDeclined struct{}
-	// LifelineVoid says that the connection can prove nothing: the peer has sent a notice or
-	// bad input, or the credentials have changed.
+	// LifelineVoid reports that the connection can no longer provide proof of death. The peer has
+	// announced that it will close the connection, or has sent invalid input, or the credentials
+	// have changed.
 	LifelineVoid struct{}
-	// LifelineClosed says that the connection or the dial has ended. Orderly is set for a bare end of the stream.
+	// LifelineClosed reports that the connection has closed, or that the dial has failed. Orderly
+	// is set if the stream ended with a plain EOF instead of a reset or another error.
 	LifelineClosed struct{ Orderly bool }
 )
 
@@ -75,18 +81,18 @@ func (LifelineDeclined) lifelineInput() {}
 func (LifelineVoid) lifelineInput()     {}
 func (LifelineClosed) lifelineInput()   {}
 
-// LifelineEffect is the result of [Lifeline.Step].
+// LifelineEffect is the action that the caller of [Lifeline.Step] must perform.
 type LifelineEffect uint8
 
-// The effects of a step.
+// The actions that [Lifeline.Step] can return.
 const (
 	LifelineStay  LifelineEffect = iota // nothing to do
 	LifelineDial                        // open a connection
 	LifelineDrop                        // close the connection, and forget it
-	LifelineProof                       // forget the connection, and report that the process has ended
+	LifelineProof                       // discard the connection, and report that the peer has exited
 )
 
-// Step applies an input.
+// Step advances the state machine with input, and returns the action that the caller must perform.
 func (l *Lifeline) Step(now time.Time, input LifelineInput) LifelineEffect {
 	if check, ok := input.(LifelineCheck); ok {
 		return l.check(now, check.Support)
@@ -110,11 +116,13 @@ func (l *Lifeline) Step(now time.Time, input LifelineInput) LifelineEffect {
 	return l.retry(now)
 }
 
-// Next returns when a [LifelineCheck] is due; false: only after another input.
+// Next returns when the caller must pass a [LifelineCheck] to Step, or false if no check is
+// scheduled.
 func (l *Lifeline) Next() (time.Time, bool) { return l.due, !l.due.IsZero() }
 
-// State returns the state, and for an indirect lifeline the reason. An indirect or declined
-// lifeline keeps its state until the peer answers differently.
+// State returns the lifeline's state. If the state is Indirect, detail explains why the connection
+// doesn't count as direct. The states Indirect and Declined persist during retries, until the peer
+// answers differently.
 func (l *Lifeline) State() (state lifeline.State, detail string) { return l.state, l.detail }
 
 func (l *Lifeline) check(now time.Time, support Support) LifelineEffect {
@@ -144,10 +152,11 @@ func (l *Lifeline) opened(now time.Time, in LifelineOpened) LifelineEffect {
 	return LifelineStay
 }
 
-// review gives up a connection that can't yield proof, until the network or the settings may have changed.
+// review drops a connection that was declined or isn't direct, and so can't provide proof of death.
+// It schedules a retry after lifelineRecheckAfter, in case the network or the settings change.
 func (l *Lifeline) review(now time.Time, state lifeline.State, detail string) LifelineEffect {
 	l.phase, l.state, l.detail = lifelineWaiting, state, detail
-	l.due = now.Add(lifelineReview)
+	l.due = now.Add(lifelineRecheckAfter)
 	return LifelineDrop
 }
 
@@ -164,7 +173,8 @@ func (l *Lifeline) retry(now time.Time) LifelineEffect {
 	return LifelineDrop
 }
 
-// whyIndirect returns "" if both ends see the same addresses and ports.
+// whyIndirect explains why a connection may pass through a proxy or NAT. It returns "" if both ends
+// see the same addresses and ports, so that the connection is direct.
 func whyIndirect(own, theirs proto.Route) string {
 	switch {
 	case own.Dialer == "" || own.Acceptor == "":

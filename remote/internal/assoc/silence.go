@@ -6,17 +6,19 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// silence is the search for the cause of a missing answer. A firewall may have forgotten the
-// control connection, or the other host has a new address: then nothing comes back, and the
-// kernel takes long to notice. So the peer is asked on that connection and on a new one. If
-// only the new one brings an answer, the old one is half-open, and is replaced.
+// silence is the state of a check for a half-open control connection. If a firewall drops the
+// connection, or the peer's host changes its address, no answers arrive, and the kernel takes a
+// long time to notice. The check therefore pings the peer on the existing connection, and also
+// dials a new one. If the peer only answers on the new connection, the old one is replaced.
 type silence struct {
 	noted bool
-	until time.Time // when the old connection must have brought an answer; zero: the new one hasn't brought one yet
+	// until is the deadline for a pong on the existing control connection. It is zero until the
+	// peer has answered on a new connection.
+	until time.Time
 }
 
-// Silent notes that the incarnation uid should have answered some time ago. It may be called
-// again while the silence lasts.
+// Silent tells the association that an answer from the incarnation uid is overdue, and starts a
+// check for a half-open control connection. It may be called repeatedly while the silence lasts.
 func (a *Association) Silent(now time.Time, uid uint64) {
 	if _, open := a.IsOpen(proto.LaneControl); !open || uid != a.peer.UID {
 		return
@@ -28,14 +30,16 @@ func (a *Association) Silent(now time.Time, uid uint64) {
 	}
 }
 
-// answeredOnNewConn notes that the peer has answered on a new connection.
+// answeredOnNewConn records that the peer has answered a probe. If a check for a half-open control
+// connection is running, that connection has Limits.Answer left to deliver a pong.
 func (a *Association) answeredOnNewConn(now time.Time) {
 	if a.silence.noted && a.silence.until.IsZero() {
 		a.silence.until = now.Add(a.lim.Answer)
 	}
 }
 
-// halfOpenAt is when the control connection counts as half-open.
+// halfOpenAt returns when the silent control connection counts as half-open, or zero if no such
+// deadline is running.
 func (a *Association) halfOpenAt() time.Time {
 	if _, open := a.IsOpen(proto.LaneControl); !open || a.leaving != leaveNot {
 		return time.Time{}
@@ -43,10 +47,9 @@ func (a *Association) halfOpenAt() time.Time {
 	return a.silence.until
 }
 
-// replaceHalfOpen replaces the control connection, and asks for signs of life on those with
-// user messages: they have probably been forgotten as well. They get more time, because an
-// answer there comes after everything that was sent before. The silence ends when the new
-// connection is open; see Pong.
+// replaceHalfOpen replaces the half-open control connection, and pings the connections for user
+// messages, which are probably broken too. Those pings have a longer timeout, because they queue
+// behind earlier messages. Pong finishes the check when the new control connection is open.
 func (a *Association) replaceHalfOpen(now time.Time, _ ShellState) {
 	control := &a.lanes[proto.LaneControl]
 	a.emit(Lost{Lane: proto.LaneControl, UID: control.uid})
@@ -54,7 +57,7 @@ func (a *Association) replaceHalfOpen(now time.Time, _ ShellState) {
 	a.Redial(now, proto.LaneControl)
 	for k := range a.lanes {
 		if l, lane := &a.lanes[k], proto.LaneID(k); l.phase == laneOpen && lane.CarriesMessages() {
-			l.asking, l.pingAt = true, now.Add(a.lim.Stuck)
+			l.awaitingPong, l.pingAt = true, now.Add(a.lim.Stuck)
 			a.emit(Write{Lane: lane, Frame: proto.AppendNumber(nil, proto.KindPing, l.uid)})
 		}
 	}

@@ -7,14 +7,15 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// heldSystem is a system message that waits for messages on other lanes.
+// heldSystem is a received system message whose delivery waits for earlier user messages, which
+// arrive on other connections.
 type heldSystem struct {
 	msg   proto.SystemFrame
 	since time.Time
 }
 
-// heldUntil returns when a message stops waiting: when nothing has arrived for Limits.HoldMax on the lanes that
-// it still waits for.
+// heldUntil returns when h is delivered even though earlier user messages are still missing. That
+// happens once no data has arrived on their lanes for Limits.HoldMax.
 func (a *Association) heldUntil(h *heldSystem) time.Time {
 	last := h.since
 	for _, lane := range a.reached.Missing(&h.msg) {
@@ -25,7 +26,8 @@ func (a *Association) heldUntil(h *heldSystem) time.Time {
 	return last.Add(a.lim.HoldMax)
 }
 
-// Arriving notes that data of the incarnation uid was read on a lane while a system message waits.
+// Arriving records that data from the incarnation uid was read on lane. This extends the timeout of
+// the system messages that wait for user messages on that lane.
 func (a *Association) Arriving(now time.Time, uid uint64, lane proto.LaneID) {
 	if uid == a.peer.UID {
 		a.arrivedAt[lane] = now
@@ -38,21 +40,25 @@ func (a *Association) Unacknowledged() int { return a.out.unacknowledged() + len
 // Acknowledged returns how many system messages the current incarnation has acknowledged.
 func (a *Association) Acknowledged() uint64 { return a.out.acked }
 
-// HasDelayedStops reports whether a stop that had to wait for the window is unacknowledged. The end of this node
-// ends all its watches in both directions, but doesn't replace a stop.
+// HasDelayedStops reports whether a stop message that was queued behind a full send window is still
+// unacknowledged. A shutdown has to wait for such messages: the peer cleans up all watches when
+// this node is gone, but can't infer a lost request to stop an actor.
 func (a *Association) HasDelayedStops() bool {
 	return a.out.backlog.stops > 0 || a.out.delayedStop > a.out.acked
 }
 
-// IsHolding reports whether a system message waits for messages on other lanes.
+// IsHolding reports whether a received system message is waiting for earlier user messages to
+// arrive.
 func (a *Association) IsHolding() bool { return len(a.held) > 0 }
 
-// Send sends a system message exactly once and in order, or ends the incarnation. An unwatch cancels a watch in the backlog instead.
+// Send sends the system message m. It arrives exactly once and in order, unless its incarnation is
+// declared gone. If m is an unwatch whose watch is still queued, both are discarded.
 func (a *Association) Send(now time.Time, m proto.SystemFrame) {
 	switch {
 	case m.ToUID != 0 && a.isGone(m.ToUID):
 		if m.Kind == wire.SystemWatch {
-			a.endIncarnation(now, m.ToUID, Replaced) // the watcher has to know
+			// Emits Ended again, so that the new watcher receives Terminated.
+			a.endIncarnation(now, m.ToUID, Replaced)
 		}
 		return
 	case a.peer.UID == 0 || m.ToUID != 0 && m.ToUID != a.peer.UID:
@@ -73,7 +79,8 @@ func (a *Association) Send(now time.Time, m proto.SystemFrame) {
 	}
 }
 
-// keepUnsent keeps a message until the address has said who is there.
+// keepUnsent queues the system message m until a handshake has shown which incarnation is at the
+// address.
 func (a *Association) keepUnsent(now time.Time, m proto.SystemFrame) {
 	if len(a.unsent) == 0 {
 		a.unsentAt = now
@@ -95,7 +102,8 @@ func (a *Association) addUnsent(m proto.SystemFrame) {
 	a.unsentBytes += estimatedSize(m)
 }
 
-// takeUnsent removes and returns the unsent messages for the incarnation uid, and those for any incarnation.
+// takeUnsent removes and returns the messages in a.unsent that are addressed to the incarnation
+// uid, or to no particular incarnation.
 func (a *Association) takeUnsent(uid uint64) []proto.SystemFrame {
 	all := a.unsent
 	a.unsent, a.unsentBytes = nil, 0
@@ -110,8 +118,8 @@ func (a *Association) takeUnsent(uid uint64) []proto.SystemFrame {
 	return taken
 }
 
-// Receive handles a system message from the incarnation uid. at says how many messages
-// have been read on the other lanes from it.
+// Receive handles the system message m, which has arrived from the incarnation uid on the inbound
+// connection conn. at is the number of user messages read from that incarnation on each lane.
 func (a *Association) Receive(now time.Time, conn, uid uint64, m proto.SystemFrame, at proto.Position) {
 	if uid != a.peer.UID || m.ToUID != 0 && m.ToUID != a.self.UID {
 		return
@@ -128,8 +136,8 @@ func (a *Association) Receive(now time.Time, conn, uid uint64, m proto.SystemFra
 	}
 }
 
-// Progress delivers the system messages that no longer have to wait for other lanes. at
-// says how many messages have been read on those.
+// Progress delivers, in order, the received system messages that no longer have to wait for earlier
+// user messages. at is the number of user messages read from the incarnation uid on each lane.
 func (a *Association) Progress(now time.Time, uid uint64, at proto.Position) {
 	if uid != a.peer.UID {
 		return
@@ -142,7 +150,7 @@ func (a *Association) Progress(now time.Time, uid uint64, at proto.Position) {
 	a.deliverHeld(n)
 }
 
-// deliverHeld delivers the first n held messages.
+// deliverHeld delivers the first n of the received system messages that are being held back.
 func (a *Association) deliverHeld(n int) {
 	for _, h := range a.held[:n] {
 		a.emit(Deliver{From: a.peer, Message: h.msg})
@@ -153,7 +161,8 @@ func (a *Association) deliverHeld(n int) {
 	}
 }
 
-// Flush ends a batch of inputs: one acknowledgement covers all messages in it.
+// Flush emits one acknowledgement for all system messages received since the last call. Call it
+// after each batch of inputs.
 func (a *Association) Flush() {
 	if a.ackConn != 0 {
 		a.emit(Reply{Conn: a.ackConn, Frame: proto.AppendNumber(nil, proto.KindAck, a.in.got)})
@@ -161,8 +170,9 @@ func (a *Association) Flush() {
 	}
 }
 
-// Acked handles an acknowledgement up to seq from the incarnation uid. missing says that
-// the next messages haven't arrived.
+// Acked handles the incarnation uid's acknowledgement of all system messages up to the sequence
+// number seq. missing is true if the peer has also reported a gap after seq, so that the later
+// messages must be resent.
 func (a *Association) Acked(now time.Time, uid, seq uint64, missing bool) {
 	if uid != a.peer.UID {
 		return
@@ -173,7 +183,8 @@ func (a *Association) Acked(now time.Time, uid, seq uint64, missing bool) {
 	} else {
 		due = a.out.ack(now, a.lim.Window, seq)
 	}
-	if a.lanes[proto.LaneControl].phase == laneOpen { // otherwise the next connection begins with the whole window
+	// Otherwise the whole window is sent on the next connection.
+	if a.lanes[proto.LaneControl].phase == laneOpen {
 		a.write(due)
 	}
 	a.ordinaryGoodbyeDone(now)
@@ -185,9 +196,10 @@ func (a *Association) write(frames [][]byte) {
 	}
 }
 
-// The deadlines of system messages; see deadlines.
+// The following pairs of functions are the entries for system messages in the deadlines table. A
+// zero time means that the action isn't scheduled.
 
-// releaseAt is when the first held message has waited long enough for other lanes.
+// releaseAt returns when the oldest held system message stops waiting for earlier user messages.
 func (a *Association) releaseAt() time.Time {
 	if len(a.held) == 0 {
 		return time.Time{}
@@ -199,7 +211,7 @@ func (a *Association) release(now time.Time, _ ShellState) {
 	a.Progress(now, a.peer.UID, a.reached)
 }
 
-// resendAt is when unacknowledged messages are sent again.
+// resendAt returns when unacknowledged system messages are next resent.
 func (a *Association) resendAt() time.Time {
 	if a.out.kept.len() == 0 || a.lanes[proto.LaneControl].phase != laneOpen {
 		return time.Time{}
@@ -209,7 +221,8 @@ func (a *Association) resendAt() time.Time {
 
 func (a *Association) resend(now time.Time, _ ShellState) { a.write(a.out.due(now, a.lim.Window)) }
 
-// giveUpAt is when the current incarnation has left messages unacknowledged for too long.
+// giveUpAt returns when the current incarnation is declared gone for failing to acknowledge system
+// messages.
 func (a *Association) giveUpAt() time.Time {
 	if a.out.kept.len() == 0 {
 		return time.Time{}
@@ -219,9 +232,9 @@ func (a *Association) giveUpAt() time.Time {
 
 func (a *Association) giveUp(now time.Time, _ ShellState) { a.endIncarnation(now, a.peer.UID, GaveUp) }
 
-// giveUpUnsentAt is when to give up an incarnation that never answered. If the cluster
-// detects failures and the message names its incarnation, this node waits much longer,
-// for the cluster's verdict.
+// giveUpUnsentAt returns when to declare an incarnation gone that has system messages waiting, but
+// has never completed a handshake. If the cluster detects failures and the oldest message names a
+// uid, the wait is much longer, so that the cluster decides first.
 func (a *Association) giveUpUnsentAt() time.Time {
 	if len(a.unsent) == 0 {
 		return time.Time{}

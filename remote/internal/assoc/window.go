@@ -8,20 +8,22 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// outWindow is the sending half of the acknowledged stream of system messages to one
-// incarnation. It numbers them from 1, keeps them until they are acknowledged, and says what
-// to send again, and when. Messages without room in the window wait in the backlog. The lists of frames
-// that the methods return are valid until the next call.
+// outWindow is the sliding send window for the system messages to one incarnation. It numbers the
+// messages from 1, keeps them until they are acknowledged, and decides when to resend them.
+// Messages that don't fit into the window wait in the backlog. The slices of frames that its
+// methods return are valid until the next call.
 type outWindow struct {
-	acked   uint64    // the number of the last acknowledged message
-	kept    frames    // the window, from acked+1 on
-	backlog backlog   // the messages after the window; empty if the window is empty
-	resent  int       // times that messages were sent again without progress
-	nacked  bool      // a gap after acked has been answered
-	dueAt   time.Time // of the next resending
-	movedAt time.Time // the last time that an acknowledgement removed something, or the first message was kept
+	acked   uint64    // sequence number of the last acknowledged message
+	kept    frames    // unacknowledged frames in the window, numbered from acked+1
+	backlog backlog   // messages that wait for free capacity in the window
+	resent  int       // number of resends since the peer last acknowledged a message
+	nacked  bool      // set once the window has been resent for the current gap
+	dueAt   time.Time // when unacknowledged messages are next resent
+	movedAt time.Time // when the window last advanced, or stopped being empty
 
-	delayedStop uint64 // the number of the last stop that has entered the window from the backlog
+	// delayedStop is the sequence number of the latest stop message that had to wait in the
+	// backlog.
+	delayedStop uint64
 }
 
 // frames is a queue of encoded messages.
@@ -49,24 +51,32 @@ func (q *frames) pop() {
 
 // WindowLimits limit the unacknowledged system messages to one incarnation.
 type WindowLimits struct {
-	Count      int           // messages in the window
-	Bytes      int           // in the window; a larger message has the window to itself
-	Resend     actor.Backoff // before messages are sent again
+	Count      int           // maximum number of system messages in flight
+	Bytes      int           // maximum bytes in flight; a larger message is sent alone
+	Resend     actor.Backoff // backoff between resends of unacknowledged messages
 	ResendSize int           // bytes that are sent again when an acknowledgement is late
 
-	Backlog       int           // bytes that may wait for the window, or for the first answer of the address
-	SilentBacklog int           // the same for a silent incarnation
-	SilentAfter   time.Duration // without an acknowledgement
+	// Backlog is the limit in bytes for system messages that wait for the send window or for a
+	// handshake. Beyond it, the incarnation is declared gone.
+	Backlog int
+	// SilentBacklog is the lower limit on queued bytes that applies once the peer has acknowledged
+	// nothing for SilentAfter.
+	SilentBacklog int
+	// SilentAfter is the time without an acknowledgement after which the lower queue limit
+	// SilentBacklog applies.
+	SilentAfter time.Duration
 }
 
-// overflows reports whether a backlog is too large for an incarnation that has acknowledged nothing for some time.
+// overflows reports whether the given number of queued bytes exceeds the limits. silence is the
+// time since the peer's last acknowledgement.
 func (lim WindowLimits) overflows(bytes int, silence time.Duration) bool {
 	return bytes > lim.Backlog || bytes > lim.SilentBacklog && silence >= lim.SilentAfter
 }
 
 func (w *outWindow) unacknowledged() int { return w.kept.len() + w.backlog.len() }
 
-// push keeps a message. It returns the frame to write, or nil if the message has gone to the backlog.
+// push adds m to the send window, and returns the frame to write. If the window is full, it queues
+// m in the backlog, and returns nil.
 func (w *outWindow) push(now time.Time, lim WindowLimits, m proto.SystemFrame) []byte {
 	if w.kept.len() == 0 {
 		w.moved(now, lim)
@@ -80,7 +90,8 @@ func (w *outWindow) push(now time.Time, lim WindowLimits, m proto.SystemFrame) [
 	return nil
 }
 
-// enter numbers a message, adds the message to the window, and returns its frame.
+// enter assigns the next sequence number to body, adds it to the send window, and returns its
+// frame.
 func (w *outWindow) enter(body proto.SystemBody) []byte {
 	frame := body.AppendFrame(make([]byte, 0, body.FrameSizeMax()), w.lastSeq()+1)
 	w.kept.push(frame)
@@ -89,7 +100,8 @@ func (w *outWindow) enter(body proto.SystemBody) []byte {
 
 func (w *outWindow) lastSeq() uint64 { return w.acked + uint64(w.kept.len()) }
 
-// estimatedSize returns the size of a message's frame, with enough room for typical numbers.
+// estimatedSize estimates the encoded size of m in bytes, assuming typical lengths for its varint
+// fields.
 func estimatedSize(m proto.SystemFrame) int { return 36 + len(m.ToPath) + len(m.FromPath) }
 
 func (w *outWindow) fits(lim WindowLimits, body proto.SystemBody) bool {
@@ -101,8 +113,8 @@ func (w *outWindow) moved(now time.Time, lim WindowLimits) {
 	w.dueAt, w.movedAt = now.Add(lim.Resend.Min), now
 }
 
-// ack removes everything up to seq, and returns the frames that enter the window from the backlog. Numbers that were
-// never sent are ignored.
+// ack removes the messages up to the sequence number seq from the window, refills the window from
+// the backlog, and returns the added frames. It ignores a seq that was never sent.
 func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) (entered [][]byte) {
 	if seq <= w.acked || seq > w.lastSeq() {
 		return nil
@@ -122,7 +134,8 @@ func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) (entered []
 	return w.kept.all[before:]
 }
 
-// due returns what to send again. The wait before the next time is longer.
+// due returns the oldest unacknowledged frames if it is time to resend them, and increases the
+// delay before the next resend.
 func (w *outWindow) due(now time.Time, lim WindowLimits) [][]byte {
 	if w.kept.len() == 0 || now.Before(w.dueAt) {
 		return nil
@@ -132,8 +145,9 @@ func (w *outWindow) due(now time.Time, lim WindowLimits) [][]byte {
 	return w.first(lim.ResendSize)
 }
 
-// nack handles an acknowledgement up to seq that asks for the messages after it, and returns the whole window. The
-// receiver reports a gap again for each later message, so only the first report is answered.
+// nack handles the peer's report that the message after the sequence number seq is missing, and
+// returns the whole window for resending. The peer repeats the report for each later message, so
+// nack returns nil for repeated reports.
 func (w *outWindow) nack(now time.Time, lim WindowLimits, seq uint64) [][]byte {
 	w.ack(now, lim, seq)
 	if w.nacked {
@@ -144,14 +158,16 @@ func (w *outWindow) nack(now time.Time, lim WindowLimits, seq uint64) [][]byte {
 	return w.kept.all
 }
 
-// reopened returns the whole window, with which a new connection begins.
+// reopened resets the resend backoff for a new connection, and returns all frames in the window,
+// which must be sent on it first.
 func (w *outWindow) reopened(now time.Time, lim WindowLimits) [][]byte {
 	w.resent, w.nacked = 0, false
 	w.dueAt = now.Add(lim.Resend.Min)
 	return w.kept.all
 }
 
-// first returns the oldest messages, at least one and up to size bytes.
+// first returns as many of the oldest unacknowledged frames as fit into size bytes, but at least
+// one.
 func (w *outWindow) first(size int) [][]byte {
 	for n, frame := range w.kept.all {
 		size -= len(frame)
@@ -162,16 +178,17 @@ func (w *outWindow) first(size int) [][]byte {
 	return w.kept.all
 }
 
-// inWindow is the receiving half. It takes each number once and in order.
+// inWindow tracks the sequence numbers of incoming system messages, so that each message is
+// accepted once and in order. got is the last accepted number.
 type inWindow struct{ got uint64 }
 
-// verdict says what to do with a message, by its number.
+// verdict classifies an incoming system message by its sequence number.
 type verdict uint8
 
 const (
-	verdictDeliver   verdict = iota // the next one
-	verdictDuplicate                // seen before: acknowledge it again
-	verdictGap                      // a message before it is missing
+	verdictDeliver   verdict = iota // the message is the next in sequence, so deliver it
+	verdictDuplicate                // the message has arrived before, so only acknowledge it
+	verdictGap                      // an earlier message is missing, so request a resend
 )
 
 func (w *inWindow) take(seq uint64) verdict {
