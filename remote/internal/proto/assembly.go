@@ -7,18 +7,19 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Sizes of messages in parts, in bytes.
+// Size limits for large messages, which are sent in parts. All are in bytes.
 const (
-	LargeMessageMax = 1 << 30                   // no node takes a larger message
-	InitialCredit   = 64 << 10                  // may be sent on a stream before any credit arrives
-	CreditWindow    = 1 << 20                   // how far a sender may get ahead once the receiver has room for the message
-	PartMax         = 64 << 10                  // bytes of a message in one part
-	PartHeaderMax   = 1 + binary.MaxVarintLen64 // flags and length
+	LargeMessageMax = 1 << 30  // upper bound for any node's limit on the message size
+	InitialCredit   = 64 << 10 // bytes that may be sent before the receiver grants credit
+	// Bytes allowed in flight once the receiver has reserved memory.
+	CreditWindow  = 1 << 20
+	PartMax       = 64 << 10                  // maximum number of message bytes in one part
+	PartHeaderMax = 1 + binary.MaxVarintLen64 // maximum size of a part's flags and length fields
 )
 
-// Flags of a part.
+// Flags in the first byte of a part of a large message.
 const (
-	partFirst = 1 << 0 // the length of the whole message follows
+	partFirst = 1 << 0 // marks the first part, which includes the total length
 	partLast  = 1 << 1
 )
 
@@ -39,29 +40,30 @@ func AppendPart(b, message []byte, at, n int) []byte {
 	return EndFrame(append(b, message[at:at+n]...), start)
 }
 
-// Assembly is the receiving half of the stream for large messages. It joins parts, counts
-// credit, and never holds more of a message than has arrived.
+// Assembly reassembles the large messages that arrive in parts on one connection. It also computes
+// the flow-control credit for the sender. Its buffer grows as bytes arrive, regardless of the
+// announced length.
 type Assembly struct {
-	max int // bytes of one message
+	max int // maximum size of one message in bytes
 
-	// Of the message that is arriving:
+	// buf holds the bytes collected so far of the message that is arriving.
 	buf      []byte
-	have     int  // bytes that have arrived
-	total    int  // its length; 0: no message is arriving
-	reserved bool // there is room for all of it
-	discards bool // the rest is not kept
+	have     int  // bytes of the current message that have arrived
+	total    int  // length of the current message; 0 between messages
+	reserved bool // set once the sender may send the whole current message
+	discards bool // set if the rest of the current message is being discarded
 
-	// Of the stream, in bytes of parts:
-	got     uint64 // have arrived
-	granted uint64 // the sender may send
+	// The flow-control counters cover all messages on the connection.
+	got     uint64 // total payload bytes received on the connection
+	granted uint64 // total payload bytes that the sender is allowed to send
 }
 
-// NewAssembly returns an assembly that takes messages of up to max bytes.
+// NewAssembly returns an assembly that accepts messages of up to max bytes.
 func NewAssembly(max int) *Assembly { return &Assembly{max: max, granted: InitialCredit} }
 
-// Add takes the fields of the next part. With the last part it returns the message: a
-// frame without its header, or only the beginning of it if the message is discarded. The
-// slice is valid until the next part.
+// Add handles the body b of the next part frame. After the last part it returns the complete
+// message, as a frame without its length prefix; otherwise it returns nil. For a discarded message
+// it only returns the start. The result is valid until the next call.
 func (a *Assembly) Add(b []byte) (message []byte, err error) {
 	r := wire.NewReader(b)
 	flags := r.Byte()
@@ -101,12 +103,13 @@ func (a *Assembly) Add(b []byte) (message []byte, err error) {
 	return message, nil
 }
 
-// Discard drops the rest of the message that is arriving. When the message ends, Add
-// returns the bytes that had arrived before. No room is needed for it.
+// Discard drops the remaining parts of the current message as they arrive, so no memory has to be
+// reserved for it. After the last part, Add returns the bytes that had arrived before Discard.
 func (a *Assembly) Discard() { a.discards, a.reserved = true, true }
 
-// Grant returns how many bytes of parts the sender may send in total, and whether to tell
-// it now. The sender may get far ahead only with a message that there is room for.
+// Grant returns the total number of payload bytes that the sender may send on the connection, and
+// whether to send that credit now. The credit doesn't grow while the current message waits for
+// [Assembly.Reserve].
 func (a *Assembly) Grant() (uint64, bool) {
 	upTo := a.got + InitialCredit
 	if a.total > 0 {
@@ -115,6 +118,7 @@ func (a *Assembly) Grant() (uint64, bool) {
 		}
 		upTo = a.got + CreditWindow
 	}
+	// Skip small increases, so that small parts don't each cause a credit frame.
 	if upTo < a.granted+InitialCredit/2 {
 		return a.granted, false
 	}
@@ -122,7 +126,7 @@ func (a *Assembly) Grant() (uint64, bool) {
 	return upTo, true
 }
 
-// Head returns the bytes kept of the message that is arriving.
+// Head returns the bytes collected so far of the message that is arriving.
 func (a *Assembly) Head() []byte { return a.buf }
 
 // Length returns the length of the message that is arriving, 0 if there is none.
@@ -131,7 +135,8 @@ func (a *Assembly) Length() int { return a.total }
 // Received returns how many bytes of parts have arrived on the stream.
 func (a *Assembly) Received() uint64 { return a.got }
 
-// Reserve notes that there is room for the message that is arriving.
+// Reserve records that memory has been reserved for the current message, so that Grant allows the
+// sender to continue.
 func (a *Assembly) Reserve() { a.reserved = true }
 
 // Discarded reports whether the message that is arriving is discarded.

@@ -5,8 +5,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Envelope has the fields of a message, with its indexes expanded. Its slices are parts of
-// the frame.
+// Envelope holds the parsed fields of a message, with names instead of name table indexes. Its
+// slices alias the frame.
 type Envelope struct {
 	TargetUID uint64
 	Path      []byte
@@ -17,10 +17,10 @@ type Envelope struct {
 	Trace     []byte
 }
 
-// Sender is who sent a message. Raw has the bytes as sent, which serve as the key of a
-// cache.
+// Sender holds the parsed sender field of a message. Raw is the field's encoded bytes, which can
+// serve as a cache key.
 type Sender struct {
-	Form   byte // how the message names it, see SenderForm
+	Form   byte // encoding of the sender: the SenderForm bits of the flags
 	System []byte
 	Addr   []byte
 	UID    uint64
@@ -29,8 +29,8 @@ type Sender struct {
 	Raw    []byte
 }
 
-// ForgedBy reports whether peer lies about the sender: an honest node never claims that
-// one of its own actors lives on a third node.
+// ForgedBy reports whether s uses the encoding for a sender on a third node, but has the address of
+// peer, which sent the frame. A correct node never encodes its own actors that way.
 func (s *Sender) ForgedBy(peer *Identity) bool {
 	return s.Form == SenderElse && string(s.Addr) == peer.Addr
 }

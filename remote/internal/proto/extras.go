@@ -9,27 +9,28 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Extras travel with a message beside its body. Each entry has a kind, a length and its
-// bytes. Unknown kinds are skipped, so later versions can add some.
+// The kinds of extras. Extras are optional fields that precede the body of a message, each encoded
+// as a kind, a length and a value. Unknown kinds are skipped, so later versions can add more.
 const (
 	extraTrace    = 1
 	extraTimeout  = 2
-	extraHandled  = 3 // an actor has handled the request of the ask, and forwards it; no bytes
+	extraHandled  = 3 // marks a request that an actor has handled and forwarded
 	extraMetadata = 4
-	maxExtras     = 1 << 10 // bytes in total
+	maxExtras     = 1 << 10 // maximum total size of a message's extras, in bytes
 )
 
-// AppendExtras appends the extras, if there are any, to a frame that lacks only its body. The
-// trace has at most wire.TraceMax bytes. timeout is how much longer the asker waits; 0: none.
+// AppendExtras appends the trace t and the ask timeout, if either is set, to the message frame in
+// b, which must be complete except for its body. t has at most wire.TraceMax bytes. timeout is how
+// much longer the asker waits, or 0 if the message isn't an ask.
 func AppendExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
 	if t == "" && timeout <= 0 {
 		return b
 	}
 	b[HeaderSize+1] |= withExtras
-	if t == "" { // most asks
+	if t == "" { // fast path for most asks
 		at := len(b)
 		b = appendTimeout(append(b, 0), timeout)
-		b[at] = byte(len(b) - at - 1) // a byte holds the length
+		b[at] = byte(len(b) - at - 1) // the length fits into one byte
 		return b
 	}
 	var room [wire.TraceMax + 2*binary.MaxVarintLen64]byte
@@ -40,7 +41,8 @@ func AppendExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
 	return wire.AppendBytes(b, extras)
 }
 
-// AppendForwardedExtras is AppendExtras for the request of an ask that an actor has handled. timeout is above 0.
+// AppendForwardedExtras is like [AppendExtras], but also marks the message as a request that an
+// actor has already handled and is forwarding. timeout must be positive.
 func AppendForwardedExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
 	b[HeaderSize+1] |= withExtras
 	extras := appendTimeout([]byte{extraHandled, 0}, timeout)
@@ -50,7 +52,8 @@ func AppendForwardedExtras(b []byte, t actor.Trace, timeout time.Duration) []byt
 	return wire.AppendBytes(b, extras)
 }
 
-// AppendExtrasWithMetadata is AppendExtras, or AppendForwardedExtras, for a message with metadata.
+// AppendExtrasWithMetadata is like [AppendExtras], or like [AppendForwardedExtras] if forwarded is
+// set, but also appends the metadata in c.
 func AppendExtrasWithMetadata(b []byte, c wire.Carried, timeout time.Duration, forwarded bool) []byte {
 	b[HeaderSize+1] |= withExtras
 	var room [maxExtras]byte
@@ -68,26 +71,28 @@ func AppendExtrasWithMetadata(b []byte, c wire.Carried, timeout time.Duration, f
 	return wire.AppendBytes(b, extras)
 }
 
-// IsForwarded reports whether the extras of a message are from AppendForwardedExtras.
+// IsForwarded reports whether m is the request of an ask that an actor has already handled and then
+// forwarded.
 func (m *Message) IsForwarded() bool { return len(m.Extras) > 0 && m.Extras[0] == extraHandled }
 
 func appendTimeout(b []byte, timeout time.Duration) []byte {
 	micros := (uint64(timeout) + 999) / 1000 // rounded up: the receiver must not give up before the asker
 	at := len(b) + 1
 	b = wire.AppendUvarint(append(b, extraTimeout, 0), micros)
-	b[at] = byte(len(b) - at - 1) // a byte holds the length
+	b[at] = byte(len(b) - at - 1) // the length fits into one byte
 	return b
 }
 
-// readExtras reads the extras of a message. It returns them as sent, and the entries
-// that it knows. If a kind occurs twice, the first entry counts.
+// readExtras reads the optional fields of a message. It returns their raw bytes, and the trace,
+// metadata and ask timeout among them. If a kind occurs twice, the first entry is used.
 func readExtras(r *wire.Reader) (extras, trace, metadata []byte, timeout time.Duration) {
 	extras = r.Bytes()
 	if len(extras) > maxExtras {
 		r.Fail("extras of %d bytes", len(extras))
 		return nil, nil, nil, 0
 	}
-	if len(extras) > 2 && extras[0] == extraTimeout && extras[1] < 0x80 && int(extras[1]) == len(extras)-2 { // most asks
+	// Fast path for a lone timeout, as most asks have.
+	if len(extras) > 2 && extras[0] == extraTimeout && extras[1] < 0x80 && int(extras[1]) == len(extras)-2 {
 		return extras, nil, nil, readTimeout(extras[2:])
 	}
 	in := wire.NewReader(extras)

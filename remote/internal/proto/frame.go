@@ -6,81 +6,84 @@ import (
 	"fmt"
 )
 
-// Magic opens every connection in both directions. So a program that isn't a node is
-// turned away at its first bytes.
+// Magic is the first bytes that each end of a connection sends. It lets a node refuse a program
+// that speaks another protocol immediately.
 const Magic = "TRP1"
 
-// Sizes in bytes. Those of frames don't include the header.
+// Sizes in bytes. The frame limits don't include the length prefix.
 const (
 	FrameMaxDefault = 256 << 10
-	SmallFrameMax   = 4 << 10   // until the handshake is done, and on the reply stream
-	HeaderSize      = 4         // the length before each frame
-	partialKept     = 128 << 10 // capacity for incomplete frames that is kept for reuse
+	SmallFrameMax   = 4 << 10   // size limit for handshake frames and the acceptor's replies
+	HeaderSize      = 4         // size of the length prefix of each frame
+	partialKept     = 128 << 10 // largest buffer for incomplete frames that a Splitter reuses
 )
 
-// Kind is the first byte of a frame. The numbers are on the wire.
+// Kind identifies the type of a frame. It is the first byte after the length prefix, so its values
+// must not change.
 type Kind byte
 
-// The kinds of frames. The reply stream is the direction from the acceptor to the dialer.
+// The kinds of frames. The dialer is the node that has opened the connection, and the acceptor is
+// the other node. A reply is a frame from the acceptor to the dialer.
 const (
-	KindHello      Kind = 1  // dialer: who it is and which address it wants
-	KindWelcome    Kind = 2  // acceptor: who it is
-	KindRefusal    Kind = 3  // acceptor: why it refuses
-	KindChallenge  Kind = 4  // acceptor: asks for a proof of the secret
-	KindProof      Kind = 5  // dialer: the proof
-	KindPosition   Kind = 9  // how many messages came before this stream
+	KindHello      Kind = 1  // the dialer's identity, and the address that it has dialed
+	KindWelcome    Kind = 2  // the acceptor's identity; completes the handshake
+	KindRefusal    Kind = 3  // the acceptor's reason for refusing the connection
+	KindChallenge  Kind = 4  // the acceptor's request for proof of the shared secret
+	KindProof      Kind = 5  // the dialer's proof that it knows the shared secret
+	KindPosition   Kind = 9  // number of the lane's messages that precede this connection
 	KindMessage    Kind = 10 // a message for an actor
-	KindSystem     Kind = 11 // a system message, numbered
-	KindAck        Kind = 12 // reply stream: system messages up to n have arrived
-	KindNack       Kind = 13 // reply stream: the same, and the next one is missing
-	KindPing       Kind = 14 // asks for a sign of life
-	KindPong       Kind = 15 // reply stream: the answer
+	KindSystem     Kind = 11 // a system message with its sequence number
+	KindAck        Kind = 12 // reply that acknowledges system messages up to a number
+	KindNack       Kind = 13 // like KindAck, but also reports the next message as missing
+	KindPing       Kind = 14 // request for a KindPong reply
+	KindPong       Kind = 15 // reply to a ping
 	KindGoodbye    Kind = 16 // the sender's system is stopping; nothing follows
-	KindGoodbyeAck Kind = 17 // reply stream: everything before the goodbye has arrived
-	KindPart       Kind = 18 // large stream: part of a message
-	KindCredit     Kind = 19 // reply stream: how many bytes of parts may be sent in total
-	KindTable      Kind = 20 // reply stream: the names that have an index
-	KindTableTaken Kind = 21 // from here on, indexes refer to that table
-	KindReceived   Kind = 22 // reply stream: messages up to n have been read
-	KindStopped    Kind = 23 // reply stream: the same, and no more will be read
-	KindLifeline   Kind = 24 // reply stream of a lifeline: the addresses that the acceptor sees
+	KindGoodbyeAck Kind = 17 // reply confirming that everything before a goodbye was read
+	KindPart       Kind = 18 // one part of a large message
+	KindCredit     Kind = 19 // reply with the total bytes of parts that may be sent
+	KindTable      Kind = 20 // reply that offers indexes to use in place of frequent names
+	KindTableTaken Kind = 21 // the dialer uses the offered name table from this frame on
+	KindReceived   Kind = 22 // reply with the number of messages read so far
+	KindStopped    Kind = 23 // reply with the final number of messages read
+	KindLifeline   Kind = 24 // reply with a lifeline's addresses, as the acceptor sees them
 )
 
-// Reasons to refuse input.
+// Errors for invalid input from a peer.
 var (
 	ErrTooLarge  = errors.New("frame too large")
 	ErrMagic     = errors.New("the other end does not speak this protocol")
 	ErrMalformed = errors.New("malformed frame")
 )
 
-// BeginFrame appends the header and the kind. Append the frame's fields next, then call
-// EndFrame.
+// BeginFrame appends a placeholder for a frame's length prefix, and the kind. Append the frame's
+// fields next, and then call [EndFrame].
 func BeginFrame(b []byte, kind Kind) []byte {
 	return append(b, 0, 0, 0, 0, byte(kind))
 }
 
-// EndFrame fills in the length of the frame that begins at start and ends with b.
+// EndFrame fills in the length prefix of the frame b[start:], and returns b.
 func EndFrame(b []byte, start int) []byte {
 	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-HeaderSize))
 	return b
 }
 
-// Splitter cuts a stream of bytes into frames. It expects the magic first. It buffers at
-// most one incomplete frame, and never more than has arrived.
+// Splitter splits a byte stream, which must start with [Magic], into frames. It buffers at most one
+// incomplete frame, and only allocates for bytes that have arrived.
 type Splitter struct {
 	Max int // size limit of a frame; it may be raised between frames
 
-	greeted bool // the magic has arrived
+	greeted bool // set once the Magic prefix has been read
 	partial []byte
-	count   uint64 // complete frames
-	left    int    // bytes of the piece being fed that follow the current frame
+	count   uint64 // number of complete frames read so far
+	left    int    // bytes of Feed's input that follow the current frame
 }
 
-// Unread returns the part of b that Feed hasn't reached, if the function for a frame never
-// returned. b is the piece that was being fed.
+// Unread returns the unprocessed remainder of b after a call of Feed with b was aborted, for
+// example by runtime.Goexit in its callback.
 func (f *Splitter) Unread(b []byte) []byte { return b[len(b)-f.left:] }
 
-// Incomplete returns the number of the frame that has partly arrived, 0 if there is none.
+// Incomplete returns the ordinal, counted from 1, of the frame that has partly arrived, or 0 if
+// there is none.
 func (f *Splitter) Incomplete() uint64 {
 	if len(f.partial) == 0 {
 		return 0
@@ -88,8 +91,9 @@ func (f *Splitter) Incomplete() uint64 {
 	return f.count + 1
 }
 
-// Feed takes the next bytes and calls each for every complete frame, without its header.
-// The slice is valid during the call. Feed stops at the first error.
+// Feed processes b, the next bytes of the stream. It calls the function each with every complete
+// frame, without the length prefix. The frame is only valid during that call. Feed stops at the
+// first error.
 func (f *Splitter) Feed(b []byte, each func(frame []byte) error) error {
 	for len(f.partial) > 0 {
 		need, err := f.missing()
@@ -100,7 +104,7 @@ func (f *Splitter) Feed(b []byte, each func(frame []byte) error) error {
 		f.partial = append(f.partial, b[:n]...)
 		b = b[n:]
 		if n < need && !f.greeted {
-			return checkMagic(f.partial) // at once: there may never be more input
+			return checkMagic(f.partial) // check immediately, because more input may never arrive
 		}
 		if n < need {
 			return nil
@@ -119,8 +123,8 @@ func (f *Splitter) Feed(b []byte, each func(frame []byte) error) error {
 	return f.direct(b, each)
 }
 
-// missing returns how many more bytes the partial frame needs, or its header if that is
-// incomplete.
+// missing returns how many more bytes are needed to complete the buffered frame, or its length
+// prefix if even that is incomplete.
 func (f *Splitter) missing() (int, error) {
 	if !f.greeted {
 		if err := checkMagic(f.partial); err != nil {
@@ -183,8 +187,8 @@ func (f *Splitter) direct(b []byte, each func([]byte) error) error {
 	return nil
 }
 
-// length reads and checks the length before anything is allocated for the frame. It reads
-// the limit each time, because Max grows when the handshake is done.
+// length reads a frame's length prefix from b, and checks it against f.Max before anything is
+// allocated for the frame. Max isn't cached, because it is raised after the handshake.
 func (f *Splitter) length(b []byte) (int, error) {
 	n := binary.BigEndian.Uint32(b)
 	if n == 0 {
@@ -204,7 +208,8 @@ func checkMagic(b []byte) error {
 	return nil
 }
 
-// EachFrame calls f for every frame in a buffer, with its header.
+// EachFrame calls f for every frame in b, including the frame's length prefix. b must consist of
+// complete, valid frames.
 func EachFrame(b []byte, f func(kind Kind, frame []byte)) {
 	for len(b) > 0 {
 		n := HeaderSize + int(binary.BigEndian.Uint32(b))

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Hello opens a connection.
+// Hello is the first frame of a handshake. The dialer uses it to identify itself, and to offer
+// protocol versions and features.
 type Hello struct {
 	Version, Oldest uint64
 	Lane            LaneID
@@ -17,67 +18,70 @@ type Hello struct {
 	Features        Features
 	Nonce           [NonceSize]byte
 	LargeMax        int
-	Lifeline        uint64 // the incarnation to which a probe shall stay open as a lifeline; 0: none
+	Lifeline        uint64 // acceptor's expected uid if a lifeline is requested, else 0
 }
 
-// Capabilities returns what the dialer offers.
+// Capabilities returns the protocol version, features and size limit that the dialer offers.
 func (h Hello) Capabilities() Capabilities {
 	return Capabilities{Version: h.Version, Features: h.Features, LargeMax: h.LargeMax}
 }
 
-// Speaks returns the versions of the dialer.
+// Speaks returns the range of protocol versions that the dialer supports.
 func (h Hello) Speaks() release.Protocol {
 	return release.Protocol{Oldest: h.Oldest, Newest: h.Version, Release: h.From.Release}
 }
 
-// Welcome answers a hello.
+// Welcome is the frame with which the acceptor accepts a [Hello], and identifies itself.
 type Welcome struct {
 	Version  uint64
 	From     Identity
-	Features Features // what both ends offered
+	Features Features // optional features that both nodes support
 	LargeMax int
 }
 
-// Capabilities returns what the acceptor offers.
+// Capabilities returns the protocol version, features and size limit in the acceptor's answer.
 func (w Welcome) Capabilities() Capabilities {
 	return Capabilities{Version: w.Version, Features: w.Features, LargeMax: w.LargeMax}
 }
 
-// Challenge asks for a proof. It reveals nothing about the acceptor.
+// Challenge is the frame that asks the dialer to prove that it knows the shared secret. It doesn't
+// reveal the acceptor's identity.
 type Challenge struct {
 	Version uint64
 	Nonce   [NonceSize]byte
 }
 
-// RefusalCode is why a connection is refused. The numbers are on the wire.
+// RefusalCode is the reason why a connection is refused. Its values are part of the wire format.
 type RefusalCode uint8
 
 const (
-	RefusedVersion  RefusalCode = 1  // no version in common
-	RefusedAddress  RefusalCode = 2  // the hello was for another address
-	RefusedCluster  RefusalCode = 3  // the hello was from another cluster
-	RefusedGone     RefusalCode = 4  // the dialer's incarnation has been declared gone here permanently
+	RefusedVersion  RefusalCode = 1  // the nodes have no protocol version in common
+	RefusedAddress  RefusalCode = 2  // the dialed address isn't the acceptor's advertised address
+	RefusedCluster  RefusalCode = 3  // the dialer has a different cluster name
+	RefusedGone     RefusalCode = 4  // the acceptor has declared the dialer's incarnation gone
 	RefusedStale    RefusalCode = 5  // another incarnation answers at the dialer's address
-	RefusedBusy     RefusalCode = 6  // too many peers or connections
+	RefusedBusy     RefusalCode = 6  // the acceptor has too many peers or connections
 	RefusedClosing  RefusalCode = 7  // the acceptor is stopping
-	RefusedSelf     RefusalCode = 8  // the dialer is the acceptor
+	RefusedSelf     RefusalCode = 8  // the node has dialed itself
 	RefusedSecret   RefusalCode = 9  // the dialer did not prove that it knows the secret
-	RefusedName     RefusalCode = 10 // the dialer's certificate is for another address
-	RefusedLifeline RefusalCode = 11 // the acceptor takes no such lifeline
+	RefusedName     RefusalCode = 10 // the dialer's certificate or class doesn't match its address
+	RefusedLifeline RefusalCode = 11 // the acceptor declines the requested lifeline
 )
 
-// Refusal turns a dialer away.
+// Refusal is the frame with which the acceptor refuses a connection, and explains why.
 type Refusal struct {
 	Code RefusalCode
-	UID  uint64 // the acceptor's
+	UID  uint64 // incarnation of the refusing node; 0 if withheld
 	Text string
-	// Theirs is the acceptor's address or cluster, if the refusal is about that.
+	// Theirs is the acceptor's own address for RefusedAddress, and its cluster name for
+	// RefusedCluster.
 	Theirs string
-	// Speaks has the acceptor's versions, if the refusal is about those and says so.
+	// Speaks is the range of protocol versions that the acceptor supports. It is only set for
+	// RefusedVersion, and older releases omit it.
 	Speaks release.Protocol
 }
 
-// AppendHello appends the magic and the frame of a hello.
+// AppendHello appends the first bytes that a dialer sends: [Magic], and the frame for h.
 func AppendHello(b []byte, h Hello) []byte {
 	b = append(b, Magic...)
 	start := len(b)
@@ -94,9 +98,9 @@ func AppendHello(b []byte, h Hello) []byte {
 	return EndFrame(extensions{Protocol: release.Protocol{Release: h.From.Release}, lifeline: h.Lifeline}.append(b), start)
 }
 
-// ReadHello reads the fields of a hello. It skips fields that a newer version has added. The
-// error is a [VersionError] for the hello of a pre-release build, and for a hello that can't be
-// read because it is of a version that this release doesn't speak.
+// ReadHello parses the body of a hello frame, and skips fields that a newer version has added. It
+// returns a [VersionError] if the dialer is a pre-release build, or if the frame can't be parsed
+// because the dialer's protocol is too new.
 func ReadHello(b []byte) (Hello, error) {
 	r := wire.NewReader(b)
 	h := Hello{Version: r.Uvarint(), Oldest: r.Uvarint()}
@@ -125,7 +129,7 @@ func ReadHello(b []byte) (Hello, error) {
 	return h, r.Err()
 }
 
-// readLargeMax reads the size limit of messages in parts, capped at what this release sends.
+// readLargeMax reads the peer's size limit for large messages, and caps it at LargeMessageMax.
 func readLargeMax(r *wire.Reader) int { return int(min(r.Uvarint(), LargeMessageMax)) }
 
 func readNonce(r *wire.Reader) (n [NonceSize]byte) {
@@ -159,7 +163,8 @@ func AppendProof(b, proof []byte) []byte {
 	return EndFrame(append(BeginFrame(b, KindProof), proof...), start)
 }
 
-// Seal appends the acceptor's proof to the frame of its answer, if there is a session.
+// Seal authenticates a welcome or refusal frame by appending the acceptor's proof of the shared
+// secret. If s is nil, it returns frame unchanged.
 func Seal(frame []byte, s *Session) []byte {
 	if s == nil {
 		return frame
@@ -213,7 +218,7 @@ func ReadRefusal(b []byte) (Refusal, error) {
 	r := wire.NewReader(b)
 	f := Refusal{Code: RefusalCode(r.Byte()), UID: r.Uint64(), Text: r.String()}
 	if r.Err() == nil {
-		if rest := wire.NewReader(r.Rest()); rest.Len() > 0 { // most refusals have none
+		if rest := wire.NewReader(r.Rest()); rest.Len() > 0 { // most refusals have no optional fields
 			theirs := rest.String()
 			if rest.Err() == nil {
 				f.Theirs, f.Speaks = theirs, readExtensions(rest.Rest()).Protocol
@@ -223,7 +228,9 @@ func ReadRefusal(b []byte) (Refusal, error) {
 	return f, r.Err()
 }
 
-// CheckHello reports whether self accepts a hello, from any sender, and if not, why.
+// CheckHello reports whether h is compatible with the node self: its protocol versions, dialed
+// address and cluster name must match, and it must not be from self. If not, CheckHello also
+// returns the refusal to send. It doesn't authenticate the dialer.
 func CheckHello(self Identity, h Hello) (Refusal, bool) {
 	no := func(code RefusalCode, format string, args ...any) (Refusal, bool) {
 		return Refusal{Code: code, UID: self.UID, Text: fmt.Sprintf(format, args...)}, false
@@ -245,8 +252,8 @@ func CheckHello(self Identity, h Hello) (Refusal, bool) {
 	return Refusal{}, true
 }
 
-// CheckWelcome reports whether the node that welcomed a hello for addr is the one that
-// self meant to reach, and if not, why.
+// CheckWelcome reports whether w is from the node that self meant to reach: another node in the
+// same cluster that advertises addr. If not, it also returns the reason.
 func CheckWelcome(self Identity, addr string, w Welcome) (Refusal, bool) {
 	switch {
 	case w.From.UID == self.UID:
@@ -259,11 +266,12 @@ func CheckWelcome(self Identity, addr string, w Welcome) (Refusal, bool) {
 	return Refusal{}, true
 }
 
-// Redacted returns the refusal without what an unauthenticated peer must not learn.
+// Redacted returns f without the details that an unauthenticated peer must not learn: this node's
+// uid, address, cluster name and release.
 func (f Refusal) Redacted() Refusal {
 	switch f.Code {
 	case RefusedVersion:
-		f.Text, _, _ = strings.Cut(f.Text, " (") // the release ends the text
+		f.Text, _, _ = strings.Cut(f.Text, " (") // the release is in parentheses at the end of the text
 		f.Speaks.Release = ""
 	case RefusedAddress:
 		f.Text = "this node has another address; set Advertise to the address that the others use"

@@ -2,7 +2,7 @@ package proto
 
 import "github.com/troupe-go/troupe/internal/wire"
 
-// Identity is what a node says about itself in a handshake.
+// Identity is the description of itself that a node sends in a handshake.
 type Identity struct {
 	System      string
 	Addr        string
@@ -11,25 +11,29 @@ type Identity struct {
 	Fingerprint uint64
 	FrameMax    int
 
-	// These are on the wire separately.
+	// Can holds the node's protocol version, features and size limit. Like Release, it is encoded
+	// separately from the other fields of the identity.
 	Can     Capabilities
-	Release string // of Troupe, for messages; "": unknown
+	Release string // the node's Troupe release, for error messages; may be empty
 }
 
-// HasOtherTypes reports whether a known node had other message types registered than this
-// one when remoting started. Types that higher layers register later don't count.
+// HasOtherTypes reports whether the nodes id and own had different message types registered when
+// they started remoting. Types that are registered later aren't compared. It returns false if id is
+// the zero value.
 func (id Identity) HasOtherTypes(own Identity) bool {
 	return id.UID != 0 && id.Fingerprint != own.Fingerprint
 }
 
-// Capabilities are what a node offers, or for a peer what both ends offer.
+// Capabilities are the protocol options that are negotiated in a handshake. This node's identity
+// holds the options that it offers, and a peer's identity holds those that both nodes support.
 type Capabilities struct {
-	Version  uint64 // of the protocol
+	Version  uint64 // newest supported version of the wire protocol
 	Features Features
-	LargeMax int // the largest message taken in parts; 0: none
+	LargeMax int // size limit for large messages; 0 if none are accepted
 }
 
-// Common returns what both ends offer.
+// Common returns the capabilities that both nodes support: the lower version, the shared features
+// and the smaller size limit.
 func (own Capabilities) Common(theirs Capabilities) Capabilities {
 	return Capabilities{
 		Version:  min(own.Version, theirs.Version),
@@ -38,8 +42,8 @@ func (own Capabilities) Common(theirs Capabilities) Capabilities {
 	}
 }
 
-// Features are optional abilities. A feature is used if both ends offer it. Unknown bits
-// are ignored.
+// Features is a bit set of optional protocol features. A feature is used if both nodes offer it.
+// Unknown bits are ignored.
 type Features uint64
 
 func appendIdentity(b []byte, id Identity) []byte {
@@ -68,28 +72,30 @@ func readIdentity(r *wire.Reader) Identity {
 	return id
 }
 
-// The features. Bit 2 is reserved; see featurePreRelease.
+// The optional protocol features. Bit 2 is reserved; see featurePreRelease.
 const (
-	// FeatureSecret: the dialer can prove that it knows a secret.
+	// FeatureSecret means that the dialer can authenticate with a shared secret.
 	FeatureSecret Features = 1 << 0
-	// FeatureS2: bodies of messages may be compressed.
+	// FeatureS2 means that message bodies may be compressed with S2.
 	FeatureS2 Features = 1 << 1
-	// FeatureNotices: the node reports that it has passed the request of an ask on, and takes such reports and cancellations.
+	// FeatureNotices means that the node notifies an asker when it forwards the asker's request.
+	// The node also understands such notices, and cancellations of asks.
 	FeatureNotices Features = 1 << 3
-	// FeatureCauses: the node takes the report that a handler of its open ask has failed.
+	// FeatureCauses means that the node understands the notice that a handler of one of its pending
+	// asks has failed.
 	FeatureCauses Features = 1 << 4
-	// FeatureLifelines: the node understands a hello that asks for a lifeline.
+	// FeatureLifelines means that the node understands a hello that requests a lifeline.
 	FeatureLifelines Features = 1 << 5
 )
 
-// Sizes of names, in bytes.
+// The maximum lengths of a node's address and system name, in bytes.
 const (
-	AddrMax       = 300 // the longest host name, and a port
+	AddrMax       = 300 // enough bytes for the longest host name and a port
 	SystemNameMax = 64
 )
 
-// IsPlain reports whether a string has at most max bytes, all of them visible ASCII.
-// Addresses and names must be plain: they are keys, and appear in logs and events.
+// IsPlain reports whether s consists of at most max visible ASCII characters. Addresses and names
+// must pass this check, because they are used as keys, and appear in logs and events.
 func IsPlain(s string, max int) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] > '~' {

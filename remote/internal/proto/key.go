@@ -5,26 +5,26 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Flags of a message: they say in which form its fields are.
+// The bits of a message frame's flags byte, which specify how its fields are encoded.
 const (
-	TargetForm    = 3 << 0 // how the receiver is named
+	TargetForm    = 3 << 0 // mask of the bits that select the receiver's encoding
 	TargetAny     = 0 << 0
-	targetOne     = 1 << 0 // by path, with the incarnation of its system
-	TargetIndex   = 2 << 0 // by index in the receiving node's table
+	targetOne     = 1 << 0 // the receiver is encoded as its node's uid and its path
+	TargetIndex   = 2 << 0 // the receiver is encoded as an index into the name table
 	SenderForm    = 7 << 2
 	SenderNobody  = 0 << 2
-	SenderHere    = 1 << 2 // of the sending node
-	senderAnyHere = 2 << 2 // of any incarnation of the sending node
-	SenderElse    = 3 << 2 // of a third node, or virtual
+	SenderHere    = 1 << 2 // the sender is an actor on the sending node
+	senderAnyHere = 2 << 2 // the sender is on the sending node, but its ref has no uid
+	SenderElse    = 3 << 2 // the sender is on a third node, or is a virtual ref
 	SenderIndex   = 4 << 2
 	NameIndex     = 1 << 5
 	BodyS2        = 1 << 6
-	withExtras    = 1 << 7 // the extras come before the body
+	withExtras    = 1 << 7 // optional fields, such as a trace, precede the body
 	allIndexed    = TargetIndex | SenderIndex | NameIndex
 )
 
-// AppendTargetKey appends the key of a receiver in a table: its flags, then the field without
-// an index.
+// AppendTargetKey appends the key that identifies the receiver to in a [NameTable]: a flags byte,
+// followed by the receiver's full encoding.
 func AppendTargetKey(b []byte, to actor.Location) []byte {
 	if to.UID != 0 {
 		b = wire.AppendUint64(append(b, targetOne), to.UID)
@@ -34,8 +34,8 @@ func AppendTargetKey(b []byte, to actor.Location) []byte {
 	return wire.AppendID(wire.AppendString(b, to.Path), to.ID)
 }
 
-// AppendSenderKey appends the key of a sender in a table: its flags, then the field without an
-// index.
+// AppendSenderKey appends the key that identifies the sender from in a [NameTable]: a flags byte,
+// followed by the sender's full encoding. self is the sending node.
 func AppendSenderKey(b []byte, self Identity, from actor.Location) []byte {
 	switch {
 	case from.Path == "":
@@ -51,13 +51,14 @@ func AppendSenderKey(b []byte, self Identity, from actor.Location) []byte {
 	return wire.AppendUvarint(wire.AppendString(b, from.Path), from.ID)
 }
 
-// refName is the name of a receiver or a sender. Its path is part of the frame.
+// refName is the parsed receiver or sender field of a message. Its path aliases the frame.
 type refName struct {
-	path    []byte // nil: it hasn't been read
+	path    []byte // actor path; nil if the field hasn't been parsed
 	uid, id uint64
 }
 
-// readTarget reads the key of a receiver, and reports whether it is well formed.
+// readTarget parses a receiver field with the encoding form into n, and reports whether the field
+// is well formed.
 func (n *refName) readTarget(r *wire.Reader, form byte) bool {
 	switch form {
 	case targetOne:
@@ -70,7 +71,8 @@ func (n *refName) readTarget(r *wire.Reader, form byte) bool {
 	return r.Err() == nil
 }
 
-// readSender reads the key of a sender, and reports whether it is well formed. It skips the names of a third node.
+// readSender parses a sender field with the encoding form into n, and reports whether the field is
+// well formed. For a sender on a third node, it skips the system name and the address.
 func (n *refName) readSender(r *wire.Reader, form byte) bool {
 	switch form {
 	case SenderNobody:

@@ -2,7 +2,8 @@ package proto
 
 import "github.com/troupe-go/troupe/internal/wire"
 
-// Route has the addresses and ports of a connection as one end sees them. They are empty if the transport can't tell.
+// Route holds the "host:port" of both ends of a connection, as one of the ends sees them. They are
+// empty if the transport doesn't report them.
 type Route struct{ Dialer, Acceptor string }
 
 // AppendLifeline appends the frame with which an acceptor establishes a lifeline.
@@ -13,7 +14,8 @@ func AppendLifeline(b []byte, r Route) []byte {
 	return EndFrame(wire.AppendString(b, r.Acceptor), start)
 }
 
-// ReadLifeline reads the fields of that frame. It skips fields that a newer version has added.
+// ReadLifeline parses the body of a frame written by [AppendLifeline]. It skips fields that a newer
+// version has added.
 func ReadLifeline(b []byte) (Route, error) {
 	r := wire.NewReader(b)
 	route := Route{Dialer: r.String(), Acceptor: r.String()}

@@ -11,18 +11,21 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Form is how messages are written on a stream. It is immutable, and compared by its
-// address: a message written for another stream is written again.
+// Form holds the options for encoding messages on one connection: compression and the name table.
+// It is immutable. Send queues compare Form pointers to detect a message that was encoded with
+// outdated options, and must be encoded again.
 type Form struct {
-	S2    int        // bodies from this length on are compressed; 0: none is
-	Table *NameTable // nil: none
+	S2    int        // minimum body size for compression; 0 disables compression
+	Table *NameTable // indexes to send in place of frequent names; may be nil
 }
 
-// BareForm is the form of messages that wait for a stream. Every peer can read it.
+// BareForm encodes messages without compression or name indexes, so that every peer can read them.
+// It is used while a send queue has no connection.
 var BareForm = &Form{}
 
-// AppendMessage appends the frame of a message up to its body. self is the sending node. If
-// the sender is an ask, ask is its number and from is ignored; otherwise ask is 0.
+// AppendMessage appends the part of a message frame that precedes the body. self is the sending
+// node, and name is the wire name of the message's type. If the sender is an ask, ask is its number
+// and from is ignored; otherwise ask is 0.
 func AppendMessage(b []byte, self Identity, f *Form, to, from actor.Location, ask uint64, name string) []byte {
 	start := len(b)
 	b = append(BeginFrame(b, KindMessage), 0)
@@ -32,8 +35,8 @@ func AppendMessage(b []byte, self Identity, f *Form, to, from actor.Location, as
 	return b
 }
 
-// AppendRest appends the fields between the receiver and the body. It returns their
-// flags.
+// AppendRest appends the sender and the type name, which follow the receiver in a message frame. It
+// also returns the flag bits for their encodings.
 func (f *Form) AppendRest(b []byte, self Identity, from actor.Location, ask uint64, name string) ([]byte, byte) {
 	flags := byte(SenderHere)
 	if ask != 0 {
@@ -45,7 +48,8 @@ func (f *Form) AppendRest(b []byte, self Identity, from actor.Location, ask uint
 	return b, flags | form
 }
 
-// AppendName appends the name of a type, by its index if it has one, and returns its flag.
+// AppendName appends the wire name of a message type, or its index if it is in the name table. It
+// also returns the flag bit for that encoding.
 func (f *Form) AppendName(b []byte, name string) ([]byte, byte) {
 	if i, ok := f.Table.name(name); ok {
 		return wire.AppendUvarint(b, uint64(i)), NameIndex
@@ -53,16 +57,17 @@ func (f *Form) AppendName(b []byte, name string) ([]byte, byte) {
 	return wire.AppendString(b, name), 0
 }
 
-// AppendAsk appends the path and the ID of an ask of this node. Asks are in no table, since
-// each sends only one message.
+// AppendAsk appends the path and the ID of the local ask with the number n. Asks never have a name
+// table index, because each ask sends only one message.
 func AppendAsk(b []byte, n uint64) []byte {
 	at := len(b)
 	b = wire.AppendAskPath(append(b, 0), n)
-	b[at] = byte(len(b) - at - 1) // a byte holds its length
+	b[at] = byte(len(b) - at - 1) // the path's length fits into one byte
 	return wire.AppendID(b, n)
 }
 
-// AppendTarget appends the receiver, by its index if it has one, and returns its flags.
+// AppendTarget appends the receiver to, or its index if it is in the name table. It also returns
+// the flag bits for that encoding.
 func (f *Form) AppendTarget(b []byte, to actor.Location) ([]byte, byte) {
 	start := len(b)
 	b = AppendTargetKey(b, to)
@@ -83,8 +88,9 @@ func (f *Form) appendSender(b []byte, self Identity, from actor.Location) ([]byt
 	return append(b[:start], b[start+1:]...), flag
 }
 
-// Compress replaces the body, which begins at offset at, by its compressed form if that
-// is shorter. It uses the memory of scratch, and returns it for the next call.
+// Compress compresses the body b[at:] of a message frame in place, if f allows that and it saves
+// enough space. scratch is a work buffer. Compress returns the frame, and the work buffer to pass
+// to the next call.
 func (f *Form) Compress(b []byte, at int, scratch []byte) (out, used []byte) {
 	body := b[at:]
 	if f.S2 == 0 || len(body) < f.S2 {
@@ -101,23 +107,23 @@ func (f *Form) Compress(b []byte, at int, scratch []byte) (out, used []byte) {
 	return append(b[:at], packed...), scratch
 }
 
-// Message has the fields of a message as they are in its frame: by name or by index. Its
-// slices are parts of the frame, or of a table's entry.
+// Message is a parsed message frame. Its receiver, sender and type are each given either in full or
+// as an index into a [NameTable]. Its slices may alias the frame.
 type Message struct {
 	Flags  byte
-	Target []byte // its key, if by name
+	Target []byte // encoded receiver, unless it is given as an index
 	Sender []byte
 	Name   []byte
-	Extras []byte // as they are on the wire; nil: none
-	Body   []byte // as it is on the wire
+	Extras []byte // raw bytes of the optional fields; nil if there are none
+	Body   []byte // encoded message, which may still be compressed
 
-	Trace    []byte        // part of the extras
-	Metadata []byte        // part of the extras
-	Timeout  time.Duration // from the extras: how much longer the asker waits; 0: unknown
+	Trace    []byte        // the message's trace, if Extras includes one
+	Metadata []byte        // the message's metadata, if Extras includes any
+	Timeout  time.Duration // how much longer the asker waits; 0 if not specified
 
-	TargetAt, SenderAt, NameAt uint64 // index in the table, if by index
+	TargetAt, SenderAt, NameAt uint64 // name table indexes of the receiver, sender and type, if used
 
-	target, sender refName // what Read has found in Target and Sender, so that an ask's name is parsed once
+	target, sender refName // parsed Target and Sender, kept to avoid parsing them twice
 }
 
 // ReadMessage reads the fields of a message.
@@ -127,13 +133,14 @@ func ReadMessage(b []byte) (Message, error) {
 	return m, err
 }
 
-// IsAllIndexed reports whether the fields of a message begin with three indexes of one byte
-// each. Once there is a table, most messages do.
+// IsAllIndexed reports whether the message in b gives its receiver, sender and type as one-byte
+// name table indexes, and has no other flags. This is the common case once a connection has a name
+// table.
 func IsAllIndexed(b []byte) bool {
 	return len(b) > 3 && b[0] == allIndexed && b[1]|b[2]|b[3] < 0x80
 }
 
-// Read is ReadMessage into m, which must be empty.
+// Read is like [ReadMessage], but stores the result in m, which must be the zero value.
 func (m *Message) Read(b []byte) error {
 	if IsAllIndexed(b) {
 		m.Flags, m.TargetAt, m.SenderAt, m.NameAt, m.Body = b[0], uint64(b[1]), uint64(b[2]), uint64(b[3]), b[4:]
@@ -172,7 +179,8 @@ func (m *Message) Read(b []byte) error {
 	return r.Err()
 }
 
-// Envelope returns the fields of a message whose indexes are expanded.
+// Envelope converts m into an [Envelope]. m must not contain name table indexes; see
+// [NameTable.Expand].
 func (m *Message) Envelope() (Envelope, error) {
 	var e Envelope
 	e.Name, e.Body, e.Trace = m.Name, m.Body, m.Trace
@@ -182,7 +190,7 @@ func (m *Message) Envelope() (Envelope, error) {
 	return e, e.From.Read(m)
 }
 
-// ReadTarget reads the receiver of a message that names it without an index.
+// ReadTarget stores the receiver of m in e. The receiver must not be given as a name table index.
 func (e *Envelope) ReadTarget(m *Message) error {
 	if m.target.path != nil {
 		e.TargetUID, e.Path, e.ID = m.target.uid, m.target.path, m.target.id
@@ -196,7 +204,7 @@ func (e *Envelope) ReadTarget(m *Message) error {
 	return r.Err()
 }
 
-// Read reads the sender of a message that names it without an index.
+// Read stores the sender of m in s. The sender must not be given as a name table index.
 func (s *Sender) Read(m *Message) error {
 	s.Raw, s.Form = m.Sender, m.Flags&SenderForm
 	if s.Form == SenderNobody {
@@ -232,12 +240,13 @@ func Unpack(body []byte, most int) ([]byte, error) {
 	return out, nil
 }
 
-// maxUnpacked limits the size of a decompressed body to a multiple of the n bytes that have
-// arrived.
+// maxUnpacked returns the largest size to which n compressed bytes may expand. The limit keeps a
+// small frame from causing a huge allocation.
 func maxUnpacked(n int) int { return max(64<<10, 64*n) }
 
-// Rewrite returns the frame of a message without indexes, and without compression if the
-// receiver can't decompress.
+// Rewrite encodes a message frame again for another connection. It replaces the indexes of table by
+// full names, and decompresses the body unless can includes compression. It returns false if frame
+// is malformed.
 func Rewrite(frame []byte, table *NameTable, can Capabilities) ([]byte, bool) {
 	m, err := ReadMessage(frame[HeaderSize+1:])
 	if err == nil {
@@ -253,7 +262,7 @@ func Rewrite(frame []byte, table *NameTable, can Capabilities) ([]byte, bool) {
 	return m.append(nil), true
 }
 
-// ReadEnvelope reads and decompresses a message without indexes.
+// ReadEnvelope parses and decompresses the body of a message frame that uses no name table indexes.
 func ReadEnvelope(body []byte) (Envelope, error) {
 	m, err := ReadMessage(body)
 	if err == nil && m.Flags&BodyS2 != 0 {
@@ -265,7 +274,8 @@ func ReadEnvelope(body []byte) (Envelope, error) {
 	return m.Envelope()
 }
 
-// TargetUID returns the incarnation that a message without indexes is for, 0 if it is for any.
+// TargetUID returns the uid of the node incarnation to which the encoded message is addressed. It
+// returns 0 if the message names no incarnation, or gives its receiver as a name table index.
 func TargetUID(body []byte) uint64 {
 	if len(body) > 8 && body[0]&TargetForm == targetOne {
 		return binary.BigEndian.Uint64(body[1:])
@@ -289,7 +299,8 @@ func ReadEnvelopeHead(head []byte) (Envelope, error) {
 	return m.Envelope()
 }
 
-// Expand replaces the indexes in a message by their keys.
+// Expand replaces the indexes in m by the full receiver, sender and type name. It fails if an index
+// isn't in t.
 func (t *NameTable) Expand(m *Message) error {
 	key := func(kind int, at uint64) ([]byte, error) {
 		if t == nil || at >= uint64(len(t.Keys[kind])) {
@@ -321,7 +332,7 @@ func (t *NameTable) Expand(m *Message) error {
 	return nil
 }
 
-// append appends the frame of a message without indexes.
+// append appends m as a complete frame. m must not contain name table indexes.
 func (m *Message) append(b []byte) []byte {
 	start := len(b)
 	b = append(BeginFrame(b, KindMessage), m.Flags)

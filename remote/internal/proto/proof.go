@@ -9,17 +9,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Sizes in bytes.
+// The sizes of a handshake's nonces and proofs, in bytes.
 const (
 	NonceSize = 32
 	ProofSize = sha256.Size
 )
 
-// SecretKeys are derived from a secret. There is one key for each role, so the proof of
-// one end can't be sent back to it as the other's.
+// SecretKeys are the HMAC keys derived from a shared secret. The dialer and the acceptor use
+// different keys, so that an attacker can't reflect a node's own proof back to it.
 type SecretKeys struct{ Dialer, Acceptor []byte }
 
-// DeriveKeys derives the keys of a secret.
+// DeriveKeys derives the dialer's and the acceptor's keys from secret, using HKDF.
 func DeriveKeys(secret []byte) (*SecretKeys, error) {
 	dialer, err := hkdf.Key(sha256.New, secret, nil, "troupe handshake, dialer", sha256.Size)
 	if err != nil {
@@ -32,14 +32,14 @@ func DeriveKeys(secret []byte) (*SecretKeys, error) {
 	return &SecretKeys{dialer, acceptor}, nil
 }
 
-// Transcript is a digest of everything said before the proofs: both nonces, the dialer's
-// identity, the address it wants, its lane, the versions and features on offer, and what
-// the acceptor chose. With TLS it also covers what identifies the connection. If anyone
-// changes any of it in transit, both proofs are invalid.
+// Transcript is a hash of the handshake up to the proofs of the secret. It covers both nonces, the
+// dialer's identity, the dialed address, the lane, the offered versions and features, and the
+// chosen version. With TLS it also covers the channel binding. If any of these is changed in
+// transit, both proofs are invalid.
 type Transcript [sha256.Size]byte
 
-// NewTranscript digests the fields of a hello and of a challenge, and the channel binding of
-// TLS, if there is any.
+// NewTranscript hashes the bodies of the hello and challenge frames, together with the TLS channel
+// binding, which may be nil.
 func NewTranscript(hello, challenge, binding []byte) Transcript {
 	var b []byte
 	for _, part := range [][]byte{hello, challenge, binding} {
@@ -48,7 +48,8 @@ func NewTranscript(hello, challenge, binding []byte) Transcript {
 	return sha256.Sum256(b)
 }
 
-// Session is a handshake by secret: its transcript, and the keys of the two roles.
+// Session creates and verifies the proofs of a shared secret for one handshake. It holds the
+// secret's keys and the handshake's transcript.
 type Session struct {
 	keys *SecretKeys
 	said Transcript
@@ -57,13 +58,14 @@ type Session struct {
 // DialerProof returns the proof that the dialer knows the secret.
 func (s *Session) DialerProof() []byte { return mac(s.keys.Dialer, s.said[:]) }
 
-// AcceptorProof returns the proof that an answer comes from a node that knows the secret. It
-// covers the answer, and with it the acceptor's identity.
+// AcceptorProof returns the proof that a welcome or refusal, with the given kind and body, is from
+// a node that knows the secret. The proof covers the whole body, including the acceptor's identity.
 func (s *Session) AcceptorProof(kind Kind, body []byte) []byte {
 	return mac(s.keys.Acceptor, s.said[:], []byte{byte(kind)}, body)
 }
 
-// Open removes the proof from an answer and reports whether it is valid.
+// Open reverses [Seal]. It returns the acceptor's answer without the trailing proof of the secret,
+// and reports whether that proof is valid.
 func (s *Session) Open(kind Kind, answer []byte) (body []byte, ok bool) {
 	if len(answer) < ProofSize {
 		return nil, false
@@ -86,5 +88,5 @@ func mac(key []byte, parts ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
-// NewSession returns the session of a handshake with that transcript.
+// NewSession returns the session for a handshake with the given keys and transcript.
 func NewSession(keys *SecretKeys, said Transcript) *Session { return &Session{keys: keys, said: said} }

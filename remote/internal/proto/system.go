@@ -6,22 +6,22 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// SystemFrame has the fields of a system message from an actor of the sending node (From) to
-// one of the receiving node (To).
+// SystemFrame is a system message, such as a watch. The From fields identify an actor on the
+// sending node, and the To fields an actor on the receiving node.
 type SystemFrame struct {
 	Seq  uint64
-	Kind byte // see wire.SystemWatch
-	// After is how many messages were sent on the ordinary lane before this one. This one
-	// is delivered after them.
+	Kind byte // kind of the system message, such as wire.SystemWatch
+	// After is the number of messages that had been sent on the receiver's ordinary lane before
+	// this system message. The receiving node delivers those messages first.
 	After      uint64
-	ToUID      uint64 // 0: any incarnation
+	ToUID      uint64 // incarnation of the receiving node; 0 matches any
 	ToPath     string
 	ToID       uint64
 	FromAnyUID bool
 	FromPath   string
 	FromID     uint64
-	// Lane is the index of the ordinary lane that After counts. AfterLarge is After for the
-	// lane of large messages.
+	// Lane is the index of the ordinary lane on which After messages must arrive before this system
+	// message is delivered. AfterLarge is the corresponding count for the lane for large messages.
 	Lane       uint8
 	AfterLarge uint64
 }
@@ -35,7 +35,8 @@ type SystemBody string
 // Kind returns the message's [SystemFrame].Kind.
 func (s SystemBody) Kind() byte { return s[0] }
 
-// FrameSizeMax returns the size of the message's frame with the largest sequence number.
+// FrameSizeMax returns an upper bound for the size of the message's frame, whatever its sequence
+// number.
 func (s SystemBody) FrameSizeMax() int { return HeaderSize + 1 + binary.MaxVarintLen64 + len(s) }
 
 // AppendFrame appends the message's frame.
@@ -49,7 +50,7 @@ func (s SystemBody) AppendFrame(b []byte, seq uint64) []byte {
 
 // Body encodes all fields but Seq.
 func (s SystemFrame) Body() SystemBody {
-	b := make([]byte, 0, 256) // on the stack
+	b := make([]byte, 0, 256) // the constant capacity keeps the buffer on the stack
 	b = append(b, s.Kind)
 	b = wire.AppendUvarint(b, s.After)
 	b = wire.AppendUint64(b, s.ToUID)
@@ -81,8 +82,8 @@ func ReadSystem(b []byte) (SystemFrame, error) {
 	return s, r.Err()
 }
 
-// Position counts the messages that have arrived from an incarnation, on the lanes that
-// system messages must not overtake.
+// Position counts the user messages that have arrived from one incarnation, for each lane. It is
+// used to keep system messages from overtaking them.
 type Position struct {
 	UID      uint64
 	Ordinary [OrdinaryMax]uint64
@@ -101,12 +102,14 @@ func (p *Position) Advance(uid uint64, lane LaneID, n uint64) {
 	p.Ordinary[lane.Index()] = max(p.Ordinary[lane.Index()], n)
 }
 
-// Covers reports whether everything that a system message must wait for has arrived.
+// Covers reports whether all user messages that must be delivered before the system message s have
+// arrived.
 func (p *Position) Covers(s *SystemFrame) bool {
 	return s.After <= p.Ordinary[s.Lane] && s.AfterLarge <= p.Large
 }
 
-// Missing returns the lanes on which messages have yet to arrive that a system message must wait for.
+// Missing returns the lanes on which the system message s is still waiting for earlier user
+// messages.
 func (p *Position) Missing(s *SystemFrame) (lanes []LaneID) {
 	if s.After > p.Ordinary[s.Lane] {
 		lanes = append(lanes, OrdinaryLane(int(s.Lane)))

@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// The kinds of names that have indexes.
+// The sections of a [NameTable]: receivers, senders and type names. TableKinds is the number of
+// sections.
 const (
 	TableTargets = iota
 	TableSenders
@@ -16,24 +17,25 @@ const (
 )
 
 const (
-	TableMax      = 256      // entries of a kind
-	maxTableKey   = 512      // bytes of a key; longer ones are never counted
-	maxTableBytes = 24 << 10 // bytes of all keys, so that a table fits the reply stream
-	maxTally      = 1024     // keys of a kind that are counted
-	tallyFirst    = 64       // messages before the first table
-	tallyLast     = 1 << 15  // messages between later ones
-	tallyLeast    = 4        // how often a key must occur to get an index
+	TableMax      = 256      // maximum number of entries in each section of a name table
+	maxTableKey   = 512      // maximum length in bytes of a name that can have an index
+	maxTableBytes = 24 << 10 // limit on a table's total key bytes, to fit the reply buffer
+	maxTally      = 1024     // maximum number of distinct names counted for each section
+	tallyFirst    = 64       // messages received before the first name table is chosen
+	tallyLast     = 1 << 15  // maximum number of messages between revisions of the table
+	tallyLeast    = 4        // how often a name must occur before it is assigned an index
 )
 
-// NameTable has the receivers, senders and type names that the receiving end has given
-// indexes to. It is immutable; nil is an empty table.
+// NameTable assigns short indexes to the frequent receivers, senders and type names on one
+// connection. The receiving node chooses the entries. A NameTable is immutable, and nil is an empty
+// table.
 type NameTable struct {
 	Version uint64
 	Keys    [TableKinds][]string
 	index   [TableKinds]map[string]int
 }
 
-// NewNameTable returns a table in which each key has its position as index.
+// NewNameTable returns a table in which the index of each key is its position in keys.
 func NewNameTable(version uint64, keys [TableKinds][]string) *NameTable {
 	t := &NameTable{Version: version, Keys: keys}
 	for kind, keys := range t.Keys {
@@ -64,8 +66,8 @@ func (t *NameTable) name(name string) (int, bool) {
 	return i, ok
 }
 
-// AppendTable appends the frames that transmit a table. Each frame has entries of one
-// kind, and fits the reply stream; the last one has the number of entries of each kind.
+// AppendTable appends the frames that transmit a name table. Each frame holds keys of one section,
+// and is no larger than SmallFrameMax. A final frame holds the number of keys in each section.
 func AppendTable(b []byte, version uint64, keys [TableKinds][]string) []byte {
 	for kind, keys := range keys {
 		for len(keys) > 0 {
@@ -88,14 +90,16 @@ func AppendTable(b []byte, version uint64, keys [TableKinds][]string) []byte {
 	return EndFrame(b, start)
 }
 
-// TableReader assembles a table from its frames. The zero value is ready.
+// TableReader assembles a [NameTable] from the frames written by [AppendTable]. The zero value is
+// ready to use.
 type TableReader struct {
 	version uint64
 	bytes   int
 	keys    [TableKinds][]string
 }
 
-// Frame takes the fields of the next frame. With the last one it returns the table.
+// Frame handles the body b of the next frame of a name table. It returns the table after the final
+// frame, and nil before that.
 func (t *TableReader) Frame(b []byte) (*NameTable, error) {
 	r := wire.NewReader(b)
 	version, kind := r.Uvarint(), r.Byte()
@@ -139,7 +143,8 @@ func (t *TableReader) last(r *wire.Reader) (*NameTable, error) {
 	return NewNameTable(done.version, done.keys), nil
 }
 
-// validKey reports whether a message could have the key in place of its index.
+// validKey reports whether key is a well-formed receiver, sender or type name for the table section
+// kind.
 func validKey(kind int, key string) bool {
 	if key == "" || len(key) > maxTableKey {
 		return false
@@ -154,12 +159,12 @@ func validKey(kind int, key string) bool {
 	return true
 }
 
-// Tally counts the receivers, senders and type names of the messages on a stream, and
-// chooses the most frequent recent ones for the next table.
+// Tally counts how often each receiver, sender and type name occurs in the messages on a
+// connection. It chooses the names that were most frequent recently for the next [NameTable].
 type Tally struct {
-	max    int // entries of a kind
+	max    int // maximum number of entries in each section of a name table
 	counts [TableKinds]map[string]int
-	Used   [TableKinds][]int // by index of the current table
+	Used   [TableKinds][]int // recent uses of each index of the current name table
 	keys   [TableKinds][]string
 	seen   int
 	period int
@@ -168,7 +173,8 @@ type Tally struct {
 // NewTally returns a tally for tables with up to max entries of each kind.
 func NewTally(max int) *Tally { return &Tally{max: max, period: tallyFirst} }
 
-// Count counts a key that was sent by name.
+// Count counts one occurrence of a receiver, sender or type name that was sent in full instead of
+// as an index.
 func (t *Tally) Count(kind int, key []byte) {
 	counts := t.counts[kind]
 	if n, ok := counts[string(key)]; ok {
@@ -185,14 +191,14 @@ func (t *Tally) Count(kind int, key []byte) {
 	counts[string(key)] = 1
 }
 
-// Due counts a message and reports whether it is time for Choose.
+// Due counts one message, and reports whether it is time to choose a new name table with Choose.
 func (t *Tally) Due() bool {
 	t.seen++
 	return t.seen >= t.period
 }
 
-// Choose returns the keys of the next table, the most frequent first. It returns false if the
-// present table has them all.
+// Choose returns the keys for the next name table, most frequent first. It returns false if the
+// current table already contains all of them.
 func (t *Tally) Choose() ([TableKinds][]string, bool) {
 	t.seen, t.period = 0, min(4*t.period, tallyLast)
 	news, size := false, 0
@@ -249,7 +255,8 @@ func halved(counts map[string]int) map[string]int {
 	return counts
 }
 
-// Adopt makes keys the current table, whose uses are counted in Used.
+// Adopt records that the connection has switched to the name table with the given keys, and resets
+// the counters in Used.
 func (t *Tally) Adopt(keys [TableKinds][]string) {
 	t.keys = keys
 	for kind := range keys {

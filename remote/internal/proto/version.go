@@ -7,31 +7,31 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Version is the newest version that this release speaks, OldestVersion the oldest. Two
-// nodes use the newest version that both speak.
+// Version and OldestVersion are the newest and the oldest version of the wire protocol that this
+// release supports. Two nodes use the newest version that both support.
 const (
 	Version       = 1
 	OldestVersion = 1
 )
 
-// Builds from before release 0.2 numbered their protocols 1 to 3, with other layouts
-// than version 1 has now. They count as version 0, which no release speaks.
+// Builds older than release 0.2 numbered their protocols 1 to 3, but those are incompatible with
+// the released version 1. They are treated as version 0, which no release supports.
 const (
-	// PreRelease stands for the protocol of such a build.
+	// PreRelease is the protocol version reported for builds older than release 0.2.
 	PreRelease = 0
-	// featurePreRelease is in every hello of a pre-release build that has the layout of version 1.
-	// No release may use the bit.
+	// featurePreRelease is a feature bit that identifies pre-release builds whose hello frame has
+	// the same layout as version 1. No release may use the bit.
 	featurePreRelease Features = 1 << 2
 )
 
-// VersionError is returned for a hello or a welcome of a node that has no version in common with
-// this one.
+// VersionError reports that the other node in a handshake has no protocol version in common with
+// this node.
 type VersionError struct {
 	Theirs release.Protocol
-	Addr   string // of a dialer; "": it can't be read
+	Addr   string // the other node's address, if it was read from a hello
 }
 
-// Error names what the other node speaks.
+// Error describes the protocol versions that the other node supports.
 func (e *VersionError) Error() string { return "the other node speaks " + describe(e.Theirs) }
 
 func describe(p release.Protocol) string {
@@ -41,33 +41,35 @@ func describe(p release.Protocol) string {
 	return p.String()
 }
 
-// Speaks returns the versions of this node.
+// Speaks returns the range of protocol versions that this node supports. id must be this node's own
+// identity.
 func (id Identity) Speaks() release.Protocol {
 	return release.Protocol{Oldest: OldestVersion, Newest: id.Can.Version, Release: id.Release}
 }
 
-// Mismatch tells the operator of self about a node that has no version in common with self. The
-// text continues a sentence whose subject is that node.
+// Mismatch returns a message for the operator of self about a peer that only supports the
+// incompatible protocol versions theirs. The text starts with "speaks", so the caller prefixes it
+// with the peer's name.
 func Mismatch(self Identity, theirs release.Protocol) string {
 	own := self.Speaks()
 	return fmt.Sprintf("speaks %s, and this node speaks %v: %s; if the two are in one cluster, stop all of its old nodes before you start new ones",
 		describe(theirs), own, own.Remedy("this node", theirs, "that node"))
 }
 
-// RefuseVersion returns the refusal of a dialer that has no version in common with self. Older
-// dialers show only the first 128 bytes of its text.
+// RefuseVersion returns the refusal for a dialer that has no protocol version in common with self.
+// Older dialers show only the first 128 bytes of the refusal's text.
 func RefuseVersion(self Identity, theirs release.Protocol) Refusal {
 	own := self.Speaks()
-	theirs.Release = "" // the dialer knows its own
+	theirs.Release = "" // the dialer already knows its own release
 	return Refusal{Code: RefusedVersion, UID: self.UID, Speaks: own, Text: fmt.Sprintf("%s; dialer: %s, acceptor: %v",
 		own.Remedy("the acceptor", theirs, "the dialer"), describe(theirs), own)}
 }
 
-// The tags of extensions, which follow the fixed fields of a hello or a refusal.
+// The tags of the optional fields that follow the fixed fields of a hello or refusal frame.
 const (
 	tagRelease  = 1 // the sender's release of Troupe
-	tagVersions = 2 // the oldest and the newest version of an acceptor that refuses
-	tagLifeline = 3 // the incarnation to which a hello asks for a lifeline
+	tagVersions = 2 // range of protocol versions that the refusing node supports
+	tagLifeline = 3 // uid of the incarnation from which a lifeline is requested
 )
 
 // extensions are the optional fields of a hello or a refusal.
@@ -90,7 +92,8 @@ func (p extensions) append(b []byte) []byte {
 	return b
 }
 
-// readExtensions skips unknown tags, and stops at the first bytes that are no extension.
+// readExtensions parses the optional fields of a hello or refusal frame. It skips unknown tags, and
+// stops at the first malformed field.
 func readExtensions(b []byte) (p extensions) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		tag, value := r.Uvarint(), r.Bytes()
