@@ -7,33 +7,34 @@ import (
 )
 
 const (
-	maxChunk   = 64 << 10  // bytes of a chunk of several frames
-	chunkFirst = 512       // room in the first one
-	chunkKept  = 256 << 10 // bytes of written chunks that are always kept for reuse
-	minOwn     = 16 << 10  // a frame of this length or more isn't copied: its buffer becomes a chunk
+	maxChunk   = 64 << 10  // maximum size of a buffer that holds several frames
+	chunkFirst = 512       // initial capacity of a backlog's first buffer, in bytes
+	chunkKept  = 256 << 10 // bytes of spare buffers that may be kept even without traffic
+	minOwn     = 16 << 10  // frame size from which the buffer is adopted, not copied
 	highFades  = 64        // each write lowers the high-water mark by 1/highFades
 )
 
 // backlog is a queue of frames that wait to be written. It consists of chunks of whole
 // frames, so it grows without copying. The zero value is empty.
 type backlog struct {
-	chunks   [][]byte // oldest first; the last may grow
+	chunks   [][]byte // buffers of queued frames, oldest first; the last may grow
 	bytes    int
-	askBytes int      // among bytes, at most
-	messages uint64   // among the frames
-	high     int      // high-water mark of the bytes taken at once; it fades
-	spare    [][]byte // written chunks, for reuse: a burst finds the buffers of the last one
-	kept     int      // bytes of spare
+	askBytes int      // upper bound on the queued bytes of asks and their answers
+	messages uint64   // number of queued messages, excluding protocol frames
+	high     int      // decaying maximum of the bytes removed for one write
+	spare    [][]byte // written buffers that are kept for the next burst
+	kept     int      // total capacity of the spare buffers, in bytes
 }
 
 func (q *backlog) add(frame []byte) {
-	c := q.room(len(frame))
+	c := q.chunkFor(len(frame))
 	*c = append(*c, frame...)
 	q.count(frame)
 }
 
-// own appends a frame, and keeps its buffer if that saves copying a lot. Then it returns
-// another buffer, which may be nil.
+// own appends frame to the queue. A small frame is copied. For a large frame, the queue may take
+// ownership of the buffer instead; owned is then true, and other is a replacement buffer for the
+// caller, or nil.
 func (q *backlog) own(frame []byte) (other []byte, owned bool) {
 	if len(frame) < minOwn || cap(frame) > 2*len(frame) {
 		q.add(frame)
@@ -44,7 +45,7 @@ func (q *backlog) own(frame []byte) (other []byte, owned bool) {
 	return q.find(len(frame)), true
 }
 
-// count notes a frame that was appended.
+// count adds an appended frame to the byte and message counters.
 func (q *backlog) count(frame []byte) {
 	q.bytes += len(frame)
 	if proto.Kind(frame[proto.HeaderSize]) == proto.KindMessage {
@@ -52,8 +53,9 @@ func (q *backlog) count(frame []byte) {
 	}
 }
 
-// room returns the chunk to which n bytes are appended next.
-func (q *backlog) room(n int) *[]byte {
+// chunkFor returns the buffer to which the next n bytes are to be appended. It starts a new buffer
+// if the last one is full.
+func (q *backlog) chunkFor(n int) *[]byte {
 	first := chunkFirst
 	if last := len(q.chunks) - 1; last >= 0 {
 		if c := &q.chunks[last]; len(*c)+n <= maxChunk {
@@ -69,8 +71,8 @@ func (q *backlog) room(n int) *[]byte {
 	return &q.chunks[len(q.chunks)-1]
 }
 
-// take removes all frames and returns their chunks. The chunks of the previous call,
-// flight, have been written and become spare.
+// take removes all frames, and returns their buffers. flight is the result of the previous call;
+// its buffers have been written, and are recycled.
 func (q *backlog) take(flight [][]byte) [][]byte {
 	q.high = max(q.bytes, q.high-q.high/highFades)
 	for _, b := range flight {
@@ -82,18 +84,20 @@ func (q *backlog) take(flight [][]byte) [][]byte {
 	return flight
 }
 
-// written adds a buffer to the spare ones, and drops the oldest if there are too many.
+// written keeps the written buffer b for reuse, and discards the oldest spare buffers if there are
+// too many.
 func (q *backlog) written(b []byte) {
 	q.spare = append(q.spare, b[:0])
 	q.kept += cap(b)
-	for most := max(q.high+q.high/4, chunkKept); q.kept > most; { // buffers have some room left
+	// A quarter extra, because buffers are rarely full.
+	for most := max(q.high+q.high/4, chunkKept); q.kept > most; {
 		q.kept -= cap(q.spare[0])
 		q.spare = slices.Delete(q.spare, 0, 1)
 	}
 }
 
-// find takes the most recently used spare buffer of at least n bytes; nil if there is
-// none.
+// find removes and returns the most recently used spare buffer with a capacity of at least n bytes,
+// or nil if there is none.
 func (q *backlog) find(n int) []byte {
 	for i := len(q.spare) - 1; i >= 0; i-- {
 		if b := q.spare[i]; cap(b) >= n {
@@ -107,7 +111,7 @@ func (q *backlog) find(n int) []byte {
 	return nil
 }
 
-// each calls f for every frame, oldest first, each with its length.
+// each calls f for every queued frame, oldest first. The frames include their length prefixes.
 func (q *backlog) each(f func(kind proto.Kind, frame []byte)) {
 	for _, c := range q.chunks {
 		proto.EachFrame(c, f)

@@ -7,7 +7,8 @@ type formerInline struct{ promptConn }
 
 func (c formerInline) FlushInline() { c.FlushNow() }
 
-// asInline returns c as an [InlineConn], whichever of the two forms it has, or else nil.
+// asInline returns c as an [InlineConn], adapting the deprecated FlushNow method if necessary. It
+// returns nil if c has neither method.
 func asInline(c Conn) InlineConn {
 	switch c := c.(type) {
 	case InlineConn:

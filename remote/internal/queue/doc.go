@@ -1,36 +1,54 @@
-// Package queue holds the messages that wait to be sent to another node, and decides when to write
-// them.
+// Package queue buffers the encoded messages that wait to be sent to a peer, and decides when to
+// write them.
 //
-// Each connection to a node has a queue: a [Lane] for control and ordinary messages, or a [Large]
-// for messages that travel in parts. Queues outlive connections: what the transport hasn't taken
-// when a connection ends goes out on the next one.
+// Each connection to a peer has a queue: a [Lane] for control or ordinary messages, or a [Large]
+// for messages that are sent in parts. Queues outlive their connections: messages that are still
+// queued when a connection closes are sent on the next one.
 //
 // # Guarantees
 //
-//   - Frames leave in the order in which they were put.
-//   - Messages to one receiver arrive in order, even if some travel in a [Lane] and some in a [Large].
-//   - A queue holds the number of bytes it was made for, plus the shares of [Ask] and [Urgent]. It holds up to four
-//     times as much while a connection breaks whose frames named actors by index, because they are written again by name.
-//   - A frame that doesn't fit the node at the other end of a new connection is handed back, and
-//     never ends that connection.
-//   - Every message put is taken by the transport, or handed back by Drop, End, Open or Close; an
-//     [Account] says how many of those taken have been read.
+//   - Frames are sent in the order in which they were queued.
+//   - Messages to one receiver arrive in order, even if some pass through a [Lane] and others
+//     through a [Large].
+//   - A queue holds at most its configured number of bytes, plus the extra capacity for [Ask] and
+//     [Urgent] messages. When a connection breaks, the queue may use up to four times as much,
+//     because name table indexes in its frames are expanded to full names.
+//   - A frame that is too large for the peer on a new connection is returned to the caller, so it
+//     never makes the peer close that connection.
+//   - Every queued message is either passed to the transport, or returned by Drop, End, Open or
+//     Close. An [Account] tracks how many of the messages passed to the transport have been read.
 //
 // # When to write
 //
-// [Flow] decides when to write, for all ordinary connections to a node. A write costs as much as handling ten
-// messages, so messages are written together where that delays no one:
+// A write costs as much as handling ten messages, so messages are batched where that adds no delay.
+// [Flow] makes the decision for all ordinary connections to a peer. Here, the reader is a goroutine
+// that processes incoming messages from the same peer.
 //
-//	what is put                               who writes, and when
-//	a control message                         its sender, at once
-//	the answer to a message that came alone   its sender, at once
-//	while messages of that node are read      the reader, at its next pause, unless 8 KiB wait
-//	anything else, if nothing waits yet       the goroutine of the connection, which is woken
-//	anything else                             the goroutine already woken: it takes all that waits
+//   - A control message is written immediately by its sender.
+//   - The first message after a read that contained just one message is probably its answer, and is
+//     also written immediately by its sender.
+//   - A message that is queued while the reader is running is written by the reader at its next
+//     pause, or sooner if 8 KiB accumulate.
+//   - Any other message wakes the connection's writing goroutine if the queue was empty. Otherwise
+//     a write is already scheduled, and includes the message.
 //
-// If messages go both ways, a reader pauses after each piece of data, and within it after every 32 messages.
-// Then the actors that it has woken run, and their messages go out together, so both nodes work at the same time.
-// Figures and alternatives are in docs/decisions, under "who writes".
+// If messages flow in both directions, the reader pauses after each read, and within a read after
+// every 32 messages. The actors that it has woken then run, and their messages are written in one
+// batch, so both nodes work concurrently. Measurements and alternatives are in docs/decisions,
+// under "who writes".
 package queue
 
-// Reading order: queue, lane, backlog, receipt, large, flow, account, header.
+// # Design
+//
+// Each queue has one mutex. Senders encode a message without it, and Lane.Put refuses the frame if
+// the connection's encoding options have changed in the meantime. Conn.Flush may be called under
+// the mutex, but an inline write calls back into Take, so Put leaves that write to its caller.
+// Latches are opened after unlocking.
+//
+// A message's position is its ordinal among all messages ever added to its queue. A message is
+// settled once the peer has delivered it or never will. To find that out, a queue sends a ping
+// after its messages; the pong settles every position before the ping. A receipt is a latch that
+// waits for a position to be settled. Receipts implement flushing, and keep the order between a
+// Lane and the Large.
+//
+// Start reading with queue.go, then lane.go and flow.go.

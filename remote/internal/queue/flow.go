@@ -3,40 +3,47 @@ package queue
 import "sync/atomic"
 
 const (
-	maxDefer  = 8 << 10 // bytes that may wait for the reader's next pause
-	turnEvery = 32      // messages read before the actors that they have woken get a turn
-	idleEvery = 512     // the same if nothing is sent back; with more, waiting messages have left the processor's cache
+	maxDefer  = 8 << 10 // queued bytes at which a write stops waiting for the reader
+	turnEvery = 32      // messages read between pauses that let the receivers run
+	// idleEvery is the number of messages that a reader processes between yields if nothing is
+	// being sent back. With a larger number, messages would leave the CPU cache before they are
+	// handled.
+	idleEvery = 512
 )
 
-// Flow decides when messages to a node are written, for all its ordinary connections. The
-// package comment has the rules.
+// Flow decides when the ordinary messages for one peer are written, and by which goroutine, in
+// order to batch writes. The package comment lists the rules.
 type Flow struct {
 	lanes []deferring
 
-	// single is true while the last piece that came from the node was a single message
-	// and nothing has been sent since.
+	// single is true if the last read from the peer contained exactly one message, and nothing has
+	// been sent since.
 	single atomic.Bool
-	// reading is how many connections from the node are being read right now.
+	// reading is the number of connections from the peer whose input is being processed at the
+	// moment.
 	reading atomic.Int32
 }
 
-// deferring is a queue that leaves some writes to the reader.
+// deferring is a send queue that can postpone writes until the goroutine that reads from the same
+// peer pauses.
 type deferring interface {
 	Position() uint64
 	writeDeferred()
 }
 
-// action is what to do once a message has been appended to an open queue.
+// action specifies which goroutine writes a frame that has just been queued.
 type action uint8
 
 const (
-	leave  action = iota // the goroutine that was told of an earlier message writes this one as well
-	wake                 // wake the goroutine that writes
-	inline               // the sender writes
-	defers               // the reader writes at its next pause
+	leave  action = iota // do nothing, because a write is already scheduled
+	wake                 // wake the connection's writing goroutine
+	inline               // the sender writes on its own goroutine
+	defers               // the goroutine reading from the peer writes when it pauses
 )
 
-// onFirst decides about a frame that is the first to wait.
+// onFirst chooses who writes a frame that was added to an empty queue. message is false for a
+// protocol frame, single is true if the last read from the peer contained just one message, and
+// reading is true while the peer's messages are being processed.
 func onFirst(message, single, reading bool) action {
 	switch {
 	case !message: // frames of the protocol itself aren't delayed
@@ -49,7 +56,9 @@ func onFirst(message, single, reading bool) action {
 	return wake
 }
 
-// onNext decides about a message behind others. bytes is the size of all that wait.
+// onNext chooses the action for a frame that was added to a non-empty queue, which now holds the
+// given number of bytes. deferred is true if the write is waiting for the reader to pause; it stops
+// waiting once enough bytes have accumulated.
 func onNext(bytes int, deferred bool) action {
 	if deferred && bytes >= maxDefer {
 		return wake
@@ -57,18 +66,20 @@ func onNext(bytes int, deferred bool) action {
 	return leave
 }
 
-// yields reports whether a reader lets other goroutines run, n messages after it has last done so. That
-// pays off if they send something back.
+// yields reports whether a reader should yield the processor, n messages after its last yield.
+// replied is true if messages have recently been sent to the peer, in which case yielding is always
+// worthwhile.
 func yields(replied bool, n uint64) bool { return replied || n >= idleEvery }
 
 // wasCutShort reports whether a yield has probably ended before all receivers have run, given how many messages were read
 // before the yield, and sent during it. Go's scheduler resumes a goroutine that yields after at most 61 others.
 func wasCutShort(read, sent uint64) bool { return sent > 0 && sent < read }
 
-// takeSingle reports whether a message answers one that came alone. It returns true once.
+// takeSingle reports whether the last read from the peer contained just one message, so that the
+// next outgoing message is probably its answer. It clears that flag.
 func (f *Flow) takeSingle() bool { return f.single.Load() && f.single.Swap(false) }
 
-// writeDeferred writes the messages that wait for a pause of the reader.
+// writeDeferred writes the messages whose write was postponed until the reader pauses.
 func (f *Flow) writeDeferred() {
 	for _, l := range f.lanes {
 		l.writeDeferred()
@@ -83,37 +94,41 @@ func (f *Flow) sent() (n uint64) {
 	return n
 }
 
-// ReadPacer paces the reading of one connection from the node. The goroutine that reads uses it:
+// ReadPacer decides when the goroutine that reads one connection pauses, so that the receiving
+// actors can run and their replies are written in batches. That goroutine uses it as follows for
+// each read:
 //
 //	p.Begin()
-//	… read a piece; between its messages, call Pause if PauseDue says so …
+//	… process the messages; between them, call Pause if PauseDue returns true …
 //	p.Arrived(n)
 //	p.Pause(…)
 //	p.End()
 type ReadPacer struct {
 	flow    *Flow
-	sent    uint64 // messages to the node when the last piece began
-	replied bool   // messages were sent during the piece before
+	sent    uint64 // count of messages queued for the peer at the last Begin
+	replied bool   // whether anything was sent between the last two Begin calls
 
-	pausedAt, yieldedAt uint64 // messages that had been read then
+	pausedAt, yieldedAt uint64 // count of messages read at the last pause and the last yield
 }
 
-// Reader returns a pacer for a new connection from the node.
+// Reader returns a pacer for a new inbound connection from the peer.
 func (f *Flow) Reader() ReadPacer { return ReadPacer{flow: f} }
 
-// Begin starts a piece.
+// Begin must be called before the bytes of one read are processed. Until End, writes to the peer
+// may be deferred.
 func (p *ReadPacer) Begin() {
 	sent := p.flow.sent()
 	p.replied, p.sent = sent != p.sent, sent
 	p.flow.reading.Add(1)
 }
 
-// PauseDue reports whether reading pauses after the connection's nth message. The count begins at the last pause, so that
-// the answers to a small piece go out in one write.
+// PauseDue reports whether the reader should pause after the connection's nth message. It counts
+// from the last pause, so that the answers to a small read are sent in one write.
 func (p *ReadPacer) PauseDue(n uint64) bool { return n-p.pausedAt >= turnEvery }
 
-// Pause lets the receivers of the first n messages run if that pays off, and writes the messages that were sent meanwhile.
-// yield has to deliver what has been read, and to yield the processor.
+// Pause lets the receiving actors run if that is worthwhile, and then writes the deferred messages.
+// n is the number of messages read on the connection so far. The function yield must deliver those
+// messages, and yield the processor.
 func (p *ReadPacer) Pause(n uint64, yield func()) {
 	read := n - p.pausedAt
 	p.pausedAt = n
@@ -128,14 +143,15 @@ func (p *ReadPacer) Pause(n uint64, yield func()) {
 	p.flow.writeDeferred()
 }
 
-// Arrived notes how many messages the piece had.
+// Arrived records that the current read contained n messages.
 func (p *ReadPacer) Arrived(n uint64) {
 	if single := n == 1; p.flow.single.Load() != single {
 		p.flow.single.Store(single)
 	}
 }
 
-// End ends the piece.
+// End must be called after the bytes of one read have been processed. The last active reader writes
+// any deferred messages.
 func (p *ReadPacer) End() {
 	if p.flow.reading.Add(-1) == 0 {
 		p.flow.writeDeferred()

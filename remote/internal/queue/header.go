@@ -10,29 +10,33 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// Header is the beginning of the frames of one message type from one sender to one actor,
-// up to the body. An ask sends one message and gets one, so headers leave out the ask,
-// and asks that are otherwise alike share them.
+// Header is the pre-encoded start of a message frame, up to the body, for one combination of
+// message type, sender and receiver. If the sender or receiver is an ask, that field is left out
+// and filled in for each message, so that many asks can share one header.
 type Header struct {
 	Lane *Lane
 	Form *proto.Form
 	Type *codec.Type
 
 	goType reflect.Type
-	sender uint64 // serial number; 0: none, or any ask
-	flags  byte   // of answers: added to the flags of the receiver
-	head   []byte // up to the ask if the sender is one; empty for answers
-	tail   []byte // after the ask, whether that is the sender or the receiver
+	sender uint64 // serial number of the sending actor; 0 for none or an ask
+	flags  byte   // flag bits for the sender and type name of an answer
+	// head is the encoded header, or the part before the sender if the sender is an ask. It is
+	// empty for answers to asks.
+	head []byte
+	tail []byte // encoded fields that follow the sending or receiving ask
 }
 
-// NewHeader returns the header of a frame that starts with b.
+// NewHeader returns a header that holds a copy of the encoded bytes b. It is for messages whose
+// sender and receiver are both fixed.
 func NewHeader(l *Lane, f *proto.Form, t *codec.Type, sender uint64, b []byte) *Header {
 	h := headerFor(l, f, t, sender)
 	h.head = slices.Clone(b)
 	return h
 }
 
-// NewAskHeader returns the header of messages that asks of this node send to an actor.
+// NewAskHeader returns the header shared by the requests of type t that local asks send to the
+// actor to.
 func NewAskHeader(l *Lane, f *proto.Form, t *codec.Type, to actor.Location) *Header {
 	h := headerFor(l, f, t, 0)
 	var target, name byte
@@ -42,8 +46,8 @@ func NewAskHeader(l *Lane, f *proto.Form, t *codec.Type, to actor.Location) *Hea
 	return h
 }
 
-// NewAnswerHeader returns the header of answers that an actor of this node, self, sends
-// to asks.
+// NewAnswerHeader returns the header shared by the answers of type t that from sends to remote
+// asks. self is the identity of this node.
 func NewAnswerHeader(l *Lane, f *proto.Form, t *codec.Type, sender uint64, self proto.Identity, from actor.Location) *Header {
 	h := headerFor(l, f, t, sender)
 	h.tail, h.flags = f.AppendRest(nil, self, from, 0, t.Name())
@@ -70,8 +74,8 @@ func (h *Header) AppendAnswer(b []byte, ask actor.Location) []byte {
 	return append(b, h.tail...)
 }
 
-// HeaderCache remembers one header, for messages that begin alike. The zero value is
-// ready to use, and safe for concurrent use.
+// HeaderCache caches one encoded frame header, so that a series of similar messages doesn't encode
+// it repeatedly. The zero value is ready to use, and safe for concurrent use.
 type HeaderCache struct {
 	last   atomic.Pointer[Header]
 	misses atomic.Uint32
@@ -80,8 +84,8 @@ type HeaderCache struct {
 // cacheMisses is how many misses it takes to replace the cached header.
 const cacheMisses = 8
 
-// Find returns the header for msg from the sender with a serial number, or nil if it isn't cached
-// or the form of messages has changed.
+// Find returns the cached header if it matches the type of msg, the sender's serial number, and the
+// lane's current encoding options. Otherwise it returns nil.
 func (c *HeaderCache) Find(sender uint64, msg any) *Header {
 	h := c.last.Load()
 	if h == nil || h.sender != sender || h.goType != reflect.TypeOf(msg) || h.Form != h.Lane.form.Load() {
@@ -90,8 +94,9 @@ func (c *HeaderCache) Find(sender uint64, msg any) *Header {
 	return h
 }
 
-// Missed counts a miss, and reports whether to store the new header. It doesn't at the
-// first miss, so that equally frequent headers don't keep replacing each other.
+// Missed counts a cache miss, and reports whether the caller should store its header. Only an
+// occasional miss replaces a cached header, so that alternating headers don't keep evicting each
+// other.
 func (c *HeaderCache) Missed() bool {
 	n := c.misses.Add(1)
 	return n > 1 && (n%cacheMisses == 0 || c.last.Load() == nil)

@@ -10,43 +10,44 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// Lane is the queue of a control or ordinary connection. Senders append whole frames; the
-// transport takes all that wait.
+// Lane is the send queue for a connection that carries control or ordinary messages. Senders append
+// whole frames, and the connection removes all queued frames at once.
 type Lane struct {
 	ID proto.LaneID
 
-	max  int   // bytes that may wait
-	flow *Flow // nil: everything is written as soon as possible
+	max  int   // capacity of the queue in bytes
+	flow *Flow // batches writes; if nil, frames are written without delay
 
-	timeout backpressure.After // nil: senders don't wait
+	timeout backpressure.After // limits a sender's wait at a full queue; nil for no waiting
 
-	deferred atomic.Bool // something waits for the next pause of a reader
+	deferred atomic.Bool // set while a write is postponed until the reader pauses
 
-	// form is how messages are encoded. Senders encode without the lock, and encode again
-	// if the form has changed meanwhile.
+	// form holds the current options for encoding messages. Senders encode without the lock, and
+	// encode again if the options have changed in the meantime.
 	form atomic.Pointer[proto.Form]
 
 	mu       sync.Mutex
 	pending  backlog
-	flight   [][]byte // what the transport is writing
-	pieces   [][]byte // a copy of flight, which the transport may change
-	demanded bool     // the association knows that the lane wants a stream
-	stream   *Stream  // nil: none is open
-	first    []byte   // written before everything else on a new stream
-	messages uint64   // put since the start
-	puts     uint64   // frames put since the start
-	lastPuts uint64   // puts at the last CloseUnused
-	pings    uint64   // put for the current stream
+	flight   [][]byte // buffers of the write in progress
+	pieces   [][]byte // copy of the flight slice, which the transport may modify
+	demanded bool     // set once the association has been asked for a connection
+	stream   *Stream  // attached connection, or nil
+	first    []byte   // position frame that a new connection must send first
+	messages uint64   // number of messages ever added to the queue
+	puts     uint64   // number of frames ever added, including protocol frames
+	lastPuts uint64   // count of added frames at the last call of CloseUnused
+	pings    uint64   // number of pings queued for the current connection
 	table    *proto.NameTable
-	adopted  []*proto.NameTable // tables that pending changes to, in order
+	adopted  []*proto.NameTable // name tables that the queued frames switch to, in order
 	waiters  backpressure.Waiters
 	receipts receipts
-	peer     uint64 // the incarnation that the stream leads to
+	peer     uint64 // uid of the incarnation at the other end of the connection
 	over     bool
 }
 
-// NewLane returns the queue of a lane for max bytes. flow is nil for the control lane;
-// timeout is nil if senders don't wait for room.
+// NewLane returns a send queue for the lane id, with a capacity of max bytes. flow is nil for the
+// control lane. timeout limits how long senders wait at a full queue; if it is nil, they don't
+// wait.
 func NewLane(id proto.LaneID, max int, flow *Flow, timeout backpressure.After) *Lane {
 	l := &Lane{ID: id, max: max, flow: flow, timeout: timeout}
 	l.form.Store(proto.BareForm)
@@ -56,10 +57,11 @@ func NewLane(id proto.LaneID, max int, flow *Flow, timeout backpressure.After) *
 	return l
 }
 
-// Form returns how messages have to be encoded.
+// Form returns the options with which messages for this queue must currently be encoded.
 func (l *Lane) Form() *proto.Form { return l.form.Load() }
 
-// Put appends a message that was encoded in form f. It may keep the buffer of the frame.
+// Put appends a message frame that was encoded with the options f. The queue may take ownership of
+// the frame's buffer; see [Result].
 func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,7 +71,7 @@ func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 	case l.over:
 		return Result{Status: Ended}
 	case l.fits(len(frame), mode):
-	case mode&MayBlock != 0: // back-pressure: the sender waits while the connection's buffer is full
+	case mode&MayBlock != 0: // backpressure: the sender waits while the queue is full
 		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
 	default:
 		return Result{Status: Full}
@@ -84,7 +86,7 @@ func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 	l.puts++
 	if l.stream == nil {
 		done.Demand = l.demand()
-	} else if l.announce(true, first) == inline {
+	} else if l.scheduleWrite(true, first) == inline {
 		done.Inline = l.stream.inline
 	}
 	return done
@@ -119,7 +121,7 @@ func (l *Lane) write(frame []byte) {
 	if l.stream == nil {
 		l.demand()
 	} else {
-		l.announce(false, first)
+		l.scheduleWrite(false, first)
 	}
 }
 
@@ -135,7 +137,8 @@ func (l *Lane) Receipt(broken bool) (read *actor.Latch, demand bool) {
 	return read, read != nil && l.stream == nil && l.demand()
 }
 
-// probe asks for the receipts that are awaited, unless a probe is on its way.
+// probe queues a ping if a caller of Receipt is waiting and no such ping is outstanding. The pong
+// will confirm all earlier messages. The caller holds l.mu.
 func (l *Lane) probe() {
 	if l.stream != nil && len(l.receipts.waiting) > 0 && l.receipts.probe.ping == 0 {
 		l.write(proto.AppendNumber(nil, proto.KindPing, l.peer))
@@ -155,10 +158,12 @@ func (l *Lane) Answered(s *Stream, pongs uint64) {
 	backpressure.Open(due...)
 }
 
-// wantsStream reports whether anything waits for a stream.
+// wantsStream reports whether the queue needs a connection, because frames are queued or a caller
+// of Receipt is waiting.
 func (l *Lane) wantsStream() bool { return l.pending.bytes > 0 || len(l.receipts.waiting) > 0 }
 
-// demand reports whether the association has to be told that the lane wants a stream.
+// demand reports whether the caller must ask the association for a connection. It returns true only
+// once, until the lane becomes idle again.
 func (l *Lane) demand() bool {
 	if l.demanded {
 		return false
@@ -167,9 +172,10 @@ func (l *Lane) demand() bool {
 	return true
 }
 
-// announce arranges that a frame that was put is written. If the result is inline, the
-// caller has to write it.
-func (l *Lane) announce(message, first bool) action {
+// scheduleWrite schedules the write of a frame that has just been queued. message is false for a
+// protocol frame, and first is true if the queue was empty. If the result is inline, the caller
+// must do the write, after releasing l.mu.
+func (l *Lane) scheduleWrite(message, first bool) action {
 	if !first {
 		if onNext(l.pending.bytes, l.deferred.Load()) == wake && l.takeDeferred() {
 			l.stream.conn.Flush()
@@ -186,7 +192,7 @@ func (l *Lane) announce(message, first bool) action {
 	if do == defers {
 		l.deferred.Store(true)
 		if l.flow.reading.Load() == 0 && l.takeDeferred() {
-			do = wake // the reader ended meanwhile, and found nothing to write
+			do = wake // the reader has finished without seeing the deferred flag
 		}
 	}
 	if do == wake {
@@ -195,8 +201,8 @@ func (l *Lane) announce(message, first bool) action {
 	return do
 }
 
-// takeDeferred reports whether something waits for a pause of a reader, and the caller
-// has to have it written.
+// takeDeferred clears the flag for a postponed write, and reports whether it was set. If so, the
+// caller is responsible for starting the write.
 func (l *Lane) takeDeferred() bool {
 	return l.deferred.Load() && l.deferred.CompareAndSwap(true, false)
 }
@@ -213,7 +219,8 @@ func (l *Lane) writeDeferred() {
 	}
 }
 
-// HasStalled reports whether the lane is full, and senders no longer wait.
+// HasStalled reports whether the queue has been full without progress for so long that senders have
+// stopped waiting for it.
 func (l *Lane) HasStalled() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -257,8 +264,9 @@ func (l *Lane) Open(s *Stream, peer proto.Identity, f *proto.Form) (dropped, too
 	return dropped, tooLarge
 }
 
-// Adopt uses the indexes of a table for actors and types from now on, and tells the other
-// end. If the lane is full, it does nothing.
+// Adopt switches the encoding of further messages to the name table that the peer has offered on s,
+// and queues a frame that tells the peer so. It does nothing if the queue is full, or s is no
+// longer attached.
 func (l *Lane) Adopt(s *Stream, table *proto.NameTable) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -278,7 +286,10 @@ func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.leave()
-	l.first, l.flight, l.pieces, l.pings = nil, nil, nil, 0 // the transport may still be writing
+	// Not recycled, because the transport may still be writing.
+	l.first, l.flight, l.pieces, l.pings = nil, nil, nil, 0
+	// Name tables and protocol frames are only valid on the closed connection. Expand the indexes,
+	// and keep only the messages.
 	l.form.Store(proto.BareForm)
 	dropped, _ = l.convert(proto.Capabilities{Features: proto.FeatureS2}, 0)
 	l.table, l.adopted = nil, nil
@@ -286,8 +297,8 @@ func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 	return l.wantsStream(), dropped
 }
 
-// leave takes the stream away. Everything that it has taken counts as sent on it.
-// The caller holds the lock.
+// leave detaches the current connection, and records how many messages have left the queue in its
+// account. The caller holds l.mu.
 func (l *Lane) leave() {
 	if l.stream != nil {
 		l.stream.sent.Store(l.messages - l.pending.messages)
@@ -295,8 +306,8 @@ func (l *Lane) leave() {
 	}
 }
 
-// Detach keeps waiting frames from going out on stream s, and returns how many pings have
-// gone out on it. It returns false if the lane has another stream.
+// Detach stops passing queued frames to the connection s, and returns how many pings have been
+// passed to s. It returns false if s isn't the attached connection.
 func (l *Lane) Detach(s *Stream) (pings uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -421,9 +432,9 @@ func (l *Lane) filter(keep func(kind proto.Kind, body []byte) bool) {
 	})
 }
 
-// convert encodes the waiting frames again: without indexes, and so that a node with
-// those capabilities can read them. It returns the messages that have no room in that
-// form, and those longer than frameMax, if that isn't 0.
+// convert encodes the queued messages again, without name table indexes, for a peer with the
+// capabilities can. It removes and returns the messages that no longer fit into twice the queue's
+// capacity, and those longer than frameMax. A frameMax of 0 means no limit.
 func (l *Lane) convert(can proto.Capabilities, frameMax int) (dropped, tooLarge [][]byte) {
 	asIs := l.table == nil && len(l.adopted) == 0 && can.Features&proto.FeatureS2 != 0
 	if asIs && !l.exceeds(frameMax) || l.pending.bytes == 0 {

@@ -12,64 +12,68 @@ import (
 const (
 	// maxLargeCount is how many messages may wait in a Large to be sent in parts.
 	maxLargeCount = 256
-	// followerOverhead is the memory that a follower takes besides its frame.
+	// followerOverhead is the memory, in addition to its frame, that is charged for a small message
+	// queued behind a large one.
 	followerOverhead = 64
-	// maxFollowers is how many followers in a row it takes until their senders wait for the queue to
-	// settle. Without that pause, a steady flow would never return to its ordinary lane.
+	// maxFollowers is how many consecutive small messages may be diverted to the queue for large
+	// messages before their senders wait for the peer's confirmation. Without that pause, a steady
+	// flow would always have an unconfirmed message, and never return to its ordinary connection.
 	maxFollowers = 1024
 )
 
-// Large is the queue of the connection for large messages. They go out one after the
-// other, in parts. The receiver grants how much it has room for, and Large sends no more.
+// Large is the send queue for the connection that carries large messages. The messages are sent one
+// at a time, in parts, and only as fast as the peer grants credit.
 //
-// Messages to one receiver keep their order across connections. A large message waits for the receipt of the
-// receiver's ordinary lane. Until the large message is settled, smaller ones for that receiver follow it here,
-// as whole frames.
+// Two rules keep a receiver's messages in order across connections. A large message isn't sent
+// until the peer has confirmed the earlier messages on the receiver's ordinary connection. And
+// until the peer has confirmed the large message, later small messages for that receiver are
+// diverted to this queue, and sent as whole frames. These small messages are called followers.
 type Large struct {
-	max       int                // bytes that may wait to be sent in parts
-	maxFollow int                // bytes of followers that may wait
-	timeout   backpressure.After // nil: senders don't wait
+	max       int                // capacity for large messages, in bytes
+	maxFollow int                // capacity in bytes for small messages behind large ones
+	timeout   backpressure.After // limits a sender's wait at a full queue; nil for no waiting
 
 	mu       sync.Mutex
 	waiting  []largeEntry
-	own      []byte // frames of the protocol itself, which go out after all messages
-	inParts  load   // of waiting
-	follow   load   // of waiting
-	asks     load   // of both
-	at       int    // bytes of the first message that have been taken
+	own      []byte // protocol frames, which are sent after all queued messages
+	inParts  load   // count and size of the queued large messages
+	follow   load   // count and size of the small messages behind large ones
+	asks     load   // count and size of the queued requests and answers of asks
+	at       int    // bytes of the first queued message that have been sent
 	flight   []byte
 	demanded bool
 	stream   *Stream
-	detached *Stream // by Detach
+	detached *Stream // connection removed by Detach, whose credit still counts
 	peer     proto.Identity
 	partMax  int
 	first    []byte
-	taken    uint64 // bytes of parts on this stream
-	granted  uint64 // bytes that the receiver takes
-	messages uint64 // put since the start
-	lastBig  uint64 // position of the last message that is no follower
+	taken    uint64 // payload bytes of parts sent on the current connection
+	granted  uint64 // total payload bytes that the peer allows on this connection
+	messages uint64 // number of messages ever added to the queue
+	lastBig  uint64 // ordinal of the latest large message among all added messages
 	puts     uint64
 	lastPuts uint64
-	pings    uint64 // that the stream has taken
+	pings    uint64 // number of pings sent on the current connection
 	over     bool
 
-	waiters   backpressure.Waiters // for room
-	returning backpressure.Waiters // for the ordinary lane
+	waiters   backpressure.Waiters // senders that wait for free capacity
+	returning backpressure.Waiters // senders that wait to switch back to an ordinary connection
 	receipts  receipts
 	unsettled unsettled
 }
 
 type largeEntry struct {
 	frame    []byte
-	after    *actor.Latch // must be open before the message leaves; may be nil
+	after    *actor.Latch // latch that must open before the message is sent; may be nil
 	follower bool
 	ask      bool
 }
 
-// load is an amount of messages.
+// load is a number of messages and their total size in bytes.
 type load struct{ messages, bytes int }
 
-// count adds a message to the load of the queue, or removes it if sign is -1.
+// count adds e to the queue's message and byte counters if sign is 1, and subtracts it if sign is
+// -1.
 func (l *Large) count(e largeEntry, sign int) {
 	of := &l.inParts
 	if e.follower {
@@ -83,18 +87,21 @@ func (l *Large) count(e largeEntry, sign int) {
 	}
 }
 
-// NewLarge returns a queue for max bytes of large messages, and maxFollow bytes of their followers; timeout is nil
-// if senders don't wait for room.
+// NewLarge returns a queue with a capacity of max bytes for large messages, and maxFollow bytes for
+// the small messages that must stay behind them. timeout limits how long senders wait at a full
+// queue; if it is nil, they don't wait.
 func NewLarge(max, maxFollow int, timeout backpressure.After) *Large {
 	return &Large{max: max, maxFollow: maxFollow, timeout: timeout}
 }
 
-// Put appends a message that needs no order with other queues, and keeps its buffer.
+// Put appends a message that needn't stay in order with the messages in other queues. The queue
+// takes ownership of frame.
 func (l *Large) Put(frame []byte, mode Mode) Result {
 	return l.PutAfter(frame, Receiver{}, nil, mode)
 }
 
-// PutAfter appends a message that leaves once after is open, and keeps its buffer. after may be nil.
+// PutAfter appends a large message for the receiver to. The message isn't sent until the latch
+// after, which may be nil, is open. The queue takes ownership of frame.
 func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mode) Result {
 	l.mu.Lock()
 	fits := l.inParts.messages < maxLargeCount && l.inParts.bytes+len(frame) <= l.max
@@ -107,17 +114,20 @@ func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mod
 	return result
 }
 
-// HasUnsettled reports whether Follow can return anything but Unrelated. It takes no lock.
+// HasUnsettled reports whether any receiver has an unconfirmed message in this queue. If not,
+// senders of small messages can skip Leads and Follow. It takes no lock.
 func (l *Large) HasUnsettled() bool { return l.unsettled.some.Load() }
 
-// Leads reports whether a message to a receiver has to follow an earlier one in this queue.
+// Leads reports whether the receiver to has an unconfirmed message in this queue. If so, its next
+// message must use this queue too, in order not to overtake.
 func (l *Large) Leads(to Receiver) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.unsettled.last[to] != 0
 }
 
-// Follow appends a copy of a small message, if its receiver has a message here that isn't settled.
+// Follow appends a copy of a small message if the receiver to has an unconfirmed message in this
+// queue. Otherwise the status is [Unrelated], and the caller uses the ordinary queue.
 func (l *Large) Follow(frame []byte, to Receiver, mode Mode) Result {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -154,7 +164,7 @@ func (l *Large) put(e largeEntry, to Receiver, fits bool, mode Mode) Result {
 	if to != (Receiver{}) {
 		l.unsettled.add(to, l.messages)
 	}
-	return Result{Status: Queued, Demand: l.announce()}
+	return Result{Status: Queued, Demand: l.scheduleWrite()}
 }
 
 func (l *Large) wake() {
@@ -173,7 +183,7 @@ func (l *Large) Receipt(broken bool) (read *actor.Latch, demand bool) {
 		return nil, false
 	}
 	read = l.receipts.await(l.messages)
-	return read, read != nil && l.announce()
+	return read, read != nil && l.scheduleWrite()
 }
 
 // Answered implements Queue.
@@ -190,23 +200,26 @@ func (l *Large) Answered(s *Stream, pongs uint64) {
 	backpressure.Open(due...)
 }
 
-// settled lets receivers whose messages are settled return to their ordinary lanes. It adds to the latches that are due.
+// settled lets the receivers whose messages are all confirmed or lost use their ordinary
+// connections again. It returns due, extended by the latch of the senders that wait for this. The
+// caller opens the latches after unlocking.
 func (l *Large) settled(due []*actor.Latch) []*actor.Latch {
 	l.unsettled.settle(l.receipts.settled)
 	return append(due, l.returning.Release())
 }
 
-// gone returns how many messages have left the queue.
-func (l *Large) gone() uint64 { return l.messages - uint64(len(l.waiting)) }
+// dequeued returns how many messages have left the queue.
+func (l *Large) dequeued() uint64 { return l.messages - uint64(len(l.waiting)) }
 
-// probeDue reports whether to ask for the receipt of the messages that have left.
+// probeDue reports whether to send a ping, whose answer will confirm the messages sent so far. That
+// is needed if a confirmation is awaited and no such ping is outstanding.
 func (l *Large) probeDue() bool {
-	return l.receipts.probe.ping == 0 && l.gone() > l.receipts.settled && (l.HasUnsettled() || len(l.receipts.waiting) > 0)
+	return l.receipts.probe.ping == 0 && l.dequeued() > l.receipts.settled && (l.HasUnsettled() || len(l.receipts.waiting) > 0)
 }
 
-// announce arranges that what was put is written, and reports whether the association has
-// to be told that the queue needs a stream.
-func (l *Large) announce() (demand bool) {
+// scheduleWrite wakes the connection's writer after something has been queued. If there is no
+// connection, it reports whether the caller must ask the association for one.
+func (l *Large) scheduleWrite() (demand bool) {
 	l.puts++
 	if l.stream != nil {
 		l.stream.conn.Flush()
@@ -225,11 +238,12 @@ func (l *Large) Write(frame []byte) bool {
 		return false
 	}
 	l.own = append(l.own, frame...)
-	l.announce()
+	l.scheduleWrite()
 	return true
 }
 
-// Open implements Queue. Messages in parts have no indexes, so the form doesn't matter.
+// Open implements Queue. It ignores the encoding options, because large messages never use a name
+// table.
 func (l *Large) Open(s *Stream, peer proto.Identity, _ *proto.Form) (dropped, tooLarge [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -237,7 +251,7 @@ func (l *Large) Open(s *Stream, peer proto.Identity, _ *proto.Form) (dropped, to
 	tooLarge = l.convert(peer.Can)
 	l.stream, l.demanded, l.at, l.taken, l.granted = s, true, 0, 0, proto.InitialCredit
 	l.partMax = min(proto.PartMax, peer.FrameMax-proto.PartHeaderMax-1)
-	before := l.gone()
+	before := l.dequeued()
 	l.first = proto.AppendNumber(nil, proto.KindPosition, before)
 	l.pings = 0
 	s.open(before)
@@ -245,8 +259,8 @@ func (l *Large) Open(s *Stream, peer proto.Identity, _ *proto.Form) (dropped, to
 	return nil, tooLarge
 }
 
-// convert encodes the waiting messages again, so that a node with those capabilities can
-// read them, and returns the messages that are too large in that form.
+// convert decompresses the queued messages if the peer's capabilities can don't include
+// compression. It removes and returns the messages that exceed the peer's size limit.
 func (l *Large) convert(can proto.Capabilities) (tooLarge [][]byte) {
 	l.filter(func(_ int, e *largeEntry) bool {
 		again, ok := e.frame, true
@@ -277,7 +291,8 @@ func (l *Large) filter(keep func(index int, e *largeEntry) bool) {
 	l.waiting = kept
 }
 
-// Grant notes how many bytes of parts the receiver takes in total on stream s.
+// Grant records that the peer allows a total of n payload bytes of parts on the connection s, and
+// resumes sending.
 func (l *Large) Grant(s *Stream, n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -287,8 +302,8 @@ func (l *Large) Grant(s *Stream, n uint64) {
 	}
 }
 
-// Close implements Queue. A message of which only a part was taken starts over on the
-// next stream: the receiver can't have it without the last part.
+// Close implements Queue. A partly sent message is sent again from its start on the next
+// connection. This can't cause a duplicate, because the peer hasn't received the last part.
 func (l *Large) Close() (waiting bool, dropped [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -297,8 +312,8 @@ func (l *Large) Close() (waiting bool, dropped [][]byte) {
 	return l.pending(), nil
 }
 
-// Detach implements Queue. A message of which only a part was taken starts over on the next
-// stream, as after Close.
+// Detach implements Queue. A partly sent message is sent again from its start on the next
+// connection.
 func (l *Large) Detach(s *Stream) (pings uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -339,10 +354,11 @@ func (l *Large) CloseUnused() bool {
 	return unused
 }
 
-// leave takes the stream away, like Lane.leave.
+// leave detaches the current connection, and records how many messages have left the queue in its
+// account. The caller holds l.mu.
 func (l *Large) leave() {
 	if l.stream != nil {
-		l.stream.sent.Store(l.gone())
+		l.stream.sent.Store(l.dequeued())
 		l.stream, l.receipts.probe = nil, probe{}
 	}
 }
@@ -386,7 +402,8 @@ func (l *Large) pending() bool {
 	return len(l.waiting) > 0 || len(l.own) > 0 || len(l.receipts.waiting) > 0
 }
 
-// HasStalled reports whether the queue is full, and senders no longer wait.
+// HasStalled reports whether the queue has been full without progress for so long that senders have
+// stopped waiting for it.
 func (l *Large) HasStalled() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -421,7 +438,8 @@ func (l *Large) Take(s *Stream) [][]byte {
 	return [][]byte{b}
 }
 
-// next returns the next piece to write.
+// next returns the next bytes to write, or nil if nothing can be sent at the moment. The caller
+// holds l.mu.
 func (l *Large) next() []byte {
 	if b := l.first; b != nil {
 		l.first = nil
@@ -430,7 +448,7 @@ func (l *Large) next() []byte {
 	switch {
 	case l.probeDue():
 		l.pings++
-		l.receipts.probe = probe{ping: l.pings, position: l.gone()}
+		l.receipts.probe = probe{ping: l.pings, position: l.dequeued()}
 		return proto.AppendNumber(nil, proto.KindPing, l.peer.UID)
 	case len(l.waiting) == 0:
 		b := l.own
@@ -452,7 +470,8 @@ func (l *Large) next() []byte {
 	return l.part()
 }
 
-// isWholeNext reports whether the next message travels as one frame.
+// isWholeNext reports whether the first queued message is a small one that is sent as a single
+// frame instead of in parts.
 func (l *Large) isWholeNext() bool {
 	return len(l.waiting) > 0 && l.waiting[0].follower && !longer(l.waiting[0].frame, l.peer.FrameMax)
 }
@@ -463,7 +482,8 @@ func (l *Large) pop() {
 	l.waiting, l.at = l.waiting[1:], 0
 }
 
-// part returns the next part, within the granted bytes.
+// part returns the frame with the next part of the first queued message, or nil if the peer's
+// credit is used up.
 func (l *Large) part() []byte {
 	message := l.waiting[0].frame[proto.HeaderSize:]
 	n := min(l.partMax, len(message)-l.at, int(min(l.granted-l.taken, proto.PartMax)))
@@ -479,8 +499,8 @@ func (l *Large) part() []byte {
 	return l.flight
 }
 
-// Drop implements Queue. It keeps a message of which a part was taken, because the stream
-// has to continue with it.
+// Drop implements Queue. It keeps a partly sent message, because the peer expects the remaining
+// parts.
 func (l *Large) Drop(uid uint64) [][]byte {
 	var dropped [][]byte
 	var due []*actor.Latch
@@ -496,9 +516,9 @@ func (l *Large) Drop(uid uint64) [][]byte {
 	case l.over:
 		due = l.settled(l.receipts.settle(l.messages))
 	case l.stream == nil:
-		due = l.settled(l.receipts.settle(l.gone()))
+		due = l.settled(l.receipts.settle(l.dequeued()))
 	case len(dropped) > 0:
-		l.stream.conn.Flush() // a probe may be due
+		l.stream.conn.Flush() // a ping for a receipt may be due
 	}
 	l.mu.Unlock()
 	backpressure.Open(due...)

@@ -5,110 +5,128 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// Queue is what the association with a node needs of each of its queues. All methods are safe for
-// concurrent use. Frames are returned without their length.
+// Queue is a send queue for one connection to a peer; [Lane] and [Large] implement it. All methods
+// are safe for concurrent use. Dropped frames are returned without their length prefixes.
 type Queue interface {
-	// Write appends a frame of the protocol itself, which is for the current connection
-	// only. It returns false if the queue is full.
+	// Write appends a protocol frame, such as a ping. Unlike a message, the frame is discarded when
+	// the connection closes. Write returns false if the queue is full.
 	Write(frame []byte) bool
-	// Open attaches a stream to peer, which takes messages in form f. It returns messages
-	// that found no room in that form, and messages that are larger than the peer takes
-	// on this stream.
+	// Open attaches the new connection s to peer, for which messages are encoded with the options
+	// f. It converts the queued messages, and removes and returns those that no longer fit into the
+	// queue and those that exceed the peer's size limit.
 	Open(s *Stream, peer proto.Identity, f *proto.Form) (dropped, tooLarge [][]byte)
-	// Close detaches the stream. It reports whether messages wait, and returns those that
-	// found no room once they named actors by path instead of by index.
+	// Close detaches the connection, and reports whether the queue needs a new one. It expands the
+	// name table indexes in the queued messages, and removes and returns the messages that then no
+	// longer fit.
 	Close() (waiting bool, dropped [][]byte)
-	// Detach takes stream s away, so that it can be drained and replaced. It returns how many
-	// pings s has taken, or false if s isn't the stream of the queue.
+	// Detach stops passing frames to the connection s, so that s can be drained and replaced. It
+	// returns how many pings have been passed to s, or false if s isn't the attached connection.
 	Detach(s *Stream) (pings uint64, ok bool)
 	// Attach undoes Detach.
 	Attach(s *Stream)
-	// CloseUnused detaches the stream if nothing was put since the last call, and reports
-	// whether it did. Later messages wait for another stream.
+	// CloseUnused detaches the connection if the queue is empty and nothing was added since the
+	// last call, and reports whether it did. Later messages wait for a new connection.
 	CloseUnused() bool
-	// Idle notes that the association no longer wants a stream for the queue. It reports
-	// whether something was put meanwhile; then the association has to want one again.
+	// Idle tells the queue that the association has stopped providing a connection for it. It
+	// reports whether something was queued in the meantime, in which case the caller must request a
+	// connection again.
 	Idle() bool
+	// HasPending reports whether the queue needs a connection, because frames are queued or a
+	// caller of Receipt is waiting.
 	HasPending() bool
-	// Take returns what to write next on stream s, in non-empty pieces.
+	// Take removes and returns the next bytes to write on the connection s, as non-empty slices. It
+	// returns nil if s isn't attached.
 	Take(s *Stream) [][]byte
-	// Drop removes the messages for an incarnation, and returns them. uid 0 means all
-	// messages.
+	// Drop removes and returns the queued messages that are addressed to the incarnation uid, or
+	// all messages if uid is 0.
 	Drop(uid uint64) [][]byte
-	// Pings returns how many pings the stream has taken.
+	// Pings returns how many pings have been passed to the current connection.
 	Pings() uint64
 	// End removes all messages, and returns them. From then on the queue refuses
 	// everything.
 	End() [][]byte
-	// Receipt returns a latch that opens when the other node has passed all messages put so far to their
-	// receivers, or they are lost; nil if that is so already. If the queue's stream has broken, its messages may
-	// still arrive until the next stream is open; broken says whether to wait for that. demand is as in [Result].
+	// Receipt returns a latch that opens when all messages queued so far have been delivered by the
+	// peer, or are lost. It returns nil if that is already the case. Messages on a broken
+	// connection may still arrive until its replacement is open; if broken is true, the latch waits
+	// for that too. If demand is true, the caller must ask the association for a connection.
 	Receipt(broken bool) (read *actor.Latch, demand bool)
-	// Answered notes how many pongs have arrived on stream s.
+	// Answered records the total number of pongs that have arrived on the connection s, and opens
+	// the latches from Receipt that they confirm.
 	Answered(s *Stream, pongs uint64)
-	// Position returns how many messages were put since the start.
+	// Position returns how many messages have ever been added to the queue.
 	Position() uint64
-	// Load returns how many messages and bytes wait.
+	// Load returns the number of queued messages and bytes.
 	Load() (messages, bytes int)
 }
 
-// Mode says how a message competes for room in a queue.
+// Mode is a set of flags that determine how a full queue treats a message.
 type Mode uint8
 
 const (
-	// MayBlock says that the sender waits for room.
+	// MayBlock indicates that the sender is willing to wait for free capacity.
 	MayBlock Mode = 1 << iota
-	// Ask says that the message is the request of an ask, or the answer. Such messages may exceed the limit of a queue
-	// until they amount to a quarter of the limit. So a sender that keeps the queue full of tells doesn't exclude them.
+	// Ask marks the request of an ask, or its answer. A full queue still accepts such messages
+	// until they amount to a quarter of its capacity, so that a flood of tells can't lock them out.
 	Ask
-	// Urgent says that the message may exceed the limit of a [Lane] by a sixteenth, besides the share of asks.
+	// Urgent marks a high-priority message. It may exceed the capacity of a [Lane] by a sixteenth,
+	// on top of the extra capacity that asks occupy.
 	Urgent
 )
 
-// fitsShareOfAsks reports whether a message of size bytes may exceed a limit. waiting is the bytes of asks in the queue.
+// fitsShareOfAsks reports whether a message of size bytes may use the extra capacity that a full
+// queue reserves for asks and their answers. waiting is the size of the queued messages of that
+// kind, and limit is the queue's capacity.
 func (m Mode) fitsShareOfAsks(size, waiting, limit int) bool {
 	return m&Ask != 0 && (waiting+size <= limit/4 || waiting == 0 && size <= limit)
 }
 
-// Status says what became of a message.
+// Status indicates whether a queue has accepted a message, and if not, why.
 type Status uint8
 
 const (
-	// Full means that there is no room.
+	// Full means that the queue has no free capacity for the message.
 	Full Status = iota
-	// Queued means that the message will be sent.
+	// Queued means that the queue has accepted the message.
 	Queued
-	// Stale means that the form of messages has changed: encode the message again.
+	// Stale means that the connection's encoding options have changed, so the caller must encode
+	// the message again.
 	Stale
-	// Ended means that nothing more is sent.
+	// Ended means that the queue has been closed permanently.
 	Ended
-	// Unrelated means that the message has no earlier one to follow in this queue.
+	// Unrelated means that [Large.Follow] found no unconfirmed message for the same receiver, so
+	// the message belongs in its ordinary queue.
 	Unrelated
 )
 
-// Result is the outcome of putting a message, and what the caller has to do about it.
+// Result is the outcome of adding a message to a queue, including any actions that the caller must
+// perform.
 type Result struct {
 	Status Status
-	Demand bool         // tell the association that the queue needs a stream
-	Retry  *actor.Latch // of Full: opens when it is worth trying again; nil: don't
-	Inline InlineConn   // write on this connection, now
-	Kept   bool         // the queue has kept the frame's buffer; Buffer is another one, or nil
+	Demand bool // set if the caller must ask the association for a connection
+	// Retry opens when a sender that found the queue full should try again. It is nil if the sender
+	// must not wait.
+	Retry  *actor.Latch
+	Inline InlineConn // if not nil, the caller must call FlushInline on it
+	// Kept is set if the queue has taken ownership of the frame's buffer. Buffer is then a
+	// replacement for the caller, or nil.
+	Kept   bool
 	Buffer []byte
 }
 
-// Conn is what a queue needs of a connection: Flush tells it that there is something to
-// write.
+// Conn is the part of a transport connection that a queue uses. Flush notifies the connection that
+// there are bytes to write.
 type Conn interface{ Flush() }
 
 // InlineConn is implemented by a [Conn] that can write on the caller's goroutine.
 type InlineConn interface{ FlushInline() }
 
-// Stream is an open connection, as its queue sees it.
+// Stream is an outbound connection that can be attached to a queue, together with the counts of its
+// sent and confirmed messages.
 type Stream struct {
 	Account
 
 	conn   Conn
-	inline InlineConn // nil: it can't
+	inline InlineConn // the connection, if it supports inline writes; otherwise nil
 }
 
 // Use sets the connection. Call it before the stream is opened on a queue.

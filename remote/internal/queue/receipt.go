@@ -7,28 +7,31 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// receipts finds out how many messages of a queue are settled: the other node has passed them to their
-// receivers, or never will. The proof is the answer to a ping behind the messages, which every release gives. The
-// lock of the queue guards the value.
+// receipts tracks how many messages of a queue are settled, which means that the peer has delivered
+// them or never will. The queue finds out by sending a ping after the messages and waiting for the
+// pong, which works with every release. The queue's lock guards a receipts value.
 type receipts struct {
 	settled uint64
-	waiting []receipt // by position
+	waiting []receipt // latches that await confirmation, in order of position
 	probe   probe
 }
 
-// receipt opens when the messages up to a position are settled.
+// receipt is a latch that opens when the first position messages of a queue have been delivered by
+// the peer, or are lost.
 type receipt struct {
 	position uint64
 	latch    *actor.Latch
 }
 
-// probe is the ping on the current stream that asks for a receipt. The zero value is none.
+// probe is an outstanding ping whose answer will confirm the messages sent before it. The zero
+// value means that there is no such ping.
 type probe struct {
-	ping     uint64 // its number on the stream
-	position uint64 // messages before it
+	ping     uint64 // ordinal of the ping on its connection, counted from 1
+	position uint64 // number of messages that the ping's answer will confirm
 }
 
-// await returns the receipt for the messages up to a position, which is the highest so far; nil if they are settled.
+// await returns a latch that opens when the first position messages are confirmed or lost, or nil
+// if they already are. position must not be lower than in earlier calls.
 func (r *receipts) await(position uint64) *actor.Latch {
 	if position <= r.settled {
 		return nil
@@ -39,7 +42,9 @@ func (r *receipts) await(position uint64) *actor.Latch {
 	return r.waiting[len(r.waiting)-1].latch
 }
 
-// answered takes the number of pongs on the current stream, and returns the latches to open without the lock.
+// answered checks whether pongs, the total number of pongs on the current connection, covers the
+// outstanding ping. If so, it returns the latches for the confirmed messages, which the caller
+// opens after unlocking.
 func (r *receipts) answered(pongs uint64) []*actor.Latch {
 	p := r.probe
 	if p.ping == 0 || pongs < p.ping {
@@ -49,7 +54,8 @@ func (r *receipts) answered(pongs uint64) []*actor.Latch {
 	return r.settle(p.position)
 }
 
-// settle records a position, and returns the latches to open without the lock.
+// settle records that the first position messages are confirmed or lost. It returns the latches
+// that were waiting for them, which the caller opens after unlocking.
 func (r *receipts) settle(position uint64) (due []*actor.Latch) {
 	r.settled = max(r.settled, position)
 	for len(due) < len(r.waiting) && r.waiting[len(due)].position <= r.settled {
@@ -59,12 +65,13 @@ func (r *receipts) settle(position uint64) (due []*actor.Latch) {
 	return due
 }
 
-// Receiver is the unit within which messages keep their order: the actor at a path, or one of the receivers
-// behind that path. The empty key stands for all of them.
+// Receiver identifies a destination whose messages must stay in order. Path is an actor's path. Key
+// selects one of several receivers that share the path, such as an entity of a region; an empty Key
+// covers all of them.
 type Receiver struct{ Path, Key string }
 
-// unsettled has the receivers with a message in a [Large] that isn't settled, and the position of their last
-// message. The lock of the queue guards the map.
+// unsettled maps each receiver with an unconfirmed message in a [Large] to the position of its
+// latest message there. The queue's lock guards the map.
 type unsettled struct {
 	some atomic.Bool
 	last map[Receiver]uint64
@@ -75,6 +82,7 @@ func (u *unsettled) add(to Receiver, position uint64) {
 		u.last = map[Receiver]uint64{}
 		u.some.Store(true)
 	}
+	// A message without a key must stay behind the messages for every key at its path.
 	u.last[to], u.last[Receiver{Path: to.Path}] = position, position
 }
 
