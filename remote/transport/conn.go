@@ -11,35 +11,37 @@ import (
 )
 
 const (
-	readBuffer    = 1 << 10   // at first, enough for an unauthenticated peer; it doubles whenever a read fills it
-	readBufferMax = 256 << 10 // the buffer grows no further
-	maxWrite      = 256 << 10 // bytes in one write, for which there is a deadline
-	maxWriteNow   = 16 << 10  // bytes that FlushInline writes on the caller's goroutine
+	// readBuffer is the initial size of a connection's read buffer, which is enough for an
+	// unauthenticated peer. The buffer doubles whenever a read fills it.
+	readBuffer    = 1 << 10
+	readBufferMax = 256 << 10 // maximum size of a connection's read buffer
+	maxWrite      = 256 << 10 // maximum bytes per write; each write has its own deadline
+	maxWriteNow   = 16 << 10  // largest write that FlushInline does on the caller's goroutine
 )
 
-// tcpConn is one connection. One goroutine reads; another writes what FlushInline
-// doesn't.
+// tcpConn implements [Conn] on a socket. It runs one goroutine for reading, and one for the writes
+// that FlushInline doesn't complete itself.
 type tcpConn struct {
 	c            net.Conn     // the socket, or TLS on top of it
-	socket       net.Conn     // the socket
-	handshake    func() error // done before reading; nil: none
+	socket       net.Conn     // the underlying socket, without TLS
+	handshake    func() error // TLS handshake to run before the first read, or nil
 	writeTimeout time.Duration
 	wake         chan struct{}
 	done         chan struct{}
 	h            Handler
-	nonblocking  *nonblockingIO // nil: not on this platform, or not with TLS
-	beneathTLS   *endWatcher    // nil without TLS
+	nonblocking  *nonblockingIO // non-blocking access to the socket; only on Linux without TLS
+	beneathTLS   *endWatcher    // detects EOF on the socket below TLS; nil without TLS
 	poll         poller
 	yields       yieldSkip
 
 	writing sync.Mutex  // held while calling Outgoing and writing
-	rest    net.Buffers // taken from the handler and not written yet; guarded by writing
+	rest    net.Buffers // unwritten bytes from Outgoing; guarded by the writing mutex
 
 	mu       sync.Mutex
-	lifeline bool // end resets the connection
+	lifeline bool // set for a lifeline, which must be closed with a reset
 	closed   bool
 	err      error
-	ended    int // how many of the two goroutines have ended
+	ended    int // how many of the reading and writing goroutines have exited
 }
 
 func newTCPConn(c net.Conn, writeTimeout time.Duration, poll poller) *tcpConn {
@@ -51,8 +53,8 @@ func newTCPConn(c net.Conn, writeTimeout time.Duration, poll poller) *tcpConn {
 
 func (c *tcpConn) Peer() string { return c.c.RemoteAddr().String() }
 
-// Start reads nothing if the connection was already closed. When there are too many
-// connections, most are.
+// Start implements Conn. If the connection is already closed, as most are during a flood of
+// connections, it only reports that to h, and doesn't start reading or writing.
 func (c *tcpConn) Start(h Handler) {
 	c.h = h
 	c.mu.Lock()
@@ -83,8 +85,8 @@ func (c *tcpConn) Yield() {
 	c.yields.took(time.Since(start))
 }
 
-// FlushInline implements InlineConn. It writes a little if the socket takes it, and
-// leaves the rest to the writing goroutine.
+// FlushInline implements InlineConn. It writes small amounts as long as the socket accepts them
+// without blocking, and leaves the rest to the writing goroutine.
 func (c *tcpConn) FlushInline() {
 	if c.nonblocking == nil || !c.writing.TryLock() {
 		c.Flush()
@@ -111,7 +113,8 @@ func (c *tcpConn) FlushInline() {
 
 func (c *tcpConn) Close() { c.end(nil) }
 
-// end closes the connection; the first reason counts.
+// end closes the connection, and records err as the reason for Handler.Closed. Further calls do
+// nothing.
 func (c *tcpConn) end(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,7 +126,7 @@ func (c *tcpConn) end(err error) {
 	if c.lifeline {
 		c.endLifeline()
 	}
-	_ = c.socket.Close() // not c.c: TLS would wait to say goodbye
+	_ = c.socket.Close() // not c.c, because TLS could block while sending close_notify
 }
 
 // MakeLifeline implements LifelineConn.
@@ -133,7 +136,7 @@ func (c *tcpConn) MakeLifeline() (local, remote string) {
 	c.lifeline = true
 	if s, ok := c.socket.(*net.TCPConn); ok {
 		if multipath, _ := s.MultipathTCP(); multipath {
-			return "", "" // such a socket may end its stream in good order although it is told to reset
+			return "", "" // Multipath TCP may close normally even when told to reset
 		}
 	}
 	return c.socket.LocalAddr().String(), c.socket.RemoteAddr().String()
@@ -141,18 +144,21 @@ func (c *tcpConn) MakeLifeline() (local, remote string) {
 
 var errCloseNotify = errors.New("the other end has announced the end of TLS")
 
-// endLifeline prepares the close of a lifeline. The socket's option can't be set earlier, because
-// the end of the process would then cause a reset too.
+// endLifeline sets SO_LINGER to 0, so that closing the lifeline sends a reset. The option can't be
+// set earlier, because the exit of the process would then cause a reset too.
 func (c *tcpConn) endLifeline() {
 	if s, ok := c.socket.(*net.TCPConn); ok {
-		_ = s.SetLinger(0) // fails only if the connection is over
+		_ = s.SetLinger(0) // fails only if the connection is already closed
 	}
+	// Only a running process sends close_notify, so don't report it as io.EOF, which counts as
+	// proof of death.
 	if c.beneathTLS != nil && errors.Is(c.err, io.EOF) && !c.beneathTLS.ended.Load() {
 		c.err = errCloseNotify
 	}
 }
 
-// endWatcher notes the end of a socket's stream. Package tls returns io.EOF both for that end and for close_notify.
+// endWatcher records whether the socket below a TLS connection has reached EOF. Package tls can't
+// be asked, because it returns io.EOF both for that and for a close_notify alert.
 type endWatcher struct {
 	net.Conn
 	ended atomic.Bool
@@ -166,7 +172,8 @@ func (w *endWatcher) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// goroutineEnded is called by each of the two goroutines. The last one tells the handler.
+// goroutineEnded is called when the reading or the writing goroutine exits. The second call invokes
+// Handler.Closed.
 func (c *tcpConn) goroutineEnded() {
 	c.mu.Lock()
 	c.ended++
@@ -188,8 +195,8 @@ func (c *tcpConn) read() {
 	c.keepReading()
 }
 
-// keepReading reads until the connection ends. If the handler ends the goroutine, another
-// goroutine takes over.
+// keepReading reads until the connection closes. If the handler calls runtime.Goexit, a new
+// goroutine continues reading.
 func (c *tcpConn) keepReading() {
 	returned := false
 	defer func() {
@@ -239,7 +246,7 @@ func (c *tcpConn) write() {
 		case <-c.done:
 			return
 		}
-		runtime.Gosched() // senders that are ready to run add to the same write
+		runtime.Gosched() // let runnable senders add their messages to this write
 		if err := c.writeAll(); err != nil {
 			c.end(err)
 			return
@@ -265,8 +272,8 @@ func (c *tcpConn) writeAll() error {
 	}
 }
 
-// writeRest gives every write the full timeout, so a long queue on a slow line isn't
-// taken for a dead peer.
+// writeRest writes all of c.rest. It renews the deadline for each write, so that a long queue on a
+// slow link isn't mistaken for a dead peer.
 func (c *tcpConn) writeRest() error {
 	for len(c.rest) > 0 {
 		if err := c.socket.SetWriteDeadline(time.Now().Add(c.writeTimeout)); err != nil {
@@ -279,7 +286,7 @@ func (c *tcpConn) writeRest() error {
 	return nil
 }
 
-// writeSome writes at most maxWrite bytes, from as many pieces as fit.
+// writeSome writes up to maxWrite bytes from the front of c.rest, combining as many buffers as fit.
 func (c *tcpConn) writeSome() error {
 	if b := c.rest[0]; len(b) >= maxWrite || len(c.rest) == 1 {
 		n, err := c.c.Write(b[:min(len(b), maxWrite)])

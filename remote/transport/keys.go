@@ -16,19 +16,21 @@ import (
 	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
-// Keys are a certificate, its private key and the trusted authorities, read from PEM
-// files, for [TLS]. Make them with [LoadKeys]. They are safe for concurrent use.
+// Keys holds a certificate, its private key and the trusted authorities, which are read from PEM
+// files for use with [TLS]. Create it with [LoadKeys]. It is safe for concurrent use.
 type Keys struct {
 	loadMu sync.Mutex
 	files  keyFiles
-	needs  *requirements // see required; a pointer keeps Keys comparable
+	// needs holds the conditions for a reloaded certificate, and is created on first use. It is a
+	// pointer so that Keys stays comparable.
+	needs  *requirements
 	loaded opaque.Pointer[loadedKeys]
 }
 
-// requirements are what a certificate must satisfy before a reload uses it.
+// requirements are the conditions that a new certificate must satisfy before a reload uses it.
 type requirements struct {
-	addrs  []string   // see RequireAddr
-	allows [][]string // the patterns given to TLS
+	addrs  []string   // addresses for which the certificate must be valid
+	allows [][]string // each list of allowed names that was passed to Keys.TLS
 }
 
 // required returns the requirements of k. The caller holds loadMu.
@@ -44,25 +46,26 @@ type keyFiles struct{ cert, key, authorities, revocations string }
 type loadedKeys struct {
 	identity
 	trusted     []*x509.Certificate
-	authorities *x509.CertPool // of trusted
+	authorities *x509.CertPool // pool of the trusted certificate authorities
 	revoked     map[serial]struct{}
-	digest      digest // of the files, taken before they were read
+	digest      digest // hash of the key files, computed before they were loaded
 }
 
 // identity is the node's own certificate.
 type identity struct {
 	cert   *tls.Certificate
-	chains [][]*x509.Certificate // from the certificate to an authority
+	chains [][]*x509.Certificate // verified chains from the certificate to a trusted authority
 }
 
-// equal reports whether handshakes have the same outcome with both keys.
+// equal reports whether l and o have the same certificate, authorities and revocations.
 func (l *loadedKeys) equal(o *loadedKeys) bool {
 	return l.cert.Leaf.Equal(o.cert.Leaf) && l.authorities.Equal(o.authorities) && maps.Equal(l.revoked, o.revoked)
 }
 
 type digest [sha256.Size]byte
 
-// digest covers the content of all files. A file that can't be read counts as empty.
+// digest returns a hash of the contents of all key files. A file that can't be read counts as
+// empty.
 func (f keyFiles) digest() digest {
 	h := sha256.New()
 	for _, name := range []string{f.cert, f.key, f.authorities, f.revocations} {
@@ -83,14 +86,18 @@ func LoadKeys(certFile, keyFile, authoritiesFile string) (*Keys, error) {
 	return k, nil
 }
 
-// Reload reads the files again. New handshakes use the new keys; open connections stay.
+// Reload reads the files again. New handshakes use the new keys, and existing connections stay
+// open.
 //
-// The certificate, the authorities and the revocation lists are loaded independently, so a removed
-// authority or a revocation applies whatever is wrong with the other files. The error names each
-// part that is unusable, and the previous version of that part stays in use: a file is incomplete,
-// the key fits another certificate, or a new certificate is expired, revoked, of another authority,
-// not for the address given to [Keys.RequireAddr], or no longer among the names given to
-// [Keys.TLS]. To change authorities, keep both the old and the new one in the file for the transition.
+// The certificate, the authorities and the revocation lists are loaded independently, so removing
+// an authority or revoking a certificate takes effect even if another file is unusable. The error
+// names each unusable part, and the previous version of that part stays in use.
+//
+// A part is unusable if its file is incomplete. A new certificate is also unusable if it doesn't
+// match the private key, has expired, is revoked, was issued by an untrusted authority, isn't valid
+// for the address passed to [Keys.RequireAddr], or no longer matches the names passed to
+// [Keys.TLS]. To change the authority, keep both the old and the new one in the file during the
+// transition.
 func (k *Keys) Reload() error {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
@@ -98,8 +105,8 @@ func (k *Keys) Reload() error {
 }
 
 // RequireAddr fails unless the certificate is valid for the host of addr, a "host:port". Until
-// release is called, [Keys.Reload] refuses certificates that aren't. remote.Start calls it for
-// Config.Keys with the advertised address. release is never nil.
+// release is called, [Keys.Reload] also refuses new certificates that aren't valid for that host.
+// release is never nil. remote.Start calls RequireAddr on Config.Keys with the advertised address.
 func (k *Keys) RequireAddr(addr string) (release func(), err error) {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
@@ -119,12 +126,13 @@ func (k *Keys) RequireAddr(addr string) (release func(), err error) {
 	}), nil
 }
 
-// SetRevocationList makes the keys refuse every certificate that is on a revocation list, or whose
-// chain has one that is. The file is PEM or DER; PEM may hold several lists. Each must be signed by
-// one of the authorities or by an intermediate of the certificate. The file is read
-// now and whenever the keys are loaded again. remote.Remote.RevalidateCertificates ends
-// open connections with certificates on it. The date of the next update in a list is
-// ignored.
+// SetRevocationList loads certificate revocation lists from file, now and at every reload. A peer
+// is refused if any certificate in its chain is listed. To close existing connections with such
+// certificates, call remote.Remote.RevalidateCertificates.
+//
+// The file is in DER or PEM format, and a PEM file may hold several lists. Each list must be signed
+// by a trusted authority, or by an intermediate of this node's certificate. A list's next-update
+// date is ignored.
 func (k *Keys) SetRevocationList(file string) error {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
@@ -133,10 +141,12 @@ func (k *Keys) SetRevocationList(file string) error {
 	return k.load(files)
 }
 
-// load reads files, and uses each part that is good. The first load needs all parts.
+// load reads the certificate, the authorities and the revocation lists from files, and applies each
+// part that is valid. The first load fails unless all parts are valid. The caller holds loadMu.
 func (k *Keys) load(files keyFiles) error {
 	before := opaque.Load(&k.loaded)
 	next := *cmp.Or(before, &loadedKeys{})
+	// Hash before loading, so that a file that changes in between is reloaded by the next check.
 	next.digest = files.digest()
 	trustErr := next.loadAuthorities(files.authorities)
 	if trustErr != nil && before == nil {
@@ -164,7 +174,9 @@ func (k *Keys) load(files keyFiles) error {
 	return errors.Join(ownErr, trustErr, listErr)
 }
 
-// withRevocations returns l with the result of loadRevocations. A file with an error only adds revocations.
+// withRevocations returns a copy of l with the revocations that loadRevocations has returned. If
+// err isn't nil, the previous revocations are kept too, so that a damaged file can't make a revoked
+// certificate valid again.
 func (l loadedKeys) withRevocations(revoked map[serial]struct{}, err error) *loadedKeys {
 	if err != nil {
 		maps.Copy(revoked, l.revoked)
@@ -173,8 +185,9 @@ func (l loadedKeys) withRevocations(revoked map[serial]struct{}, err error) *loa
 	return &l
 }
 
-// checkSuccessor returns an error if other nodes would refuse a new certificate. A list that
-// revokes the certificate in use is accepted: there is no better one to keep.
+// checkSuccessor returns an error if peers would refuse next, the newly loaded certificate of this
+// node. An unchanged certificate passes even if it has been revoked, because there is no better one
+// to fall back on.
 func (k *Keys) checkSuccessor(files keyFiles, next identity, now *loadedKeys) error {
 	if now.cert.Leaf.Equal(next.cert.Leaf) {
 		return nil
@@ -255,7 +268,8 @@ func (f keyFiles) loadKeyPair() (tls.Certificate, error) {
 	return cert, nil
 }
 
-// readKeyPair is tls.LoadX509KeyPair that refuses an incomplete chain file.
+// readKeyPair is like tls.LoadX509KeyPair, but fails if a PEM block in certFile is damaged or
+// truncated.
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	cert, err := os.ReadFile(certFile)
 	if err != nil {
@@ -297,8 +311,9 @@ func readAuthorities(file string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
-// Expires returns the time from which other nodes refuse the certificate in use: the earliest end
-// of a certificate in its chain, including the authority. Of several chains the longest-lived counts.
+// Expires returns the time from which peers refuse this node's certificate: the earliest expiry
+// time in its chain, including the authority. If there are several valid chains, it uses the one
+// that lasts longest.
 func (k *Keys) Expires() (end time.Time) {
 	for _, chain := range opaque.Load(&k.loaded).chains {
 		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
@@ -309,7 +324,8 @@ func (k *Keys) Expires() (end time.Time) {
 	return end
 }
 
-// TLS returns the TLS settings that make [TCP] use these keys; allow becomes TLS.Allow.
+// TLS returns the settings that make [TCP] use these keys. allow lists the permitted names in
+// peers' certificates, and becomes TLS.Allow.
 func (k *Keys) TLS(allow ...string) *TLS {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
@@ -324,23 +340,23 @@ func (k *Keys) TLS(allow ...string) *TLS {
 	}
 }
 
-// KeyWatch finds out whether the files of keys have changed. Make one with [Keys.Watch].
-// Only one goroutine at a time may use it; it starts none.
+// KeyWatch reloads [Keys] when their files have changed. Create one with [Keys.Watch], and call
+// Check periodically; it doesn't start a goroutine. It is not safe for concurrent use.
 type KeyWatch struct {
 	keys  *Keys
-	seen  digest      // of the last files that were all usable
-	inUse *loadedKeys // at the last check
+	seen  digest      // hash of the key files at the last fully successful load
+	inUse *loadedKeys // keys that were in use after the last check
 }
 
-// Watch returns a watch for changes since the keys were last loaded.
+// Watch returns a [KeyWatch] that detects changes to the files since the keys were last loaded.
 func (k *Keys) Watch() *KeyWatch {
 	l := opaque.Load(&k.loaded)
 	return &KeyWatch{keys: k, seen: l.digest, inUse: l}
 }
 
-// Check loads the keys again if their files have changed since the last check, and reports whether
-// it has. With an error, loaded says that the usable files have changed the keys; see [Keys.Reload].
-// After an error, the next Check tries again.
+// Check reloads the keys if their files have changed since the last check, and reports whether it
+// did. If some files are unusable, it returns an error, and loaded reports whether the other files
+// have changed the keys; see [Keys.Reload]. After an error, the next Check tries again.
 func (w *KeyWatch) Check() (loaded bool, err error) {
 	w.keys.loadMu.Lock()
 	files := w.keys.files

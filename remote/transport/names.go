@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// ValidatePattern returns an error if a pattern of TLS.Allow matches more than intended,
-// or nothing at all.
+// ValidatePattern returns an error if a pattern for TLS.Allow is empty, has a misplaced "*", or
+// would allow every certificate.
 func ValidatePattern(pattern string) error {
 	head, open := strings.CutSuffix(pattern, "*")
 	_, rest, uri := strings.Cut(head, "://")
@@ -55,7 +55,7 @@ func matchesAny(patterns []string, leaf *x509.Certificate) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return MatchesName(p, leaf) })
 }
 
-// verifyAddr returns an error unless the holder of a certificate may call itself addr.
+// verifyAddr returns an error unless the certificate leaf is valid for the host of addr.
 func verifyAddr(leaf *x509.Certificate, addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

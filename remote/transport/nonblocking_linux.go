@@ -19,7 +19,7 @@ func setUserTimeout(c net.Conn, d time.Duration) {
 	}
 	raw, err := sc.SyscallConn()
 	if err != nil {
-		return // the connection is over; its first use reports that
+		return // the connection is closed, which its first use will report
 	}
 	_ = raw.Control(func(fd uintptr) {
 		// Without the option a dead peer is noticed later, by the write deadline.
@@ -33,12 +33,12 @@ type nonblockingIO struct {
 	raw      syscall.RawConn
 	in, out  []byte
 	got, put int
-	failed   error                 // of a read
-	doRead   func(fd uintptr) bool // made once: a closure for each call would allocate
+	failed   error                 // error of a failed non-blocking read
+	doRead   func(fd uintptr) bool // read callback, created once to avoid an allocation per call
 	doWrite  func(fd uintptr) bool
 }
 
-// newNonblockingIO returns nil if c isn't a socket.
+// newNonblockingIO returns a non-blocking reader and writer for c, or nil if c isn't a socket.
 func newNonblockingIO(c net.Conn) *nonblockingIO {
 	sc, ok := c.(syscall.Conn)
 	if !ok {
@@ -67,8 +67,8 @@ func newNonblockingIO(c net.Conn) *nonblockingIO {
 	return s
 }
 
-// read returns how many bytes it has read: 0 if none have arrived yet, a negative number
-// if none will.
+// read reads into b without blocking, and returns the number of bytes. It returns 0 if no data is
+// available yet, and a negative number at EOF or after an error.
 func (s *nonblockingIO) read(b []byte) int {
 	s.in, s.got = b, -1
 	_ = s.raw.Read(s.doRead)
@@ -76,11 +76,11 @@ func (s *nonblockingIO) read(b []byte) int {
 	return s.got
 }
 
-// readError returns the error that a read has met. The kernel reports a reset only once: to a further read, the
-// reset looks like an orderly end.
+// readError returns the error of a failed non-blocking read. The error has to be saved, because the
+// kernel reports a reset only once; a further read would mistake it for an orderly close.
 func (s *nonblockingIO) readError() error { return s.failed }
 
-// write returns how many bytes it has written.
+// write writes as much of b as possible without blocking, and returns the number of bytes written.
 func (s *nonblockingIO) write(b []byte) int {
 	s.out, s.put = b, 0
 	_ = s.raw.Write(s.doWrite)

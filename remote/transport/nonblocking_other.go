@@ -11,7 +11,7 @@ import (
 // suffice.
 func setUserTimeout(net.Conn, time.Duration) {}
 
-// nonblockingIO exists on Linux only.
+// nonblockingIO is a stub, because non-blocking socket access is only implemented on Linux.
 type nonblockingIO struct{}
 
 func newNonblockingIO(net.Conn) *nonblockingIO { return nil }

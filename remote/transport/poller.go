@@ -7,47 +7,50 @@ import (
 )
 
 const (
-	pollAdaptive    = 100 * time.Microsecond // how long to look for more, if that is worth it
-	maxPollFailures = 10                     // failures in a row after which every 1024th read polls
-	pollSuccesses   = 32                     // after so many successes the thread waits for all connections once
+	pollAdaptive = 100 * time.Microsecond // how long adaptive polling waits for more input
+	// Caps the backoff after failed polls at one poll in 1024 reads.
+	maxPollFailures = 10
+	// pollSuccesses is the number of successful polls after which one read blocks instead of
+	// polling, so that the thread also serves other connections.
+	pollSuccesses = 32
 )
 
-// poller decides how long a connection looks for more input before its thread may sleep.
-// Often the next message arrives sooner than a thread can be put to sleep and woken. One
-// goroutine uses it.
+// poller decides how long a connection busy-polls for input before it does a blocking read. The
+// next message often arrives sooner than a thread could be put to sleep and woken. A poller is only
+// used by the reading goroutine.
 type poller struct {
-	fixed time.Duration // 0: adaptive; negative: don't poll
+	fixed time.Duration // fixed polling time; 0 is adaptive, and negative is off
 
 	group     *pollGroup
 	number    uint64
 	successes int
-	failures  int // in a row
-	skip      int // reads that don't poll
+	failures  int // number of consecutive polls that found no input
+	skip      int // number of upcoming reads that skip polling
 }
 
-// pollGroup is shared by the pollers of a transport. A goroutine that polls one
-// connection occupies a processor that could read the others. So a connection polls only
-// if it has received twice in a row.
+// pollGroup coordinates the pollers of one transport. Polling a connection occupies a processor
+// that could read other connections, so a connection only polls if it has received data twice
+// without another connection receiving in between.
 type pollGroup struct {
-	made   atomic.Uint64 // number of pollers made, from which each gets its number
-	latest atomic.Uint64 // the poller that received last
+	made   atomic.Uint64 // number of pollers created, used to assign their numbers
+	latest atomic.Uint64 // number of the poller whose connection received data last
 }
 
-// poller returns a new poller. Its first read doesn't poll: no message has arrived yet
-// that others could follow.
+// poller returns a new poller in g; fixed is the value of TCP.Poll. In adaptive mode the first read
+// doesn't poll, because there is no traffic yet to suggest that a message is imminent.
 func (g *pollGroup) poller(fixed time.Duration) poller {
 	return poller{fixed: fixed, skip: 1, number: g.made.Add(1), group: g}
 }
 
-// poll calls try until it returns something other than 0, or polling is no longer worth
-// it. It returns a positive result of try. It returns 0 if nothing was found, or if try
-// returned a negative number: there is nothing to be found.
+// poll calls the non-blocking read try repeatedly, as long as it returns 0 and polling is
+// worthwhile. It returns the number of bytes that try has read. It returns 0 if polling was skipped
+// or timed out, or if try returned a negative number, which means EOF or an error.
 func (p *poller) poll(now func() time.Time, try func() int) int {
 	switch {
 	case p.fixed < 0:
 		return 0
 	case p.fixed > 0:
-		n, _ := look(now().Add(p.fixed), now, try)
+		n, _ := pollUntil(now().Add(p.fixed), now, try)
 		return n
 	case p.group.latest.Load() != p.number:
 		p.group.latest.Store(p.number)
@@ -56,7 +59,7 @@ func (p *poller) poll(now func() time.Time, try func() int) int {
 		p.skip--
 		return 0
 	}
-	n, found := look(now().Add(pollAdaptive), now, try)
+	n, found := pollUntil(now().Add(pollAdaptive), now, try)
 	if !found {
 		p.failures = min(p.failures+1, maxPollFailures)
 		p.skip = 1<<p.failures - 1
@@ -70,8 +73,9 @@ func (p *poller) poll(now func() time.Time, try func() int) int {
 	return n
 }
 
-// look reports whether the outcome was known in time.
-func look(until time.Time, now func() time.Time, try func() int) (n int, found bool) {
+// pollUntil calls try until its result isn't 0, or the deadline until has passed. n is the number
+// of bytes read, and found is false after a timeout.
+func pollUntil(until time.Time, now func() time.Time, try func() int) (n int, found bool) {
 	for ; ; runtime.Gosched() {
 		if n := try(); n != 0 {
 			return max(n, 0), true

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// ErrRevoked is wrapped by the error for a certificate that TLS.Revoked reports.
+// ErrRevoked is wrapped by the error for a certificate that is refused because it has been revoked;
+// see TLS.Revoked.
 var ErrRevoked = errors.New("it is revoked")
 
 // serial identifies a certificate: its number is unique for its issuer.
@@ -22,8 +23,9 @@ func serialOf(c *x509.Certificate) serial {
 	return serial{string(c.RawIssuer), c.SerialNumber.String()}
 }
 
-// loadRevocations reads revocation lists; no file means none. The map is never nil: with an error, the
-// map has the revocations of the lists that are usable.
+// loadRevocations returns the certificates that the lists in file revoke. An empty file name means
+// that there are none. The map is never nil: even with an error, it holds the entries of the usable
+// lists.
 func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]struct{}, error) {
 	revoked := map[serial]struct{}{}
 	if file == "" {
@@ -35,7 +37,7 @@ func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]s
 	}
 	blocks, failure := pemBlocks(b)
 	if len(blocks) == 0 && failure == nil {
-		blocks = []*pem.Block{{Bytes: b}} // DER
+		blocks = []*pem.Block{{Bytes: b}} // no PEM blocks, so assume DER
 	}
 	for _, block := range blocks {
 		list, err := x509.ParseRevocationList(block.Bytes)

@@ -15,19 +15,18 @@ import (
 type TCP struct {
 	// DialTimeout bounds one attempt to connect. Default 5 s.
 	DialTimeout time.Duration
-	// WriteTimeout is how long the other end may accept none of the written bytes before
-	// the connection is given up. Default 10 s.
+	// WriteTimeout is how long a write may be blocked, because the peer accepts no data, before the
+	// connection is closed. Default 10 s.
 	WriteTimeout time.Duration
-	// Poll is how long a connection keeps polling after data has arrived,
-	// before its thread sleeps. Messages that follow each other that closely arrive
-	// sooner, because no thread has to be woken. Default 0: up to 100 µs, while that
-	// mostly finds something and no other connection is receiving. A positive time is
-	// always spent: each connection with traffic keeps a processor busy for that long,
-	// which slows everything down on machines with few processors. Negative: don't poll.
-	// It takes effect on Linux, and without TLS.
+	// Poll is how long a connection busy-polls for more input after data has arrived, before its
+	// thread sleeps. Polling lowers the latency of closely spaced messages, because no thread has
+	// to be woken. Default 0: up to 100 µs, as long as polls mostly succeed and no other connection
+	// is receiving. A positive value polls unconditionally: each connection with traffic keeps a
+	// processor busy for that long, which slows down machines with few processors. A negative value
+	// disables polling. Poll only has an effect on Linux, and without TLS.
 	Poll time.Duration
-	// TLS encrypts all connections and makes both ends prove who they are.
-	// Default nil: neither.
+	// TLS encrypts all connections, and authenticates both ends. Default nil: the transport neither
+	// encrypts nor authenticates.
 	TLS *TLS
 
 	pollers pollGroup
@@ -47,12 +46,14 @@ func (t *TCP) Secure() bool { return t.TLS != nil }
 func (t *TCP) dialTimeout() time.Duration  { return cmp.Or(t.DialTimeout, 5*time.Second) }
 func (t *TCP) writeTimeout() time.Duration { return cmp.Or(t.WriteTimeout, 10*time.Second) }
 
-// keepAlive finds peers that vanish silently while nothing is sent.
+// keepAlive returns the TCP keep-alive settings, which detect a peer that vanishes while the
+// connection is idle.
 func (t *TCP) keepAlive() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}
 }
 
-// Listen binds addr. It also fails if the settings are wrong.
+// Listen binds addr, and passes each incoming connection to accept. It fails if the address can't
+// be bound, or the settings of t are invalid.
 func (t *TCP) Listen(addr string, accept func(Conn)) (Listener, error) {
 	if err := t.Validate(); err != nil {
 		return nil, err
@@ -78,8 +79,9 @@ type tcpListener struct {
 	done chan struct{}
 }
 
-// run accepts until Close. After an error, such as running out of file descriptors, it
-// waits and tries again. This package doesn't know actors, and so has no actor.Backoff.
+// run accepts connections until the listener is closed. After an error, such as running out of file
+// descriptors, it retries with a backoff. It can't use actor.Backoff, because this package doesn't
+// import package actor.
 func (l *tcpListener) run(t *TCP, accept func(Conn)) {
 	const minWait, maxWait = 5 * time.Millisecond, time.Second
 	wait := minWait
@@ -111,7 +113,8 @@ func (l *tcpListener) Close() {
 	})
 }
 
-// Dial connects to addr, and does the TLS handshake if there is one.
+// Dial connects to addr in the background, performs the TLS handshake if TLS is set, and passes the
+// result to done.
 func (t *TCP) Dial(addr string, done func(Conn, error)) (cancel func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
@@ -124,7 +127,7 @@ func (t *TCP) Dial(addr string, done func(Conn, error)) (cancel func()) {
 		}
 		conn, err := t.dialed(ctx, c, addr)
 		if err != nil {
-			_ = c.Close() // err says what is wrong
+			_ = c.Close() // the handshake error is the one to report
 			done(nil, err)
 			return
 		}

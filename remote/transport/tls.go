@@ -18,28 +18,28 @@ const alpn = "troupe/1"
 
 var errNoCertificate = errors.New("no certificate")
 
-// TLS encrypts [TCP] and makes both ends of every connection prove who they are, with TLS
-// 1.3, certificates on both sides, no authorities but the given ones, and no resumption.
-// None of that can be switched off. The certificate of a node must be valid for the host
-// of the address that it advertises, and for use as server and as client.
+// TLS holds the settings that make [TCP] encrypt every connection and authenticate both ends.
+// Connections always use TLS 1.3 with certificates on both sides, trust only the given authorities,
+// and never resume sessions. A node's certificate must be valid for the host that the node
+// advertises, and for both server and client authentication.
 //
-// The functions are called for every handshake, from several goroutines at once. Their
-// results may change at any time; changes apply to new connections. [Keys] implements
-// them with files. If one panics, that handshake fails.
+// The function fields are called for every handshake, possibly concurrently. Their results may
+// change at any time, and changes apply to new connections. If a function panics, only that
+// handshake fails. [Keys.TLS] provides functions that are backed by files.
 type TLS struct {
 	// Certificate returns this node's certificate with its key. Required.
 	Certificate func() (*tls.Certificate, error)
-	// Authorities returns the authorities whose certificates are trusted. Required; the
-	// system's own list is never used.
+	// Authorities returns the trusted certificate authorities. Required; the operating system's
+	// list is never used.
 	Authorities func() (*x509.CertPool, error)
-	// Revoked reports whether a certificate that an authority issued has been revoked. It is asked
-	// about every certificate in the other end's chain, up to the authority. Default nil: none is.
+	// Revoked reports whether a certificate has been revoked. It is called for every certificate in
+	// the peer's chain, up to the authority. Default nil: no certificate is revoked.
 	Revoked func(*x509.Certificate) bool
-	// Allow are patterns, one of which must match a name in the other end's certificate:
-	// a DNS name, "*.shop.internal" for any single label before it, an IP address, a
-	// network such as "10.1.0.0/16", or a URI, which may end in "/*" after its host, as
-	// in "spiffe://shop/nodes/*". Default empty: every certificate that an authority has
-	// issued.
+	// Allow lists patterns, one of which must match a name in the peer's certificate. A pattern is
+	// a DNS name, a wildcard for one label such as "*.shop.internal", an IP address, a network such
+	// as "10.1.0.0/16", or a URI, which may end in "/*" after its host, as in
+	// "spiffe://shop/nodes/*". Default empty: every certificate from a trusted authority is
+	// allowed.
 	Allow []string
 }
 
@@ -53,17 +53,17 @@ func (t *TLS) validate() error {
 			return fmt.Errorf("TLS.Allow: %w", err)
 		}
 	}
-	cert, err := called(t.Certificate)
+	cert, err := callIsolated(t.Certificate)
 	if err != nil {
 		return fmt.Errorf("TLS certificate: %w", err)
 	}
-	if _, err := called(t.Authorities); err != nil {
+	if _, err := callIsolated(t.Authorities); err != nil {
 		return fmt.Errorf("TLS authorities: %w", err)
 	}
 	return validateUses(cert)
 }
 
-// validateUses returns an error unless a certificate may be used at both ends.
+// validateUses returns an error unless cert is valid for both server and client authentication.
 func validateUses(cert *tls.Certificate) error {
 	if cert == nil || len(cert.Certificate) == 0 {
 		return errors.New("TLS certificate: there is none")
@@ -80,9 +80,9 @@ func validateUses(cert *tls.Certificate) error {
 	return nil
 }
 
-// called calls a function of the settings. It runs on another goroutine, so that neither a panic nor
-// runtime.Goexit harms more than one handshake.
-func called[R any](f func() (R, error)) (r R, err error) {
+// callIsolated calls the user-supplied function f on another goroutine. It converts a panic or
+// runtime.Goexit into an error, so that only one handshake fails.
+func callIsolated[R any](f func() (R, error)) (r R, err error) {
 	switch v, returned := callback.Isolate(func() { r, err = f() }); {
 	case v != nil:
 		err = fmt.Errorf("the function panicked: %v", v)
@@ -92,9 +92,10 @@ func called[R any](f func() (R, error)) (r R, err error) {
 	return r, err
 }
 
-// certificate never returns nil without an error.
+// certificate returns this node's certificate from t.Certificate, and treats a nil result as an
+// error.
 func (t *TLS) certificate() (*tls.Certificate, error) {
-	cert, err := called(t.Certificate)
+	cert, err := callIsolated(t.Certificate)
 	if err == nil && cert == nil {
 		err = errors.New("there is none")
 	}
@@ -110,8 +111,8 @@ func (t *TLS) base() *tls.Config {
 	}
 }
 
-// server is the configuration for accepted connections. It is made for each handshake, so
-// changes take effect at once.
+// server returns the TLS configuration for accepted connections. It fetches the certificate and the
+// authorities for each handshake, so that changes take effect immediately.
 func (t *TLS) server() *tls.Config {
 	outer := t.base()
 	outer.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -130,7 +131,7 @@ func (t *TLS) server() *tls.Config {
 	return outer
 }
 
-// client is the configuration for dialing addr.
+// client returns the TLS configuration for dialing addr.
 func (t *TLS) client(addr string) (*tls.Config, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -152,16 +153,18 @@ func (t *TLS) client(addr string) (*tls.Config, error) {
 	return c, nil
 }
 
-// pool never returns nil, which would mean the system's own authorities.
+// pool returns the trusted authorities. It treats a nil pool as an error, because package tls would
+// then trust the operating system's authorities.
 func (t *TLS) pool() (*x509.CertPool, error) {
-	p, err := called(t.Authorities)
+	p, err := callIsolated(t.Authorities)
 	if err == nil && p == nil {
 		err = errors.New("no authorities")
 	}
 	return p, err
 }
 
-// verify runs at the end of every handshake, once the chain has been verified.
+// verify checks the TLS version, the application protocol, revocations and TLS.Allow. It runs at
+// the end of every handshake, after the peer's certificate chain has been verified.
 func (t *TLS) verify(s tls.ConnectionState) error {
 	switch {
 	case s.Version < tls.VersionTLS13:
@@ -173,7 +176,7 @@ func (t *TLS) verify(s tls.ConnectionState) error {
 	}
 	leaf := s.PeerCertificates[0]
 	if t.Revoked != nil { // a chain may have an intermediate that only this node knows
-		if _, err := called(func() (bool, error) { return false, checkRevoked(t.Revoked, s.VerifiedChains...) }); err != nil {
+		if _, err := callIsolated(func() (bool, error) { return false, checkRevoked(t.Revoked, s.VerifiedChains...) }); err != nil {
 			return err
 		}
 	}
@@ -183,7 +186,8 @@ func (t *TLS) verify(s tls.ConnectionState) error {
 	return fmt.Errorf("no name in the certificate %q is in TLS.Allow", wire.Printable(leaf.Subject.String()))
 }
 
-// revalidate returns an error if an open connection would be refused now.
+// revalidate checks the peer's certificate on an open connection against the current time,
+// authorities, revocations and allowed names.
 func (t *TLS) revalidate(s tls.ConnectionState, use x509.ExtKeyUsage) error {
 	if len(s.PeerCertificates) == 0 {
 		return errNoCertificate

@@ -13,17 +13,18 @@ import (
 // ErrTLS is wrapped by the errors of failed TLS handshakes.
 var ErrTLS = errors.New("TLS handshake")
 
-// exporterLabel names the bytes that tie the handshake by shared secret to a connection.
+// exporterLabel is the TLS exporter label for the channel binding, which ties a proof of the shared
+// secret to one connection.
 const exporterLabel = "EXPORTER-troupe-handshake"
 
 type tlsConn struct {
 	*tcpConn
 	tls    *tls.Conn
 	policy *TLS
-	use    x509.ExtKeyUsage // of the other end's certificate
+	use    x509.ExtKeyUsage // key usage that the peer's certificate must permit
 }
 
-// clientConn does the handshake of a connection that was dialed.
+// clientConn wraps the dialed connection plain in TLS, and performs the TLS handshake.
 func clientConn(ctx context.Context, plain *tcpConn, policy *TLS, addr string, timeout time.Duration) (Conn, error) {
 	cfg, err := policy.client(addr)
 	if err != nil {

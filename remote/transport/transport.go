@@ -4,43 +4,45 @@ import "crypto/x509"
 
 // Transport carries streams of bytes between addresses.
 //
-// Remoting never blocks and starts no goroutine: it does all its work inside calls of the
-// transport, of timers and of senders. In return it may be called from any goroutine, and
-// a transport must not call it while holding a lock that the methods here take.
+// Remoting has no I/O goroutines of its own: it does its work, without blocking, inside calls from
+// the transport, from timers and from senders. A transport may invoke the callbacks from any
+// goroutine. The callbacks call back into the transport, so it must not invoke them while holding a
+// lock that its own methods acquire.
 type Transport interface {
-	// Listen accepts connections at addr, "host:port" (port 0: any that is free), and
-	// hands each to accept. It may be called more than once.
+	// Listen binds addr, a "host:port", and passes each incoming connection to accept. Port 0
+	// selects a free port. Listen may be called more than once.
 	Listen(addr string, accept func(Conn)) (Listener, error)
-	// Dial opens a stream to addr and calls done exactly once, with the connection or
-	// with the reason why there is none; never inside Dial itself. Attempts time out
-	// within seconds. cancel ends one at once, which passes an error to done; after done
-	// was called, it does nothing.
+	// Dial starts to connect to addr, and later calls done exactly once, with the connection or an
+	// error. It never calls done synchronously. An attempt times out within seconds. Calling cancel
+	// aborts the attempt, so that done receives an error; once done has been called, cancel does
+	// nothing.
 	Dial(addr string, done func(Conn, error)) (cancel func())
 }
 
 // Listener accepts connections.
 type Listener interface {
-	// Addr is the address bound, with the real port.
+	// Addr returns the bound address, including the actual port.
 	Addr() string
 	// Close stops accepting connections. Those already accepted stay open.
 	Close()
 }
 
-// Conn is one stream of bytes between two nodes. It carries nothing before Start. Its methods
-// never block and may be called from any goroutine, inside a handler, and after the end.
+// Conn is a bidirectional byte stream between two nodes. It transfers nothing before Start. Its
+// methods never block, and may be called from any goroutine, from within the handler, and after the
+// connection has closed.
 type Conn interface {
-	// Start sets the handler and begins to call it. It is called once, soon after the
-	// connection was handed over.
+	// Start sets the handler, and starts to call its methods. Start is called once, soon after
+	// Listen or Dial has delivered the connection.
 	Start(h Handler)
 	// Flush announces that the handler has bytes to write. The transport calls Outgoing
 	// soon, never inside Flush; several calls before that count as one. Flush is cheap and
 	// may be called under a lock.
 	Flush()
-	// Close ends the connection at once. Bytes may be lost if the transport hasn't asked
-	// for more since it got them (see Handler.Outgoing). The transport then calls
-	// Handler.Closed, never inside Close; if Start hasn't been called yet, after Start.
+	// Close closes the connection immediately. The bytes from the latest call of Handler.Outgoing
+	// may be lost. The transport then calls Handler.Closed, but never from within Close, and not
+	// before Start has been called.
 	Close()
-	// Peer names the other end, for logs.
+	// Peer returns the network address of the other end, for logs and per-host limits.
 	Peer() string
 }
 
@@ -51,38 +53,43 @@ type InlineConn interface {
 	FlushInline()
 }
 
-// YieldingConn is implemented by a [Conn] that calls Data on a goroutine whose processor
-// other goroutines may be waiting for.
+// YieldingConn is implemented by a [Conn] whose reading goroutine can yield the processor, so that
+// the actors that it has woken can run.
 type YieldingConn interface {
 	// Yield lets other goroutines run. It is called inside Data.
 	Yield()
 }
 
-// LifelineConn is implemented by a [Conn] whose end can prove that the process at the other end has ended.
-// A Conn that wraps another Conn should implement LifelineConn only if it never ends the stream by other means.
+// LifelineConn is implemented by a [Conn] that can serve as a lifeline, whose orderly close proves
+// that the process at the other end has exited. A Conn that wraps another Conn should implement
+// LifelineConn only if it never closes the stream by other means.
 type LifelineConn interface {
-	// MakeLifeline returns the "host:port" of both ends, as this end sees them, or empty strings if this
-	// connection can't be a lifeline. Otherwise two rules hold after the call.
-	// Whenever a running process ends the connection, for whatever reason, the other end sees a reset.
-	// And Handler.Closed gets an error that matches io.EOF only for an orderly end of the stream that
-	// nothing has announced, which is how an operating system closes the sockets of an ended process.
+	// MakeLifeline turns the connection into a lifeline, and returns the "host:port" of both ends,
+	// as this end sees them. It returns empty strings if the connection can't be a lifeline.
+	// Otherwise, two rules hold from then on:
+	//
+	//   - Whenever a running process closes the connection, for any reason, the other end sees a
+	//     reset.
+	//   - Handler.Closed receives an error that matches io.EOF only for an orderly close that
+	//     wasn't announced, for example by TLS. That is how an operating system closes the sockets
+	//     of a process that has exited.
 	MakeLifeline() (local, remote string)
 }
 
 // SecureTransport is implemented by a [Transport] that can encrypt.
 type SecureTransport interface {
-	// Secure reports whether connections are encrypted and the other end has proved who
-	// it is. Then every connection is a [SecureConn].
+	// Secure reports whether the transport encrypts its connections and authenticates the peers. If
+	// so, every connection is a [SecureConn].
 	Secure() bool
 }
 
-// SecureConn is an encrypted [Conn] whose other end has proved who it is. Its methods may
-// only be called after the first Data.
+// SecureConn is an encrypted [Conn] to an authenticated peer. Its methods may only be called once
+// Handler.Data has been called.
 type SecureConn interface {
-	// ChannelBinding returns bytes that are the same at both ends and different on every
-	// other connection, as the TLS exporter makes them (RFC 9266).
+	// ChannelBinding returns bytes that are equal at both ends of this connection and differ for
+	// every other connection, like those of the TLS exporter (RFC 9266).
 	ChannelBinding() []byte
-	// VerifyAddr returns an error unless the other end may call itself addr.
+	// VerifyAddr returns an error unless the peer's credentials are valid for the address addr.
 	VerifyAddr(addr string) error
 }
 
@@ -90,23 +97,24 @@ type SecureConn interface {
 type CertifiedConn interface {
 	// Certificate returns the verified certificate of the other end.
 	Certificate() *x509.Certificate
-	// Revalidate returns an error if the certificate would be refused now.
+	// Revalidate returns an error if a new handshake would refuse the peer's certificate, for
+	// example because it has since expired or been revoked.
 	Revalidate() error
 }
 
-// Handler is the side of a connection that remoting implements. Calls of Data don't
-// overlap each other, nor do calls of Outgoing. Closed is called once, after the last
-// call of either has returned.
+// Handler receives the callbacks of one connection; remoting implements it. Calls of Data don't
+// overlap each other, nor do calls of Outgoing. Closed is called once, after the last call of
+// either has returned.
 type Handler interface {
-	// Data receives bytes in order, in pieces of any size. They are valid during the call
-	// only. Nothing more is read while Data runs: that is the back-pressure on the
-	// sender. Data runs the application's decoders, which may call runtime.Goexit. The bytes
-	// count as handled then, and the transport should continue on another goroutine.
+	// Data receives the incoming bytes in order, in pieces of any size. b is only valid during the
+	// call. The transport reads nothing more while Data runs, which applies backpressure to the
+	// sender. Data runs the application's decoders, which may call runtime.Goexit. In that case b
+	// counts as handled, and the transport should continue on another goroutine.
 	Data(b []byte)
-	// Outgoing returns the bytes to write next, in non-empty pieces. The transport must
-	// not change the bytes; it may change the slice of pieces as [net.Buffers] does. It
-	// calls Outgoing again as soon as they have been handed to the network, and is done
-	// with both by then. No pieces mean that there is nothing more until the next Flush.
+	// Outgoing returns the next bytes to write, as non-empty slices. The transport must not modify
+	// the bytes, but may modify the outer slice, as [net.Buffers] does. As soon as it has written
+	// the bytes, it calls Outgoing again, and must no longer use the previous result. An empty
+	// result means that there is nothing to write until the next Flush.
 	Outgoing() [][]byte
 	// Closed reports that the connection has ended, and why; err is nil if this side
 	// called Close.

@@ -3,13 +3,16 @@ package transport
 import "time"
 
 const (
-	yieldSlow    = time.Millisecond // a yield that takes longer costs more than it gains
-	yieldSkips   = 100              // yields to skip after a slow one, doubled for each further one in a row
-	maxYieldSlow = 8                // doublings
+	yieldSlow = time.Millisecond // duration above which a yield costs more than it gains
+	// yieldSkips is the number of yields to skip after a slow yield. It doubles with each further
+	// consecutive slow yield.
+	yieldSkips   = 100
+	maxYieldSlow = 8 // maximum number of times that yieldSkips is doubled
 )
 
-// yieldSkip decides when a reader doesn't yield. If other work keeps the processors busy,
-// a yield takes long, and everything that was sent meanwhile waits until it returns.
+// yieldSkip makes a connection's reading goroutine stop yielding the processor for a while after a
+// slow yield. Yields are slow when other work keeps the processors busy, and outgoing messages that
+// wait for the reader are delayed just as long.
 type yieldSkip struct {
 	left int // yields yet to be skipped
 	slow int // slow yields in a row
@@ -23,7 +26,7 @@ func (s *yieldSkip) skip() bool {
 	return true
 }
 
-// took notes how long a yield has taken.
+// took records that a yield has lasted d. If that is slow, the next yields are skipped.
 func (s *yieldSkip) took(d time.Duration) {
 	if d <= yieldSlow {
 		s.slow = 0

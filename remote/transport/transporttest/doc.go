@@ -1,6 +1,6 @@
-// Package transporttest is a conformance test suite for implementations of transport.Transport.
-// Remoting relies on the rules that the suite checks: bytes in order, calls that don't overlap, and
-// one end for each connection.
+// Package transporttest is a conformance test suite for implementations of transport.Transport. It
+// checks the rules that remoting relies on: bytes arrive in order, calls of a handler's methods
+// don't overlap, and the close of each connection is reported exactly once.
 //
 // Call [Run] in a test of the transport:
 //

@@ -14,8 +14,8 @@ import (
 // Open returns the transports of two nodes, and the address at which the second one listens.
 type Open func(t *testing.T) (dialer, listener transport.Transport, addr string)
 
-// Run checks a transport. If a transport omits a call, Run hangs until the test times
-// out.
+// Run runs the conformance tests on the transports that open returns. If a transport omits a
+// required callback, Run hangs until the test times out.
 func Run(t *testing.T, open Open) {
 	t.Helper()
 	for _, c := range []struct {
@@ -41,7 +41,7 @@ func Run(t *testing.T, open Open) {
 	})
 }
 
-// pair is an open connection.
+// pair holds both ends of an open test connection.
 type pair struct {
 	from             transport.Transport
 	listener         transport.Listener
@@ -66,8 +66,8 @@ func connect(t *testing.T, open Open, want uint64) *pair {
 	return p
 }
 
-// dial waits for the outcome. It fails if done is called inside Dial, where a node may
-// hold a lock that its callback needs.
+// dial connects to addr, and waits for the result. It deliberately deadlocks if the transport calls
+// done synchronously, because a real node may hold a lock during Dial that the callback needs.
 func dial(from transport.Transport, addr string) (transport.Conn, error) {
 	type outcome struct {
 		conn transport.Conn
@@ -76,11 +76,12 @@ func dial(from transport.Transport, addr string) (transport.Conn, error) {
 	came := make(chan outcome)
 	cancel := from.Dial(addr, func(c transport.Conn, err error) { came <- outcome{c, err} })
 	o := <-came
-	cancel() // too late, and harmless
+	cancel() // must be harmless after done has been called
 	return o.conn, o.err
 }
 
-// node is a handler that writes numbers, and checks the numbers that it reads.
+// node is a test handler that writes consecutive integers, and checks that the integers it reads
+// are consecutive.
 type node struct {
 	conn transport.Conn
 
@@ -90,7 +91,7 @@ type node struct {
 
 	rest []byte
 	read uint64
-	want uint64 // how many numbers to expect; all is closed once they have arrived
+	want uint64 // number of integers to read before the channel all is closed
 	all  chan struct{}
 
 	reading, writing atomic.Int32
@@ -104,7 +105,7 @@ func newNode(c transport.Conn, want uint64) *node {
 
 func (n *node) fail(why string) { n.wrong.CompareAndSwap(nil, &why) }
 
-// put adds count numbers, in pieces of uneven sizes.
+// put queues the next count integers for writing, split into slices of uneven sizes.
 func (n *node) put(count int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -165,7 +166,8 @@ func (n *node) requireRight(t *testing.T) {
 	}
 }
 
-// end closes the connection and requires that both ends learn of it, once.
+// end closes the connection from closer's side, and checks that each handler is notified exactly
+// once.
 func end(t *testing.T, closer, other *node) {
 	t.Helper()
 	closer.conn.Close()
@@ -173,7 +175,7 @@ func end(t *testing.T, closer, other *node) {
 	require.NoError(t, <-closer.ended, "this end has closed it")
 	require.Error(t, <-other.ended, "the other end has closed it")
 	for _, n := range []*node{closer, other} {
-		n.conn.Flush() // harmless after the end
+		n.conn.Flush() // must be harmless after the connection has closed
 		n.conn.Close()
 		require.NotEmpty(t, n.conn.Peer())
 		n.requireRight(t)
@@ -181,7 +183,7 @@ func end(t *testing.T, closer, other *node) {
 	}
 }
 
-const many = 100_000 // numbers, 800 kB
+const many = 100_000 // number of integers sent in the ordering tests (800 kB)
 
 func checkOrder(t *testing.T, p *pair) {
 	a, b := p.dialed, p.accepted
@@ -235,7 +237,7 @@ func checkClosedBeforeStart(t *testing.T, open Open) {
 	require.NoError(t, <-b.ended)
 	b.requireRight(t)
 	if err != nil {
-		return // it noticed during the handshake
+		return // the dialer noticed the close during its handshake
 	}
 	a := newNode(c, 1)
 	c.Start(a)
