@@ -1,7 +1,8 @@
 package wire
 
-// TempPath begins the paths of receivers that have an address but are not actors. If one
-// takes more than one message, its name begins with LastingMark. The others are asks.
+// TempPath is the path prefix of temporary receivers, which can be sent messages but aren't actors.
+// If such a receiver accepts more than one message, its name starts with LastingMark. All other
+// temporary receivers are asks.
 const (
 	TempPath    = "/temp/"
 	LastingMark = "~"
@@ -9,7 +10,7 @@ const (
 
 const base36 = "0123456789abcdefghijklmnopqrstuvwxyz"
 
-// digitPairs has the two digits of each number below 36².
+// digitPairs holds the two base-36 digits of each number below 36².
 var digitPairs = func() (pairs [36 * 36][2]byte) {
 	for n := range pairs {
 		pairs[n] = [2]byte{base36[n/36], base36[n%36]}
@@ -17,8 +18,8 @@ var digitPairs = func() (pairs [36 * 36][2]byte) {
 	return pairs
 }()
 
-// AppendAskPath appends the path of the ask that has the number n: the number in base 36.
-// Package strconv would divide by a variable, which takes several times as long.
+// AppendAskPath appends the path of the ask with the number n: TempPath, followed by n in base 36.
+// It avoids package strconv, which divides by a variable base and is several times slower.
 func AppendAskPath(b []byte, n uint64) []byte {
 	const six = 36 * 36 * 36 * 36 * 36 * 36 // six digits fit into 32 bits
 	text := [13]byte{base36[n/six/six]}
@@ -38,8 +39,8 @@ func putSixDigits(text *[6]byte, n uint32) {
 	*(*[2]byte)(text[4:]) = digitPairs[n%two]
 }
 
-// IsAskPath reports whether a path belongs to an ask, which takes one answer and is then
-// gone, so it is hardly worth caching.
+// IsAskPath reports whether path belongs to an ask. An ask receives only one answer, so its path
+// isn't worth caching.
 func IsAskPath(path string) bool {
 	const n = len(TempPath) // a constant length lets the compiler compare without a call
 	return len(path) >= n && path[:n] == TempPath && (len(path) == n || path[n] != LastingMark[0])

@@ -2,22 +2,25 @@ package wire
 
 import "cmp"
 
-// Carried is what a message passes on to the messages that it causes. The zero value is nothing.
+// Carried is the trace and metadata that propagate from a message to the messages that it causes.
+// The zero value carries nothing.
 type Carried struct {
 	Trace    string
 	Metadata Metadata
 	Timers   TimerCounts
 }
 
-// TimerCounts holds how many timers in a row have passed on the trace, and how many the metadata.
-// The counts are separate, so that a loop which sets a new trace for each job still loses its first
-// caller's metadata. They aren't sent to other nodes.
+// TimerCounts holds the number of consecutive timers through which the trace and the metadata have
+// each propagated, so that a timer loop doesn't carry them forever. The counts are separate, so
+// that a loop that sets a new trace for each job still drops its first caller's metadata. They
+// aren't sent to other nodes.
 type TimerCounts struct{ Trace, Metadata uint8 }
 
-// IsZero reports whether there is nothing to pass on.
+// IsZero reports whether c has neither a trace nor metadata.
 func (c Carried) IsZero() bool { return c.Trace == "" && c.Metadata == "" }
 
-// On returns a message that carries c. A trace or metadata that msg has already stays.
+// On returns msg with the trace and metadata of c attached. If msg already has a trace or metadata
+// of its own, that takes precedence.
 func (c Carried) On(msg any) any {
 	if c.IsZero() {
 		return msg
@@ -44,7 +47,8 @@ func (c Carried) wrap(msg any) any {
 	return new(merged)
 }
 
-// Split is the inverse of [Carried.On].
+// Split separates msg into the plain message and its attached trace and metadata. It is the inverse
+// of [Carried.On].
 func Split(msg any) (plain any, c Carried) {
 	if m, ok := msg.(*Traced); ok {
 		return m.Msg, Carried{m.Trace, m.Metadata, m.Timers}

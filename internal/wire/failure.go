@@ -4,11 +4,12 @@ import "strings"
 
 const (
 	maxErrorText = 4 << 10
-	// maxFacts bounds the number of facts about an error that are read.
+	// maxFacts is the maximum number of facts (tagged attributes) that are read from an encoded
+	// error.
 	maxFacts = 32
 )
 
-// BoundedErrorText cuts the text of an error to the length that travels.
+// BoundedErrorText truncates an error text to the maximum length that is sent to other processes.
 func BoundedErrorText(text string) string {
 	if len(text) > maxErrorText {
 		return strings.ToValidUTF8(text[:maxErrorText], "")
@@ -16,44 +17,57 @@ func BoundedErrorText(text string) string {
 	return text
 }
 
-// Facts are what the wire form says about an error besides its text and first code. The
-// numbers are on the wire.
+// The kinds of facts. A fact is a tagged attribute of an encoded error, which follows the error's
+// first sentinel code and its text. The values are part of the wire format.
 const (
-	FactSentinel  = 1 // the code of a further sentinel
-	FactDropped   = 2 // a DeadLetterError with this reason; for an answer a second byte follows
-	FactPanic     = 3 // a PanicError
-	FactNamed     = 4 // the registered error with this name
-	FactRefused   = 5 // the error looks like a refusal, and no handler has passed it on
-	FactHandled   = 6 // a handler has had the request; the next fact says so to release 0.4, and is skipped
-	FactAbandoned = 7 // the failure isn't an answer of the handler, but the report that the handler has failed
+	FactSentinel = 1 // holds the code of another sentinel that the error wraps
+	// FactDropped means that the error wraps a DeadLetterError. Its first byte is the drop reason,
+	// and a second byte is present if the dropped message was the answer.
+	FactDropped = 2
+	FactPanic   = 3 // the error wraps a PanicError
+	FactNamed   = 4 // holds the name of a registered error that the error wraps
+	// FactRefused means that the error indicates a refusal of this request, and wasn't merely
+	// passed on by a handler.
+	FactRefused = 5
+	// FactHandled means that a handler has received the request. It is followed by a fact with the
+	// same meaning for release 0.4, which newer releases skip.
+	FactHandled = 6
+	// FactAbandoned means that the failure is a notice that the request's handler has failed, not
+	// an answer from that handler.
+	FactAbandoned = 7
 )
 
-// inDoubtName is the name of the error with which release 0.4 stops taking a refusal for proof.
+// inDoubtName is the name of a registered error that makes release 0.4 treat a failure as in doubt,
+// even if the failure looks like a refusal.
 const inDoubtName = "troupe.persistence.InDoubt"
 
-// AppendFact appends a fact to a failure.
+// AppendFact appends a fact, a tagged attribute such as [FactPanic], to the encoded error in b.
 func AppendFact(b []byte, kind byte, value []byte) []byte {
 	return AppendBytes(append(b, kind), value)
 }
 
-// AppendFailure appends the start of a failure: the code of its first sentinel or 0, and its text. Facts may follow.
+// AppendFailure appends the start of an encoded error: the code of the first sentinel error that it
+// wraps, or 0, and its text. [AppendFact] can then add further attributes.
 func AppendFailure(b []byte, code uint64, text string) []byte {
 	return AppendString(AppendUvarint(b, code), text)
 }
 
-// AppendHandled appends FactHandled in the form that all releases understand.
+// AppendHandled adds to the encoded error in b that a handler has received the request, in a form
+// that all releases understand.
 func AppendHandled(b []byte) []byte {
 	b = AppendFact(b, FactHandled, nil)
 	return AppendFact(b, FactNamed, []byte(inDoubtName))
 }
 
-// Failure reverses [AppendFailure].
+// Failure reads the sentinel code and the error text that [AppendFailure] has written.
 func (r *Reader) Failure() (code uint64, text string) { return r.Uvarint(), r.String() }
 
-// Outcome says whether a failure has FactRefused or FactHandled.
+// Outcome records whether an encoded error marks its request as refused ([FactRefused]), or as
+// received by a handler ([FactHandled]).
 type Outcome struct{ Refused, Handled bool }
 
-// Facts reads the facts of a failure, and calls other for each fact that isn't part of the outcome.
+// Facts reads the tagged attributes of an encoded error. It returns FactRefused and FactHandled in
+// o, and passes each remaining attribute to the function other.
 func (r *Reader) Facts(other func(kind byte, value []byte)) (o Outcome) {
 	for n := 0; n < maxFacts && r.Len() > 0 && r.Err() == nil; n++ {
 		switch kind, value := r.Byte(), r.Bytes(); {

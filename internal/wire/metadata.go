@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// MetadataMax is the largest [Metadata], in bytes. With a trace and a timeout, it fits into the 1 KiB that all releases
-// accept beside the body of a message.
+// MetadataMax is the maximum size of [Metadata] in bytes. Together with a trace and a timeout, it
+// fits into the 1 KiB of optional fields that all releases accept in a message.
 const MetadataMax = 512
 
-// Metadata is a list of keys and values in the form of a header of W3C Baggage: "tenant=acme,user=J%C3%BCrgen".
+// Metadata is a list of keys and values in the format of a W3C Baggage header, such as
+// "tenant=acme,user=J%C3%BCrgen".
 type Metadata string
 
 // All yields the keys and their decoded values. It skips malformed entries.
@@ -27,7 +28,7 @@ func (m Metadata) All() iter.Seq2[string, string] {
 	}
 }
 
-// percentDecoded reports false for a malformed escape.
+// percentDecoded decodes the %XX escapes in text. valid is false if an escape is malformed.
 func percentDecoded(text string) (_ string, valid bool) {
 	var decoded []byte
 	for {
@@ -57,7 +58,7 @@ func (m Metadata) Get(key string) string {
 	return ""
 }
 
-// Filter returns the entries whose keys are kept.
+// Filter returns the entries of m for whose keys keep returns true.
 func (m Metadata) Filter(keep func(key string) bool) (kept Metadata) {
 	for key, value := range m.All() {
 		if keep(key) {
@@ -67,7 +68,8 @@ func (m Metadata) Filter(keep func(key string) bool) (kept Metadata) {
 	return kept
 }
 
-// With returns the metadata in which a key has a value.
+// With returns a copy of m in which key is set to value. It fails if key is invalid, or if the
+// result would exceed MetadataMax.
 func (m Metadata) With(key, value string) (Metadata, error) {
 	if err := CheckMetadataKey(key); err != nil {
 		return m, err
@@ -96,13 +98,13 @@ func (m Metadata) append(key, value string) Metadata {
 	return Metadata(b)
 }
 
-// IsMetadataKey reports whether a key is a token in the sense of HTTP.
+// IsMetadataKey reports whether key is a valid metadata key, which means an HTTP token.
 func IsMetadataKey(key string) bool {
 	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r) }
 	return key != "" && !strings.ContainsFunc(key, isForbidden)
 }
 
-// CheckMetadataKey is [IsMetadataKey] with an error for users.
+// CheckMetadataKey returns an error, worded for users, unless key is a valid metadata key.
 func CheckMetadataKey(key string) error {
 	if !IsMetadataKey(key) {
 		return fmt.Errorf("%.40q can't be a key of metadata: use ASCII letters, digits, dots, hyphens and underscores", key)

@@ -1,9 +1,12 @@
 package wire
 
-// NodeEnd is what remoting knows about an incarnation of a node that is gone.
+// NodeEnd describes an incarnation of a peer that is gone. Remoting passes it to the actor system,
+// which uses it to decide the outcome of pending asks to that peer.
 type NodeEnd struct {
-	// ReportsMoves says that the node has told askers when it passed their requests on. Nodes before release 0.5 don't.
+	// ReportsMoves is true if the node notified askers whenever it forwarded their requests.
+	// Releases before 0.5 don't send such notices.
 	ReportsMoves bool
-	// NothingWaits says that no message waits for the next incarnation at the node's address.
+	// NothingWaits is true if no user message is still queued for the node's address, where the
+	// next incarnation could receive it.
 	NothingWaits bool
 }

@@ -1,18 +1,21 @@
 package wire
 
-// Addressed is a message for one of many receivers that share a path, such as the entities of a region. Between
-// nodes, it keeps its order with the earlier messages that have the same key, so a large message delays only its
-// own receiver. Any other message to that path follows all of them.
+// Addressed is implemented by a message for one of many receivers that share an actor path, such as
+// the entities of a region. Remoting only has to keep such a message behind earlier messages with
+// the same key, so a large message delays only its own receiver. A message that isn't Addressed
+// stays behind all earlier messages to the path.
 type Addressed interface {
 	// ReceiverKey returns the receiver's key, which isn't empty.
 	ReceiverKey() ReceiverKey
 }
 
-// ReceiverKey names one of the receivers that share a path. Programs can't name the type, so their messages are never [Addressed].
+// ReceiverKey identifies one of several receivers that share an actor path. Applications can't
+// import this type, so their messages never implement [Addressed].
 type ReceiverKey string
 
-// Behind makes Msg follow all earlier messages to Path on its receiver's node, as if it were sent there. It is for
-// markers that say "this was my last message". Send it to other nodes only.
+// Behind wraps Msg so that it arrives after all earlier messages to the actor at Path on the same
+// remote node, although Msg has a different receiver. It is used for markers that mean "this was my
+// last message". Only send it to other nodes, because only remoting unwraps it.
 type Behind struct {
 	Path string
 	Msg  any

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// maxPrintable is how many bytes of a received string get into a log.
+// maxPrintable is the maximum number of bytes of a received string that are logged.
 const maxPrintable = 128
 
-// Printable cuts and escapes text that came from another machine, for logs and errors: an
-// attacker may have written it.
+// Printable truncates and escapes s for use in logs and errors. Use it for text from another
+// machine, which an attacker may have written.
 func Printable(s string) string {
 	more := ""
 	if len(s) > maxPrintable {

@@ -1,13 +1,13 @@
 package wire
 
-// The kinds of system messages: what the runtime itself sends between actors on two nodes.
+// The kinds of system messages, which the runtime itself sends between actors on different nodes.
 const (
-	// SystemWatch: the sender wants to know when the receiver stops.
+	// SystemWatch asks for the sender to be notified when the receiver stops.
 	SystemWatch byte = 1
-	// SystemUnwatch: the sender no longer wants to know when the receiver stops.
+	// SystemUnwatch cancels the sender's watch of the receiver.
 	SystemUnwatch byte = 2
-	// SystemTerminated: the sender has stopped; the receiver watched it.
+	// SystemTerminated tells a watcher that the sender, which it watches, has stopped.
 	SystemTerminated byte = 3
-	// SystemStop: the receiver is asked to stop.
+	// SystemStop asks the receiver to stop.
 	SystemStop byte = 4
 )

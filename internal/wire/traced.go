@@ -1,6 +1,6 @@
 package wire
 
-// TraceMax is how long the trace of a message may be, in bytes.
+// TraceMax is the maximum length of a message's trace, in bytes.
 const TraceMax = 255
 
 // Traced is a message with its trace and metadata while it is in transit. It is the outermost of the
@@ -12,8 +12,8 @@ type Traced struct {
 	Timers   TimerCounts
 }
 
-// Untrace returns a message without its trace, and the trace, which is empty if the
-// message has none. Code that passes the message on needs [Split] instead.
+// Untrace returns the plain message in msg, and its trace, which may be empty. It discards the
+// metadata, so code that forwards the message must use [Split] instead.
 func Untrace(msg any) (plain any, trace string) {
 	if m, ok := msg.(*Traced); ok {
 		return m.Msg, m.Trace

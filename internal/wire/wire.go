@@ -14,10 +14,11 @@ var ErrMalformed = errors.New("malformed wire data")
 // AppendUvarint appends v in base-128 varint form.
 func AppendUvarint(b []byte, v uint64) []byte { return binary.AppendUvarint(b, v) }
 
-// continuations has the continuation bits of eight bytes of a varint.
+// continuations is the mask of the continuation bits in eight bytes of a varint.
 const continuations = 0x8080808080808080
 
-// AppendID is [AppendUvarint] for the id of a ref. It has a shortcut for nine and ten bytes, which the random numbers of asks take.
+// AppendID appends the id of a ref in the same format as [AppendUvarint]. It has a fast path for
+// values that need nine or ten bytes, as the random ids of asks do.
 func AppendID(b []byte, v uint64) []byte {
 	if v < 1<<56 {
 		return binary.AppendUvarint(b, v)
@@ -65,8 +66,8 @@ func AppendBytes(b, p []byte) []byte {
 // AppendDuration appends d in nanoseconds as a zig-zag varint.
 func AppendDuration(b []byte, d time.Duration) []byte { return AppendVarint(b, int64(d)) }
 
-// Reader reads values from a byte slice. The zero value reads from nothing;
-// make one with [NewReader]. It is not safe for concurrent use.
+// Reader reads values from a byte slice. Create one with [NewReader]; the zero value has no input.
+// It is not safe for concurrent use.
 type Reader struct {
 	buf []byte
 	off int
@@ -129,7 +130,7 @@ func (r *Reader) Uvarint() uint64 {
 	if r.err != nil {
 		return 0
 	}
-	if r.off < len(r.buf) && r.buf[r.off] < 0x80 { // most lengths and indexes
+	if r.off < len(r.buf) && r.buf[r.off] < 0x80 { // fast path for one byte, as in most lengths and indexes
 		r.off++
 		return uint64(r.buf[r.off-1])
 	}
@@ -142,7 +143,8 @@ func (r *Reader) Uvarint() uint64 {
 	return v
 }
 
-// uvarint is binary.Uvarint with a shortcut for nine and ten bytes, which the random numbers of asks take.
+// uvarint is like binary.Uvarint, but has a fast path for values of nine or ten bytes, such as the
+// random ids of asks.
 func uvarint(b []byte) (v uint64, n int) {
 	if len(b) < 9 || binary.LittleEndian.Uint64(b)&continuations != continuations || b[8] >= 0x80 && (len(b) < 10 || b[9] > 1) {
 		return binary.Uvarint(b)
@@ -198,7 +200,8 @@ func (r *Reader) String() string { return string(r.Bytes()) }
 
 // Bytes reads a length and that many bytes. The result aliases the input.
 func (r *Reader) Bytes() []byte {
-	if rest := r.buf[r.off:]; r.err == nil && len(rest) > 0 && rest[0] < 0x80 && int(rest[0]) < len(rest) { // most names and bodies
+	// Fast path for a one-byte length, as in most names and bodies.
+	if rest := r.buf[r.off:]; r.err == nil && len(rest) > 0 && rest[0] < 0x80 && int(rest[0]) < len(rest) {
 		end := 1 + int(rest[0])
 		r.off += end
 		return rest[1:end:end]
@@ -232,8 +235,8 @@ func (r *Reader) Count(minElement int) int {
 // Duration reads what [AppendDuration] wrote.
 func (r *Reader) Duration() time.Duration { return time.Duration(r.Varint()) }
 
-// Part lets decode read from the front of the remaining bytes; decode returns the bytes
-// after that.
+// Part reads one value with the function decode, which receives all remaining bytes and returns
+// those that it hasn't consumed. An error from decode becomes the reader's error.
 func (r *Reader) Part(decode func(b []byte) (rest []byte, err error)) {
 	if r.err != nil {
 		return
