@@ -39,8 +39,9 @@ func (r *endpoint) met(addr string) { r.lifelines.met(addr) }
 
 var errEarlierSelf = errors.New("the ref is of an earlier incarnation of this node")
 
-// linkTo returns the link through which a ref sends to the remote actor at to. The link drops all
-// messages if to is on an earlier incarnation of this node, or if the limit on peers is reached.
+// linkTo returns the link through which a ref sends to the remote actor at the given location. The
+// link drops all messages if the actor is on an earlier incarnation of this node, or if the limit
+// on peers is reached.
 func (r *endpoint) linkTo(to actor.Location) actor.Link {
 	if to.Addr == r.self.Addr {
 		return &deadLink{node: r.node, to: to, reason: actor.DropStopped, cause: errEarlierSelf}

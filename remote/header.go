@@ -41,8 +41,8 @@ func (d *draft) receiver(msg any) queue.Receiver {
 	return queue.Receiver{Path: d.order}
 }
 
-// nameSender stores the location of the sender from in d, if the frame needs it. An ask is
-// identified by its number instead, and an answer has no sender.
+// nameSender stores the sender's location in d, if the frame needs it. An ask is identified by its
+// number instead, and an answer has no sender.
 func (d *draft) nameSender(from actor.PID) {
 	if d.ask == 0 && !d.answer {
 		d.from = from.Location()

@@ -245,8 +245,9 @@ func (i *inbound) leave() {
 	}
 }
 
-// replace closes i because the connection by supersedes it, and reports whether by may be welcomed
-// immediately. If not, a call of Data is still running on i, and welcomes by when it returns.
+// replace closes i in favour of a newer connection, by. It reports whether the new connection may
+// complete its handshake immediately. If not, a call of Data is still running on i, and completes
+// that handshake when it returns.
 func (i *inbound) replace(by *inbound) bool {
 	i.mu.Lock()
 	i.dead.Store(true)

@@ -100,8 +100,9 @@ func (x *indexes) offer() []byte {
 // withdraw discards the offered name table, because the offer couldn't be sent.
 func (x *indexes) withdraw() { x.next = nil }
 
-// taken switches to the offered name table, after the peer who has confirmed that it uses the given
-// version. It resolves all names in the table, and fails if that version wasn't offered.
+// taken switches to the offered name table, after the peer has confirmed that it uses the given
+// version. who is the peer's identity. taken resolves all names in the table, and fails if that
+// version wasn't offered.
 func (x *indexes) taken(n *node, who proto.Identity, version uint64) error {
 	t := x.next
 	if t == nil || t.names.Version != version {

@@ -28,9 +28,11 @@ type lastMessages struct {
 
 // ownerTraffic records what has arrived for one spawned actor from its owner's node.
 type ownerTraffic struct {
-	ownerAddr    string
-	received     uint64 // the number of messages since the first probe was created
-	acknowledged bool   // a probe was answered, and no message has arrived since it was created
+	ownerAddr string
+	received  uint64 // messages from the owner's node since probing began
+	// acknowledged is set if the owner has answered a probe (an actor.Identify), and no other
+	// message from its node has arrived since the probe was created.
+	acknowledged bool
 }
 
 // spawnedNameOf returns the name of the spawned actor at or above a path, or "" if there is none.

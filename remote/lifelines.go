@@ -142,8 +142,9 @@ func (k *lifelines) revalidate() {
 
 func (k *lifelines) check(l *keptLifeline) { k.step(l, nil, nil) }
 
-// step passes an input from the connection from to the state machine of l, and performs the
-// resulting effect. If from is nil, the input is an assoc.LifelineCheck instead.
+// step passes input to the state machine of l, and performs the resulting effect. from is the
+// connection that has reported the input. If from is nil, the input is an assoc.LifelineCheck
+// instead.
 func (k *lifelines) step(l *keptLifeline, from *lifelineConn, input assoc.LifelineInput) {
 	effect, conn := k.decide(l, from, input)
 	switch effect {

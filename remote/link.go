@@ -29,7 +29,7 @@ func newLink(p *peer, to actor.Location) *link {
 	return l
 }
 
-// init initialises a zero link for sending to the actor to on the peer p.
+// init initialises a zero link for sending to the actor at the given location on the peer p.
 func (l *link) init(p *peer, to *actor.Location) {
 	l.peer, l.to, l.answers = p, *to, &p.answers
 	l.large = matchesAny(p.node.cfg.LargeTo, to.Path)

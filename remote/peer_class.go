@@ -109,11 +109,11 @@ func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Se
 	return table.first(class)
 }
 
-// forgetImpostor detects a client or observer that has connected under another node's address. This
-// node has dialed the address with the secret of the class as, and the incarnation answers has
-// responded (0 for a refusal). If the recorded incarnation is a different one and has never
-// answered at the address, forgetImpostor deletes the record and returns true. The next dial then
-// uses the members' secret.
+// forgetImpostor detects a client or observer that has connected under another node's address. It
+// is called after a dial: the parameter as is the class of the secret that was used, and answers is
+// the uid that responded, or 0 for a refusal. If the recorded incarnation is a different one and
+// has never responded at the address, forgetImpostor deletes the record and returns true. The next
+// dial then uses the members' secret.
 func (c *peerClass) forgetImpostor(lane proto.LaneID, as Class, answers uint64) bool {
 	a := c.admitted.Load()
 	return lane != proto.LaneProbe && as != Member && a != nil && a.class != Member && a.uid != answers && a.uid != c.answered &&

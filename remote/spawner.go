@@ -267,13 +267,15 @@ func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID
 	}
 }
 
-// ownerProbe is a probe that is about to be sent to the owner of an actor.
+// ownerProbe is an actor.Identify that is about to be sent to a spawned actor's owner. Its answer
+// shows that the owner's earlier messages have arrived.
 type ownerProbe struct {
 	ownedActor
 	msg actor.Identify
 }
 
-// neededProbes returns a probe for each actor whose last messages haven't been acknowledged.
+// neededProbes returns an actor.Identify to send to the owner of each spawned actor that may still
+// have messages from the owner's node in transit; see [lastMessages].
 func neededProbes(last *lastMessages, owned []ownedActor) (probes []ownerProbe) {
 	for _, o := range owned {
 		// The answer of a local owner would pass through no connection, so the actor would see it.

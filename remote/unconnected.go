@@ -24,9 +24,9 @@ type NotConnected struct {
 	Text string
 }
 
-// NotConnectedError explains why there is no connection to a peer. It is the cause of dead letters,
-// and part of the errors of asks, whose messages have waited for a connection in vain. It has the
-// same fields as [NotConnected].
+// NotConnectedError explains why there is no connection to a peer. If a message times out while it
+// waits for a connection, this error is the cause in its dead letter, or part of the error of its
+// ask. It has the same fields as [NotConnected].
 type NotConnectedError NotConnected
 
 // Error names the address, the cause and the fix.

@@ -121,9 +121,9 @@ func (a *Association) Gone() []uint64 { return a.gone }
 
 func (a *Association) isGone(uid uint64) bool { return slices.Contains(a.gone, uid) }
 
-// Incoming decides whether to accept the inbound connection conn from the incarnation from, whose
-// hello the caller has already validated. It emits [Welcome] or [Refuse], possibly after probing
-// the address.
+// Incoming decides whether to accept the inbound connection conn, whose hello the caller has
+// already validated. from is the dialer's identity. Incoming emits [Welcome] or [Refuse], possibly
+// after probing the address.
 func (a *Association) Incoming(now time.Time, conn uint64, from proto.Identity) {
 	a.Used(now)
 	switch {
@@ -189,9 +189,9 @@ func (a *Association) Named(now time.Time, uid uint64) {
 	a.Probe(now)
 }
 
-// settle is called when a dial has shown that the incarnation with the uid there is at the address.
-// It accepts or refuses the pending inbound connections. Other incarnations that outgoing messages
-// have addressed are declared gone.
+// settle is called when a dial has shown which incarnation is at the address; the parameter there
+// is its uid. settle accepts or refuses the pending inbound connections. Other incarnations that
+// outgoing messages have addressed are declared gone.
 func (a *Association) settle(now time.Time, there uint64) {
 	if a.unconfirmedUID != 0 && a.unconfirmedUID != there && there == a.peer.UID {
 		a.endIncarnation(now, a.unconfirmedUID, Replaced)

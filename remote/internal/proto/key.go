@@ -23,7 +23,7 @@ const (
 	allIndexed    = TargetIndex | SenderIndex | NameIndex
 )
 
-// AppendTargetKey appends the key that identifies the receiver to in a [NameTable]: a flags byte,
+// AppendTargetKey appends the key that identifies a receiver in a [NameTable]: a flags byte,
 // followed by the receiver's full encoding.
 func AppendTargetKey(b []byte, to actor.Location) []byte {
 	if to.UID != 0 {
@@ -34,8 +34,8 @@ func AppendTargetKey(b []byte, to actor.Location) []byte {
 	return wire.AppendID(wire.AppendString(b, to.Path), to.ID)
 }
 
-// AppendSenderKey appends the key that identifies the sender from in a [NameTable]: a flags byte,
-// followed by the sender's full encoding. self is the sending node.
+// AppendSenderKey appends the key that identifies a sender in a [NameTable]: a flags byte, followed
+// by the sender's full encoding. self is the sending node.
 func AppendSenderKey(b []byte, self Identity, from actor.Location) []byte {
 	switch {
 	case from.Path == "":

@@ -66,8 +66,8 @@ func AppendAsk(b []byte, n uint64) []byte {
 	return wire.AppendID(b, n)
 }
 
-// AppendTarget appends the receiver to, or its index if it is in the name table. It also returns
-// the flag bits for that encoding.
+// AppendTarget appends a message's receiver, as an index if it is in the name table. It also
+// returns the flag bits for that encoding.
 func (f *Form) AppendTarget(b []byte, to actor.Location) ([]byte, byte) {
 	start := len(b)
 	b = AppendTargetKey(b, to)
@@ -245,8 +245,8 @@ func Unpack(body []byte, most int) ([]byte, error) {
 func maxUnpacked(n int) int { return max(64<<10, 64*n) }
 
 // Rewrite encodes a message frame again for another connection. It replaces the indexes of table by
-// full names, and decompresses the body unless can includes compression. It returns false if frame
-// is malformed.
+// full names, and decompresses the body unless the given capabilities include compression. It
+// returns false if frame is malformed.
 func Rewrite(frame []byte, table *NameTable, can Capabilities) ([]byte, bool) {
 	m, err := ReadMessage(frame[HeaderSize+1:])
 	if err == nil {

@@ -100,8 +100,8 @@ func (l *Large) Put(frame []byte, mode Mode) Result {
 	return l.PutAfter(frame, Receiver{}, nil, mode)
 }
 
-// PutAfter appends a large message for the receiver to. The message isn't sent until the latch
-// after, which may be nil, is open. The queue takes ownership of frame.
+// PutAfter appends a large message for the given receiver. If after isn't nil, the message isn't
+// sent until that latch is open. The queue takes ownership of frame.
 func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mode) Result {
 	l.mu.Lock()
 	fits := l.inParts.messages < maxLargeCount && l.inParts.bytes+len(frame) <= l.max
@@ -118,15 +118,15 @@ func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mod
 // senders of small messages can skip Leads and Follow. It takes no lock.
 func (l *Large) HasUnsettled() bool { return l.unsettled.some.Load() }
 
-// Leads reports whether the receiver to has an unconfirmed message in this queue. If so, its next
-// message must use this queue too, in order not to overtake.
+// Leads reports whether the given receiver has an unconfirmed message in this queue. If so, its
+// next message must use this queue too, in order not to overtake.
 func (l *Large) Leads(to Receiver) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.unsettled.last[to] != 0
 }
 
-// Follow appends a copy of a small message if the receiver to has an unconfirmed message in this
+// Follow appends a copy of a small message if its receiver has an unconfirmed message in this
 // queue. Otherwise the status is [Unrelated], and the caller uses the ordinary queue.
 func (l *Large) Follow(frame []byte, to Receiver, mode Mode) Result {
 	l.mu.Lock()
@@ -259,8 +259,8 @@ func (l *Large) Open(s *Stream, peer proto.Identity, _ *proto.Form) (dropped, to
 	return nil, tooLarge
 }
 
-// convert decompresses the queued messages if the peer's capabilities can don't include
-// compression. It removes and returns the messages that exceed the peer's size limit.
+// convert decompresses the queued messages if the peer's capabilities don't include compression. It
+// removes and returns the messages that exceed the peer's size limit.
 func (l *Large) convert(can proto.Capabilities) (tooLarge [][]byte) {
 	l.filter(func(_ int, e *largeEntry) bool {
 		again, ok := e.frame, true

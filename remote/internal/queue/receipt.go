@@ -16,8 +16,8 @@ type receipts struct {
 	probe   probe
 }
 
-// receipt is a latch that opens when the first position messages of a queue have been delivered by
-// the peer, or are lost.
+// receipt is a latch that opens when all messages up to a certain position in a queue have been
+// delivered by the peer, or are lost.
 type receipt struct {
 	position uint64
 	latch    *actor.Latch
@@ -30,8 +30,8 @@ type probe struct {
 	position uint64 // number of messages that the ping's answer will confirm
 }
 
-// await returns a latch that opens when the first position messages are confirmed or lost, or nil
-// if they already are. position must not be lower than in earlier calls.
+// await returns a latch that opens when all messages up to the given position in the queue are
+// confirmed or lost, or nil if they already are. position must not be lower than in earlier calls.
 func (r *receipts) await(position uint64) *actor.Latch {
 	if position <= r.settled {
 		return nil
@@ -54,8 +54,8 @@ func (r *receipts) answered(pongs uint64) []*actor.Latch {
 	return r.settle(p.position)
 }
 
-// settle records that the first position messages are confirmed or lost. It returns the latches
-// that were waiting for them, which the caller opens after unlocking.
+// settle records that all messages up to the given position in the queue are confirmed or lost. It
+// returns the latches that were waiting for them, which the caller opens after unlocking.
 func (r *receipts) settle(position uint64) (due []*actor.Latch) {
 	r.settled = max(r.settled, position)
 	for len(due) < len(r.waiting) && r.waiting[len(due)].position <= r.settled {
