@@ -19,11 +19,13 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// validation returns how a struct is checked. Its leaves may change between two calls.
+// validation returns a function that validates the given config struct, or nil if the struct has no
+// validation of its own. The function reads the struct at each call, so the caller can change
+// fields and validate again.
 func validation(of reflect.Value) func() error {
 	switch c := of.Addr().Interface().(type) {
 	case *membership.Config:
-		return nil // it is checked with the cluster's
+		return nil // validateCluster checks it as part of cluster.Config
 	case *cluster.Config:
 		return func() error { return validateCluster(*c) }
 	case *management.Config:
@@ -41,7 +43,7 @@ func validation(of reflect.Value) func() error {
 	return nil
 }
 
-// noPort is the address of a management that opens no port.
+// noPort is the value of management.listen with which the management API opens no port.
 const noPort = "none"
 
 func validateManagement(c management.Config) error {
@@ -51,7 +53,8 @@ func validateManagement(c management.Config) error {
 	return c.Validate()
 }
 
-// validateCluster also checks what a node finds out only when it joins.
+// validateCluster validates c, including the membership settings and seed addresses whose errors a
+// node would otherwise discover only when it joins.
 func validateCluster(c cluster.Config) error {
 	m := c.Membership
 	m.Roles, m.AppVersion, m.Seeds = c.Roles, c.AppVersion, c.Seeds
@@ -67,7 +70,8 @@ func validateCluster(c cluster.Config) error {
 	return errors.Join(errs...)
 }
 
-// validateListen checks what in an address to listen on Validate leaves to the network.
+// validateListen checks the IP address and port number of a listen address. The Validate methods
+// leave these checks to the call that binds the port.
 func validateListen(listen string) error {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
@@ -82,11 +86,12 @@ func validateListen(listen string) error {
 	return nil
 }
 
-// check reports leaves whose values are out of range. Other errors may be the program's to
-// fix: it can set more fields before it uses the struct, which reports what is left then.
+// check validates a decoded struct, and reports the errors that are caused by its leaves, the
+// fields that the file or the environment has set. A leaf causes an error if replacing its value
+// with a harmless substitute makes the error disappear.
 //
-// So a leaf is to blame for an error if another value, that fits almost everywhere, makes the
-// error go away.
+// Other errors are ignored, because the program may set more fields before it uses the struct. The
+// function that receives the struct reports any errors that remain.
 func (d *decoder) check(of reflect.Value, leaves []leaf) {
 	validate := validation(of)
 	if validate == nil {
@@ -103,7 +108,7 @@ func (d *decoder) check(of reflect.Value, leaves []leaf) {
 		}
 		d.fail(l.from, "%s", l.blame(wrong))
 		d.blamed = append(d.blamed, *l)
-		l.field.SetZero() // to see what else is wrong
+		l.field.SetZero() // reveals further errors; restored below
 	}
 	for i, l := range leaves {
 		l.field.Set(had[i])
@@ -116,7 +121,8 @@ func copyOf(v reflect.Value) reflect.Value {
 	return c
 }
 
-// culprit returns the first leaf that is to blame for an error, and the error.
+// culprit returns the first leaf that causes one of the error messages in wrong, together with that
+// message. It returns nil if changing a single leaf removes none of the errors.
 func culprit(leaves []leaf, wrong []string, validate func() error) (*leaf, string) {
 	for _, w := range wrong {
 		for i, l := range leaves {
@@ -138,7 +144,9 @@ func culprit(leaves []leaf, wrong []string, validate func() error) (*leaf, strin
 	return nil, ""
 }
 
-// substitutes returns values that fit almost everywhere. A truth value is never out of range.
+// substitutes returns replacement values for v that pass almost every validation, for use in
+// finding the cause of an error. It returns none for a zero value or a Boolean, which are never out
+// of range.
 func substitutes(v reflect.Value) (all []reflect.Value) {
 	texts := []string{"x", "localhost:1", "/user/x"}
 	switch {
@@ -172,7 +180,8 @@ func messages(err error) (all []string) {
 	return all
 }
 
-// blame puts the key into an error that names the field.
+// blame rewrites the validation message wrong so that it begins with the leaf's configuration key
+// instead of the Go field name.
 func (l leaf) blame(wrong string) string {
 	before, after, found := strings.Cut(wrong, l.name)
 	if found && !strings.Contains(before, " ") {

@@ -10,39 +10,43 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Config has the settings of a node. Embed it in a struct of your own to have more settings in
+// Config holds the settings of a node. Embed it in a struct of your own to keep more settings in
 // the same file.
 type Config struct {
 	// System configures the actor system, for [actor.NewSystem].
 	System actor.Config
 	// Cluster configures this node of the cluster, for [cluster.Start].
 	Cluster cluster.Config
-	// Management configures access over HTTP, for [management.Start].
+	// Management configures the HTTP management API, for [management.Start].
 	Management management.Config
-	// Sharding has what all types of entities have in common. See [Or].
+	// Sharding holds the sharding settings that apply to all entity types. See [Or].
 	Sharding sharding.Config[any]
-	// EntityTypes has a section for each type of entities that differs from Sharding, by the type's
-	// name. A section has the keys of Sharding, and takes from Sharding what it doesn't mention.
-	// The program applies it with config.Entities.
+	// EntityTypes overrides Sharding for individual entity types, by the type's name. Each section
+	// accepts the same keys as Sharding, and inherits the values that it doesn't set. The program
+	// applies a section by calling config.Entities.
 	EntityTypes map[string]sharding.Config[any]
 
-	zeroed map[string][]string // by type of entities: the fields that its section sets to zero
+	// zeroed lists, for each entity type, the fields that its section explicitly sets to zero.
+	// These fields don't inherit from Sharding.
+	zeroed map[string][]string
 }
 
 //go:embed reference.yaml
 var allKeys string
 
-// Reference returns a file with all keys, their defaults and comments. Of values that can be written
-// in several ways, all are there, switched off by a #. A node behaves the same with the file as without it,
-// unless the file overrides a value that the program has set before [Load].
+// Reference returns the text of a YAML file that lists all keys with their defaults and comments.
+// Where a setting has several alternatives, all of them are listed, commented out. Loading the file
+// doesn't change a node's behaviour, unless the file overrides a value that the program has set
+// before [Load].
 func Reference() string { return allKeys }
 
-// Or returns first with the fields of second where its own are zero, also inside of structs and
-// maps. Fields that second doesn't have with the same type stay as they are. So a program can
-// write down what it decides, and leave the rest to a file.
+// Or returns a copy of the struct first, with each zero field replaced by the field of the same
+// name and type in second. Nested structs are merged recursively, and maps by key. A program can
+// thus set some fields in code, and leave the others to a file.
 //
-// Remembered entities run until they stop themselves, so a [sharding.Config] with Remember takes no
-// settings of passivation. [Entities] also applies the section of the entities' type.
+// If first is a [sharding.Config] with Remember, the passivation settings aren't copied, because
+// remembered entities run until they stop themselves. Use [Entities] to apply the entity type's own
+// section as well.
 func Or[T, U any](first T, second U) T {
 	if to, from := reflect.ValueOf(&first).Elem(), reflect.ValueOf(second); to.Kind() == reflect.Struct && from.Kind() == reflect.Struct {
 		fill(to, from)
@@ -68,7 +72,8 @@ func fill(to, from reflect.Value) {
 	}
 }
 
-// union returns a map with the entries of both. Those of first win.
+// union returns a new map with the entries of first and second. If both contain a key, the value
+// from first is used.
 func union(first, second reflect.Value) reflect.Value {
 	all := reflect.MakeMap(first.Type())
 	for _, m := range []reflect.Value{second, first} {

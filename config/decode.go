@@ -15,45 +15,50 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
+// decoder copies a tree of parsed values into a config struct, and collects the errors and
+// warnings.
 type decoder struct {
 	forms    catalog
 	into     reflect.Value
-	root     reflect.Type // of into
-	all      func() []place
+	root     reflect.Type // type of the struct that is being loaded
+	all      func() []keyPath
 	errs     []error
 	warnings []string
 	leaves   []leaf
-	field    field    // whose value is being decoded
-	failed   []string // the names in Go of fields that stay unset because of an error
-	blamed   []leaf   // whose values are out of range
+	field    field    // struct field whose value is being decoded
+	failed   []string // Go names of the fields left unset because of an error
+	blamed   []leaf   // fields whose values were reported as out of range
 	secrets  redactor
 	keys     map[*transport.TLS]*transport.Keys
 }
 
 func newDecoder(forms catalog, into any) *decoder {
 	v := reflect.ValueOf(into).Elem()
-	all := sync.OnceValue(func() []place { return forms.settings(v.Type()) })
+	all := sync.OnceValue(func() []keyPath { return forms.settings(v.Type()) })
 	return &decoder{forms: forms, into: v, root: v.Type(), all: all, keys: map[*transport.TLS]*transport.Keys{}}
 }
 
-// leaf is a field that was set, with its place.
+// leaf is a struct field that the file or an environment variable has set, together with its key
+// and the source of its value.
 type leaf struct {
 	path  string
 	from  *value
 	field reflect.Value
-	name  string // of the field in Go
+	name  string // Go name of the field, such as "Seeds"
 }
 
 func (d *decoder) fail(v *value, format string, args ...any) {
 	d.errs = append(d.errs, problem{v, fmt.Sprintf(format, args...)})
 }
 
-// warn reports a variable that is probably a mistake, but doesn't stop a node.
+// warn records a warning about an environment variable that is probably a mistake. A warning
+// doesn't prevent the node from starting.
 func (d *decoder) warn(variable *value, format string, args ...any) {
 	d.warnings = append(d.warnings, oneLine(problem{variable, fmt.Sprintf(format, args...)}.Error()))
 }
 
-// decode puts v into to, as t is written: that is the type of to, or one that stands for it.
+// decode stores the parsed value v in to. t determines the syntax: it is the type of to, or a
+// substitute such as byteSize. path is the configuration key, for error messages.
 func (d *decoder) decode(to reflect.Value, t reflect.Type, v *value, path string) {
 	if !v.sets(t) {
 		return
@@ -83,7 +88,8 @@ func (d *decoder) decode(to reflect.Value, t reflect.Type, v *value, path string
 	}
 }
 
-// table adds to what the map has.
+// table decodes the mapping v into the Go map to. Existing entries are kept, and merged with the
+// entries of v that have the same key.
 func (d *decoder) table(to reflect.Value, t reflect.Type, v *value, path string) {
 	all := union(to, to)
 	for _, key := range v.keys {
@@ -104,7 +110,9 @@ func (d *decoder) table(to reflect.Value, t reflect.Type, v *value, path string)
 	to.Set(all)
 }
 
-// inside decodes a value that is copied afterwards, so its leaves can't be changed any more.
+// inside calls decode, and discards the leaves that it records. Use it when decoding into a
+// temporary value, such as a map entry: once that value has been copied, changing its leaves would
+// have no effect.
 func (d *decoder) inside(decode func()) {
 	n := len(d.leaves)
 	decode()
@@ -144,7 +152,8 @@ func (d *decoder) object(to reflect.Value, t reflect.Type, v *value, path string
 
 func join(path, key string) string { return strings.TrimPrefix(path+"."+key, ".") }
 
-// form decodes a value that is written in one of several forms.
+// form decodes v into to, a field that isn't plain data. all lists the possible forms of the
+// field's type; if there are several, v must select one by name.
 func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 	f := all[0]
 	if len(all) > 1 {
@@ -174,21 +183,22 @@ func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 	if len(d.errs) > failed {
 		return
 	}
-	made, err := f.end(d, written)
+	result, err := f.end(d, written)
 	if err != nil {
 		d.fail(v, "%s: %s", path, err)
 		return
 	}
-	to.Set(reflect.ValueOf(made).Convert(to.Type()))
+	to.Set(reflect.ValueOf(result).Convert(to.Type()))
 }
 
-// choose returns the form that a value names, and what is written for it; -1 if it names none.
+// choose returns the index in all of the form that v names, or -1 if there is none. It also returns
+// the settings that v has below that name.
 func choose(all []form, v *value) (int, *value) {
 	name, inner := setting.Trim(v.text), (*value)(nil)
 	if v.kind == mapping && len(v.keys) == 1 {
 		name, inner = v.keys[0], v.fields[v.keys[0]]
 	}
-	if inner == nil || inner.kind == nothing { // only the name
+	if inner == nil || inner.kind == nothing { // the form's name alone, without settings
 		inner = &value{source: v.source, line: v.line, kind: mapping}
 	}
 	i := slices.IndexFunc(all, func(f form) bool { return f.name == name })
@@ -199,15 +209,17 @@ func choose(all []form, v *value) (int, *value) {
 }
 
 func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
-	if t == reflect.TypeFor[secret]() && distance(key, nearest(key, []string{"file", "variable"})) > maxTypos { // it may be the secret
+	// Don't quote the key: it may be the secret.
+	if t == reflect.TypeFor[secret]() && distance(key, nearest(key, []string{"file", "variable"})) > maxTypos {
 		d.fail(v, "%s has an unknown key: want file or variable, which say where the secret is", path)
 		return
 	}
-	if end := strings.IndexAny(key, ":= "); end > 0 && v.kind == nothing { // a secret may follow
+	// Truncate the key: the remainder may be a secret.
+	if end := strings.IndexAny(key, ":= "); end > 0 && v.kind == nothing {
 		d.fail(v, "unknown key %s…: write a colon and a space between a key and its value", join(path, key[:end]))
 		return
 	}
-	if first, rest, dotted := strings.Cut(key, "."); dotted && slices.ContainsFunc(d.all(), func(s place) bool { return s.path == join(path, key) }) {
+	if first, rest, dotted := strings.Cut(key, "."); dotted && slices.ContainsFunc(d.all(), func(s keyPath) bool { return s.path == join(path, key) }) {
 		d.fail(v, "unknown key %s: write %s indented below %s", join(path, key), rest, first)
 		return
 	}
@@ -224,7 +236,7 @@ func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
 	}
 	meant := nearest(key, names)
 	if meant == "" || distance(plain(key), plain(meant)) > maxTypos { // wrong indentation is more likely
-		if i := slices.IndexFunc(d.all(), func(s place) bool { return s.path[strings.LastIndex(s.path, ".")+1:] == key }); i >= 0 {
+		if i := slices.IndexFunc(d.all(), func(s keyPath) bool { return s.path[strings.LastIndex(s.path, ".")+1:] == key }); i >= 0 {
 			meant = d.all()[i].path
 		}
 	}

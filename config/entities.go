@@ -18,28 +18,30 @@ const (
 	entityTypesKey   = "entityTypes"
 )
 
-// Entities completes the config of a type of entities, for [sharding.Start]. What the program says
-// in own wins, then the section of own.Name in c.EntityTypes, then c.Sharding. A zero that a file
-// has in the section stands for the default, whatever c.Sharding says.
+// Entities fills in own, the config of one entity type, for [sharding.Start]. Non-zero fields of
+// own take precedence, followed by the section c.EntityTypes[own.Name], and then by c.Sharding. If
+// the file explicitly sets a field to zero in the section, the field gets its default, regardless
+// of c.Sharding.
 //
-// Remembered entities take no settings of passivation from c.Sharding. In the section of their type
-// such settings are an error when they start.
+// Remembered entities don't inherit the passivation settings of c.Sharding. Passivation settings in
+// their own section cause an error when the entity type starts.
 func Entities[M any](own sharding.Config[M], c Config) sharding.Config[M] {
 	c.fillEntities(&own, own.Name, &own.Remember)
 	return own
 }
 
-// fillEntities is [Entities] for a pointer to a sharding.Config. remember points to its field Remember.
+// fillEntities is the non-generic part of [Entities]. config is a pointer to a sharding.Config, and
+// remember points to that config's field Remember.
 func (c *Config) fillEntities(config any, name string, remember *sharding.EntityStore) {
 	section, general := c.EntityTypes[name], c.Sharding
 	for _, field := range c.zeroed[name] {
 		reflect.ValueOf(&general).Elem().FieldByName(field).SetZero()
 	}
 	if general.EntitiesMax == 0 && c.Sharding.EntitiesMax != 0 {
-		general.Passivation = nil // the section has lifted the limit that the strategy is for
+		general.Passivation = nil // the section has removed the limit that the strategy enforces
 	}
 	own, given := reflect.ValueOf(config).Elem(), *remember
-	*remember = nil // so that fill drops nothing of the section
+	*remember = nil // otherwise fill would skip the section's passivation settings
 	fill(own, reflect.ValueOf(section))
 	if given != nil {
 		*remember = given
@@ -47,8 +49,8 @@ func (c *Config) fillEntities(config any, name string, remember *sharding.Entity
 	fill(own, reflect.ValueOf(general))
 }
 
-// CheckEntityTypes returns an error for each section of c.EntityTypes whose type hasn't been started
-// on a system, which is how a misspelt name shows. Call it after the last [sharding.Start].
+// CheckEntityTypes returns an error for each section of c.EntityTypes whose entity type hasn't been
+// started on sys. This detects misspelt type names. Call it after the last [sharding.Start].
 func CheckEntityTypes(sys *actor.System, c Config) error {
 	var started []string
 	for _, region := range sharding.Regions(sys) {
@@ -67,12 +69,13 @@ func isPassivation(field string) bool {
 	return field == "PassivateAfter" || field == "EntitiesMax" || field == "Passivation"
 }
 
-// remembers reports whether a struct is the config of remembered entities.
+// remembers reports whether config is a sharding.Config with Remember set.
 func remembers(config reflect.Value) bool {
 	return nameOf(config.Type()) == "sharding.Config" && !config.FieldByName("Remember").IsNil()
 }
 
-// noteZeros records the settings that the section of a type of entities sets to zero.
+// noteZeros records in Config.zeroed which fields the section of the named entity type explicitly
+// sets to zero.
 func (d *decoder) noteZeros(name string, section reflect.Value, written *value) {
 	c := d.config()
 	for _, f := range fieldsOf(section.Type()) {
@@ -87,7 +90,8 @@ func (d *decoder) noteZeros(name string, section reflect.Value, written *value) 
 	}
 }
 
-// config returns the Config that is being filled, or an empty one if the struct has none.
+// config returns the Config inside the struct that is being loaded, or an empty Config if the
+// struct contains none.
 func (d *decoder) config() *Config { return cmp.Or(findConfig(d.into), &Config{}) }
 
 func findConfig(in reflect.Value) *Config {

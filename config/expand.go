@@ -11,11 +11,12 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// maxNesting bounds references in the defaults of references.
+// maxNesting is the maximum depth of nested variable references, as in ${A:-${B}}.
 const maxNesting = 16
 
-// expand replaces the references to environment variables in a text, as a shell does. Errors don't
-// quote the text, which may contain a password.
+// expand replaces the ${NAME} references in s with the values of environment variables, as a shell
+// does, and registers those values with secrets. Errors don't quote s, which may contain a
+// password.
 func expand(s string, secrets *redactor) (string, error) {
 	var out strings.Builder
 	for {
@@ -45,7 +46,8 @@ func expand(s string, secrets *redactor) (string, error) {
 	}
 }
 
-// closingBrace returns the end of the reference whose content begins s, or -1.
+// closingBrace returns the index of the brace that closes a variable reference, where s is the text
+// after "${". It returns -1 if the brace is missing or the nesting is too deep.
 func closingBrace(s string) int {
 	for i, depth := 0, 1; i < len(s) && depth <= maxNesting; i++ {
 		if strings.HasPrefix(s[i:], "${") {
@@ -60,10 +62,11 @@ func closingBrace(s string) int {
 	return -1
 }
 
-// referenceForms match a name, an operator and its argument. Before a colon, a name may have dashes.
+// referenceForms match the contents of ${...}, and capture the variable's name, the operator (such
+// as ":-") and its argument. The name may contain dashes only if the operator begins with a colon.
 var referenceForms = []*regexp.Regexp{regexp.MustCompile(`(?s)^([\w.-]+)(:[-?+])(.*)$`), regexp.MustCompile(`(?s)^([\w.]+)([-?+]|$)(.*)$`)}
 
-// resolve returns the value of what is between ${ and }.
+// resolve evaluates a variable reference, given as the text between "${" and "}".
 func resolve(reference string, secrets *redactor) (string, error) {
 	name, operator, argument, err := splitReference(reference)
 	if err != nil {
@@ -101,8 +104,10 @@ func splitReference(reference string) (name, operator, argument string, err erro
 	return "", "", "", errors.New("unknown form of ${…}: write ${NAME}, ${NAME:-default} or ${NAME:?message}, or $${ for these characters themselves")
 }
 
-// trimLine removes the line end and the byte order mark that a variable gets from the file that set it.
+// trimLine removes a trailing line break and a leading byte order mark, which an environment
+// variable may contain if it was set from a file.
 func trimLine(s string) string { return strings.TrimRight(strings.TrimPrefix(s, "\uFEFF"), "\r\n") }
 
-// placeholder matches references in the syntax of shells, Kubernetes, Windows and templates.
+// placeholder matches variable references in syntaxes that this package doesn't expand: $NAME,
+// $(NAME), %NAME% and {{...}}.
 var placeholder = regexp.MustCompile(`(?:^|[^$])\$\(?[A-Z_][A-Z0-9_]+\b|^%[A-Z_][A-Z0-9_]+%|\{\{.*\}\}`)

@@ -13,17 +13,18 @@ import (
 // byteSize is a number of bytes, such as 4MiB.
 type byteSize int64
 
-// field is a field of a struct as it is written.
+// field describes how a field of a config struct appears in the configuration file.
 type field struct {
 	key     string
 	index   []int
 	typ     reflect.Type
-	name    string // such as "cluster.Config.Seeds"
-	builtIn bool   // its struct is Troupe's
-	inCode  string // why it can't be written; empty: it can
+	name    string // qualified Go name, such as "cluster.Config.Seeds"
+	builtIn bool   // set if Troupe, not the application, declares the field
+	inCode  string // why the field can only be set in code; usually empty
 }
 
-// fieldsOf returns the exported fields of a struct. Embedded structs add theirs.
+// fieldsOf returns the fields of the struct type t that are settings, including the fields of
+// embedded structs.
 func fieldsOf(t reflect.Type) (all []field) {
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -33,7 +34,7 @@ func fieldsOf(t reflect.Type) (all []field) {
 		if f.Anonymous && f.Type.Kind() == reflect.Struct {
 			for _, inner := range fieldsOf(f.Type) {
 				if own, ok := t.FieldByName("EntityTypes"); ok && len(own.Index) == 1 && inner.name == entityTypesField {
-					continue // the program had this key first
+					continue // the program's own EntityTypes field takes precedence
 				}
 				inner.index = append([]int{i}, inner.index...)
 				all = append(all, inner)
@@ -65,16 +66,16 @@ func nameOf(t reflect.Type) string {
 	return strings.TrimPrefix(t.PkgPath(), module) + "." + name
 }
 
-// style is how values of a type are written.
+// style is the YAML shape in which the values of a Go type are written.
 type style uint8
 
 const (
 	unwritten style = iota
 	scalar
-	array  // a list
-	table  // a mapping with keys of the user
-	object // a mapping whose keys are fields
-	choice // a mapping with one key, which names a form, or just that name
+	array  // a YAML list, for a Go slice
+	table  // a YAML mapping with arbitrary keys, for a Go map
+	object // a YAML mapping whose keys are the fields of a struct
+	choice // the name of an alternative, alone or as a mapping's only key
 )
 
 func (c catalog) styleOf(t reflect.Type) style {
@@ -105,26 +106,31 @@ func (c catalog) styleOf(t reflect.Type) style {
 	return unwritten
 }
 
-// verbatim reports whether the texts of a field stay exactly as they are written. Any character may
-// matter in a program's own settings, in a password, and in what nodes compare.
+// verbatim reports whether the field's strings are kept exactly as written, without trimming or
+// unquoting. That applies where any character may matter: in the program's own settings, in a URL
+// with a password, and in settings that nodes compare.
 func (f field) verbatim() bool {
 	return !f.builtIn || f.name == "persistence/postgres.Database.URL" || strings.HasPrefix(f.name, "cluster/membership.Setting.")
 }
 
-// yieldsVariable reports whether a program's own setting gets a variable that names this field too. Programs had such settings before Troupe had the field.
+// yieldsVariable reports whether f has the lower priority when an environment variable matches both
+// f and one of the program's own settings. This keeps programs working that defined such a setting
+// before Troupe added the field.
 func (f field) yieldsVariable() bool {
 	return f.name == "github.com/troupe-go/troupe.StoreSettings.SQL"
 }
 
-// branch is a key below a type, and what is written there.
+// branch is one of the keys that may appear in the YAML mapping for a Go type, together with the
+// type of its value.
 type branch struct {
 	key   string
 	typ   reflect.Type
-	alone bool // it excludes the others
+	alone bool // set if the key is one of several exclusive alternatives
 	field field
 }
 
-// branches returns the keys below a type. Lists and tables have none of their own.
+// branches returns the keys that may appear in the YAML mapping for t: the fields of a struct, or
+// the names of the type's alternative forms. It returns nil for scalars, slices and maps.
 func (c catalog) branches(t reflect.Type) (all []branch) {
 	switch f := c[t]; {
 	case len(f) == 1:
@@ -146,12 +152,14 @@ func (c catalog) branches(t reflect.Type) (all []branch) {
 	return all
 }
 
-// words are the names of numbers that stand for something.
+// words lists, for each enumeration type, the names that the file uses for the values 0, 1, 2 and
+// so on.
 var words = map[reflect.Type][]string{
 	reflect.TypeFor[membership.Compatibility](): {"enforce", "warn", "ignore"},
 	reflect.TypeFor[remote.Class]():             {"member", "client", "observer"},
 }
 
+// sizes is the set of fields that hold a number of bytes, and accept a unit as in 4MiB.
 var sizes = map[string]bool{
 	"actor.Config.MailboxBytes":      true,
 	"client.Config.BufferMax":        true,
@@ -164,6 +172,7 @@ var sizes = map[string]bool{
 	"remote.Config.MemoryMax":        true,
 }
 
+// addresses is the set of fields that hold node addresses, and also accept a node's URL.
 var addresses = map[string]bool{
 	"client.Config.Contacts":    true,
 	"cluster.Config.Advertise":  true,
@@ -174,13 +183,14 @@ var addresses = map[string]bool{
 	"remote.Config.Listen":      true,
 }
 
+// secrets is the set of string fields whose values must not be written in the configuration file.
 var secrets = map[string]bool{
 	"cluster/bootstrap.Config.Token": true,
 	"management.Config.Token":        true,
 }
 
-// inCode are fields that can only be set in code, each with the reason. If the program offers a form
-// for the type of one, with [As], files can set it, too.
+// inCode lists the fields that can only be set in code, each with the reason for the error message.
+// A file can set such a field after all if the program uses [As] to provide a form for its type.
 var inCode = map[string]string{
 	"actor.Config.Clock":    "code",
 	"actor.Config.Executor": "code",

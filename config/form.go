@@ -20,18 +20,21 @@ import (
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
-// form is a way to write a value whose type isn't plain data, such as an interface.
+// form describes one way to write a value that isn't plain data, such as an interface, in the
+// configuration file.
 type form struct {
-	name    string       // by which it is chosen if the type has several forms
-	about   string       // for the reference; empty: the comment of the type says enough
-	written reflect.Type // what is written
-	pointer bool         // the value is the pointer to what is written, not that itself
-	// make makes the value from a pointer to what is written. Default nil: it is the value.
+	name    string       // key that selects this form if the type has several
+	about   string       // description for reference.yaml; may be empty
+	written reflect.Type // plain type that the YAML is decoded into
+	pointer bool         // set if the result is a pointer to the decoded value
+	// make converts a pointer to the decoded value into the field's value. If it is nil, the
+	// decoded value is used directly.
 	make func(*decoder, any) (any, error)
 }
 
-// begin returns a pointer to what is written. It has what the program has chosen already, if that
-// has the same form.
+// begin returns a pointer to the value that the YAML is to be decoded into. If the program has
+// already set the field to a value of this form, decoding starts from that value, so its other
+// fields are kept.
 func (f form) begin(to reflect.Value) reflect.Value {
 	written := reflect.New(f.written)
 	if f.make != nil || to.IsNil() {
@@ -46,7 +49,7 @@ func (f form) begin(to reflect.Value) reflect.Value {
 	return written
 }
 
-// end returns the value, given a pointer to what is written.
+// end converts written, the pointer from begin, into the field's value after decoding.
 func (f form) end(d *decoder, written reflect.Value) (any, error) {
 	switch {
 	case f.make != nil:
@@ -57,49 +60,52 @@ func (f form) end(d *decoder, written reflect.Value) (any, error) {
 	return written.Elem().Interface(), nil
 }
 
-// itself is the form of a value that is written with its own fields.
-func itself[T any]() form {
+// valueForm returns the form in which a T is decoded directly from the file. The form is named
+// after T.
+func valueForm[T any]() form {
 	t := reflect.TypeFor[T]()
 	return form{name: setting.Key(t.Name()), written: t}
 }
 
-// pointed is itself for values that are used by pointer.
-func pointed[T any]() form {
-	f := itself[T]()
+// pointerForm is like valueForm, but the resulting value is a *T.
+func pointerForm[T any]() form {
+	f := valueForm[T]()
 	f.pointer = true
 	return f
 }
 
-// made is the form of a value that is made from something else.
-func made[W, T any](name, about string, make func(W) (T, error)) form {
+// convertedForm returns a form in which the file contains a W, which make converts into a T.
+func convertedForm[W, T any](name, about string, make func(W) (T, error)) form {
 	return form{name: name, about: about, written: reflect.TypeFor[W](), make: func(_ *decoder, w any) (any, error) { return make(*w.(*W)) }}
 }
 
-// firstOf never fails; forms need an error.
+// firstOf adapts bootstrap.FirstOf to the signature that a form requires. It never fails.
 func firstOf(all []bootstrap.Discovery) (bootstrap.Discovery, error) {
 	return bootstrap.FirstOf(all...), nil
 }
 
-// Form is a further way to write a value in a file. See [As].
+// Form defines how values of an additional Go type are written in the configuration file. Create
+// one with [As].
 type Form struct {
 	of   reflect.Type
 	form form
 }
 
-// As returns a form for values of type T, which is mostly an interface: a strategy of your own, or a
-// store that this package doesn't import. The file has the fields of a W below the name, and
-// [Load] calls make with them. This makes leases in PostgreSQL available as
-// "cluster: {lease: {store: {postgres: {url: …}}}}":
+// As returns a [Form] that lets the configuration file set fields of type T. T is usually an
+// interface, for a strategy of your own or a store that this package doesn't import. [Load] decodes
+// the settings below the key name into a W, and calls make to convert that into a T. This example
+// makes leases in PostgreSQL available as "cluster: {lease: {store: {postgres: {url: …}}}}":
 //
 //	config.Load("shop.yaml", &s, config.As("postgres", postgres.Database.Leases))
 //
-// A form with the name of another one of T replaces it. If T has only one form, its name is left out.
+// The form replaces any existing form of T with the same name. If T has only one form, the file
+// omits the name.
 func As[W, T any](name string, make func(W) (T, error)) Form {
-	return Form{reflect.TypeFor[T](), made(name, "", make)}
+	return Form{reflect.TypeFor[T](), convertedForm(name, "", make)}
 }
 
-// catalog has the forms of the types that aren't plain data. With several forms, the value is a
-// mapping whose only key is the name of one.
+// catalog maps each type that isn't plain data to the forms in which it can be written. If a type
+// has several forms, the file selects one with a mapping whose only key is the form's name.
 type catalog map[reflect.Type][]form
 
 func (c catalog) with(more []Form) catalog {
@@ -114,33 +120,34 @@ func (c catalog) with(more []Form) catalog {
 	return c
 }
 
-// forms is what every file can use. To make a strategy or a discovery available, add it here.
+// forms is the catalog of built-in forms. To make a strategy or a discovery available in
+// configuration files, add it here.
 var forms = catalog{
-	reflect.TypeFor[cluster.Bootstrapper](): {itself[bootstrap.Config]()},
+	reflect.TypeFor[cluster.Bootstrapper](): {valueForm[bootstrap.Config]()},
 	reflect.TypeFor[bootstrap.Discovery](): {
-		itself[bootstrap.Static](), itself[bootstrap.DNS](), itself[bootstrap.Kubernetes](), itself[bootstrap.Consul](),
-		pointed[bootstrap.Etcd](), made("firstOf", "a list of discoveries; the first non-empty result is used", firstOf),
+		valueForm[bootstrap.Static](), valueForm[bootstrap.DNS](), valueForm[bootstrap.Kubernetes](), valueForm[bootstrap.Consul](),
+		pointerForm[bootstrap.Etcd](), convertedForm("firstOf", "a list of discoveries; the first non-empty result is used", firstOf),
 	},
 	reflect.TypeFor[downing.Strategy](): {
-		itself[downing.KeepMajority](), itself[downing.StaticQuorum](), itself[downing.KeepOldest](),
-		itself[downing.LeaseMajority](), itself[downing.All](), itself[downing.Off](),
+		valueForm[downing.KeepMajority](), valueForm[downing.StaticQuorum](), valueForm[downing.KeepOldest](),
+		valueForm[downing.LeaseMajority](), valueForm[downing.All](), valueForm[downing.Off](),
 	},
 	reflect.TypeFor[lease.Store](): {
-		made("etcd", "keys in etcd", etcd.New),
-		made("kubernetes", "leases of the Kubernetes API", kubernetes.New),
-		made("files", "a folder on the machine that all nodes share", lease.NewFiles),
+		convertedForm("etcd", "keys in etcd", etcd.New),
+		convertedForm("kubernetes", "leases of the Kubernetes API", kubernetes.New),
+		convertedForm("files", "a folder on the machine that all nodes share", lease.NewFiles),
 	},
 	reflect.TypeFor[sharding.Strategy](): {
-		itself[sharding.LeastShards](), itself[sharding.ConsistentHashing](), itself[sharding.LeastLoad](),
+		valueForm[sharding.LeastShards](), valueForm[sharding.ConsistentHashing](), valueForm[sharding.LeastLoad](),
 	},
 	reflect.TypeFor[passivation.Strategy](): {
-		itself[passivation.LRU](), itself[passivation.SegmentedLRU](), itself[passivation.MRU](),
-		itself[passivation.LFU](), itself[passivation.TinyLFU](),
+		valueForm[passivation.LRU](), valueForm[passivation.SegmentedLRU](), valueForm[passivation.MRU](),
+		valueForm[passivation.LFU](), valueForm[passivation.TinyLFU](),
 	},
-	reflect.TypeFor[transport.Transport](): {pointed[transport.TCP]()},
+	reflect.TypeFor[transport.Transport](): {pointerForm[transport.TCP]()},
 	reflect.TypeFor[*transport.TLS]():      {{written: reflect.TypeFor[nodeFiles](), make: nodeTLS}},
-	reflect.TypeFor[*tls.Config]():         {made("", "", tlsFiles.config)},
-	reflect.TypeFor[remote.Secret]():       {made("", "", secret.shared)},
-	reflect.TypeFor[secretText]():          {made("", "", secret.text)},
-	reflect.TypeFor[os.Signal]():           {made("", "", signalName.signal)},
+	reflect.TypeFor[*tls.Config]():         {convertedForm("", "", tlsFiles.config)},
+	reflect.TypeFor[remote.Secret]():       {convertedForm("", "", secret.shared)},
+	reflect.TypeFor[secretText]():          {convertedForm("", "", secret.text)},
+	reflect.TypeFor[os.Signal]():           {convertedForm("", "", signalName.signal)},
 }

@@ -9,12 +9,13 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// list decodes a list. A single value stands for a list of one, and a text may have several items.
+// list decodes v into the slice to. A single value counts as a list of one item, and a string may
+// contain several items separated by commas.
 func (d *decoder) list(to reflect.Value, t reflect.Type, v *value, path string) {
 	var items []*value
 	switch {
 	case v.kind == text && d.forms.isSecret(t.Elem()) && !strings.Contains(v.text, ","):
-		items = []*value{v} // with its line end; see secret.read
+		items = []*value{v} // keep the secret's line break; see secret.read
 	case v.kind == text && v.expanded():
 		items = v.unquoted().items()
 	default:

@@ -11,41 +11,43 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// Load sets the fields of a struct, usually a [Config], from a YAML file and then from the
-// environment variables that begin with TROUPE_. Without a file name, it only does the latter.
-// What neither mentions stays as it is. The keys are the names of the fields; the file
-// reference.yaml in this package has all of them. more are further forms of values, such as leases
-// in PostgreSQL; see [As].
+// Load sets the fields of the struct that into points to, usually a [Config], from a YAML file and
+// then from the environment variables that begin with TROUPE_. If file is "", it reads only the
+// environment. Fields that neither source mentions keep their values. The keys are the names of the
+// fields; the file reference.yaml in this package lists them all. more adds forms for further types
+// of values, such as leases in PostgreSQL; see [As].
 //
-// The error names everything that is wrong, with file and line or the variable, and into is
-// then of no use. Secrets appear in no error. Load reads the files that settings refer to, such
-// as keys, and blocks meanwhile. No file may be larger than 1 MiB.
+// The error lists every problem, each with its file and line or its variable, and never contains a
+// secret. After an error, into must not be used. Load blocks while it reads the files that the
+// settings refer to, such as TLS keys. No file may be larger than 1 MiB.
 //
-// A variable that is ignored or overridden causes a warning in the default logger of package slog; see
-// [Loader].
+// If a variable is ignored or overridden, Load writes a warning to the default logger of package
+// slog; use a [Loader] to change that.
 func Load(file string, into any, more ...Form) error { return Loader{Forms: more}.Load(file, into) }
 
-// Check is [Load] for settings that are complete: it also reports what [actor.NewSystem],
-// [cluster.Start], [management.Start] and [sharding.Start] would refuse if the program added
-// nothing, such as an exposed address without a secret. It starts no node, so it can't tell whether
-// a port is free.
+// Check is like [Load], but assumes that the program sets no further fields. It also reports the
+// settings that [actor.NewSystem], [cluster.Start], [management.Start] and [sharding.Start] would
+// reject, such as an externally reachable address without a secret. It starts no node, so it can't
+// detect that a port is in use.
 func Check(file string, into any, more ...Form) error { return Loader{Forms: more}.Check(file, into) }
 
-// Loader is [Load] and [Check] for a program that has further sources, such as flags. A program that
-// starts and checks with one Loader gets the same settings both times.
+// Loader provides [Load] and [Check] for a program that has further sources of settings, such as
+// flags. Use the same Loader for starting and for checking, so that both see the same settings.
 type Loader struct {
-	// Forms are further ways to write values; see [As]. Default: none.
+	// Forms defines how values of additional Go types are written in the file; see [As]. Default:
+	// none.
 	Forms []Form
 	// Warn receives each warning about a variable that is ignored or overridden. Default: the
 	// warning goes to the default logger of package slog.
 	Warn func(warning string)
-	// Complete applies the program's further sources, after the file and the variables. isSet reports
-	// whether the file or a variable has set a key such as "cluster.remote.plaintext", also to its zero
-	// value. Load calls Complete only if it has found no error. Default: nothing is applied.
+	// Complete applies the program's further sources of settings, after the file and the
+	// environment. isSet reports whether the file or a variable has set a key such as
+	// "cluster.remote.plaintext", even to its zero value. Load calls Complete only if it has found
+	// no error. Default: nothing is applied.
 	Complete func(isSet func(key string) bool) error
 }
 
-// Load is the function [Load], followed by Complete.
+// Load loads the settings as the function [Load] does, and then calls l.Complete.
 func (l Loader) Load(file string, into any) error {
 	d, err := l.decode(file, into)
 	if err != nil {
@@ -57,7 +59,7 @@ func (l Loader) Load(file string, into any) error {
 	return l.complete(d)
 }
 
-// Check is the function [Check], for the settings that Complete leaves.
+// Check loads the settings, calls l.Complete, and checks the result as the function [Check] does.
 func (l Loader) Check(file string, into any) error {
 	d, err := l.decode(file, into)
 	if err != nil {

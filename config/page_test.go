@@ -114,6 +114,6 @@ func TestThePageIsTrue(t *testing.T) {
 	prose, _, _ := strings.Cut(string(text), "## All settings")
 	all := forms.settings(reflect.TypeFor[Config]())
 	for _, key := range keyInText.FindAllStringSubmatch(prose, -1) {
-		require.True(t, slices.ContainsFunc(all, func(s place) bool { return s.path == key[1] }), "there is no %s", key[1])
+		require.True(t, slices.ContainsFunc(all, func(s keyPath) bool { return s.path == key[1] }), "there is no %s", key[1])
 	}
 }

@@ -14,14 +14,15 @@ type problem struct {
 	text  string
 }
 
-// Error begins with the file and the line, or with the variable.
+// Error returns the message, prefixed with the file and line or with the variable's name.
 func (p problem) Error() string { return p.where.at() + ": " + p.text }
 
-// report joins the problems in the order in which they are written, first those in the file. Each has
-// one line and no secret.
+// report joins the decoder's errors into one, or returns nil if there are none. The errors in the
+// file come first, sorted by line, followed by those in variables. Each message is reduced to one
+// line, and secrets are removed.
 func (d *decoder) report() error {
 	var errs []error
-	seen := map[string]bool{} // aliases repeat problems
+	seen := map[string]bool{} // a YAML alias repeats the errors of its anchor
 	for _, err := range d.errs {
 		if p, ok := errors.AsType[problem](err); ok {
 			p.text = oneLine(d.secrets.redact(p.text))
@@ -54,7 +55,8 @@ func (d *decoder) report() error {
 	return errors.Join(errs...)
 }
 
-// maxProblems bounds the report about a file that is no configuration at all.
+// maxProblems is the maximum number of errors in a report. It keeps the report short if the file
+// isn't a configuration file at all.
 const maxProblems = 100
 
 func oneLine(s string) string {
@@ -66,7 +68,8 @@ func oneLine(s string) string {
 	}, strings.ReplaceAll(s, "\n", "; "))
 }
 
-// nearest returns the name that is most like another, or "" if none is.
+// nearest returns the element of names that is most similar to name, or "" if none is similar
+// enough.
 func nearest(name string, names []string) string {
 	best, fewest := "", len(name)/2+1
 	for _, n := range names {
@@ -77,7 +80,8 @@ func nearest(name string, names []string) string {
 	return best
 }
 
-// plain returns a name without what is only a matter of spelling.
+// plain returns name in lower case and without dashes, underscores and spaces, for comparing
+// different spellings.
 func plain(name string) string {
 	return strings.ToLower(strings.NewReplacer("-", "", "_", "", " ", "").Replace(name))
 }

@@ -15,7 +15,7 @@ import (
 const hiddenText = "***"
 
 var (
-	// secretName matches the names of keys and variables that have secrets.
+	// secretName matches the names of keys and variables that probably hold secrets.
 	secretName = regexp.MustCompile(`(?i)(token|secrets?|passw(or)?d|pass|credentials?|api_?key)$`)
 
 	pemBlock    = regexp.MustCompile(`(?s)-----BEGIN .*`)
@@ -23,17 +23,20 @@ var (
 	dsnPassword = regexp.MustCompile(`(?i)\b(password=)('[^']*'|[^\s&"]+)`)
 )
 
-// redactor removes secrets from messages, also from those of other packages, which quote what they
-// refuse. Any variable that a file refers to may be a secret in the wrong place.
+// redactor removes secrets from error messages, including those of other packages, which quote the
+// values that they reject. It also hides the values of variables that the file refers to, because
+// any of them may be a secret that was used for the wrong key.
 type redactor struct {
 	replacements map[string]string
 }
 
-// Shorter texts are too likely to be ordinary words of a message.
+// Minimum lengths of the secrets and variable values that are redacted. Shorter strings are too
+// likely to be ordinary words of a message.
 const (
 	minSecret   = 4
 	minVariable = 8
-	// minPrefix is how much of a secret is recognised in a message that cuts it off.
+	// minPrefix is the number of leading bytes by which a secret is recognised in a message that
+	// has truncated it.
 	minPrefix = 16
 )
 
@@ -50,7 +53,8 @@ func (r *redactor) add(secret, replacement string) {
 	}
 }
 
-// addVariable has messages name a variable in place of its value, and of the items in its value.
+// addVariable makes redact replace value, and each list item in value, with "${name}". Short values
+// and IP addresses stay visible, unless name suggests a secret.
 func (r *redactor) addVariable(name, value string) {
 	for _, part := range slices.Concat([]string{value}, setting.SplitList(value), setting.Addresses(value)) {
 		_, notIP := netip.ParseAddr(part)
@@ -82,7 +86,8 @@ func (r *redactor) redact(message string) string {
 	return redactPatterns(message)
 }
 
-// redactPatterns removes the secrets that their form gives away: keys in PEM, and passwords in URLs.
+// redactPatterns removes the secrets that can be recognised by their syntax: PEM blocks, and
+// passwords in URLs and connection strings.
 func redactPatterns(s string) string {
 	s = pemBlock.ReplaceAllString(s, hiddenText)
 	s = urlPassword.ReplaceAllString(s, "${1}"+hiddenText+"@")

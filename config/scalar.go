@@ -22,7 +22,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// signalName is how a signal is written: by its name, such as SIGUSR1.
+// signalName is the name of a signal in the configuration file, such as SIGUSR1.
 type signalName string
 
 func (n signalName) signal() (os.Signal, error) {
@@ -32,7 +32,8 @@ func (n signalName) signal() (os.Signal, error) {
 	return nil, fmt.Errorf("%.100q: want one of %s", n, strings.Join(slices.Sorted(maps.Keys(signals)), ", "))
 }
 
-// scalar decodes a text. The error quotes it as it is written, so without the values of variables.
+// scalar parses the string v as a value of type t, and stores it in to. An error quotes the string
+// before expansion, so it doesn't reveal the values of variables.
 func (d *decoder) scalar(to reflect.Value, t reflect.Type, v *value, path string) {
 	if secretName.MatchString(path) {
 		d.secrets.add(v.text, hiddenText)
@@ -46,7 +47,9 @@ func (d *decoder) scalar(to reflect.Value, t reflect.Type, v *value, path string
 	}
 }
 
-// clean returns the text of a value in the form that Troupe's structs expect.
+// clean normalizes the string v for the field that is being decoded, for example by trimming white
+// space. It returns an error for common mistakes, such as an unexpanded placeholder or typographic
+// quotes.
 func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
 	if d.field.verbatim() && isText(t) {
 		return v.text, nil
@@ -56,7 +59,7 @@ func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
 		s, _ = setting.Unquote(s) // docker run --env-file keeps quotes
 	}
 	switch {
-	case d.field.name == "config.secret.Variable": // secret.read explains it
+	case d.field.name == "config.secret.Variable": // secret.read reports mistakes in this field
 	case placeholder.MatchString(v.written) && !strings.Contains(v.written, "${"):
 		return "", errors.New("has a placeholder that nothing has replaced: write ${NAME} for an environment variable")
 	case typographicQuotes.MatchString(s):
@@ -73,12 +76,13 @@ func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
 
 var typographicQuotes = regexp.MustCompile(`^[“”„‘’].*[“”‘’]$`)
 
-// isText reports whether a type takes any text, or parses it by rules of its own.
+// isText reports whether t is a string type, or parses text itself as an encoding.TextUnmarshaler.
+// Log levels don't count, because this package parses them.
 func isText(t reflect.Type) bool {
 	return t.Kind() == reflect.String || t != reflect.TypeFor[zerolog.Level]() && reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
-// setScalar puts a text into a field.
+// setScalar parses s as a value of type t, and stores the result in to.
 func setScalar(to reflect.Value, t reflect.Type, s string) error {
 	switch u := to.Addr().Interface().(type) {
 	case *zerolog.Level:
@@ -120,8 +124,8 @@ var (
 	decimalDigits = regexp.MustCompile(`^[-+]?\d[\d_]*$`)
 )
 
-// decimalOf returns a number of YAML, such as 0x10, 1e6 or 100_000, in decimal digits. Leading zeros
-// don't make it octal. Other texts stay as they are.
+// decimalOf converts a YAML number, such as 0x10, 1e6 or 100_000, to plain decimal notation.
+// Leading zeros don't indicate octal. Any other string is returned unchanged.
 func decimalOf(s string) string {
 	if decimalDigits.MatchString(s) {
 		return strings.ReplaceAll(s, "_", "")

@@ -16,27 +16,32 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// secretText is a secret in a field that is a text.
+// secretText is the type that the decoder substitutes for a string field that holds a secret, such
+// as a token.
 type secretText string
 
-// secret is how secrets are written.
+// secret specifies where a secret is read from.
 type secret struct {
-	// File is a file with the secret. White space at its ends doesn't count.
+	// File is the path of a file that contains the secret. Leading and trailing white space is
+	// ignored.
 	File string
 	// Variable is the name of an environment variable with the secret, instead of File.
 	Variable string
 
-	given string // by a variable of this package
+	given string // the secret itself, if a TROUPE_ variable supplied it
 }
 
-// variableName matches names that can't be mistaken for a secret.
+// variableName matches strings that are clearly the name of an environment variable rather than a
+// secret, and so are safe to quote in an error.
 var variableName = regexp.MustCompile(`^(?:[A-Z][A-Z0-9]*(?:_+[A-Z0-9]+)+|[a-z]+(?:_[a-z]+)+|[A-Z]{1,15})$`)
 
-// unreplaced matches a reference that a deployment has failed to expand. As a secret, anybody could guess it.
+// unreplaced matches a reference such as ${NAME} that the deployment has failed to expand. It must
+// not be accepted as a secret, because anybody could guess it.
 var unreplaced = regexp.MustCompile(`^\$(?:\{\w+\}|\(\w+\))$`)
 
-// read returns the secret with its line end and byte order mark. Remoting treats a secret with them
-// and without them as the same, and must still prove either form to nodes of release 0.2.
+// read returns the secret from its file or variable. It doesn't strip a byte order mark, or the
+// line break of a variable. Package remote ignores those characters, but needs the original bytes
+// as well to authenticate to nodes of release 0.2.
 func (s secret) read() (string, error) {
 	switch {
 	case unreplaced.MatchString(setting.Trim(s.given)):
@@ -73,7 +78,8 @@ func (s secret) shared() (remote.Secret, error) {
 	return remote.NewSecret([]byte(t))
 }
 
-// checkSizes refuses files that are too large for keys, or endless, before a library reads them whole.
+// checkSizes returns an error if one of the paths is a device, or a file larger than 1 MiB. Call it
+// before passing key files to a library that reads them whole.
 func checkSizes(paths ...string) error {
 	for _, path := range paths {
 		if info, err := os.Stat(path); err == nil && (info.Size() > setting.FileMax || info.Mode()&os.ModeDevice != 0) {
@@ -83,7 +89,7 @@ func checkSizes(paths ...string) error {
 	return nil
 }
 
-// nodeFiles is how the TLS of remoting is written. The files are in PEM.
+// nodeFiles configures TLS for the connections between nodes. The files are in PEM format.
 type nodeFiles struct {
 	// Certificate and Key name the files with this node's certificate and private key.
 	Certificate, Key string
@@ -91,8 +97,8 @@ type nodeFiles struct {
 	Authorities string
 	// Revocations is a file with the lists of revoked certificates. Default: none.
 	Revocations string
-	// Allow are patterns, one of which must match a name in the other end's certificate, such
-	// as "*.shop.internal". Default empty: every certificate that an authority has issued.
+	// Allow lists name patterns such as "*.shop.internal", one of which must match a name in the
+	// peer's certificate. Default empty: every certificate that an authority has issued.
 	Allow []string
 }
 
@@ -113,14 +119,16 @@ func nodeTLS(d *decoder, written any) (any, error) {
 	return t, nil
 }
 
-// watchKeys makes remoting notice when the files of its keys change.
+// watchKeys sets c.Keys to the keys that were loaded for c's transport, so that package remote
+// notices when the key files change.
 func (d *decoder) watchKeys(c *remote.Config) {
 	if tcp, ok := c.Transport.(*transport.TCP); ok && c.Keys == nil {
 		c.Keys = d.keys[tcp.TLS]
 	}
 }
 
-// tlsFiles is how other TLS is written. The files are in PEM.
+// tlsFiles configures TLS for connections other than those between nodes, such as HTTP. The files
+// are in PEM format.
 type tlsFiles struct {
 	// Certificate and Key name the files with the certificate to present and its private key. Both
 	// are read for each connection, so they can be replaced at any time.
@@ -131,8 +139,8 @@ type tlsFiles struct {
 	// ServerName is the name that the server's certificate must have. Default: the host that is
 	// called.
 	ServerName string
-	// ClientCertificates makes this server refuse clients without a certificate of one of the
-	// Authorities.
+	// ClientCertificates makes this server refuse clients that have no certificate issued by one of
+	// the Authorities.
 	ClientCertificates bool
 }
 
@@ -167,7 +175,8 @@ func (f tlsFiles) config() (*tls.Config, error) {
 	latest := new(atomic.Pointer[tls.Certificate])
 	latest.Store(&first)
 	current := func() (*tls.Certificate, error) {
-		// Files that don't belong together are being replaced at the moment.
+		// While the two files are being replaced, they may not match. Keep the last valid pair
+		// then.
 		if now, err := tls.LoadX509KeyPair(f.Certificate, f.Key); err == nil {
 			latest.Store(&now)
 		}

@@ -4,5 +4,6 @@ package config
 
 import "syscall"
 
-// signals are those that a program may get for a purpose of its own. Other systems have none.
+// signals lists the signals that a setting may name. It is empty, because only Unix has signals for
+// application-defined purposes.
 var signals = map[string]syscall.Signal{}

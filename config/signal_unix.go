@@ -4,5 +4,6 @@ package config
 
 import "syscall"
 
-// signals are those that a program may get for a purpose of its own.
+// signals lists the signals that a setting may name: those that are free for application-defined
+// purposes.
 var signals = map[string]syscall.Signal{"SIGHUP": syscall.SIGHUP, "SIGUSR1": syscall.SIGUSR1, "SIGUSR2": syscall.SIGUSR2}

@@ -24,17 +24,17 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// checkStart reports what the functions that start a node would refuse. whole is the place of a
-// problem that no single setting causes.
+// checkStart records the errors that starting a node with the decoded settings would produce. whole
+// is the source position to report for an error that no single setting causes.
 func (d *decoder) checkStart(whole *value) {
-	for _, l := range d.blamed { // reported already
+	for _, l := range d.blamed { // unset the fields whose errors are already reported
 		l.field.SetZero()
 		d.failed = append(d.failed, l.name)
 	}
 	c := d.config()
 	d.checkSection("system", whole, func() error { return c.System.Validate() })
 	d.checkSection("cluster", whole, func() error { return errors.Join(validateCluster(c.Cluster), validateBootstrap(c.Cluster)) })
-	d.checkSection("cluster", whole, func() error { return rehearseRemoting(c.Cluster) })
+	d.checkSection("cluster", whole, func() error { return dryRunRemoting(c.Cluster) })
 	d.checkSection("management", whole, func() error { return errors.Join(validateManagement(c.Management), validateServer(c)) })
 	for _, name := range slices.Sorted(maps.Keys(c.EntityTypes)) {
 		general := messages(validateEntities(c, Or(sharding.Config[any]{Name: "x"}, c.Sharding)))
@@ -47,7 +47,8 @@ func (d *decoder) checkStart(whole *value) {
 	d.checkSection("sharding", whole, func() error { return validateEntities(c, Or(sharding.Config[any]{Name: "x"}, c.Sharding)) })
 }
 
-// sectionOf returns the place of the section of a type of entities.
+// sectionOf returns the source position of the named entity type's section, or whole if there is no
+// such section.
 func (d *decoder) sectionOf(name string, whole *value) *value {
 	for _, l := range d.leaves {
 		if l.path == entityTypesKey {
@@ -57,8 +58,8 @@ func (d *decoder) sectionOf(name string, whole *value) *value {
 	return whole
 }
 
-// checkSection reports the errors of a section. It unsets the cause of each error to see the next,
-// since many checks stop at their first.
+// checkSection records the errors that validate finds in the named section. Many validations stop
+// at their first error, so it unsets the field that causes each error, and validates again.
 func (d *decoder) checkSection(section string, whole *value, validate func() error) {
 	var seen []string
 	for {
@@ -86,14 +87,18 @@ func (d *decoder) checkSection(section string, whole *value, validate func() err
 
 var word = regexp.MustCompile(`\w+`)
 
-// follows reports whether an error is about a field that is unset because of an earlier error.
+// follows reports whether the error message wrong is only a consequence of an earlier error: it
+// mentions a field that the earlier error left unset.
 func (d *decoder) follows(wrong string) bool {
 	return slices.ContainsFunc(word.FindAllString(wrong, -1), func(w string) bool { return slices.Contains(d.failed, w) })
 }
 
-// cause returns a setting without which an error goes away, preferably the one that it names first.
+// cause returns a setting in section that makes the error message wrong disappear when it is unset,
+// or nil if there is none. If there are several, it prefers the one that the message mentions
+// first.
 func (d *decoder) cause(section, wrong string, validate func() error) (found *leaf) {
-	rank := func(l *leaf) uint { return uint(strings.Index(wrong, l.name)) } // not named: last
+	// -1 wraps around, so unmentioned fields rank last.
+	rank := func(l *leaf) uint { return uint(strings.Index(wrong, l.name)) }
 	for i := range d.leaves {
 		l := &d.leaves[i]
 		if !slices.Contains(strings.Split(l.path, "."), section) || l.field.IsZero() || found != nil && rank(l) >= rank(found) {
@@ -109,19 +114,21 @@ func (d *decoder) cause(section, wrong string, validate func() error) (found *le
 	return found
 }
 
-// withSystem calls f with a system that logs nothing.
+// withSystem calls f with a temporary actor system that has the shutdown settings of c and logs
+// nothing.
 func withSystem(c actor.Config, f func(*actor.System) error) error {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("check", actor.Config{Logger: &quiet, Shutdown: c.Shutdown})
 	if err != nil {
-		return nil // the section system has the error
+		return nil // the check of the section "system" reports this error
 	}
 	return errors.Join(f(sys), sys.Stop(context.Background()))
 }
 
-// rehearseRemoting starts remoting without a network, because some of its rules apply only to the
-// address that it is bound to.
-func rehearseRemoting(c cluster.Config) error {
+// dryRunRemoting checks the remoting settings by starting package remote on a transport that opens
+// no socket. Validate isn't enough, because some rules depend on the address that is actually
+// bound.
+func dryRunRemoting(c cluster.Config) error {
 	r := c.Remote
 	r.Listen, r.Advertise = cmp.Or(c.Listen, r.Listen), cmp.Or(c.Advertise, r.Advertise)
 	if err := r.Validate(); err != nil {
@@ -129,10 +136,11 @@ func rehearseRemoting(c cluster.Config) error {
 	}
 	tcp, _ := r.Transport.(*transport.TCP)
 	if tcp == nil && r.Transport != nil {
-		return nil // the program's own transport
+		return nil // a custom transport can't be checked
 	}
 	secure := tcp != nil && tcp.Secure()
-	if secure { // Listen checks the certificate before it finds the address invalid
+	// Listen checks the certificate before it rejects the invalid address, so no port is opened.
+	if secure {
 		if _, err := tcp.Listen("no address", nil); !errors.As(err, new(*net.OpError)) {
 			return fmt.Errorf("Transport: %w", err)
 		}
@@ -156,8 +164,8 @@ func (noNetwork) Dial(_ string, done func(transport.Conn, error)) (cancel func()
 	return func() {}
 }
 
-// lookupTimeout bounds the search for a host name. A name that is unknown here may be known where
-// the node runs, so it is no error.
+// lookupTimeout is the timeout for resolving the host name of a listen address during a check. A
+// failed lookup isn't an error, because the name may exist where the node runs.
 const lookupTimeout = 2 * time.Second
 
 func (noNetwork) Listen(addr string, _ func(transport.Conn)) (transport.Listener, error) {
@@ -178,7 +186,8 @@ type unbound string
 func (u unbound) Addr() string { return string(u) }
 func (unbound) Close()         {}
 
-// validateBootstrap checks the address of a bootstrap, which only the network would refuse.
+// validateBootstrap checks the syntax of cluster.bootstrap.listen, which would otherwise fail only
+// when the port is bound.
 func validateBootstrap(c cluster.Config) error {
 	b, _ := c.Bootstrap.(bootstrap.Config)
 	if _, _, err := net.SplitHostPort(b.Listen); err != nil && b.Listen != "" {
@@ -187,7 +196,8 @@ func validateBootstrap(c cluster.Config) error {
 	return nil
 }
 
-// validateServer checks the management against the node's other servers.
+// validateServer checks that the management server's TLS settings are usable and agree with those
+// of bootstrap, and that management, bootstrap and remoting use different ports.
 func validateServer(c *Config) error {
 	var errs []error
 	m := c.Management
@@ -211,7 +221,7 @@ func validateServer(c *Config) error {
 	return errors.Join(errs...)
 }
 
-// samePort reports whether only one of two addresses can be bound.
+// samePort reports whether the listen addresses a and b conflict, so that they can't both be bound.
 func samePort(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)
@@ -222,7 +232,8 @@ func samePort(a, b string) bool {
 	return errA == nil && errB == nil && portA == portB && portA != "0" && (hostA == hostB || everywhere(hostA) || everywhere(hostB))
 }
 
-// validateEntities checks the config of a type of entities, to which the program adds the factory.
+// validateEntities validates the sharding config of an entity type. It supplies a dummy factory,
+// because the program sets the real one in code.
 func validateEntities(c *Config, entities sharding.Config[any]) error {
 	entities.New = func(*sharding.Entity) actor.Receiver[any] { return nil }
 	if entities.HandOffTimeout <= 0 || entities.ProxyOnly {

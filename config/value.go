@@ -8,31 +8,32 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// value is what a file or a variable says about a setting.
+// value is a node in the tree of parsed settings: a string, a list or a mapping, together with the
+// file and line or the environment variable that it was read from.
 type value struct {
-	source  string // the file or the variable
-	line    int    // in the file; 0 for a variable
+	source  string // name of the file or environment variable it was read from
+	line    int    // line number in the file; 0 for an environment variable
 	kind    kind
 	text    string
-	written string // the text before its references were expanded
+	written string // the string before its ${NAME} references were expanded
 	list    []*value
-	keys    []string // of a mapping, in their order
+	keys    []string // keys of a mapping, in the order in which they were written
 	fields  map[string]*value
 
-	aliased bool // it has an anchor that an alias uses
-	invalid bool // it has nothing because of an error, which is reported
+	aliased bool // set if a YAML alias refers to this value
+	invalid bool // set if the value is empty because of a reported error
 }
 
 type kind uint8
 
 const (
-	nothing kind = iota // the setting keeps what it has
+	nothing kind = iota // null or absent: the field keeps its current value
 	text
 	list
 	mapping
 )
 
-// String says what a value is, for an error.
+// String describes the kind of value for an error message.
 func (k kind) String() string { return [...]string{"nothing", "a text", "a list", "a mapping"}[k] }
 
 func (v *value) at() string {
@@ -42,18 +43,21 @@ func (v *value) at() string {
 	return fmt.Sprintf("%s:%d", v.source, v.line)
 }
 
-// ofVariable reports whether a value is the whole text of a variable.
+// ofVariable reports whether v is a string that was read from an environment variable instead of
+// the file.
 func (v *value) ofVariable() bool { return v.line == 0 && v.kind == text }
 
-// expanded reports whether a text has the value of a variable in it.
+// expanded reports whether the expansion of ${NAME} references has changed v's text.
 func (v *value) expanded() bool { return v.text != v.written }
 
-// sets reports whether a value sets a field of a type. A reference to an empty variable sets only a string.
+// sets reports whether v changes a field of type t. A null value doesn't, and a reference that
+// expands to "" changes only a string field.
 func (v *value) sets(t reflect.Type) bool {
 	return v.kind != nothing && (v.kind != text || v.text != "" || !v.expanded() || t.Kind() == reflect.String)
 }
 
-// withText returns a part of a text, or its cleaned form, at the same place.
+// withText returns a string value with the text s and the source position of v. s is a part of v's
+// text, or a normalized version of it.
 func (v *value) withText(s string) *value {
 	part := &value{source: v.source, line: v.line, kind: text, text: s, written: s}
 	if v.expanded() {
@@ -62,13 +66,15 @@ func (v *value) withText(s string) *value {
 	return part
 }
 
-// unquoted returns a text without the quotes that an environment file has left around it.
+// unquoted returns a copy of the string v without the quotes that an environment file may have left
+// around it.
 func (v *value) unquoted() *value {
 	s, _ := setting.Unquote(setting.Trim(v.text))
 	return v.withText(s)
 }
 
-// items returns a value as a list. A text has items with commas; any other value is a single item.
+// items returns the elements of v as a list. A string is split at commas, and a mapping counts as a
+// single element.
 func (v *value) items() (all []*value) {
 	switch v.kind {
 	case nothing:
@@ -98,14 +104,15 @@ func (v *value) add(key string, field *value) bool {
 	return true
 }
 
-// step leads from a value into it.
+// step is one element of a path through the tree of values: a mapping key or a list index.
 type step struct {
-	key   string // of a mapping; "": an item of a list
+	key   string // mapping key; empty if the step is a list index
 	index int
-	alone bool // the mapping has this key only, because it is a choice
+	alone bool // set if the key excludes all other keys of its mapping
 }
 
-// put replaces what is at the end of a path, and makes the values on the way.
+// put replaces the value at path below v with leaf, and creates the intermediate lists and mappings
+// as needed.
 func (v *value) put(path []step, leaf *value) {
 	if len(path) == 0 {
 		*v = *leaf
@@ -129,7 +136,9 @@ func (v *value) put(path []step, leaf *value) {
 	v.fields[s.key].put(path[1:], leaf)
 }
 
-// excludedBy returns a variable that has chosen another alternative on the way to a setting, or "".
+// excludedBy returns the name of an environment variable that conflicts with the setting at path,
+// because it has selected a different alternative, such as another downing strategy. It returns ""
+// if there is none.
 func (v *value) excludedBy(path []step) string {
 	if v == nil || len(path) == 0 {
 		return ""

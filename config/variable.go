@@ -11,20 +11,21 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// place is a key with the way to it from the root.
-type place struct {
-	path  string // such as "cluster.seeds"
+// keyPath identifies a configuration key by its full path from the root, and records the type of
+// its value.
+type keyPath struct {
+	path  string // dotted configuration key, such as "cluster.seeds"
 	steps []step
 	typ   reflect.Type
-	field field // unless it is the name of a form
+	field field // the key's struct field; zero if the key names a form
 }
 
-// settings returns all keys below a type, in their order, except those inside of lists and
-// tables.
-func (c catalog) settings(t reflect.Type) (all []place) {
+// settings returns all configuration keys below the type t, recursively and in the order of
+// declaration. It doesn't descend into slices and maps.
+func (c catalog) settings(t reflect.Type) (all []keyPath) {
 	for _, b := range c.branches(t) {
 		to := step{key: b.key, alone: b.alone || c.isSecret(t)}
-		all = append(all, place{b.key, []step{to}, b.typ, b.field})
+		all = append(all, keyPath{b.key, []step{to}, b.typ, b.field})
 		for _, inner := range c.settings(b.typ) {
 			inner.path, inner.steps = b.key+"."+inner.path, append([]step{to}, inner.steps...)
 			all = append(all, inner)
@@ -37,18 +38,21 @@ const prefix = "TROUPE_"
 
 var wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])|([A-Z])([A-Z][a-z])`)
 
-// variableOf returns the part of a variable's name that stands for a path.
+// variableOf converts a configuration key to the name of its environment variable, without the
+// prefix TROUPE_. For example, "cluster.appVersion" becomes "CLUSTER_APP_VERSION".
 func variableOf(path string) string {
 	path = wordStart.ReplaceAllString(path, "$1${3}_$2$4")
 	return strings.ToUpper(strings.ReplaceAll(path, ".", "_"))
 }
 
-// item is the part of a variable's name that stands for an item of a list.
+// item matches the end of a variable name that selects a list element, such as "_0" or "_0_FILE".
+// It captures the index and the remainder.
 var item = regexp.MustCompile(`^_(\d\d?)(?:_(.+))?$`)
 
-// locate returns the setting among all that a variable is about; its name is without the prefix.
-// The path of an item is that of its list.
-func (c catalog) locate(all []place, name string) (place, bool) {
+// locate searches all for the key that an environment variable sets, and reports whether it found
+// one. name is the variable's name without the prefix TROUPE_. For a list element, the result's
+// field path is the key of the list.
+func (c catalog) locate(all []keyPath, name string) (keyPath, bool) {
 	for _, s := range all {
 		rest, ok := strings.CutPrefix(name, variableOf(s.path))
 		if ok && rest == "" {
@@ -68,7 +72,7 @@ func (c catalog) locate(all []place, name string) (place, bool) {
 			return inner, true
 		}
 	}
-	return place{}, false
+	return keyPath{}, false
 }
 
 func (c catalog) elementOf(t reflect.Type) reflect.Type {
@@ -78,14 +82,16 @@ func (c catalog) elementOf(t reflect.Type) reflect.Type {
 	return t.Elem()
 }
 
-// foreign matches NAME=value of variables that only look like settings: those of the troupe command,
-// and those by which Kubernetes and Docker tell a container about a service called troupe-cluster.
+// foreign matches the NAME=value entries that begin with TROUPE_ but aren't settings: the variables
+// of the troupe command, and those that Kubernetes and Docker generate for a service with a name
+// such as troupe-cluster.
 var foreign = regexp.MustCompile(`^TROUPE_((TOKEN|TOKEN_FILE|NODE|(\w*_)?SERVICE_(HOST|PORT(_\w*)?)|(\w*_)?PORT_\d+_(TCP|UDP|SCTP)\w*)=|(\w*_)?PORT=(tcp|udp|sctp)://)`)
 
-// override puts what the environment says in place of what a file says.
+// override merges the TROUPE_ environment variables into root, the values from the file. A variable
+// replaces the file's value for its key.
 func (d *decoder) override(root *value) {
 	variables := os.Environ()
-	slices.SortFunc(variables, func(a, b string) int { // a group comes before what is in it
+	slices.SortFunc(variables, func(a, b string) int { // so that TROUPE_A is applied before TROUPE_A_B
 		return strings.Compare(strings.TrimPrefix(a, "\uFEFF"), strings.TrimPrefix(b, "\uFEFF"))
 	})
 	for _, v := range variables {
@@ -110,22 +116,27 @@ func (d *decoder) override(root *value) {
 	}
 }
 
-// settingOf returns the setting that a variable is about; its name is without the prefix.
-func (d *decoder) settingOf(name string) (place, bool) {
-	preferred := slices.DeleteFunc(slices.Clone(d.all()), func(s place) bool { return s.field.yieldsVariable() })
+// settingOf returns the key that an environment variable sets, and whether there is one. name is
+// the variable's name without the prefix TROUPE_.
+func (d *decoder) settingOf(name string) (keyPath, bool) {
+	preferred := slices.DeleteFunc(slices.Clone(d.all()), func(s keyPath) bool { return s.field.yieldsVariable() })
 	if at, found := d.forms.locate(preferred, name); found {
 		return at, true
 	}
 	return d.forms.locate(d.all(), name)
 }
 
-// maxTypos is how many letters may be wrong in the name of a variable that is meant for us.
+// maxTypos is the largest edit distance at which an unknown variable or key counts as a misspelling
+// of a known one.
 const maxTypos = 2
 
-// unknownVariable reports a variable unless it is somebody else's: it begins with a section, or
-// almost has the name of a setting. Nodes of release 0.2 ran with a variable that ends in _PORT, or
-// whose spelling is further off, so such a variable is only a warning. exact says that the name begins
-// with the prefix in upper case, and has no white space around it.
+// unknownVariable reports an environment variable that matches no setting, if it seems to be meant
+// for Troupe: its name begins with the name of a section, or resembles the name of a setting.
+//
+// The report is normally an error. It is only a warning if the name ends in _PORT or the
+// resemblance is loose, because nodes of release 0.2 ran with such variables. It is also a warning
+// unless exact is set, which means that the name begins with TROUPE_ in upper case and has no
+// surrounding white space.
 func (d *decoder) unknownVariable(name string, exact bool) {
 	var names, sections []string
 	for _, s := range d.all() {
@@ -155,8 +166,9 @@ func (d *decoder) unknownVariable(name string, exact bool) {
 	}
 }
 
-// given returns the value in a variable: a text, a list with commas, or else YAML.
-func (d *decoder) given(name, content string, at place) *value {
+// given parses content, the value of the environment variable name. Depending on the type of the
+// setting at, content is a plain string, a comma-separated list, or YAML.
+func (d *decoder) given(name, content string, at keyPath) *value {
 	doc := document{source: name, secrets: &d.secrets}
 	defer func() { d.errs = append(d.errs, doc.errs...) }()
 	whole := &value{source: name, kind: text, text: content, written: content}
@@ -189,5 +201,6 @@ func (d *decoder) given(name, content string, at place) *value {
 	return whole
 }
 
-// secretSource matches a variable that says where a secret is, as a file would.
+// secretSource matches a variable's value of the form {file: …} or {variable: …}, which gives the
+// location of a secret instead of the secret itself.
 var secretSource = regexp.MustCompile(`^\{\s*"?(file|variable)"?\s*:.*\}$`)

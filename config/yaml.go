@@ -13,22 +13,25 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// document is a text in YAML.
+// document converts the YAML text of a file or an environment variable into a tree of values, and
+// collects the errors.
 type document struct {
-	source  string // the file or the variable
-	lines   bool   // positions have a line
+	source  string // name of the file or environment variable being parsed
+	lines   bool   // whether to record line numbers; false for a variable
 	secrets *redactor
 
 	errs      []error
-	enclosing []*yaml.Node // the anchors whose aliases are being resolved
-	copied    int          // values made by aliases
+	enclosing []*yaml.Node // stack of the anchors being expanded, to detect cycles
+	copied    int          // number of values created by expanding YAML aliases
 	anchored  map[*yaml.Node]*value
 }
 
-// maxCopies bounds what aliases may expand to, since each level of them multiplies the size.
+// maxCopies is the maximum number of values that YAML aliases may expand to. Without a limit,
+// nested aliases would grow exponentially.
 const maxCopies = 100_000
 
-// parse returns the value in a text. An empty text has nothing, and empty documents don't count.
+// parse parses content as YAML, and returns its root value, which is of the kind nothing for empty
+// input. Empty YAML documents are skipped, and a second non-empty document is an error.
 func (d *document) parse(content []byte) *value {
 	d.anchored = map[*yaml.Node]*value{}
 	found := &value{source: d.source}
@@ -56,9 +59,11 @@ func (d *document) parse(content []byte) *value {
 
 var (
 	yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-	// noBreakSpace matches that character in an indentation or after a key, where YAML takes it for text.
+	// noBreakSpace matches U+00A0 in the indentation or after a key, where it looks like a space
+	// but YAML treats it as text.
 	noBreakSpace = regexp.MustCompile(`(?m)^ *(?:[\w-]+:)?\x{A0}`)
-	// likelyCauses explain syntax errors, which the parser may notice some lines later.
+	// likelyCauses lists patterns of lines that commonly cause YAML syntax errors, each with its
+	// fix. The parser may report the error at a later line.
 	likelyCauses = []struct {
 		line *regexp.Regexp
 		fix  string
@@ -69,7 +74,8 @@ var (
 		{regexp.MustCompile(`^ *(?:[\w-]+:|-) +\[[\da-fA-F:.]*:[\da-fA-F:.]*\]:\d`), "put an IPv6 address in quotes"},
 		{regexp.MustCompile(`^ +-[^\s-]`), "write a space after the dash of a list item"},
 	}
-	// usualFixes explain the parser's errors where no line has a likely cause.
+	// usualFixes maps the YAML parser's error messages to advice. It is used if none of
+	// likelyCauses matches.
 	usualFixes = map[string]string{
 		"mapping values are not allowed in this context": "indent the keys of a section equally, and put a text with a colon and a space in quotes",
 		"found unexpected end of stream":                 "close the quotes",
@@ -77,12 +83,14 @@ var (
 )
 
 func (d *document) syntaxError(err error, content []byte) {
-	line, text := 1, yamlLine.ReplaceAllString(err.Error(), "") // the first line isn't mentioned
+	// The parser gives no number for an error in line 1.
+	line, text := 1, yamlLine.ReplaceAllString(err.Error(), "")
 	if at := yamlLine.FindStringSubmatch(err.Error()); at != nil && at[1] != "" {
 		line, _ = strconv.Atoi(at[1])
 	}
 	lines := strings.Split(string(content), "\n")
-	if name, unknown := strings.CutPrefix(text, "unknown anchor '"); unknown { // it may be a password that begins with a star
+	// Don't quote the name: it may be a password that begins with *.
+	if name, unknown := strings.CutPrefix(text, "unknown anchor '"); unknown {
 		name, _, _ = strings.Cut(name, "'")
 		line = 1 + slices.IndexFunc(lines, func(l string) bool { return strings.Contains(l, "*"+name) })
 		d.fail(line, "an alias has no anchor before it; a text that begins with a star needs quotes")
@@ -106,7 +114,7 @@ func (d *document) fail(line int, format string, args ...any) {
 	d.errs = append(d.errs, problem{d.at(line), fmt.Sprintf(format, args...)})
 }
 
-// at returns a value without content at a line.
+// at returns an empty value whose source position is the given line of the document.
 func (d *document) at(line int) *value {
 	if !d.lines {
 		line = 0
@@ -116,7 +124,8 @@ func (d *document) at(line int) *value {
 
 var standardTags = []string{"!", "!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map"}
 
-// convert returns the value of a node. Each alias gets a copy, which a variable can change alone.
+// convert converts the YAML node n into a value. Each alias becomes a separate copy, so that an
+// environment variable can override one copy without affecting the others.
 func (d *document) convert(n *yaml.Node) *value {
 	v := d.at(n.Line)
 	if len(d.enclosing) > 0 {
@@ -130,7 +139,8 @@ func (d *document) convert(n *yaml.Node) *value {
 	} else if n.Anchor != "" {
 		d.anchored[n] = v
 	}
-	if n.Style&yaml.TaggedStyle != 0 && !slices.Contains(standardTags, n.Tag) { // it may be a password
+	// Don't quote the tag: it may be a password that begins with !.
+	if n.Style&yaml.TaggedStyle != 0 && !slices.Contains(standardTags, n.Tag) {
 		d.fail(n.Line, "tags are not supported: write ${NAME} for a variable, and put a text that begins with ! in quotes")
 		return v
 	}
@@ -152,7 +162,8 @@ func (d *document) convert(n *yaml.Node) *value {
 	return v
 }
 
-// expandInto makes v a text. After an error it has nothing, so that no further errors follow.
+// expandInto expands the ${NAME} references in written, and stores the resulting string in v. If
+// that fails, it records the error and leaves v empty, which avoids follow-up errors.
 func (d *document) expandInto(v *value, written string, line int) {
 	expanded, err := expand(written, d.secrets)
 	if err != nil {
@@ -176,7 +187,8 @@ func (d *document) alias(n *yaml.Node) *value {
 	return d.convert(n.Alias)
 }
 
-// mapping converts a mapping. Its own keys win over merged ones, and earlier merges over later ones.
+// mapping converts the YAML mapping n into v. The mapping's own keys take precedence over keys
+// merged with "<<", and earlier merges over later ones.
 func (d *document) mapping(v *value, n *yaml.Node) {
 	v.kind = mapping
 	var merged []*value
