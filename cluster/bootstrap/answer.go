@@ -12,14 +12,15 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Path is where contact points answer, as in Akka Management.
+// Path is the URL path at which a node answers bootstrap probes. Akka Management uses the same
+// path.
 const Path = "/bootstrap/seed-nodes"
 
-// maxSeeds is how many members an answer names.
+// maxSeeds is the maximum number of members that the response to a probe lists as seed nodes.
 const maxSeeds = 5
 
-// answerBody has the fields of Akka Management, and after them those that only this package
-// uses.
+// answerBody is the JSON response to a bootstrap probe. Its first two fields are those of Akka
+// Management, and the others are extensions.
 type answerBody struct {
 	SelfNode  string     `json:"selfNode"`
 	SeedNodes []seedBody `json:"seedNodes"`
@@ -37,10 +38,12 @@ type seedBody struct {
 	Roles   []string `json:"roles"`
 }
 
-// joinable are the statuses of members through which others can join, in Akka's spelling.
+// joinable holds the statuses in which a member can serve as a seed node, each with its name in
+// Akka's JSON.
 var joinable = map[membership.Status]string{membership.Joining: "Joining", membership.WeaklyUp: "WeaklyUp", membership.Up: "Up"}
 
-// ServeHTTP answers a question of another node.
+// ServeHTTP answers another node's bootstrap probe. A member responds with seed nodes, and any
+// other node with the contact points that it knows.
 func (b *Bootstrap) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case b.cfg.Token != "" && !b.authorized(r):
@@ -51,6 +54,8 @@ func (b *Bootstrap) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node has ended", http.StatusServiceUnavailable)
 		return
 	}
+	// Record the prober's contact point. This is how nodes learn of each other when their lookups
+	// are incomplete.
 	if from := r.URL.Query().Get("from"); membership.ValidAddr(from) == nil && !b.settled() {
 		b.discoverer.Tell(askedBy{from})
 	}
@@ -59,7 +64,8 @@ func (b *Bootstrap) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(b.body(b.cl.State())) // fails only if the client has disconnected
 }
 
-// authorized takes constant time, so its duration reveals nothing about the token.
+// authorized reports whether r carries the configured token. The comparison takes constant time, so
+// its duration reveals nothing about the token.
 func (b *Bootstrap) authorized(r *http.Request) bool {
 	got, want := sha256.Sum256([]byte(r.Header.Get("Authorization"))), sha256.Sum256([]byte("Bearer "+b.cfg.Token))
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
@@ -85,7 +91,8 @@ func (b *Bootstrap) body(v membership.View) answerBody {
 	return body
 }
 
-// answer returns what a body says, or an error if it isn't the answer of a node.
+// answer converts the response to a probe into the protocol core's type. It returns an error if the
+// response isn't from a Troupe node's bootstrap handler.
 func (a answerBody) answer() (core.Answer, error) {
 	cluster, addr, err := parseNode(a.SelfNode)
 	if err != nil {

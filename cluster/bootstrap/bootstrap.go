@@ -23,9 +23,9 @@ import (
 
 const actorName = "bootstrap"
 
-// Bootstrap brings a node into its cluster. The cluster makes one from the [Config] in
-// cluster.Config, and [Of] returns it. It is also the HTTP handler that answers the
-// questions of other nodes at [Path].
+// Bootstrap joins a node to its cluster, or forms a new cluster. It is created from the [Config] in
+// cluster.Config when the node starts, and [Of] returns it. It is also the HTTP handler that
+// answers the probes of other nodes at [Path].
 type Bootstrap struct {
 	cl         *cluster.Cluster
 	cfg        Config
@@ -33,14 +33,15 @@ type Bootstrap struct {
 	discoverer actor.PID
 	addr       string
 
-	known   atomic.Pointer[[]string] // contact points to tell others about
+	known   atomic.Pointer[[]string] // contact points to include in responses to probes
 	pending atomic.Pointer[pending]
 }
 
-// pending is why a node isn't in a cluster yet.
+// pending holds the reason why a node isn't in a cluster yet, and a description of the contact
+// points that it has seen.
 type pending struct{ why, seen string }
 
-// ofNode is where a node keeps its Bootstrap.
+// ofNode is the actor system extension that holds the node's Bootstrap, for [Of].
 type ofNode struct{ atomic.Pointer[Bootstrap] }
 
 func slotOf(cl *cluster.Cluster) (*ofNode, error) {
@@ -56,8 +57,9 @@ func Of(cl *cluster.Cluster) *Bootstrap {
 	return n.Load()
 }
 
-// Bootstrap starts to look for the cluster. The cluster calls it when the node starts.
-// Others get answers until the system stops.
+// Bootstrap implements [cluster.Bootstrapper], and is called when the node starts. It begins the
+// search for the cluster, and returns a function that explains why the node hasn't joined yet. The
+// node answers probes until its actor system stops.
 func (c Config) Bootstrap(cl *cluster.Cluster) (pending func() string, err error) {
 	slot, err := slotOf(cl)
 	if err != nil {
@@ -110,10 +112,10 @@ func tlsOf(d Discovery) *tls.Config {
 	return nil
 }
 
-// closeWithin is how long pending answers may take when the server closes.
+// closeWithin is how long the bootstrap server waits for requests in progress when it shuts down.
 const closeWithin = time.Second
 
-// serve answers questions until the system stops.
+// serve starts an HTTP server that answers probes on l until the actor system stops.
 func (b *Bootstrap) serve(l net.Listener) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+Path, b)
@@ -144,11 +146,12 @@ func (b *Bootstrap) serve(l net.Listener) error {
 	return nil
 }
 
-// Addr returns the address on which this node answers questions, or "" without
-// [Config.Listen].
+// Addr returns the address on which this node answers bootstrap probes, or "" if [Config.Listen]
+// isn't set.
 func (b *Bootstrap) Addr() string { return b.addr }
 
-// Scheme returns how this node asks others: "https" with [Config.TLS], and otherwise "http".
+// Scheme returns the URL scheme with which this node probes others: "https" if [Config.TLS] is set,
+// and otherwise "http".
 func (b *Bootstrap) Scheme() string {
 	if b.cfg.TLS != nil {
 		return "https"
@@ -156,8 +159,8 @@ func (b *Bootstrap) Scheme() string {
 	return "http"
 }
 
-// Pending returns why this node isn't in a cluster yet: what it sees, and what it waits
-// for. It returns "" if the node is or was in one.
+// Pending explains why this node isn't in a cluster yet, and lists the contact points that it has
+// found. It returns "" if the node is or has been in a cluster.
 func (b *Bootstrap) Pending() string {
 	if b.settled() {
 		return ""
@@ -166,12 +169,14 @@ func (b *Bootstrap) Pending() string {
 	return p.why + "; seen: " + p.seen
 }
 
-// settled reports whether the node is in a cluster, or has ended.
+// settled reports whether the node no longer needs to find a cluster, because it is a member or its
+// membership has ended.
 func (b *Bootstrap) settled() bool {
 	return b.cl.Status() != membership.Removed || b.cl.Ended().IsOpen()
 }
 
-// discovering reports whether the node asks its contact points; see [discoverer].
+// discovering reports whether the node should probe its contact points. It does so until it has
+// joined, and also while its cluster has fewer than Required reachable members; see [discoverer].
 func (b *Bootstrap) discovering() bool {
 	if !b.settled() {
 		return true

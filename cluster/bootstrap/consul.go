@@ -14,14 +14,14 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
-// Consul finds contact points in the catalog of Consul: all instances of a service, healthy
-// or not, because nodes must find each other before they are ready. Something else registers
-// them, such as the agent's configuration or Nomad. Instances that have died must be taken
-// out, for which Consul has DeregisterCriticalServiceAfter.
+// Consul finds contact points in Consul's catalog. It returns all instances of a service, healthy
+// or not, because nodes must find each other before they are ready. The instances have to be
+// registered externally, for example by the agent's configuration or by Nomad. Dead instances must
+// be removed; use Consul's DeregisterCriticalServiceAfter for that.
 type Consul struct {
-	// Service is the name of the service. It is required.
+	// Service is the name of the service in Consul. It is required.
 	Service string
-	// Tag chooses only the instances with this tag. Default: all.
+	// Tag restricts the lookup to the service instances with this tag. Default: all.
 	Tag string
 	// Port is the port of the contact points. Default: the port with which each instance is
 	// registered.
@@ -36,18 +36,19 @@ type Consul struct {
 	TLS *tls.Config
 }
 
-// instance is the part of an answer about a service's health that matters here.
+// instance holds the fields that this package needs from one entry of Consul's /v1/health/service
+// response.
 type instance struct {
 	Node struct {
 		Address string
 	}
 	Service struct {
-		Address string // "": the address of the node
+		Address string // the instance's address; if empty, Node.Address applies
 		Port    uint16
 	}
 }
 
-// ContactPoints returns one contact point for each instance.
+// ContactPoints returns one contact point for each instance of the service in Consul.
 func (c Consul) ContactPoints(ctx context.Context) ([]string, error) {
 	found, err := c.instances(ctx)
 	if err != nil {
@@ -92,8 +93,9 @@ func (c Consul) instances(ctx context.Context) ([]instance, error) {
 	return found, err
 }
 
-// incomplete returns an error if the header shows that the answer may lack instances. Consul
-// answers 200 when its ACLs hide instances, and admits the filtering only to callers with a token.
+// incomplete returns an error if the response header shows that Consul's list may be missing
+// instances. Consul responds with 200 even if its ACLs hide instances, and reports the filtering
+// only to callers with a token.
 func (c Consul) incomplete(header http.Header, instances int) error {
 	switch {
 	case header.Get("X-Consul-Results-Filtered-By-ACLs") == "true":

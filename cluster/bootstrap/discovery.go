@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Discovery finds contact points.
+// Discovery finds contact points: the HTTP addresses at which nodes answer bootstrap probes.
 type Discovery interface {
-	// ContactPoints returns the addresses at which nodes answer questions, as "host:port".
-	// Behind each must be one node, not a load balancer. The order doesn't matter, and an
-	// empty list is no error. It may block, but must return when ctx is done: until then
-	// there is no other lookup, and no new cluster.
+	// ContactPoints returns the addresses at which nodes answer bootstrap probes, as "host:port".
+	// Each address must lead to a single node, not to a load balancer. The order doesn't matter,
+	// and the list may be empty. ContactPoints may block, but must return when ctx is done: a call
+	// that hangs prevents further lookups, and thus the formation of a cluster.
 	ContactPoints(ctx context.Context) ([]string, error)
 }
 
@@ -24,18 +24,19 @@ func (f DiscoveryFunc) ContactPoints(ctx context.Context) ([]string, error) { re
 // Static is a list of contact points that never changes.
 type Static []string
 
-// ParseStatic returns the contact points in a text, separated by commas or white space. It
-// suits environment variables: ParseStatic(os.Getenv("SHOP_CONTACT_POINTS")).
+// ParseStatic splits text into contact points at commas and white space. It is useful for
+// environment variables: ParseStatic(os.Getenv("SHOP_CONTACT_POINTS")).
 func ParseStatic(text string) Static {
 	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(", \t\r\n", r) })
 }
 
-// ContactPoints returns the list.
+// ContactPoints returns s. It never fails.
 func (s Static) ContactPoints(context.Context) ([]string, error) { return s, nil }
 
-// FirstOf asks one discovery after the other until one finds something. If none does, it
-// returns the errors of those that failed. Each gets the same share of [Config.LookupTimeout],
-// so one that doesn't answer leaves time for the next.
+// FirstOf returns a Discovery that tries the given discoveries in order, and uses the first
+// non-empty result. If there is none, the lookup returns the errors of the discoveries that failed.
+// Each discovery has an equal share of [Config.LookupTimeout], so one that hangs leaves time for
+// the next.
 func FirstOf(all ...Discovery) Discovery {
 	return DiscoveryFunc(func(ctx context.Context) ([]string, error) {
 		var errs []error

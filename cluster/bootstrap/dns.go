@@ -15,17 +15,17 @@ type DNS struct {
 	// Name is the name to look up, such as "shop.default.svc.cluster.local", or for SRV
 	// records "_bootstrap._tcp.shop.default.svc.cluster.local".
 	Name string
-	// Port is the port of the contact points. Default 0: Name has SRV records, which say
-	// the port.
+	// Port is the port of the contact points. Default 0: the ports are taken from the SRV records
+	// of Name.
 	Port uint16
-	// Network is "ip4" or "ip6" to use addresses of that kind only. Default: both. Set it
-	// if nodes have addresses on which they don't listen.
+	// Network is "ip4" or "ip6" to use only the addresses of that family. Default: both. Set it if
+	// nodes have addresses on which they don't listen.
 	Network string
-	// Resolver asks the name servers. Default: Go's own resolver, which doesn't cache.
+	// Resolver performs the DNS queries. Default: Go's own resolver, which doesn't cache.
 	Resolver Resolver
 }
 
-// Resolver is what [DNS] needs of a [net.Resolver].
+// Resolver is the subset of the methods of [net.Resolver] that [DNS] uses.
 type Resolver interface {
 	// LookupSRV returns the SRV records of name if service and proto are empty.
 	LookupSRV(ctx context.Context, service, proto, name string) (cname string, records []*net.SRV, err error)
@@ -33,9 +33,9 @@ type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// ContactPoints returns one contact point for each address. A name that doesn't exist has
-// none: in Kubernetes, a service gets its name when the first pod starts. A failure of a name
-// server is an error.
+// ContactPoints returns one contact point for each address that d.Name resolves to. A name that
+// doesn't exist yields an empty list instead of an error, because in Kubernetes a service's name
+// exists only once its first pod has started. The failure of a name server is an error.
 func (d DNS) ContactPoints(ctx context.Context) ([]string, error) {
 	// The resolver reports a malformed name as a name that doesn't exist.
 	if _, err := netip.ParseAddr(d.Name); err != nil && (d.Name == "" || strings.ContainsAny(d.Name, ":/, \t\r\n")) {
@@ -80,8 +80,9 @@ func (d DNS) addresses(ctx context.Context, host string, port uint16) ([]string,
 	return all, nil
 }
 
-// lookUpIP returns the addresses of host. Before it reports that there are none, it asks for each
-// address family separately, because the resolver returns only one of their two errors.
+// lookUpIP returns the IP addresses of host. Before it reports "not found", it queries IPv4 and
+// IPv6 separately. A combined query returns only one of the two errors, which could hide a server
+// failure.
 func (d DNS) lookUpIP(ctx context.Context, host string) ([]netip.Addr, error) {
 	found, err := d.Resolver.LookupNetIP(ctx, d.Network, host)
 	strict := d.strict()
@@ -93,10 +94,12 @@ func (d DNS) lookUpIP(ctx context.Context, host string) ([]netip.Addr, error) {
 	return found, err
 }
 
-// strict returns a resolver that confirms that a name doesn't exist, or nil if Resolver isn't a
-// [net.Resolver]. A lookup is one query for each search domain, and by default "not found" in one
-// domain hides a server failure in another. The first lookup isn't strict, so that a broken search
-// domain doesn't hide a name that exists.
+// strict returns a resolver with StrictErrors, for confirming that a name really doesn't exist. It
+// returns nil if d.Resolver isn't a [net.Resolver].
+//
+// A lookup sends one query for each search domain, and by default "not found" in one domain hides a
+// server failure in another. The first lookup isn't strict, so that a broken search domain doesn't
+// hide a name that exists.
 func (d DNS) strict() *net.Resolver {
 	r, ok := d.Resolver.(*net.Resolver)
 	if !ok {
@@ -114,7 +117,7 @@ func isNotFound(err error) bool {
 	return ok && failed.IsNotFound
 }
 
-// unlessNotFound returns err, or nil if it only says that there are no records.
+// unlessNotFound returns nil if err is a DNS "not found" error, and err otherwise.
 func unlessNotFound(err error) error {
 	if isNotFound(err) {
 		return nil

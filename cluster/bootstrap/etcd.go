@@ -14,11 +14,12 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
-// Etcd finds contact points in etcd, version 3.4 or later. Each value below a prefix is one,
-// such as "10.0.0.4:8558". Nodes write theirs with [Etcd.Register]. The fields can't be changed
-// after the first use.
+// Etcd finds contact points in etcd, version 3.4 or later. The value of each key below Prefix is
+// one contact point, such as "10.0.0.4:8558". Each node adds its own with [Etcd.Register]. Don't
+// change the fields after the first use.
 type Etcd struct {
-	// Prefix is the prefix of the keys, such as "/shop/contact-points/". It is required.
+	// Prefix is the prefix of the etcd keys that hold the contact points, such as
+	// "/shop/contact-points/". It is required.
 	Prefix string
 	// Endpoints are the addresses of etcd's members. If one doesn't answer, the next is
 	// asked. Default "http://127.0.0.1:2379".
@@ -29,15 +30,17 @@ type Etcd struct {
 	// the authorities that the system trusts.
 	TLS *tls.Config
 
-	transport http.RoundTripper // for tests; nil: the network
-	ttl       time.Duration     // of registrations, for tests; 0: registeredFor
+	transport http.RoundTripper // replaces the HTTP transport in tests; otherwise nil
+	ttl       time.Duration     // TTL of registered keys in tests; 0 means registeredFor
 
-	once      sync.Once
-	client    *platform.Etcd // it stays signed in, which costs the server far more than a lookup
-	configErr error          // with the fields
+	once sync.Once
+	// client is reused for all requests, because signing in costs etcd far more than a lookup.
+	client    *platform.Etcd
+	configErr error // error from creating the client with invalid settings
 }
 
-// ContactPoints returns the values.
+// ContactPoints returns the values of all keys below e.Prefix. A value that isn't an address is an
+// error.
 func (e *Etcd) ContactPoints(ctx context.Context) ([]string, error) {
 	found, err := e.list(ctx)
 	if err != nil {
@@ -63,7 +66,7 @@ func (e *Etcd) list(ctx context.Context) ([]platform.Pair, error) {
 	return client.List(ctx, e.Prefix)
 }
 
-// connect returns the client, which is the same each time.
+// connect returns the etcd client, which it creates at the first call.
 func (e *Etcd) connect() (*platform.Etcd, error) {
 	e.once.Do(func() {
 		if e.Prefix == "" {

@@ -14,15 +14,15 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
-// Kubernetes finds contact points by asking the Kubernetes API, either for the pods with
-// some labels or for the pods of a service. Both include pods that aren't ready yet.
+// Kubernetes finds contact points through the Kubernetes API. It lists either the pods that match a
+// label selector, or the pods of a service. Both lists include pods that aren't ready yet.
 type Kubernetes struct {
-	// Selector chooses pods by their labels, such as "app=shop". The pod's service account
-	// needs the right to list pods.
+	// Selector selects pods by their labels, such as "app=shop". The pod's service account needs
+	// permission to list pods.
 	Selector string
-	// Service chooses the pods of a service, instead of Selector. They are found through its
-	// EndpointSlices, which the service account needs the right to list. They show less than
-	// the pods themselves, only addresses.
+	// Service selects the pods of the named Kubernetes service, as an alternative to Selector. The
+	// service account needs permission to list EndpointSlices. That permission exposes only
+	// addresses, and so is narrower than the permission to list pods.
 	Service string
 	// Port is the port of the contact points. Default 8558.
 	Port uint16
@@ -37,9 +37,10 @@ type Kubernetes struct {
 	Account string
 }
 
-// ContactPoints returns one contact point for each pod that has an address and hasn't ended.
-// That includes terminating pods: they run until their grace period is over, or for longer if
-// Kubernetes has lost contact with their machine, and their nodes may be in a cluster.
+// ContactPoints returns one contact point for each pod that has an IP address and hasn't finished.
+// That includes terminating pods, because their Troupe nodes may still be in a cluster: such a pod
+// runs until its grace period is over, or for longer if Kubernetes has lost contact with its
+// machine.
 func (k Kubernetes) ContactPoints(ctx context.Context) ([]string, error) {
 	api := &platform.Kubernetes{API: k.API, Account: k.Account, Namespace: k.Namespace}
 	defer api.Close()
@@ -72,12 +73,13 @@ type pod struct {
 	} `json:"status"`
 }
 
-// isRunning reports whether a node may answer in the pod, now or soon.
+// isRunning reports whether the pod has an IP address and hasn't finished, so that a node in it may
+// answer probes now or soon.
 func (p pod) isRunning() bool {
 	return p.Status.PodIP != "" && p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed"
 }
 
-// podsOf returns the addresses of the pods that a selector chooses.
+// podsOf returns the IP addresses of the running pods that match the label selector.
 func podsOf(ctx context.Context, api *platform.Kubernetes, selector string) ([]string, error) {
 	pods, err := list[pod](ctx, api, "api/v1", "pods", selector)
 	if err != nil {
@@ -100,9 +102,9 @@ type endpointSlice struct {
 	} `json:"endpoints"`
 }
 
-// endpointsOf returns the addresses of the pods of a service. If the service has addresses
-// of both kinds, each pod is in a slice of IPv4 and in one of IPv6. Only IPv4 counts then: a
-// pod must not look like two, of which one may never answer.
+// endpointsOf returns the IP addresses of the pods of a service. In a dual-stack service, each pod
+// appears in both an IPv4 and an IPv6 EndpointSlice. Only the IPv4 addresses are returned then.
+// Otherwise each pod would be two contact points, one of which might never answer.
 func endpointsOf(ctx context.Context, api *platform.Kubernetes, service string) ([]string, error) {
 	found, err := list[endpointSlice](ctx, api, "apis/discovery.k8s.io/v1", "endpointslices", "kubernetes.io/service-name="+service)
 	if err != nil {
@@ -114,7 +116,7 @@ func endpointsOf(ctx context.Context, api *platform.Kubernetes, service string) 
 			switch {
 			case len(e.Addresses) == 0:
 			case s.AddressType == "IPv4":
-				v4 = append(v4, e.Addresses[0]) // the others lead to the same pod
+				v4 = append(v4, e.Addresses[0]) // further addresses lead to the same pod
 			case s.AddressType == "IPv6":
 				v6 = append(v6, e.Addresses[0])
 			}
@@ -124,13 +126,14 @@ func endpointsOf(ctx context.Context, api *platform.Kubernetes, service string) 
 		v4 = v6
 	}
 	slices.Sort(v4)
-	return slices.Compact(v4), nil // while slices change, a pod can be in two
+	return slices.Compact(v4), nil // during an update, a pod can be in two EndpointSlices
 }
 
-// pageItems is how many objects the API returns at once.
+// pageItems is the page size that list requests from the Kubernetes API.
 const pageItems = "500"
 
-// list returns all objects of a kind that a selector chooses.
+// list returns all Kubernetes objects of the given kind that match the label selector. It fetches
+// them page by page.
 func list[T any](ctx context.Context, api *platform.Kubernetes, group, kind, selector string) ([]T, error) {
 	query := url.Values{"labelSelector": {selector}, "limit": {pageItems}}
 	var all []T

@@ -12,16 +12,20 @@ import (
 )
 
 const (
-	registeredFor = time.Minute     // how long the key of a node stays after the node has died
-	registerLimit = 2 * time.Second // for each attempt; two fit into a phase of the shutdown
-	// registerAgain is the time after a failure. It is short because nodes that have started
-	// meanwhile don't see this one, and mustn't form a cluster before they do.
+	registeredFor = time.Minute // TTL of a node's key in etcd
+	// registerLimit is the timeout for writing or deleting the node's key in etcd. Two such
+	// requests fit into one phase of the shutdown.
+	registerLimit = 2 * time.Second
+	// registerAgain is the delay before a failed registration is retried. It is short, because
+	// other nodes can't find this node until it is registered, and must not form a cluster in the
+	// meantime.
 	registerAgain = time.Second
 )
 
-// Register writes a contact point, usually the one of this node, and keeps it in etcd until the
-// system stops. If the process dies, the key vanishes within a minute. Register returns at once.
-// While etcd doesn't answer, it tries again every second, and the log says so.
+// Register adds contactPoint, usually this node's own, to etcd, and keeps it there until sys stops.
+// If the process dies, the key expires within a minute. Register returns at once, and writes the
+// key in the background. While etcd doesn't answer, the write is retried every second, and a
+// warning is logged.
 func (e *Etcd) Register(sys *actor.System, contactPoint string) error {
 	if err := e.register(sys, contactPoint); err != nil {
 		return fmt.Errorf("register with etcd: %w", err)
@@ -51,20 +55,21 @@ func (e *Etcd) register(sys *actor.System, contactPoint string) error {
 	})
 }
 
-// Messages to a registration.
+// Messages to the registration actor.
 type (
 	writeKey   struct{}
 	deregister struct{ done *actor.Latch }
 )
 
-// registration is the actor that keeps a key in etcd.
+// registration is the actor that periodically renews a contact point's key in etcd, and deletes the
+// key at shutdown.
 type registration struct {
 	etcd        *platform.Etcd
 	key, value  string
-	ttl         time.Duration // of the key; it is written again three times within that
+	ttl         time.Duration // TTL of the key in etcd; renewed after a third of this time
 	writing     bool
-	end         *actor.Latch // to open when the key is gone; nil: the key stays
-	lastFailure string       // of the last attempt
+	end         *actor.Latch // opened after deleting the key; nil before deregistration
+	lastFailure string       // error text of the last etcd request; "" after a success
 }
 
 func (r *registration) PreStart(ctx *actor.Context) error {
@@ -72,13 +77,14 @@ func (r *registration) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive writes the key again, or deletes it permanently.
+// Receive renews the key in etcd on writeKey, and deletes it on deregister.
 func (r *registration) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case writeKey:
 		r.write(ctx)
 	case deregister:
 		r.end = m.done
+		// A write in progress could recreate the key, so in that case write's callback deletes it.
 		if !r.writing {
 			r.delete(ctx)
 		}
@@ -115,7 +121,8 @@ func (r *registration) delete(ctx *actor.Context) {
 	})
 }
 
-// ask runs a request outside of the actor's turn.
+// ask runs request on another goroutine with the timeout registerLimit, and passes its error to
+// then in a later turn of the actor.
 func (r *registration) ask(ctx *actor.Context, request func(context.Context) error, then func(error)) {
 	clock := ctx.System().Clock()
 	actor.Go(ctx, func(work context.Context) (struct{}, error) {
@@ -125,7 +132,8 @@ func (r *registration) ask(ctx *actor.Context, request func(context.Context) err
 	}, func(_ struct{}, err error) { then(err) })
 }
 
-// log tells of a failure when it begins, and when it is over.
+// log logs the result of an etcd request if it differs from the previous result, so a lasting
+// failure is logged once, and so is the recovery.
 func (r *registration) log(ctx *actor.Context, err error) {
 	lastFailure := ""
 	if err != nil {

@@ -9,11 +9,13 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// surveyEvery is the time between two surveys, in which the leader of a cluster looks for another cluster
-// of its name. Two clusters that discovery has formed share no seed, so they would otherwise never meet.
+// surveyEvery is the interval between surveys. In a survey, the leader probes all contact points to
+// find a second cluster with the same name. Two clusters that were formed through discovery share
+// no seed node, so they would otherwise never notice each other.
 const surveyEvery = 10 * time.Second
 
-// beginSurvey reports whether this node has to begin a survey now.
+// beginSurvey reports whether this node is the leader and is due to search for a second cluster. If
+// so, it also sets the time of the next search.
 func (s *discoverer) beginSurvey(now time.Time) bool {
 	v := s.b.cl.State()
 	if leader, ok := v.Leader(); !ok || leader.Node != v.Self || s.b.cl.Ended().IsOpen() || now.Before(s.surveyAt) {
@@ -23,7 +25,9 @@ func (s *discoverer) beginSurvey(now time.Time) bool {
 	return true
 }
 
-// survey probes all contact points, and tells the membership protocol about the members of clusters with this name.
+// survey probes all contact points in search of a second cluster. If a node is a member of a
+// cluster with this name, but isn't in this node's view, survey reports it to the membership
+// protocol.
 func (s *discoverer) survey(ctx *actor.Context) {
 	cl := s.b.cl
 	for _, addr := range s.core.Points(ctx.Now()) {

@@ -7,55 +7,61 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// PointsMax is how many contact points are remembered. A node that hears of more forms no
-// cluster.
+// PointsMax is the maximum number of contact points that a node keeps. A node that learns of more
+// doesn't form a cluster.
 const PointsMax = 500
 
 // Config configures a [Core].
 type Config struct {
 	Self     membership.Node
 	Cluster  string
-	Required int           // how many nodes must have been found, this one included
-	Margin   time.Duration // how long nothing must have changed
-	Fresh    time.Duration // how old an answer may be, counted from the question
-	JoinOnly bool          // never form a cluster
-	Partial  bool          // form one although some contact points are silent
+	Required int           // nodes needed to form a cluster, including this one
+	Margin   time.Duration // how long the contact points must be stable to form a cluster
+	Fresh    time.Duration // maximum age of an answer, measured from sending the probe
+	JoinOnly bool          // set if this node must never form a cluster
+	Partial  bool          // allows forming a cluster despite silent contact points
 }
 
-// Answer is what a node says of itself and of the contact points that it knows.
+// Answer is a node's response to a bootstrap probe. It describes the node, and lists the seed nodes
+// or contact points that the node knows.
 type Answer struct {
 	Node     membership.Node
 	Cluster  string
-	Member   bool     // it is in a cluster
-	JoinOnly bool     // it never forms one
+	Member   bool     // whether the answering node is in a cluster
+	JoinOnly bool     // set if the answering node never forms a cluster
 	Seeds    []string // addresses of members through which others can join
-	Points   []string // contact points that it knows at first hand
+	Points   []string // contact points that the answering node has seen itself
 }
 
-// point is a contact point: an address at which a node may answer.
+// point is the record of one contact point: an HTTP address at which a node may answer probes.
 type point struct {
-	addr         string
-	lastSeen     time.Time // last listed by a lookup, answered, or asked this node
-	lastReported time.Time // last named by another node
-	asked        time.Time // when answer was asked for; zero: never answered
+	addr string
+	// lastSeen is when the contact point last appeared in a lookup, answered a probe, or probed
+	// this node.
+	lastSeen     time.Time
+	lastReported time.Time // when another node's answer last listed the contact point
+	asked        time.Time // when the last answered probe was sent; zero if none
 	answer       Answer
-	lastFailure  string // why the last question has no answer
+	lastFailure  string // why the last probe failed; "" if it was answered
 }
 
-// Core is what a node knows about its contact points.
+// Core records the results of a node's lookups and probes, and decides from them whether to join or
+// form a cluster.
 type Core struct {
 	cfg         Config
-	points      []point   // in the order of their addresses
-	lastLookup  time.Time // end of the last successful lookup; zero: none
+	points      []point   // known contact points, sorted by address
+	lastLookup  time.Time // when the last successful lookup finished; zero if none
 	lastFailure string    // why the last lookup failed
-	changed     time.Time // when a contact point was added, or another node answered at one
+	// changed is when a contact point was last added, or a different node answered at one. The
+	// stable margin is measured from this time.
+	changed     time.Time
 	lastAttempt time.Time // when this node last tried to join or form a cluster
 }
 
 // New returns the core of a node that has found nothing yet.
 func New(cfg Config) *Core { return &Core{cfg: cfg} }
 
-// Listed records the result of a lookup.
+// Listed records that a lookup has succeeded, and returned the contact points addrs.
 func (c *Core) Listed(now time.Time, addrs []string) {
 	c.lastLookup, c.lastFailure = now, ""
 	for _, a := range addrs {
@@ -66,10 +72,11 @@ func (c *Core) Listed(now time.Time, addrs []string) {
 // NotListed records that a lookup has failed.
 func (c *Core) NotListed(why string) { c.lastFailure = why }
 
-// AskedBy records a question from the node with the contact point from.
+// AskedBy records that this node was probed by the node whose contact point is from.
 func (c *Core) AskedBy(now time.Time, from string) { c.at(now, from).lastSeen = now }
 
-// Answered records the answer to a question that was asked at the time asked.
+// Answered records a, the answer of the contact point addr. asked is the time at which the probe
+// was sent.
 func (c *Core) Answered(now, asked time.Time, addr string, a Answer) {
 	p := c.at(now, addr)
 	if p.answer.Node != a.Node || p.answer.Cluster != a.Cluster {
@@ -84,14 +91,14 @@ func (c *Core) Answered(now, asked time.Time, addr string, a Answer) {
 	}
 }
 
-// Silent records that a contact point hasn't answered.
+// Silent records that a probe of the contact point addr failed, and why.
 func (c *Core) Silent(addr, why string) {
 	if i, ok := c.find(addr); ok {
 		c.points[i].lastFailure = why
 	}
 }
 
-// Points returns the contact points to ask.
+// Points removes the expired contact points, and returns the others, which the caller should probe.
 func (c *Core) Points(now time.Time) []string {
 	c.forget(now)
 	var all []string
@@ -101,8 +108,9 @@ func (c *Core) Points(now time.Time) []string {
 	return all
 }
 
-// Known returns the contact points to tell others about. It omits points that only other nodes reported:
-// otherwise nodes would keep reminding each other of a point that is gone.
+// Known returns the contact points to include in this node's answers to probes. It omits those that
+// this node knows only from other nodes' answers. Otherwise nodes would keep reporting a dead
+// contact point to each other, and it would never expire.
 func (c *Core) Known(now time.Time) []string {
 	var all []string
 	for _, p := range c.points {
@@ -113,7 +121,8 @@ func (c *Core) Known(now time.Time) []string {
 	return all
 }
 
-// Own returns the contact point at which this node has answered itself, or "".
+// Own returns this node's own contact point, which it recognises by having answered its own probe.
+// It returns "" until that has happened.
 func (c *Core) Own() string {
 	for _, p := range c.points {
 		if p.answer.Node == c.cfg.Self {
@@ -123,10 +132,13 @@ func (c *Core) Own() string {
 	return ""
 }
 
-// at returns the contact point at addr, which is added if it is new.
+// at returns the record of the contact point addr, and adds one if addr is new. If PointsMax is
+// reached, the new record isn't kept.
 func (c *Core) at(now time.Time, addr string) *point {
 	i, ok := c.find(addr)
 	if !ok {
+		// Restart the margin even if the point isn't kept. That stops a node with too many contact
+		// points from forming a cluster.
 		c.changed = now
 		if len(c.points) >= PointsMax {
 			return new(point)
@@ -140,13 +152,13 @@ func (c *Core) find(addr string) (int, bool) {
 	return slices.BinarySearchFunc(c.points, addr, func(p point, addr string) int { return membership.CompareAddr(p.addr, addr) })
 }
 
-// otherCluster reports whether a node of another cluster answers at p.
+// otherCluster reports whether the node at p has a different cluster name from this node.
 func (c *Core) otherCluster(p point) bool {
 	return !p.asked.IsZero() && p.answer.Cluster != c.cfg.Cluster
 }
 
-// forget removes the contact points without a sign of life for the stable margin. While
-// lookups fail, it removes none: this node may be the one that is cut off.
+// forget removes the contact points that haven't been seen or reported for the stable margin. While
+// lookups fail, it removes none, because this node may be the one that is cut off.
 func (c *Core) forget(now time.Time) {
 	if !c.lookedUp(now) {
 		return
@@ -156,7 +168,7 @@ func (c *Core) forget(now time.Time) {
 	})
 }
 
-// lookedUp reports whether a lookup has succeeded lately.
+// lookedUp reports whether a lookup has succeeded within the stable margin.
 func (c *Core) lookedUp(now time.Time) bool {
 	return !c.lastLookup.IsZero() && now.Sub(c.lastLookup) <= c.cfg.Margin
 }

@@ -9,34 +9,34 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Action is what a node does next.
+// Action is the next step of a node that isn't in a cluster yet.
 type Action uint8
 
-// The actions.
+// The actions that [Core.Decide] can return.
 const (
 	Wait Action = iota
-	Join        // a cluster
-	Form        // a new cluster
+	Join        // join an existing cluster through Decision.Seeds
+	Form        // form a new cluster
 )
 
-// Decision says what to do.
+// Decision is the result of [Core.Decide]: whether to wait, to join a cluster or to form one.
 type Decision struct {
 	Action Action
-	Seeds  []string // to join through
-	Why    string   // the node waits; it stays the same while nothing happens
+	Seeds  []string // addresses of the members to join through, for Join
+	Why    string   // reason for Wait; changes only if the situation does
 }
 
 const (
-	maxSeeds = 10 // through how many members a node joins
-	maxNamed = 10 // how many contact points a text names
+	maxSeeds = 10 // maximum number of seed nodes in a decision to join
+	maxNamed = 10 // maximum number of contact points listed in a log message
 )
 
-// probeResults is what the contact points have answered lately.
+// probeResults summarises the recent answers of all contact points.
 type probeResults struct {
-	nodes      []membership.Node // that answered, without duplicates, lowest first
-	candidates []membership.Node // those that may form a cluster
+	nodes      []membership.Node // nodes that answered, without duplicates, sorted by address
+	candidates []membership.Node // answering nodes that may form a cluster, sorted by address
 	seeds      []string
-	ending     string // a member of a cluster that nobody can join
+	ending     string // address of a member whose cluster offers no seeds, or ""
 	silent     []string
 }
 
@@ -50,7 +50,7 @@ func (c *Core) probeResults(now time.Time) probeResults {
 		case p.asked.IsZero() || now.Sub(p.asked) > c.cfg.Fresh:
 			s.silent = append(s.silent, p.addr)
 			continue
-		case slices.Contains(a.Seeds, a.Node.Addr): // it has just answered, so ask it first
+		case slices.Contains(a.Seeds, a.Node.Addr): // try this seed first, because it has just answered
 			s.seeds = slices.Insert(s.seeds, 0, a.Node.Addr)
 		case a.Member && len(a.Seeds) == 0:
 			s.ending = a.Node.Addr
@@ -61,7 +61,7 @@ func (c *Core) probeResults(now time.Time) probeResults {
 			s.candidates = append(s.candidates, a.Node)
 		}
 	}
-	s.nodes, s.candidates = distinct(s.nodes), single(distinct(s.candidates))
+	s.nodes, s.candidates = distinct(s.nodes), withUniqueAddress(distinct(s.candidates))
 	s.seeds = c.joinable(s.seeds)
 	return s
 }
@@ -72,9 +72,9 @@ func distinct(nodes []membership.Node) []membership.Node {
 	return slices.Compact(nodes)
 }
 
-// single returns the nodes whose address no other node has. Nodes that share one stay out
-// of any cluster, so the others must not wait for them.
-func single(nodes []membership.Node) []membership.Node {
+// withUniqueAddress returns those of the sorted nodes whose address no other node has. Nodes that
+// share an address never join or form a cluster, so the others must not wait for them to form one.
+func withUniqueAddress(nodes []membership.Node) []membership.Node {
 	var some []membership.Node
 	for i, n := range nodes {
 		if (i == 0 || nodes[i-1].Addr != n.Addr) && (i == len(nodes)-1 || nodes[i+1].Addr != n.Addr) {
@@ -84,8 +84,8 @@ func single(nodes []membership.Node) []membership.Node {
 	return some
 }
 
-// joinable returns the first few seeds. This node's own address isn't among them: the
-// member there is an earlier incarnation.
+// joinable returns the first maxSeeds distinct addresses in seeds. It omits this node's own
+// address, because a member with that address is an earlier incarnation of this node.
 func (c *Core) joinable(seeds []string) []string {
 	var some []string
 	for _, s := range seeds {
@@ -96,8 +96,8 @@ func (c *Core) joinable(seeds []string) []string {
 	return some
 }
 
-// Decide returns what to do now. After each attempt to get into a cluster it waits for the
-// outcome, for two margins at most.
+// Decide returns whether the node should wait, join a cluster or form one. After it has returned
+// Join or Form, it returns Wait for twice the stable margin, to give that attempt time to succeed.
 func (c *Core) Decide(now time.Time) Decision {
 	c.forget(now)
 	s := c.probeResults(now)
@@ -148,8 +148,8 @@ func (c *Core) whyNotForm(now time.Time, s probeResults) string {
 	return ""
 }
 
-// addressConflict returns what is wrong if another node has the address of this one. If both joined,
-// each would replace the other.
+// addressConflict returns a description of the problem if one of nodes has the same address as this
+// node, and "" otherwise. If both joined, each would replace the other in the cluster.
 func (c *Core) addressConflict(nodes []membership.Node) string {
 	for _, n := range nodes {
 		if n.Addr == c.cfg.Self.Addr && n != c.cfg.Self {
@@ -159,7 +159,8 @@ func (c *Core) addressConflict(nodes []membership.Node) string {
 	return ""
 }
 
-// Seen describes the contact points. It stays the same while nothing happens.
+// Seen returns a description of the contact points and their states, for the log. The text changes
+// only if those states do.
 func (c *Core) Seen() string {
 	var all []string
 	for _, p := range c.points {
@@ -182,7 +183,7 @@ func (c *Core) Seen() string {
 	return list(all)
 }
 
-// list joins texts, and only counts those after the first few.
+// list joins the first maxNamed strings with commas, and summarises any others as "and N more".
 func list(all []string) string {
 	if more := len(all) - maxNamed; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNamed], ", "), more)

@@ -1,22 +1,22 @@
-// Package core decides how a node gets into a cluster: through members that it has found,
-// or by forming a new one. It is a value without clock, lock or network; package bootstrap
-// carries out its decisions.
+// Package core decides whether a node should join an existing cluster, form a new one, or wait. It
+// is a state machine without a clock, locks or I/O; package bootstrap carries out its decisions.
 //
 // # Why there is only one cluster
 //
-// Nodes may find different contact points, so each tells the others which ones it knows,
-// and under which one it is reached itself. A node forms a cluster only after it has known
-// the same contact points for the stable margin, all of them have answered lately, none is
-// in a cluster, and none of the nodes has a lower address.
+// Lookups may return different contact points on different nodes. Each node therefore announces its
+// own contact point in its probes, and lists the contact points that it knows in its answers. A
+// node forms a cluster only if it has known the same contact points for the stable margin, all of
+// them have answered recently, none is in a cluster, and none of their nodes has a lower address.
 //
-// Suppose that two nodes, A and then B, form clusters after each found more than half of
-// all nodes. Then there is a node C that both have asked. A has asked C since the beginning
-// of its margin, so C knows A, and has told B before B's last question to C. B has then
-// asked A, too, and either A was in its cluster already, or A has heard of B. In both cases
-// one of them knew of a lower address or of a cluster, and didn't form one. This needs a
-// margin of at least twice the age that an answer may have.
+// Suppose that two nodes, first A and then B, form clusters after each has found more than half of
+// all nodes. Then there is a node C that both have probed. A has been probing C since the beginning
+// of A's margin, so C knows A, and has reported A to B before B's last probe of C. B has then
+// probed A too. Either A was already in its cluster at that time, or A has learnt of B. In both
+// cases one of the two knew of a cluster or of a lower address, and would not have formed a
+// cluster, which contradicts the assumption. The argument requires a margin of at least twice the
+// maximum age of an answer.
 //
-// Nodes that are replaced forget what they knew. So the members of a cluster that is smaller
-// than required to form one go on asking their contact points, which makes them known. They
-// must find a new node, or be found by one, within the stable margin.
+// A node that replaces another starts without its knowledge. The members of a cluster with fewer
+// than Config.Required members therefore keep probing their contact points, which makes them known
+// to new nodes. They must find a new node, or be found by it, within the stable margin.
 package core

@@ -16,13 +16,13 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
-// maxAnswerBytes is the size up to which an answer is read.
+// maxAnswerBytes is the maximum size of the response to a probe.
 const maxAnswerBytes = 1 << 20
 
-// errLate is the cause of a context that has ended because of its time limit.
+// errLate is the cancellation cause of a context from within whose timeout has expired.
 var errLate = errors.New("no answer in time")
 
-// within returns a context that ends after d, by the clock of the system.
+// within is like context.WithTimeout, but measures d with clock, which may be virtual.
 func within(ctx context.Context, clock actor.Clock, d time.Duration) (context.Context, func()) {
 	ctx = timelimit.With(ctx, clock.Now, d)
 	limited, cancel := context.WithCancelCause(context.WithValue(ctx, limitKey{}, limit{clock, d}))
@@ -33,7 +33,8 @@ func within(ctx context.Context, clock actor.Clock, d time.Duration) (context.Co
 	}
 }
 
-// limit is the limit of a context, which share divides.
+// limit is the context value in which the function within records its timeout, so that the function
+// share can divide it.
 type limit struct {
 	clock  actor.Clock
 	length time.Duration
@@ -41,7 +42,8 @@ type limit struct {
 
 type limitKey struct{}
 
-// share returns a context that ends after the n-th part of the limit of ctx, if it has one.
+// share returns a context whose timeout is 1/n of the timeout that within set on ctx. If ctx has no
+// such timeout, share returns ctx.
 func share(ctx context.Context, n int) (context.Context, func()) {
 	l, ok := ctx.Value(limitKey{}).(limit)
 	if !ok {
@@ -50,7 +52,8 @@ func share(ctx context.Context, n int) (context.Context, func()) {
 	return within(ctx, l.clock, l.length/time.Duration(n))
 }
 
-// ask asks the node at a contact point. own is the contact point of this node, or "".
+// ask probes the contact point addr, and returns its answer. own is this node's contact point,
+// which the probe announces to the other node; it may be "".
 func (b *Bootstrap) ask(ctx context.Context, addr, own string) (core.Answer, error) {
 	ctx, cancel := within(ctx, b.cl.System().Clock(), b.cfg.ProbeTimeout)
 	defer cancel()
@@ -76,7 +79,8 @@ func (b *Bootstrap) ask(ctx context.Context, addr, own string) (core.Answer, err
 	return body.answer()
 }
 
-// reason returns why a request has failed, without what differs each time.
+// reason returns why a request failed, without details such as the local port, so that repeated
+// failures have the same text.
 func reason(ctx context.Context, err error) error {
 	if context.Cause(ctx) == errLate {
 		return errLate

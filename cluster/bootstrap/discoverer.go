@@ -13,16 +13,18 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
-// Messages to the seeker from its own node.
+// Messages to the discoverer from its own node.
 type (
 	lookUp  struct{}
 	askAll  struct{}
-	askedBy struct{ from string } // the contact point of a node that has asked this one
+	askedBy struct{ from string } // reports the contact point of a node that probed this one
 )
 
-// discoverer is the actor that looks for a cluster. Once the node is in one, it goes on asking
-// the contact points only while the cluster has fewer members than are required to form one:
-// otherwise new nodes that don't find these members could form another. The leader also runs surveys.
+// discoverer is the actor that looks up and probes the contact points, and then joins or forms a
+// cluster. After joining, it continues to probe only while the cluster has fewer than
+// Config.Required members. Those probes make the members known to new nodes, which could otherwise
+// form a second cluster. On the leader, it also searches for a second cluster periodically; see
+// surveyEvery.
 type discoverer struct {
 	b      *Bootstrap
 	core   *core.Core
@@ -30,7 +32,7 @@ type discoverer struct {
 	failed int // how many lookups have failed in a row
 	logged pending
 
-	surveyAt time.Time // when the next survey is due
+	surveyAt time.Time // when the leader next searches for a second cluster
 }
 
 func newDiscoverer(b *Bootstrap) *discoverer {
@@ -58,7 +60,7 @@ func (s *discoverer) Receive(ctx *actor.Context) {
 	}
 }
 
-// lookUp looks contact points up, and again later.
+// lookUp starts a lookup of the contact points if one is needed, and schedules the next lookup.
 func (s *discoverer) lookUp(ctx *actor.Context) {
 	surveys := s.beginSurvey(ctx.Now())
 	if !surveys && !s.b.discovering() {
@@ -72,7 +74,7 @@ func (s *discoverer) lookUp(ctx *actor.Context) {
 		found, err := cfg.Discovery.ContactPoints(work)
 		switch {
 		case errors.Is(err, errLate):
-			return nil, err // it says who hasn't answered
+			return nil, err // keep the full error, which names the silent service
 		case err != nil:
 			return nil, reason(work, err)
 		}
@@ -99,7 +101,7 @@ func (s *discoverer) lookUp(ctx *actor.Context) {
 	})
 }
 
-// askAll asks all contact points, and again later.
+// askAll probes all contact points if that is still needed, and schedules the next round of probes.
 func (s *discoverer) askAll(ctx *actor.Context) {
 	every := s.b.cfg.ProbeEvery
 	ctx.After(every+time.Duration(s.random.Int64N(int64(every/5)+1)), askAll{})
@@ -121,6 +123,8 @@ func (s *discoverer) askAll(ctx *actor.Context) {
 	}
 }
 
+// decide carries out the core's current decision, and publishes the state that the HTTP handler and
+// Bootstrap.Pending report.
 func (s *discoverer) decide(ctx *actor.Context) {
 	if s.b.settled() {
 		return
@@ -146,8 +150,8 @@ func (s *discoverer) decide(ctx *actor.Context) {
 	}
 }
 
-// logPending logs why the node waits, unless that was the last line. It is called once per
-// round of questions, not for each answer.
+// logPending logs why the node hasn't joined yet, unless it logged the same text last time. It is
+// called once per round of probes, not for each answer.
 func (s *discoverer) logPending(ctx *actor.Context) {
 	if p := *s.b.pending.Load(); p != s.logged && !s.b.settled() {
 		s.logged = p
