@@ -14,10 +14,11 @@ type Actor struct {
 	Busy          bool    `json:"busy"`
 	Processed     uint64  `json:"processed"`
 	Restarts      int     `json:"restarts"`
-	Children      int     `json:"children,omitempty"` // only in the order of the tree
+	// Number of child actors; set only in listings in tree order.
+	Children int `json:"children,omitempty"`
 }
 
-// Actors is a page of actors.
+// Actors is one page of the list of a node's actors.
 type Actors struct {
 	Actors []Actor `json:"actors"`
 	Total  int     `json:"total"`
@@ -35,18 +36,19 @@ type Inspection struct {
 	Behaviours int             `json:"behaviours"`
 	State      json.RawMessage `json:"state,omitempty"`
 	StateError string          `json:"stateError,omitempty"`
-	StateNotes []string        `json:"stateNotes,omitempty"` // what a partial State lacks
+	// Notes on the parts that were omitted from State.
+	StateNotes []string `json:"stateNotes,omitempty"`
 }
 
 // AskCycle is an ask that failed because it would have deadlocked.
 type AskCycle struct {
 	Time time.Time `json:"time"`
-	Way  string    `json:"way"` // the paths of the actors, each asking the next one
+	Way  string    `json:"way"` // paths of the actors in the cycle; each asks the next
 }
 
 // AskCycles lists the latest ask cycles of a node.
 type AskCycles struct {
-	// AskCycles are the latest, newest first.
+	// AskCycles holds the most recent ask cycles, newest first.
 	AskCycles []AskCycle `json:"askCycles"`
 }
 
@@ -54,46 +56,49 @@ type AskCycles struct {
 type DeadLetter struct {
 	Time    time.Time `json:"time"`
 	Reason  string    `json:"reason"`
-	Message string    `json:"message"` // its Go type
+	Message string    `json:"message"` // Go type of the undelivered message
 	To      string    `json:"to"`
 	From    string    `json:"from,omitempty"`
 }
 
 // DeadLetters summarises the dead letters of a node.
 type DeadLetters struct {
-	// Counts has all dead letters since the start by reason, with those of protocols.
+	// Counts is the number of dead letters for each reason since the node started, including the
+	// messages of Troupe's own protocols.
 	Counts map[string]uint64 `json:"counts"`
-	// Letters are the latest, newest first.
+	// Letters holds the most recent dead letters, newest first.
 	Letters []DeadLetter `json:"letters"`
-	// Skipped is how many are missing because there were too many in one second.
+	// Skipped is the number of dead letters that weren't recorded, because too many occurred in one
+	// second.
 	Skipped uint64 `json:"skipped"`
 }
 
 // Reply is the reply of an actor to a client's message.
 type Reply struct {
-	Type        string          `json:"type"` // the name under which it is registered, or else that in Go
-	Answer      json.RawMessage `json:"answer,omitempty"`
-	AnswerError string          `json:"answerError,omitempty"` // why there is no Answer
+	Type   string          `json:"type"` // wire name of the reply, or its Go type if unregistered
+	Answer json.RawMessage `json:"answer,omitempty"`
+	// Why the reply couldn't be included as Answer.
+	AnswerError string `json:"answerError,omitempty"`
 }
 
 // Service is a service key with its actors.
 type Service struct {
-	Key    string   `json:"key"` // name and type of the messages
+	Key    string   `json:"key"` // service key: the service's name and its message type
 	Total  int      `json:"total"`
-	Actors []string `json:"actors"` // 100 of them at most
+	Actors []string `json:"actors"` // up to 100 of the actors registered under the key
 }
 
-// Services is a page of services.
+// Services is one page of the list of service keys.
 type Services struct {
 	Services []Service `json:"services"`
-	Next     string    `json:"next,omitempty"` // what after has to be for the next page
+	Next     string    `json:"next,omitempty"` // value of the parameter "after" for the next page
 }
 
 // Topic is a topic with its subscribers.
 type Topic struct {
 	Key         string   `json:"key"`
-	Total       int      `json:"total"`       // subscribers on this node
-	Subscribers []string `json:"subscribers"` // 100 of them at most
+	Total       int      `json:"total"`       // number of the topic's subscribers on this node
+	Subscribers []string `json:"subscribers"` // up to 100 of the topic's subscribers on this node
 	Nodes       []string `json:"nodes"`       // other nodes that have subscribers
 }
 
@@ -103,7 +108,7 @@ type Topics struct {
 	Next   string  `json:"next,omitempty"`
 }
 
-// SlowTurn is a message that took an actor too long.
+// SlowTurn records that an actor took too long to handle a message.
 type SlowTurn struct {
 	Time  time.Time `json:"time"`
 	Actor string    `json:"actor"`
@@ -113,6 +118,6 @@ type SlowTurn struct {
 
 // SlowTurns lists the latest slow turns of a node.
 type SlowTurns struct {
-	// SlowTurns are the latest, newest first.
+	// SlowTurns holds the most recent slow turns, newest first.
 	SlowTurns []SlowTurn `json:"slowTurns"`
 }

@@ -2,7 +2,7 @@ package adminapi
 
 import "time"
 
-// Association is the traffic with one other node.
+// Association holds the traffic statistics of the connections to one other node.
 type Association struct {
 	Node           string            `json:"node"`
 	UID            string            `json:"uid,omitempty"`
@@ -25,11 +25,11 @@ type Associations struct {
 	Associations []Association `json:"associations"`
 }
 
-// Event is an event of the cluster.
+// Event is a membership event of the cluster, such as a member's change of status or a new leader.
 type Event struct {
 	Type   string  `json:"type"`
 	Member *Member `json:"member,omitempty"`
-	Role   string  `json:"role,omitempty"` // whose leader has changed
+	Role   string  `json:"role,omitempty"` // role whose leader has changed, if the event is about that
 	Text   string  `json:"text"`
 }
 
@@ -41,18 +41,18 @@ type RecordedEvent struct {
 
 // EventHistory lists the latest events of the cluster.
 type EventHistory struct {
-	// Events are the latest, newest first. The first one ever is the state in which the
-	// node's management found the cluster.
+	// Events holds the most recent cluster events, newest first. The first event that is ever
+	// recorded describes the state of the cluster when the node's management started.
 	Events []RecordedEvent `json:"events"`
 }
 
 // Lease is a lease that a node holds or waits for.
 type Lease struct {
 	Name   string     `json:"name"`
-	Held   bool       `json:"held"` // by this node
+	Held   bool       `json:"held"` // whether this node holds the lease
 	Token  string     `json:"token,omitempty"`
-	Until  *time.Time `json:"until,omitempty"`  // if it isn't renewed
-	HeldBy string     `json:"heldBy,omitempty"` // the owner that this node last found in its way
+	Until  *time.Time `json:"until,omitempty"`  // when the lease expires unless it is renewed
+	HeldBy string     `json:"heldBy,omitempty"` // holder that this node last saw when trying to acquire it
 }
 
 // Leases lists the leases of a node.
@@ -74,7 +74,7 @@ type Unreachable struct {
 	ObservedBy []string `json:"observedBy"`
 }
 
-// Zone is a remote zone.
+// Zone describes a zone other than the node's own, with its members.
 type Zone struct {
 	Zone        string   `json:"zone"`
 	Unreachable bool     `json:"unreachable"`
@@ -107,11 +107,13 @@ type Seeds struct {
 	SeedNodes []Seed `json:"seedNodes"`
 }
 
-// Singleton says where a singleton runs.
+// Singleton reports where a singleton runs.
 type Singleton struct {
-	Name  string `json:"name"`
-	Role  string `json:"role,omitempty"`
-	Node  string `json:"node,omitempty"` // none: it runs nowhere, as far as the others say in time
+	Name string `json:"name"`
+	Role string `json:"role,omitempty"`
+	// Node is the node that runs the singleton. It is empty if none of the nodes that answered in
+	// time runs it.
+	Node  string `json:"node,omitempty"`
 	Epoch string `json:"epoch,omitempty"`
 }
 
@@ -122,13 +124,15 @@ type Singletons struct {
 
 // DomainEvent is an Event with the fields that Akka Management sends.
 type DomainEvent struct {
-	Type           string       `json:"type"`
-	Member         *EventMember `json:"member,omitempty"`
-	Role           string       `json:"role,omitempty"`
-	Text           string       `json:"text"`
-	Address        string       `json:"address,omitempty"`        // of the new leader
-	PreviousStatus string       `json:"previousStatus,omitempty"` // of a removed member
-	DataCenter     string       `json:"dataCenter,omitempty"`     // the zone whose reachability has changed
+	Type   string       `json:"type"`
+	Member *EventMember `json:"member,omitempty"`
+	Role   string       `json:"role,omitempty"`
+	Text   string       `json:"text"`
+	// Address of the new leader, for a change of leader.
+	Address string `json:"address,omitempty"`
+	// Status that a removed member had before its removal.
+	PreviousStatus string `json:"previousStatus,omitempty"`
+	DataCenter     string `json:"dataCenter,omitempty"` // the zone whose reachability has changed
 }
 
 // EventMember is a Member with the fields that Akka Management sends in events.

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// EntityDetails is the place of an entity, and the parts that a request has asked for. Release 0.5 sends only the place.
+// EntityDetails holds the location of an entity, and the optional details that the request asked
+// for. Nodes of release 0.5 send only the location.
 type EntityDetails struct {
 	Entity
 	Source    *EntitySource    `json:"source,omitempty"`
@@ -16,38 +17,41 @@ type EntityDetails struct {
 	History   *EntityHistory   `json:"history,omitempty"`
 }
 
-// EntitySource is the node that has read the parts.
+// EntitySource describes the node that collected the details of an entity.
 type EntitySource struct {
 	Node        string `json:"node"`
-	HostsType   bool   `json:"hostsType"`   // it may host entities of the type, so it has their stores
-	ShowsEvents bool   `json:"showsEvents"` // its management has a journal
+	HostsType   bool   `json:"hostsType"`   // whether the node can host the type, and so has its stores
+	ShowsEvents bool   `json:"showsEvents"` // whether the node's management API can read the journal
 }
 
-// EntityHost says whether an entity is in memory.
+// EntityHost reports whether an entity is running in memory, and on which node.
 type EntityHost struct {
-	Node  string      `json:"node,omitempty"` // of its shard; empty: the shard has no host
+	Node  string      `json:"node,omitempty"` // host of the entity's shard; empty if the shard has none
 	Runs  bool        `json:"runs"`
 	Actor *Inspection `json:"actor,omitempty"`
 	Error string      `json:"error,omitempty"` // why the host or the entity doesn't answer
 }
 
-// EntityState is the state that the stored events of an entity lead to.
+// EntityState is the state of an entity, rebuilt from its stored events.
 type EntityState struct {
-	Seq     uint64          `json:"seq"` // of the last event or record in the state; 0 without an error: nothing was ever stored
+	// Seq is the sequence number of the last event or internal record that the state includes. If
+	// it is 0 and Error is empty, the entity has never stored anything.
+	Seq     uint64          `json:"seq"`
 	Deleted bool            `json:"deleted,omitempty"`
 	State   json.RawMessage `json:"state,omitempty"`
-	Notes   []string        `json:"notes,omitempty"` // what State lacks
-	Error   string          `json:"error,omitempty"` // why there is no State
+	Notes   []string        `json:"notes,omitempty"` // notes on the parts that were omitted from State
+	Error   string          `json:"error,omitempty"` // why the entity's state couldn't be included
 }
 
-// EntityReminders has the next reminders of an entity.
+// EntityReminders lists the upcoming reminders of an entity.
 type EntityReminders struct {
-	Reminders []EntityReminder `json:"reminders"` // at most 100, by their next attempt
+	// Up to 100 reminders, sorted by their next delivery attempt.
+	Reminders []EntityReminder `json:"reminders"`
 	Total     int              `json:"total"`
 	Error     string           `json:"error,omitempty"`
 }
 
-// EntityReminder is a reminder without its value.
+// EntityReminder describes one reminder, without the value that it carries.
 type EntityReminder struct {
 	Name         string    `json:"name"`
 	Due          time.Time `json:"due"`
@@ -59,10 +63,11 @@ type EntityReminder struct {
 	ValueType    string    `json:"valueType,omitempty"`
 }
 
-// EntityMessages has the durable messages to and from an entity that wait for a stuck receiver.
+// EntityMessages lists the durable messages to and from an entity that are waiting for a stuck
+// receiver.
 type EntityMessages struct {
-	Messages []StuckMessage `json:"messages"`        // at most 100, those to the entity first
-	Notes    []string       `json:"notes,omitempty"` // why messages may be missing
+	Messages []StuckMessage `json:"messages"`        // up to 100 stuck messages, incoming before outgoing
+	Notes    []string       `json:"notes,omitempty"` // reasons why the list of messages may be incomplete
 }
 
 // StuckMessage is a durable message with the last failure of its receiver.
@@ -71,11 +76,15 @@ type StuckMessage struct {
 	Cause string `json:"cause,omitempty"`
 }
 
-// EntityHistory is a page of the events of an entity, without Troupe's own records.
+// EntityHistory is one page of an entity's stored events, without Troupe's internal records.
 type EntityHistory struct {
-	Events  []StoredEvent `json:"events"`            // oldest first
-	Highest uint64        `json:"highest"`           // number of the last event or record that was ever stored
-	Earlier uint64        `json:"earlier,omitempty"` // what before has to be for the previous page
-	Deleted uint64        `json:"deleted,omitempty"` // the events up to this number are deleted; only on the oldest page
-	Error   string        `json:"error,omitempty"`   // why events are missing
+	Events []StoredEvent `json:"events"` // the events of this page, oldest first
+	// Highest sequence number that the entity has ever stored.
+	Highest uint64 `json:"highest"`
+	// Value of the parameter "before" for the previous page.
+	Earlier uint64 `json:"earlier,omitempty"`
+	// Deleted is the sequence number up to which the entity's events have been deleted. It is set
+	// only on the oldest page.
+	Deleted uint64 `json:"deleted,omitempty"`
+	Error   string `json:"error,omitempty"` // why some events of this page couldn't be read
 }

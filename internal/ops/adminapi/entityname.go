@@ -9,7 +9,7 @@ import (
 // Unquote returns a name without the quotes or brackets that an error or a log line has put around it.
 func Unquote(name string) string {
 	text := strings.TrimRight(strings.TrimSpace(name), ":,;")
-	if strings.HasPrefix(text, `\"`) { // the error itself stood in a quoted text
+	if strings.HasPrefix(text, `\"`) { // the name was quoted twice, as in an error within a log line
 		text, _ = strconv.Unquote(`"` + text + `"`)
 	}
 	if inner, err := strconv.Unquote(text); err == nil && text[0] == '"' {
@@ -23,21 +23,23 @@ func Unquote(name string) string {
 	return name
 }
 
-// ParseEntityName returns the entity that a name from an error, a log line or a dead letter stands for:
+// ParseEntityName extracts the entity type and id from a name that was copied from an error, a log
+// line or a dead letter. ok is false unless the name has one of these formats:
 //
 //	trip/42                                                   a persistence id, whose id isn't escaped
 //	trip 42, trip "42"                                        a type and an id
 //	troupe://shop/sharding/trip/42                            a ref
 //	troupe://shop@10.0.0.1:2551/system/sharding-trip/3:1.2/42#7   an actor, or a child of that actor
 //
-// The name may be in quotes or brackets, and a path needs neither the system nor the address.
+// The name may be in quotes or brackets, and a path may omit the system and the address.
 func ParseEntityName(name string) (typ, id string, ok bool) {
 	name = Unquote(name)
 	at := strings.IndexAny(name, "/ ")
 	switch {
 	case at < 0:
 		return "", "", false
-	case at == 0 || strings.ContainsAny(name[:at], ":@"): // no type has these characters
+	// A path: type names can't contain these characters.
+	case at == 0 || strings.ContainsAny(name[:at], ":@"):
 		return parseEntityPath(name)
 	case name[at] == ' ':
 		id = Unquote(name[at+1:])

@@ -7,36 +7,38 @@ import (
 
 // LiveLog is one server-sent event of the live log.
 type LiveLog struct {
-	Lines []LogLine `json:"lines"` // oldest first
+	Lines []LogLine `json:"lines"` // new log lines, oldest first
 	Gap   bool      `json:"gap"`
-	// Silent has the nodes that show no log, with the reason.
+	// Silent maps the address of each node whose log couldn't be fetched to the reason.
 	Silent map[string]string `json:"silent"`
 }
 
 // LogLine is a line of a node's log.
 type LogLine struct {
-	Time    time.Time                  `json:"time"`
-	Node    string                     `json:"node,omitempty"` // only where lines of several nodes come together
+	Time time.Time `json:"time"`
+	// Node that logged the line; set only in merged logs.
+	Node    string                     `json:"node,omitempty"`
 	Level   string                     `json:"level"`
-	Logger  string                     `json:"logger,omitempty"` // the path of the actor that logged it
+	Logger  string                     `json:"logger,omitempty"` // path of the actor that logged the line
 	Message string                     `json:"message"`
 	Fields  map[string]json.RawMessage `json:"fields"`
 }
 
 // Log is a page of a node's log.
 type Log struct {
-	// Lines are the latest, oldest first.
+	// Lines holds the most recent log lines, oldest first.
 	Lines []LogLine `json:"lines"`
-	// Next is what the next request gives as after, to get only what has come since.
+	// Next is the value to pass as the parameter "after" in the next request, to receive only newer
+	// lines.
 	Next uint64 `json:"next"`
 	// Gap is true if lines are missing, because there were too many.
 	Gap bool `json:"gap"`
 }
 
-// LogLevels has the log levels of a node.
+// LogLevels holds the log levels of a node.
 type LogLevels struct {
-	Level string            `json:"level"` // of the whole node
-	Paths map[string]string `json:"paths"` // of actors that have their own
-	// Writes is whether this node lets clients change them.
+	Level string            `json:"level"` // log level of the whole node
+	Paths map[string]string `json:"paths"` // log levels that override the node's, by actor path
+	// Writes reports whether this node allows clients to change its log levels.
 	Writes bool `json:"writes"`
 }

@@ -2,9 +2,10 @@ package adminapi
 
 import "time"
 
-// Figures summarises one node. Counters start with the process.
+// Figures holds the summary statistics of one node. Its counters count from the start of the
+// process.
 type Figures struct {
-	Time          time.Time `json:"time"` // by the node's own clock, for rates
+	Time          time.Time `json:"time"` // sample time by the node's clock, for computing rates
 	Version       string    `json:"version,omitempty"`
 	Warnings      []string  `json:"warnings"`
 	Shards        int       `json:"shards"`
@@ -23,50 +24,51 @@ type Figures struct {
 	CPU *float64 `json:"cpu,omitempty"`
 	// MailboxMessages is the number of messages in all mailboxes.
 	MailboxMessages int `json:"mailboxMessages"`
-	// Findings are those of the doctor; Warnings has their problems.
+	// Findings holds the doctor's findings for the node. Warnings repeats the Problem text of each.
 	Findings []Finding     `json:"findings"`
 	Types    []TypeFigures `json:"types"`
 }
 
-// Node has the figures of one member. The server passes them on undecoded, so that the
-// fields of other versions survive.
+// Node holds the statistics of one member. F is a type parameter so that the server can forward
+// them as raw JSON, which preserves the fields that other releases add.
 type Node[F any] struct {
 	Node    string `json:"node"`
-	Figures F      `json:"figures"`         // null: there is an error
+	Figures F      `json:"figures"`         // the member's statistics; null if Error is set
 	Error   string `json:"error,omitempty"` // why the node didn't answer
 }
 
-// Nodes is a page of members with their figures.
+// Nodes is one page of the list of members, with their statistics.
 type Nodes[F any] struct {
 	Nodes []Node[F] `json:"nodes"`
 	Total int       `json:"total"`
 	Next  int       `json:"next,omitempty"` // offset of the next page
 }
 
-// Runtime is what Go's runtime reports. A limit of 0 means none. Counters start with the process.
+// Runtime holds the statistics of the Go runtime. A limit of 0 means no limit. Counters count from
+// the start of the process.
 type Runtime struct {
 	Time    time.Time `json:"time"`
-	Version string    `json:"version"` // of Go
+	Version string    `json:"version"` // Go version that the program was built with
 
 	Goroutines uint64 `json:"goroutines"`
-	Runnable   uint64 `json:"runnable"` // goroutines that wait for a processor
+	Runnable   uint64 `json:"runnable"` // number of goroutines that are waiting for a processor
 	Threads    uint64 `json:"threads"`
 
-	MaxProcs        int     `json:"maxProcs"`        // GOMAXPROCS
-	Processors      int     `json:"processors"`      // of the machine
-	GroupProcessors float64 `json:"groupProcessors"` // that the control group may keep busy
+	MaxProcs        int     `json:"maxProcs"`        // value of GOMAXPROCS
+	Processors      int     `json:"processors"`      // number of processors of the machine
+	GroupProcessors float64 `json:"groupProcessors"` // CPU limit of the process's cgroup, in processors
 
 	HeapBytes     uint64 `json:"heapBytes"`
-	HeapGoalBytes uint64 `json:"heapGoalBytes"` // at which the next collection ends
-	TotalBytes    uint64 `json:"totalBytes"`    // that Go holds, with stacks and its own data
-	MemoryLimit   int64  `json:"memoryLimit"`   // GOMEMLIMIT
-	GroupMemory   int64  `json:"groupMemory"`   // limit of the control group
+	HeapGoalBytes uint64 `json:"heapGoalBytes"` // target heap size for the end of the next GC cycle
+	TotalBytes    uint64 `json:"totalBytes"`    // all memory held by Go, including stacks and runtime data
+	MemoryLimit   int64  `json:"memoryLimit"`   // value of GOMEMLIMIT, in bytes
+	GroupMemory   int64  `json:"groupMemory"`   // memory limit of the process's cgroup, in bytes
 
-	GOGC           int64   `json:"gogc"` // percent; -1: off
+	GOGC           int64   `json:"gogc"` // value of GOGC, in percent; -1 if the GC is off
 	Collections    uint64  `json:"collections"`
-	PauseSeconds   float64 `json:"pauseSeconds"` // for which collections stopped the process
-	CollectShare   float64 `json:"collectShare"` // of the processor time since the start, for collections
-	BusySeconds    float64 `json:"busySeconds"`  // processor time that everything took
+	PauseSeconds   float64 `json:"pauseSeconds"` // total duration of the GC's stop-the-world pauses
+	CollectShare   float64 `json:"collectShare"` // the GC's share of the CPU time used since the start
+	BusySeconds    float64 `json:"busySeconds"`  // total CPU time that the process has used
 	AllocatedBytes uint64  `json:"allocatedBytes"`
 }
 
@@ -90,10 +92,10 @@ type Settings struct {
 	Settings map[string]string `json:"settings"`
 }
 
-// Health is the state of one node.
+// Health holds the results of one node's health probes, and the doctor's findings.
 type Health struct {
 	Node     string    `json:"node"`
-	Status   string    `json:"status"` // ok, warning or critical: the worst finding
+	Status   string    `json:"status"` // severity of the worst finding: ok, warning or critical
 	Alive    Probe     `json:"alive"`
 	Ready    Probe     `json:"ready"`
 	Findings []Finding `json:"findings"`
@@ -102,5 +104,5 @@ type Health struct {
 // Probe is the result of /alive or /ready.
 type Probe struct {
 	OK     bool   `json:"ok"`
-	Detail string `json:"detail"` // why not
+	Detail string `json:"detail"` // reason why the probe failed
 }

@@ -2,39 +2,44 @@ package adminapi
 
 import "time"
 
-// Courier identifies the courier of a type of senders.
+// Courier identifies the courier that delivers the durable messages of the entity type Senders.
 type Courier struct {
 	Senders string `json:"senders"`
-	Node    string `json:"node,omitempty"`    // empty: the courier wasn't found
+	Node    string `json:"node,omitempty"`    // node that runs the courier; empty if it wasn't found
 	Trouble string `json:"trouble,omitempty"` // why the courier doesn't work, or doesn't answer
 }
 
-// Outbox is the backlog of one type of senders.
+// Outbox describes the undelivered durable messages of one sending entity type.
 type Outbox struct {
 	Courier
-	Paused         bool            `json:"paused"`
-	Moving         int             `json:"moving"`     // messages that are read and on their way
-	LagSeconds     float64         `json:"lagSeconds"` // without the messages of stuck receivers
+	Paused bool `json:"paused"`
+	// Number of messages read from the journal and in delivery.
+	Moving int `json:"moving"`
+	// Delivery lag, ignoring messages for stuck receivers.
+	LagSeconds     float64         `json:"lagSeconds"`
 	StuckReceivers int             `json:"stuckReceivers"`
 	StuckMessages  uint64          `json:"stuckMessages"`
 	StuckSeconds   float64         `json:"stuckSeconds"` // the age of the oldest stuck message
-	Stuck          []StuckReceiver `json:"stuck"`        // the first 100, oldest first
-	Decided        uint64          `json:"decided"`      // since the courier started on its node, like the next two
-	Retries        uint64          `json:"retries"`
-	DeadLetters    uint64          `json:"deadLetters"`
+	Stuck          []StuckReceiver `json:"stuck"`        // up to 100 stuck receivers, oldest first
+	// Decided is the number of messages that receivers have accepted or refused. Like Retries and
+	// DeadLetters, it counts from the courier's start on its current node.
+	Decided     uint64 `json:"decided"`
+	Retries     uint64 `json:"retries"`
+	DeadLetters uint64 `json:"deadLetters"`
 }
 
-// StuckReceiver is an entity that fails, is slow, or has parked messages.
+// StuckReceiver describes an entity whose incoming durable messages are held up, because it fails,
+// is slow, or has parked messages.
 type StuckReceiver struct {
-	Receiver   string  `json:"receiver"` // the type and the id, such as account/42
+	Receiver   string  `json:"receiver"` // entity type and id of the receiver, such as account/42
 	Messages   uint64  `json:"messages"`
 	Parked     uint64  `json:"parked"`
 	AgeSeconds float64 `json:"ageSeconds"`
 	Failures   int     `json:"failures"`
-	Cause      string  `json:"cause,omitempty"` // of the last failure
+	Cause      string  `json:"cause,omitempty"` // error of the last failed delivery to the receiver
 }
 
-// Outboxes lists the outboxes of one node or of all.
+// Outboxes lists the outboxes of one node or of all nodes.
 type Outboxes struct {
 	Outboxes []Outbox    `json:"outboxes"`
 	Unasked  []NodeError `json:"unasked"` // nodes that didn't answer
@@ -44,20 +49,21 @@ type Outboxes struct {
 type DurableMessage struct {
 	From    string    `json:"from"`
 	To      string    `json:"to"`
-	Command string    `json:"command"` // the registered name
+	Command string    `json:"command"` // wire name of the command that the message carries
 	Time    time.Time `json:"time"`    // when the message was stored, or refused if it is a dead letter
 	Offset  string    `json:"offset"`
-	Reason  string    `json:"reason,omitempty"` // of the refusal that a dead letter or a returned message reports
+	Reason  string    `json:"reason,omitempty"` // why it was refused, for a dead letter or returned message
 }
 
-// MessageQueue has the first messages that one courier holds for a receiver, or the courier's latest dead letters.
+// MessageQueue lists either the first messages that one courier holds for a receiver, or the
+// courier's latest dead letters.
 type MessageQueue struct {
 	Courier
 	Stuck    *StuckReceiver   `json:"stuck,omitempty"`
-	Messages []DurableMessage `json:"messages"` // at most 100, oldest first
+	Messages []DurableMessage `json:"messages"` // up to 100 durable messages, oldest first
 }
 
-// MessageQueues has a queue for each outbox of one node or of all.
+// MessageQueues holds one MessageQueue for each outbox of one node or of all nodes.
 type MessageQueues struct {
 	Queues  []MessageQueue `json:"queues"`
 	Unasked []NodeError    `json:"unasked"` // nodes that didn't answer

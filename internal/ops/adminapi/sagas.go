@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// SagaType has the figures of one type of sagas, summed over Nodes.
+// SagaType holds the statistics of one saga type, summed over the nodes that its field Nodes lists.
 type SagaType struct {
 	Name           string   `json:"name"`
-	Nodes          []string `json:"nodes"`  // that have started the type
-	Parked         int      `json:"parked"` // in the whole cluster
+	Nodes          []string `json:"nodes"`  // addresses of the nodes that have started the saga type
+	Parked         int      `json:"parked"` // number of parked sagas in the whole cluster
 	InMemory       int      `json:"inMemory"`
-	Overdue        int      `json:"overdue"` // attempts that ignore their timeout
+	Overdue        int      `json:"overdue"` // number of step attempts still running long after timeout
 	Started        uint64   `json:"started"`
 	Completed      uint64   `json:"completed"`
 	Compensated    uint64   `json:"compensated"`
@@ -19,29 +19,31 @@ type SagaType struct {
 	Trouble        string   `json:"trouble,omitempty"` // why a node can't use the store of reminders
 }
 
-// SagaTypes lists the types of sagas of one node or of all.
+// SagaTypes lists the saga types of one node or of all nodes.
 type SagaTypes struct {
 	Types   []SagaType  `json:"types"`
 	Unasked []NodeError `json:"unasked"` // nodes that didn't answer
 }
 
-// Saga describes a saga.
+// Saga summarises the status and progress of one saga.
 type Saga struct {
-	Type         string    `json:"type"`
-	ID           string    `json:"id"`
-	Status       string    `json:"status"` // that of package saga, SagaDeleted or SagaUnreadable
-	Step         string    `json:"step,omitempty"`
-	Failures     int       `json:"failures,omitempty"` // of the current step
+	Type   string `json:"type"`
+	ID     string `json:"id"`
+	Status string `json:"status"` // a status from package saga, SagaDeleted or SagaUnreadable
+	Step   string `json:"step,omitempty"`
+	// Number of failed attempts of the saga's current step.
+	Failures     int       `json:"failures,omitempty"`
 	Error        string    `json:"error,omitempty"`
 	Incompatible bool      `json:"incompatible,omitempty"`
-	Cause        string    `json:"cause,omitempty"` // of the compensation
+	Cause        string    `json:"cause,omitempty"` // failure that made the saga start compensating
 	Started      time.Time `json:"started,omitzero"`
 	Updated      time.Time `json:"updated,omitzero"`
 	Wake         time.Time `json:"wake,omitzero"`
 	Deadline     time.Time `json:"deadline,omitzero"`
 }
 
-// Values of [Saga].Status that no stored saga has.
+// Additional values of [Saga].Status, for a saga that has been deleted or can't be read. They are
+// never stored.
 const (
 	SagaDeleted    = "deleted"
 	SagaUnreadable = "unreadable"
@@ -50,20 +52,21 @@ const (
 // Sagas is a page of the sagas of one type.
 type Sagas struct {
 	Sagas []Saga `json:"sagas"`
-	Next  string `json:"next,omitempty"` // what after has to be for the next page
+	Next  string `json:"next,omitempty"` // value of the parameter "after" for the next page
 }
 
 // SagaDetails is a saga with its steps and its latest events.
 type SagaDetails struct {
 	Saga
-	Steps   []string        `json:"steps"`
-	Path    []string        `json:"path,omitempty"`  // the visits of a branching saga
-	State   json.RawMessage `json:"state,omitempty"` // only if the node shows stored events
+	Steps []string `json:"steps"`
+	Path  []string `json:"path,omitempty"` // steps that a branching saga has visited, in order
+	// The saga's state; only if the node exposes stored events.
+	State   json.RawMessage `json:"state,omitempty"`
 	History []SagaEvent     `json:"history"`
-	Writes  bool            `json:"writes"` // clients may change the saga
+	Writes  bool            `json:"writes"` // whether the node allows clients to change the saga
 }
 
-// SagaEvent is something that has happened to a saga.
+// SagaEvent is one entry in the history of a saga.
 type SagaEvent struct {
 	Time  time.Time `json:"time"`
 	Kind  string    `json:"kind"`

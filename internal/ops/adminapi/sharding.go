@@ -1,19 +1,20 @@
 package adminapi
 
-// Remembered compares the store of remembered entities with the entities that a node runs.
+// Remembered is the result of comparing the store of remembered entities with the entities that a
+// node runs.
 type Remembered struct {
 	Type     string   `json:"type"`
 	Node     string   `json:"node"`
-	Entities int      `json:"entities"` // remembered ones that the node should run
-	Missing  IDSample `json:"missing"`  // run, and aren't in the store
-	Surplus  IDSample `json:"surplus"`  // are in the store, and don't run
-	Rebuilt  bool     `json:"rebuilt"`  // the store agrees with the node now
+	Entities int      `json:"entities"` // number of remembered entities that the node should run
+	Missing  IDSample `json:"missing"`  // entities that are running but aren't in the store
+	Surplus  IDSample `json:"surplus"`  // entities that are in the store but aren't running
+	Rebuilt  bool     `json:"rebuilt"`  // whether the store was rewritten to match the node
 }
 
-// IDSample is the beginning of a list of ids.
+// IDSample holds the first ids of a list, and the list's total length.
 type IDSample struct {
 	Total int      `json:"total"`
-	IDs   []string `json:"ids"` // 100 of them at most
+	IDs   []string `json:"ids"` // the first ids of the list, at most 100
 }
 
 // EntityTypes lists the entity types of a node, as Akka Management does.
@@ -32,7 +33,7 @@ type LocalShards struct {
 	Regions []LocalShard `json:"regions"`
 }
 
-// Region is one entity type on one node.
+// Region holds the sharding statistics of one entity type on one node.
 type Region struct {
 	Type          string `json:"type"`
 	Coordinator   string `json:"coordinator,omitempty"`
@@ -53,7 +54,7 @@ type Regions struct {
 	Types []Region `json:"types"`
 }
 
-// Allocation says which nodes host the shards of one entity type.
+// Allocation lists the nodes that host the shards of one entity type.
 type Allocation struct {
 	Type        string      `json:"type"`
 	Coordinator string      `json:"coordinator"`
@@ -63,14 +64,15 @@ type Allocation struct {
 
 // ShardHost is a node with its shards.
 type ShardHost struct {
-	Node     string   `json:"node"`
-	Shards   []int    `json:"shards"`
-	Entities *int     `json:"entities"`      // null: the node didn't answer
-	PerShard []int    `json:"perShard"`      // entities in each of Shards; null likewise
-	Why      []string `json:"why,omitempty"` // each of Shards is on the node
+	Node     string `json:"node"`
+	Shards   []int  `json:"shards"`
+	Entities *int   `json:"entities"` // number of entities on the node; null if it didn't answer
+	// PerShard[i] is the number of entities in Shards[i]. It is null if the node didn't answer.
+	PerShard []int    `json:"perShard"`
+	Why      []string `json:"why,omitempty"` // Why[i] explains why Shards[i] is placed on this node
 }
 
-// Entity says where an entity is.
+// Entity reports the shard and the node that an entity belongs to.
 type Entity struct {
 	Type  string `json:"type"`
 	ID    string `json:"id"`
@@ -83,16 +85,18 @@ type Entity struct {
 type TypeFigures struct {
 	Type      string `json:"type"`
 	Entities  int    `json:"entities"`
-	Delivered uint64 `json:"delivered"` // messages to entities on this node
-	Failed    uint64 `json:"failed"`    // entities
-	// AsksFailed and Latency are about the asks that this node has sent. Empty buckets are left out.
+	Delivered uint64 `json:"delivered"` // number of messages delivered to entities on this node
+	Failed    uint64 `json:"failed"`    // number of entities that have failed on this node
+	// AsksFailed is the number of failed asks that this node has sent to the entity type. Latency
+	// is a histogram of this node's asks, without the empty buckets.
 	AsksFailed uint64          `json:"asksFailed"`
 	Latency    []LatencyBucket `json:"latency"`
 }
 
-// LatencyBucket counts the sampled asks with a latency between the previous bound and this one.
+// LatencyBucket is one bucket of a latency histogram. It counts the sampled asks with a latency
+// between the previous bucket's bound and UpToSeconds.
 type LatencyBucket struct {
-	UpToSeconds float64 `json:"upToSeconds"` // 0: the last bucket, which has no bound
+	UpToSeconds float64 `json:"upToSeconds"` // the bucket's upper bound; 0 for the last, unbounded bucket
 	Asks        uint64  `json:"asks"`
 }
 
@@ -103,12 +107,12 @@ type Busiest struct {
 	Shards   []Load `json:"shards"`
 }
 
-// Load is the work of an entity or a shard.
+// Load holds the message rate and the backlog of an entity or a shard.
 type Load struct {
 	Type      string  `json:"type"`
 	Shard     int     `json:"shard"`
-	ID        string  `json:"id,omitempty"` // only of an entity, as is Path
+	ID        string  `json:"id,omitempty"` // entity id; ID and Path are empty for a shard's load
 	Path      string  `json:"path,omitempty"`
-	PerSecond float64 `json:"perSecond"` // handled messages
+	PerSecond float64 `json:"perSecond"` // number of messages handled per second
 	Waiting   int     `json:"waiting"`
 }

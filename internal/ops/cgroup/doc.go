@@ -1,3 +1,3 @@
-// Package cgroup reads the limits that the control group of this process has, in version 1 or 2.
-// A container has a group of its own.
+// Package cgroup reads the CPU and memory limits of the process's Linux control group (cgroup),
+// which in a container are the container's limits. It supports cgroup versions 1 and 2.
 package cgroup

@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// unlimited is the least number of bytes that stands for no limit. Version 1 shows the largest
-// int64, rounded down to a page.
+// unlimited is the threshold from which a memory limit means "no limit". Cgroup version 1 reports a
+// missing limit as the largest int64, rounded down to the page size.
 const unlimited = 1 << 62
 
-// fromVersion1 returns what a file of version 2 would say, or "".
+// fromVersion1 builds the contents of the named cgroup version 2 file from the files of version 1.
+// It returns "" if that isn't possible.
 func (g groups) fromVersion1(file string) string {
 	switch file {
 	case "memory.max":
@@ -30,7 +31,8 @@ func (g groups) fromVersion1(file string) string {
 	return ""
 }
 
-// memoryMax returns the lowest limit of the group and its ancestors.
+// memoryMax returns the lowest memory limit of the cgroup and its ancestors, in the format of
+// memory.max, or "" if it is unknown.
 func (g groups) memoryMax() string {
 	limit := number(g.text("memory", "memory.limit_in_bytes"))
 	for line := range strings.Lines(g.text("memory", "memory.stat")) {
@@ -47,7 +49,8 @@ func (g groups) memoryMax() string {
 	return fmt.Sprintln(limit)
 }
 
-// number returns the number in a text, the largest int64 if it is larger, or 0 if there is none.
+// number parses text as a decimal integer. It returns the largest int64 on overflow, and 0 if text
+// isn't a number.
 func number(text string) int64 {
 	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	return n

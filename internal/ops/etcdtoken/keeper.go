@@ -12,38 +12,43 @@ import (
 
 const (
 	refusalPause = time.Second
-	doubtEvery   = 10 * time.Second
-	doubtBurst   = 3
+	discardEvery = 10 * time.Second
+	discardBurst = 3
 )
 
-// SignIn sends a password to etcd, and returns the token. Its error contains etcd's message.
+// SignIn is a function that sends a password to etcd, and returns the token. Its error must contain
+// etcd's error message, which [Keeper] inspects.
 type SignIn func(ctx context.Context, password string) (token string, err error)
 
 // Token is the result of one sign-in.
 type Token struct {
-	// Text is what a request sends. It is empty if there is no user, or etcd has no authentication.
+	// Text is the token to send with each request. It is empty if no user is configured, or if etcd
+	// has authentication disabled.
 	Text string
 }
 
-// refusal is a sign-in with a wrong password.
+// refusal records a sign-in that etcd refused because the password was wrong.
 type refusal struct {
 	password string
 	at       time.Time
 	err      error
 }
 
-// Keeper has the current token of a user. It is safe for concurrent use.
+// Keeper caches the current token of one etcd user. It is safe for concurrent use.
 type Keeper struct {
 	user, passwordFile string
-	signingIn          chan struct{} // a lock whose wait can be cancelled
+	signingIn          chan struct{} // lock for signing in; a channel, so waits can be cancelled
 
-	mu          sync.Mutex
-	current     *Token    // nil: the next request signs in
-	refused     *refusal  // the latest
-	doubtsUntil time.Time // moves by doubtEvery for each token that was replaced on suspicion
+	mu      sync.Mutex
+	current *Token   // cached token; nil if the next request has to sign in
+	refused *refusal // latest refused sign-in; nil after a successful one
+	// discardsUntil limits the rate at which timeouts discard tokens. Each discarded token advances
+	// it by discardEvery, and it may be at most discardBurst such intervals in the future.
+	discardsUntil time.Time
 }
 
-// New returns a keeper. Without a user, it never signs in.
+// New returns a Keeper that signs in as user, with the password in passwordFile. If user is empty,
+// it never signs in.
 func New(user, passwordFile string) *Keeper {
 	return &Keeper{user: user, passwordFile: passwordFile, signingIn: make(chan struct{}, 1)}
 }
@@ -69,6 +74,7 @@ func (k *Keeper) Token(ctx context.Context, signIn SignIn) (*Token, error) {
 	case <-ctx.Done():
 		return nil, fmt.Errorf("sign in as %s: %w", k.user, context.Cause(ctx))
 	}
+	// Another caller may have signed in, or been refused, while this one waited for the lock.
 	token, latest := k.state()
 	if token != nil {
 		return token, nil
@@ -80,7 +86,10 @@ func (k *Keeper) Token(ctx context.Context, signIn SignIn) (*Token, error) {
 	return token, nil
 }
 
-// renew signs in, unless etcd has refused the same password while the caller was waiting.
+// renew reads the password and signs in. latest is the last refused sign-in, if any, and meanwhile
+// reports that it happened while the caller waited for the lock. If the password hasn't changed
+// since latest, renew returns the same error when meanwhile is set, and otherwise first waits until
+// refusalPause has passed.
 func (k *Keeper) renew(ctx context.Context, signIn SignIn, latest *refusal, meanwhile bool) (*Token, error) {
 	content, err := os.ReadFile(k.passwordFile)
 	if err != nil {
@@ -103,48 +112,54 @@ func (k *Keeper) renew(ctx context.Context, signIn SignIn, latest *refusal, mean
 	text, err := signIn(ctx, password)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err == nil || says(err, "authentication is not enabled") {
+	if err == nil || errorContains(err, "authentication is not enabled") {
 		k.current, k.refused = &Token{text}, nil
 		return k.current, nil
 	}
-	if says(err, "authentication failed") {
+	if errorContains(err, "authentication failed") {
 		k.refused = &refusal{password, time.Now(), err}
 	}
 	return nil, err
 }
 
-// Refused reports whether err says that a request needs another token. If so, the next call of [Keeper.Token] doesn't return
-// that token again.
+// Refused reports whether err means that etcd rejected token. If so, it discards the token, so that
+// [Keeper.Token] doesn't return it again.
 func (k *Keeper) Refused(token *Token, err error) bool {
 	if !IsRefusal(err) {
 		return false
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	// Keep a newer token that a concurrent request has already obtained.
 	if k.current == token {
 		k.current = nil
 	}
 	return true
 }
 
-// IsRefusal reports whether etcd has refused a request for its token, and so hasn't carried the request out.
+// IsRefusal reports whether err means that etcd rejected a request because of its token, and
+// therefore didn't execute it.
 func IsRefusal(err error) bool {
-	// Early releases of 3.4 have the last text for a token that is older than a change of a user or role.
-	return says(err, "invalid auth token", "user name is empty", "revision of auth store is old", "revision in header is old")
+	// Early releases of etcd 3.4 use the last message for a token that predates a change of a user
+	// or role.
+	return errorContains(err, "invalid auth token", "user name is empty", "revision of auth store is old", "revision in header is old")
 }
 
-// Unanswered notes that a request has timed out. A simple token names a position in etcd's log. A restored or rebuilt etcd
-// doesn't refuse a token from its future, but waits for that position. Usually etcd is just slow, and sign-ins make it slower.
+// Unanswered records that a request with token has timed out, and may discard the token. A token of
+// etcd's type "simple" contains an index in etcd's log. After a restore or rebuild, etcd doesn't
+// reject a token whose index it hasn't reached, but blocks until it reaches that index. Discards
+// are rate-limited, because a timeout usually just means that etcd is slow, and sign-ins make it
+// slower.
 func (k *Keeper) Unanswered(token *Token) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now, isJWT := time.Now(), strings.Count(token.Text, ".") == 2
-	if k.current != token || token.Text == "" || isJWT || k.doubtsUntil.Sub(now) > (doubtBurst-1)*doubtEvery {
+	if k.current != token || token.Text == "" || isJWT || k.discardsUntil.Sub(now) > (discardBurst-1)*discardEvery {
 		return
 	}
-	k.current, k.doubtsUntil = nil, now.Add(max(k.doubtsUntil.Sub(now), 0)+doubtEvery)
+	k.current, k.discardsUntil = nil, now.Add(max(k.discardsUntil.Sub(now), 0)+discardEvery)
 }
 
-func says(err error, texts ...string) bool {
+func errorContains(err error, texts ...string) bool {
 	return err != nil && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) })
 }

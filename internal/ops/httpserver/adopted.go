@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// Adopt returns a [Server] for a server whose listeners belong to the program. The server must have a Handler, and must
-// not serve yet.
+// Adopt adds draining to an http.Server whose listeners the program opens itself. The server must
+// have a Handler, and must not have started serving.
 func Adopt(server *http.Server) *Server {
 	f := &foreignListeners{}
 	f.shutDown, f.noteShutDown = context.WithCancel(context.Background())
 	server.RegisterOnShutdown(f.noteShutDown)
+	// BaseContext is the only hook through which http.Server reveals its listeners.
 	base := server.BaseContext
 	server.BaseContext = func(l net.Listener) context.Context {
 		f.add(l)
@@ -25,13 +26,13 @@ func Adopt(server *http.Server) *Server {
 	return newServer(server, f)
 }
 
-// foreignListeners are the intake of an adopted server.
+// foreignListeners is the connSource of an adopted server, whose listeners belong to the program.
 type foreignListeners struct {
-	shutDown     context.Context // ends when the program shuts the server down itself
+	shutDown     context.Context // cancelled when Shutdown is called on the http.Server
 	noteShutDown func()
 
 	mu     sync.Mutex // guards widest
-	widest net.Addr   // an address that other machines can reach, if there is such an address
+	widest net.Addr   // a listener's address, preferring one that isn't loopback
 }
 
 func (f *foreignListeners) add(l net.Listener) {
@@ -48,8 +49,10 @@ func (f *foreignListeners) addr() net.Addr {
 	return f.widest
 }
 
-// drain shortens the pause if ctx ends too soon for both drain and grace, so that the requests keep some time. A program that
-// has made its own actor system hasn't reserved time for them.
+// drain waits for the duration drain, or until the program shuts the server down. If the deadline
+// of ctx is too close for both drain and grace, it shortens the wait to leave time for the requests
+// in progress. That happens if the program created its own actor system, and didn't extend the
+// shutdown phase.
 func (f *foreignListeners) drain(ctx context.Context, drain, grace time.Duration) {
 	if deadline, limited := ctx.Deadline(); limited {
 		left := time.Until(deadline)
@@ -61,7 +64,8 @@ func (f *foreignListeners) drain(ctx context.Context, drain, grace time.Duration
 	pause(ctx, drain)
 }
 
-// finish doesn't repeat a Shutdown of the program, which would run the program's hooks again.
+// finish shuts the server down, and waits for its requests. If the program has already called
+// Shutdown, finish only waits, because a second call would run the program's shutdown hooks again.
 func (f *foreignListeners) finish(ctx context.Context, server *http.Server, open *conns) error {
 	if f.shutDown.Err() != nil {
 		return open.wait(ctx)

@@ -8,21 +8,22 @@ import (
 	"time"
 )
 
-// conns tracks the connections that have a request or may soon get one. The server waits
-// for them when it shuts down, because http.Server.Shutdown would close a connection whose
-// request is just being read.
+// conns tracks the connections that are new or have a request in progress. A stopping server waits
+// for them before it calls http.Server.Shutdown, which would close a connection whose request is
+// just being read.
 type conns struct {
 	mu    sync.Mutex        // guards the fields below
-	open  map[net.Conn]bool // false until a request has begun
-	none  chan struct{}     // closed when open is empty; nil: no one is waiting
-	grace bool              // the grace for unused connections is over
+	open  map[net.Conn]bool // tracked connections; true once a request has begun
+	none  chan struct{}     // closed when no connection is left; nil if nobody waits
+	grace bool              // set by closeFresh: new connections are closed at once
 }
 
 // freshGrace is how long a new connection may take to send its request during a shutdown.
 // Clients open some connections in advance and never use them.
 const freshGrace = 3 * time.Second
 
-// follow must be called for every state change of a connection.
+// follow updates the set of tracked connections. It must be called from the server's ConnState hook
+// for every state change.
 func (c *conns) follow(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -37,24 +38,24 @@ func (c *conns) follow(conn net.Conn, state http.ConnState) {
 	default:
 		delete(c.open, conn)
 	}
-	c.tell()
+	c.notifyIfEmpty()
 }
 
-// tell closes none if no connections are open.
-func (c *conns) tell() {
+// notifyIfEmpty wakes the caller of wait if no tracked connection is left. The caller holds c.mu.
+func (c *conns) notifyIfEmpty() {
 	if c.none != nil && len(c.open) == 0 {
 		close(c.none)
 		c.none = nil
 	}
 }
 
-// wait returns when no connections are open, or with an error when ctx ends. Call it only once,
-// after the last connection was accepted.
+// wait blocks until no tracked connection is left, or returns an error when ctx is done. Call it
+// only once, after the last connection was accepted.
 func (c *conns) wait(ctx context.Context) error {
 	none := make(chan struct{})
 	c.mu.Lock()
 	c.none = none
-	c.tell()
+	c.notifyIfEmpty()
 	c.mu.Unlock()
 	select {
 	case <-none:

@@ -13,45 +13,45 @@ import (
 )
 
 const (
-	// evictAfter is how long a connection must have been without a request before it gives way to a new
-	// connection. A longer time would let a burst of silent connections delay a probe.
+	// evictAfter is how long a connection must have been idle before it may be closed in favour of
+	// a new connection. A longer time would let a burst of silent connections delay a health probe.
 	evictAfter = 50 * time.Millisecond
 	// evictionGrace is how long an evicted connection may take to answer a request that had already arrived.
 	evictionGrace = 2 * time.Second
 )
 
-// Gate limits the connections of a port. At the limit, a new connection replaces the connection that
-// has been without a request for the longest time. If all have requests, the new connection waits, and
-// later connections stay in the kernel's queue.
+// Gate limits the number of connections of a server. At the limit, a new connection replaces the
+// connection that has been idle for longest. If all connections have requests in progress, the new
+// connection waits, and later ones stay in the kernel's accept queue.
 type Gate struct {
 	most    int
-	crowded atomic.Bool   // a new connection is waiting
+	crowded atomic.Bool   // set while a new connection waits because of the limit
 	changed chan struct{} // wakes the accepting goroutine
 
-	mu      sync.Mutex // guards the fields below, and those of each guest
-	guests  map[net.Conn]*guest
-	idle    list.List // of *guest, the longest idle first
-	busy    int
-	evicted uint64
-	lifted  bool
+	mu         sync.Mutex // guards the fields below, and those of each gatedConn
+	gatedConns map[net.Conn]*gatedConn
+	idle       list.List // idle connections as *gatedConn, the longest idle first
+	busy       int
+	evicted    uint64
+	lifted     bool
 }
 
-// guest is a connection that has passed a gate.
-type guest struct {
+// gatedConn is a Gate's record of one open connection.
+type gatedConn struct {
 	gate    *Gate
 	conn    net.Conn
-	idle    *list.Element // nil: busy or evicted
-	since   time.Time     // when it became idle
+	idle    *list.Element // entry in Gate.idle; nil if the connection is busy or evicted
+	since   time.Time     // when the connection became idle
 	busy    bool
-	closing *time.Timer // nil unless evicted
+	closing *time.Timer // timer that closes the connection; nil unless it is evicted
 }
 
-type guestKey struct{}
+type gatedConnKey struct{}
 
-// NewGate returns a gate for the TCP connections of server, whose hooks and handler it wraps. The
-// server must accept through [Gate.Listener].
+// NewGate returns a gate that limits server to the given number of TCP connections. It wraps the
+// server's hooks and handler. The server must accept connections through [Gate.Listener].
 func NewGate(server *http.Server, connections int) *Gate {
-	g := &Gate{most: connections, changed: make(chan struct{}, 1), guests: map[net.Conn]*guest{}}
+	g := &Gate{most: connections, changed: make(chan struct{}, 1), gatedConns: map[net.Conn]*gatedConn{}}
 	handler, extend, observer := server.Handler, server.ConnContext, server.ConnState
 	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		if extend != nil {
@@ -60,7 +60,7 @@ func NewGate(server *http.Server, connections int) *Gate {
 		if _, isTCP := conn.LocalAddr().(*net.TCPAddr); !isTCP {
 			return ctx
 		}
-		return context.WithValue(ctx, guestKey{}, g.enter(conn))
+		return context.WithValue(ctx, gatedConnKey{}, g.enter(conn))
 	}
 	server.ConnState = func(conn net.Conn, state http.ConnState) {
 		g.follow(conn, state)
@@ -77,18 +77,18 @@ func NewGate(server *http.Server, connections int) *Gate {
 	return g
 }
 
-func (g *Gate) enter(conn net.Conn) *guest {
-	c := &guest{gate: g, conn: conn}
+func (g *Gate) enter(conn net.Conn) *gatedConn {
+	c := &gatedConn{gate: g, conn: conn}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.guests[conn] = c
+	g.gatedConns[conn] = c
 	return c
 }
 
 func (g *Gate) follow(conn net.Conn, state http.ConnState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	c := g.guests[conn]
+	c := g.gatedConns[conn]
 	if c == nil {
 		return
 	}
@@ -101,7 +101,7 @@ func (g *Gate) follow(conn net.Conn, state http.ConnState) {
 	c.idle, c.busy = nil, false
 	switch {
 	case state == http.StateClosed || state == http.StateHijacked: // a hijacked connection counts as a stream
-		delete(g.guests, conn)
+		delete(g.gatedConns, conn)
 		if c.closing != nil {
 			c.closing.Stop()
 		}
@@ -121,7 +121,7 @@ func (g *Gate) wake() {
 	}
 }
 
-// Lift lets all connections pass from now on.
+// Lift removes the connection limit permanently.
 func (g *Gate) Lift() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -129,16 +129,17 @@ func (g *Gate) Lift() {
 	g.wake()
 }
 
-// awaitRoom returns when one more connection may be served.
-func (g *Gate) awaitRoom() {
-	if g.hasRoom() {
+// awaitCapacity blocks until the number of connections is below the limit, and evicts idle
+// connections to achieve that.
+func (g *Gate) awaitCapacity() {
+	if g.hasCapacity() {
 		return
 	}
 	g.crowded.Store(true)
 	defer g.crowded.Store(false)
 	again := time.NewTimer(0)
 	defer again.Stop()
-	for !g.hasRoom() {
+	for !g.hasCapacity() {
 		select {
 		case <-g.changed:
 		case <-again.C:
@@ -147,13 +148,14 @@ func (g *Gate) awaitRoom() {
 	}
 }
 
-func (g *Gate) hasRoom() bool {
+func (g *Gate) hasCapacity() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.lifted || len(g.guests) < g.most
+	return g.lifted || len(g.gatedConns) < g.most
 }
 
-// evictOldest ends the longest idle connection if it is old enough, and returns when to try again.
+// evictOldest closes the connection that has been idle for longest, provided that it has been idle
+// for evictAfter. It returns how long the caller should wait before calling again.
 func (g *Gate) evictOldest() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -161,7 +163,7 @@ func (g *Gate) evictOldest() time.Duration {
 	if oldest == nil {
 		return evictAfter
 	}
-	c := oldest.Value.(*guest)
+	c := oldest.Value.(*gatedConn)
 	if left := evictAfter - time.Since(c.since); left > 0 {
 		return left
 	}
@@ -181,16 +183,18 @@ func (g *Gate) evictOldest() time.Duration {
 	return evictAfter
 }
 
-// pressure reports whether the connection is evicted, and whether so many connections have requests that
-// the rest must be kept for probes and refusals.
-func (c *guest) pressure() (evicted, full bool) {
+// pressure returns the two reasons for refusing a request on this connection. evicted reports that
+// the gate is closing the connection. full reports that more than seven eighths of the allowed
+// connections have requests; the remainder is reserved for health probes and refusals.
+func (c *gatedConn) pressure() (evicted, full bool) {
 	g := c.gate
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return c.closing != nil, g.busy > g.most-g.most/8
 }
 
-// Listener returns l behind the gate. Closing the result lifts the gate.
+// Listener wraps l so that Accept observes the gate's connection limit. Closing the result removes
+// the limit.
 func (g *Gate) Listener(l net.Listener) net.Listener { return gatedListener{l, g} }
 
 type gatedListener struct {
@@ -198,16 +202,18 @@ type gatedListener struct {
 	gate *Gate
 }
 
-// Accept accepts before it makes room, so that no connection is evicted without need.
+// Accept accepts a connection, and then waits until the limit allows it. In this order, an idle
+// connection is evicted only when a new one has really arrived.
 func (l gatedListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err == nil {
-		l.gate.awaitRoom()
+		l.gate.awaitCapacity()
 	}
 	return conn, err
 }
 
-// Close also ends a wait for room.
+// Close closes the listener, and unblocks an Accept that is waiting because of the connection
+// limit.
 func (l gatedListener) Close() error {
 	l.gate.Lift()
 	return l.Listener.Close()

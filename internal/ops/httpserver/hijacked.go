@@ -11,32 +11,37 @@ import (
 	"time"
 )
 
-// hijacked tracks the connections that handlers have taken over, such as WebSockets. http.Server forgets them.
+// hijacked tracks the connections that handlers have taken over, such as WebSockets, because
+// http.Server no longer tracks them.
 type hijacked struct {
-	// ending ends when the handlers of upgrades must return.
+	// ending is cancelled during the shutdown, to make the handlers of upgrade requests return.
 	ending context.Context
 	end    context.CancelCauseFunc
 
 	mu       sync.Mutex
-	conns    []net.Conn // may include closed ones
+	conns    []net.Conn // hijacked connections, some of which may already be closed
 	pruneAt  int
-	handlers int // of upgrades
+	handlers int // number of running handlers of upgrade requests
 }
 
 const (
-	// readGrace is how long a hijacked connection may still read after its request's context has ended.
+	// readGrace is how long a hijacked connection may still be read after the shutdown has
+	// cancelled its request's context.
 	readGrace = time.Second
-	// pollEvery is how often a shutdown looks for closed connections. A connection reports its Close to nobody.
+	// pollEvery is how often a shutdown checks whether the hijacked connections are closed. It has
+	// to poll, because closing a net.Conn triggers no notification.
 	pollEvery = 20 * time.Millisecond
 )
 
-// isUpgrade reports whether a request asks for another protocol. The server ignores h2c.
+// isUpgrade reports whether r asks to switch to another protocol, such as WebSocket. An upgrade to
+// h2c doesn't count, because the server ignores it.
 func isUpgrade(r *http.Request) bool {
 	upgrade := r.Header.Get("Upgrade")
 	return upgrade != "" && upgrade != "h2c"
 }
 
-// serve passes an upgrade to next, with a context that ends at the shutdown.
+// serve passes an upgrade request to next, with a context that is cancelled when the server shuts
+// down.
 func (h *hijacked) serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
@@ -59,6 +64,7 @@ func (h *hijacked) add(conn net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.conns = append(h.conns, conn)
+	// Pruning only when the slice has doubled keeps the amortised cost per connection constant.
 	if len(h.conns) > h.pruneAt {
 		h.conns = slices.DeleteFunc(h.conns, isClosed)
 		h.pruneAt = 2 * len(h.conns)
@@ -82,8 +88,10 @@ func (h *hijacked) open() (conns []net.Conn, handlers int) {
 	return slices.Clone(h.conns), h.handlers
 }
 
-// drain waits until the handlers have returned and closed their connections, or ctx ends. From readsEnd on, reads fail, so
-// that a handler that ignores its context can still say goodbye. drain returns the number of connections that it had to close.
+// drain waits until the upgrade handlers have returned and closed their connections. From the time
+// readsEnd on, reads fail but writes still work, so a handler that ignores its context notices the
+// shutdown and can send a final message. If ctx is done first, drain closes the remaining
+// connections, and returns their number.
 func (h *hijacked) drain(ctx context.Context, readsEnd time.Time) int {
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()

@@ -7,23 +7,26 @@ import (
 	"time"
 )
 
-// listener closes without losing connections. Closing an ordinary listener resets the
-// connections that are established but not accepted yet, along with their requests. This
-// one first stops new connections, then accepts the waiting ones, and only then closes.
+// listener is a TCP listener that can close without losing connections. Closing an ordinary
+// listener resets the connections that are established but not yet accepted, along with their
+// requests. This listener first blocks new connections, then accepts the queued ones, and only then
+// closes.
 type listener struct {
 	*net.TCPListener
 	ending atomic.Bool
-	ended  bool       // no more can come; like rest, used only by the accepting goroutine
-	rest   []net.Conn // accepted but not returned yet
+	// ended is set once the kernel's accept queue has been emptied for the last time. Only the
+	// accepting goroutine uses ended and rest.
+	ended bool
+	rest  []net.Conn // last accepted connections that Accept has yet to return
 }
 
-// settling is how long connections that are being established when the shutdown begins may
-// take.
+// settling is how long a closing listener waits for the TCP handshakes that are already in
+// progress.
 const settling = 250 * time.Millisecond
 
 func listen(addr string) (*listener, error) {
 	var config net.ListenConfig
-	config.SetMultipathTCP(false) // refuseConnections doesn't work with it
+	config.SetMultipathTCP(false) // refuseConnections doesn't work with Multipath TCP
 	l, err := config.Listen(context.Background(), "tcp", addr)
 	if err != nil {
 		return nil, err

@@ -13,24 +13,25 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Refusal is the limit that a request has met.
+// Refusal is the reason why a [Port] refused a request.
 type Refusal int
 
-// The refusals.
+// The reasons for refusing a request.
 const (
 	admitted Refusal = iota - 1
-	// TooManyConnections: almost all connections have requests.
+	// TooManyConnections means that almost all allowed connections have requests in progress.
 	TooManyConnections
-	// TooManyRequests: the requests for the path have their share of the limit.
+	// TooManyRequests means that the request limit is reached, or that the request's URL path has
+	// used up its share of that limit.
 	TooManyRequests
-	// TooManyStreams: no further stream may be open.
+	// TooManyStreams means that the limit for open streams is reached.
 	TooManyStreams
-	// ShortOfMemory: the process is close to its memory limit.
+	// ShortOfMemory means that the process is close to its memory limit.
 	ShortOfMemory
 	refusals
 )
 
-// String returns the value of the label in metrics.
+// String returns the name of the reason, as it appears in metric labels.
 func (r Refusal) String() string {
 	return [refusals]string{"connections", "requests", "streams", "memory"}[r]
 }
@@ -43,46 +44,53 @@ type Memory interface {
 
 // PortConfig configures a [Port].
 type PortConfig struct {
-	// Name is the value of the label in metrics.
+	// Name identifies the port in metric labels.
 	Name   string
 	Limits Limits
-	// Memory, unless it is nil, lowers the limit for requests to a sixteenth while less than a tenth is free.
-	// That covers requests that are much larger than the limits assume.
+	// Memory reports the memory use of the process, and may be nil. While less than a tenth of the
+	// memory is free, the request limit drops to a sixteenth. That protects against requests that
+	// are much larger than the limits assume.
 	Memory Memory
-	// Now, unless it is nil, is the clock by which requests that have been open for a second give up their places.
+	// Now returns the current time, and may be nil. If it is set, requests that have been open for
+	// a second stop counting towards the request limit.
 	Now func() time.Time
-	// Callers, unless it is nil, makes the asks of a system report to the port while many requests are open.
+	// Callers connects the port to an actor system, and may be nil. While many requests are open,
+	// the port uses it to have the handlers' asks reported, so that it can limit the requests that
+	// wait for any one actor.
 	Callers *overload.Callers
-	// Random varies Retry-After.
+	// Random is the source of the jitter in the Retry-After header.
 	Random *rand.Rand
-	// Refuse answers a request that isn't admitted.
+	// Refuse writes the response to a request that the port refuses.
 	Refuse http.HandlerFunc
 }
 
-// Port limits the open requests of one HTTP port, and with [Port.Guard] its connections. It is safe for
-// concurrent use.
+// Port limits the open requests of one HTTP port. After a call of [Port.Guard], it also limits the
+// connections. It is safe for concurrent use.
 type Port struct {
 	cfg  PortConfig
 	seed maphash.Seed
 
-	mu            sync.Mutex     // guards the fields below, cfg.Random, and the fields of each ticket
-	gate          *Gate          // nil: no server uses the port
-	requests      int            // that have a place
-	byPath        map[uint64]int // those requests, by the hash of their path
-	recent        list.List      // of their tickets, the oldest first; empty without cfg.Now
-	waiting       int            // requests that have given up their places
+	mu       sync.Mutex     // guards the fields below, cfg.Random, and the fields of each ticket
+	gate     *Gate          // connection limiter; nil until Guard is called
+	requests int            // number of requests that count towards the request limit
+	byPath   map[uint64]int // number of requests within the limit, by hash of URL path
+	// recent holds the *ticket of each request that counts towards the request limit, oldest first.
+	// It is empty if cfg.Now is nil.
+	recent        list.List
+	waiting       int // number of long-running requests, exempt from the limit
 	waitingByKind map[uint64]int
 	byReceiver    map[askerKey]askers
 	streams       int
 	refused       [refusals]uint64
 }
 
-// NewPort returns a port without requests.
+// NewPort returns a Port that enforces the limits in cfg.
 func NewPort(cfg PortConfig) *Port {
 	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}, waitingByKind: map[uint64]int{}, byReceiver: map[askerKey]askers{}}
 }
 
-// Guard is [NewGate] with the limit of the port, whose figures then include the connections.
+// Guard calls [NewGate] for server with the port's connection limit. [Port.Stats] then includes the
+// server's connections.
 func (p *Port) Guard(server *http.Server) *Gate {
 	gate := NewGate(server, p.cfg.Limits.Connections)
 	p.mu.Lock()
@@ -91,28 +99,29 @@ func (p *Port) Guard(server *http.Server) *Gate {
 	return gate
 }
 
-// ticket is the place of an admitted request.
+// ticket is a Port's record of one accepted request.
 type ticket struct {
 	port           *Port
 	path, kind     uint64
 	began          time.Time
 	recent         *list.Element
-	asks           map[any]int // the open asks that the port counts, by receiver
+	asks           map[any]int // number of the request's open asks, by receiving actor
 	ownsConnection bool
 	isWaiting      bool
 	isStream       bool
 	returned       bool
 }
 
-// Serve passes a request to next, or refuses it at once. The requests for one path may take as many places as remain
-// free, so a flood of one entity leaves room for the others. Probes are never refused.
+// Serve passes the request to next, or refuses it at once if a limit is reached. The requests for
+// one URL path may occupy only as many request slots as remain free, so a flood for one entity
+// leaves capacity for the others. Health probes are never refused.
 func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	var evicted, full bool
-	if conn, ok := r.Context().Value(guestKey{}).(*guest); ok {
+	if conn, ok := r.Context().Value(gatedConnKey{}).(*gatedConn); ok {
 		evicted, full = conn.pressure()
 	}
 	if isProbe(r) {
-		if evicted { // the server mistakes the eviction for a disconnect
+		if evicted { // net/http treats the eviction as a disconnect, and cancels
 			r = r.WithContext(context.WithoutCancel(r.Context()))
 		}
 		next.ServeHTTP(w, r)
@@ -169,7 +178,8 @@ func (p *Port) admit(t *ticket) Refusal {
 	return admitted
 }
 
-// hasLessFreeThanOneIn reports whether less than one of so many parts of the memory is free.
+// hasLessFreeThanOneIn reports whether less than 1/parts of the memory limit is free. It returns
+// false if there is no memory limit.
 func (p *Port) hasLessFreeThanOneIn(parts int64) bool {
 	if p.cfg.Memory == nil {
 		return false
@@ -211,8 +221,9 @@ func countDown(counts map[uint64]int, key uint64) {
 	}
 }
 
-// AdmitStream counts a request as a stream from now on, so that streams don't take the places of short
-// requests. If there is no room, it answers the request and returns false.
+// AdmitStream moves r from the request limit to the separate limit for streams, so that streams
+// don't crowd out short requests. If the stream limit is reached, it writes a refusal and returns
+// false.
 func AdmitStream(w http.ResponseWriter, r *http.Request) bool {
 	t, ok := r.Context().Value(overload.CallerKey{}).(*ticket)
 	if !ok || t.port.convert(t) {
@@ -222,6 +233,8 @@ func AdmitStream(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
+// convert starts counting t as a stream instead of a request. It returns false if the stream limit
+// is reached.
 func (p *Port) convert(t *ticket) bool {
 	most := p.cfg.Limits.Requests
 	if t.ownsConnection {
@@ -260,8 +273,9 @@ func (p *Port) refuse(w http.ResponseWriter, r *http.Request, why Refusal) {
 	p.cfg.Refuse(w, r)
 }
 
-// RetryAfter returns the value of that header for a request that has failed temporarily: 1 or 2 seconds at
-// random, so that clients which were refused together don't return together. p may be nil.
+// RetryAfter returns a value for the Retry-After header of a request that has failed temporarily.
+// It is 1 or 2 seconds at random, so that clients that were refused together don't retry together.
+// p may be nil.
 func (p *Port) RetryAfter() string {
 	const most = 2
 	if p == nil {
@@ -272,16 +286,17 @@ func (p *Port) RetryAfter() string {
 	return strconv.Itoa(1 + p.cfg.Random.IntN(most))
 }
 
-// Stats are the figures of a port.
+// Stats holds the limits, the current load and the refusal counters of a [Port].
 type Stats struct {
 	Name                           string
 	Limits                         Limits
 	Connections, Requests, Streams int
-	Evicted                        uint64           // idle connections
-	Refused                        [refusals]uint64 // requests, by Refusal
+	// Number of idle connections closed in favour of new ones.
+	Evicted uint64
+	Refused [refusals]uint64 // number of refused requests, indexed by Refusal
 }
 
-// Stats returns the current figures.
+// Stats returns the port's current statistics.
 func (p *Port) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -289,7 +304,7 @@ func (p *Port) Stats() Stats {
 	if g := p.gate; g != nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		s.Connections, s.Evicted = len(g.guests), g.evicted
+		s.Connections, s.Evicted = len(g.gatedConns), g.evicted
 	}
 	return s
 }

@@ -179,7 +179,7 @@ func TestAServerClosesWhileAConnectionWaitsForRoom(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, http.StatusOK, statusAt(t, dial(t, s), "/"))
 	dial(t, s)
-	require.Eventually(t, s.intake.(ownListener).gate.crowded.Load, time.Minute, time.Millisecond)
+	require.Eventually(t, s.connSource.(ownListener).gate.crowded.Load, time.Minute, time.Millisecond)
 	s.Close()
 }
 

@@ -2,20 +2,23 @@ package httpserver
 
 import "github.com/troupe-go/troupe/internal/base/overload"
 
-// The requests for one hot entity may all have different paths, and the same kind as the requests for other entities. Only their asks
-// tell them apart. So the port counts its requests by the receivers that they wait for, and refuses the asks for one receiver before it
-// has to refuse requests.
+// The requests for one overloaded entity may all have different URL paths, and share their route
+// with the requests for other entities. They can be identified only by the actor that they ask. The
+// port therefore counts its requests by the receivers that they wait for, and refuses further asks
+// to one receiver before it would have to refuse unrelated requests.
 
-// A port is nearly full when less than one in so many places, or connections, is free. Connections need the larger reserve, because
-// refusalByWaiting begins at an eighth.
+// A port is nearly full when less than 1/slotsPerReserved of its request slots, or
+// 1/connectionsPerReserved of its connections, is free. The fraction is larger for connections, so
+// that it applies before refusalByWaiting does, at an eighth.
 const (
-	placesPerReserved      = 8
+	slotsPerReserved       = 8
 	connectionsPerReserved = 6
 )
 
 var _ overload.Caller = (*ticket)(nil)
 
-// noteLoad tells the system whether asks have to be counted. The caller holds the lock.
+// noteLoad switches the reporting of asks by the actor system on or off. It is on while the open
+// requests reach a sixteenth of the port's smaller limit. The caller holds p.mu.
 func (p *Port) noteLoad() {
 	many := p.requests+p.waiting >= min(p.cfg.Limits.Requests, p.cfg.Limits.Connections)/16
 	if c := p.cfg.Callers; c != nil && c.Many.Load() != many {
@@ -23,7 +26,9 @@ func (p *Port) noteLoad() {
 	}
 }
 
-// BeginAsk implements overload.Caller. A request counts once for each receiver of its open asks. Streams don't count.
+// BeginAsk implements overload.Caller. It records that the request is about to ask receiver, and
+// returns false if too many requests are already waiting for that receiver. A request counts once
+// for each receiver of its open asks. Streams aren't counted.
 func (t *ticket) BeginAsk(receiver any) bool {
 	p := t.port
 	p.mu.Lock()
@@ -32,7 +37,7 @@ func (t *ticket) BeginAsk(receiver any) bool {
 		return true
 	}
 	if t.asks[receiver] == 0 {
-		if !p.hasRoomFor(t, receiver) {
+		if !p.hasCapacityFor(t, receiver) {
 			return false
 		}
 		p.countAskerOf(receiver, t, 1)
@@ -58,19 +63,22 @@ func (t *ticket) EndAsk(receiver any) {
 	}
 }
 
-// askerKey includes the kind of the requests, so that long polls leave room for the request that ends them.
+// askerKey identifies the requests of one kind (roughly, one route) that wait for one actor. Kinds
+// are counted separately, so that long polls on an actor can't lock out the request that would
+// complete them.
 type askerKey struct {
 	receiver any
 	kind     uint64
 }
 
-// askers are the requests of one kind that wait for one receiver.
+// askers counts the requests of one kind (roughly, one route) that wait for one actor.
 type askers struct {
-	all    int
-	placed int // those that still have their places
+	all      int
+	withSlot int // how many of the requests count towards the request limit
 }
 
-// countAsker adds n to the counts of all receivers that a request waits for. The caller holds the lock.
+// countAsker adds n to the count of waiting requests of each receiver that t is asking. The caller
+// holds p.mu.
 func (p *Port) countAsker(t *ticket, n int) {
 	for receiver := range t.asks { //det:ok the counts are independent
 		p.countAskerOf(receiver, t, n)
@@ -82,7 +90,7 @@ func (p *Port) countAskerOf(receiver any, t *ticket, n int) {
 	same := p.byReceiver[key]
 	same.all += n
 	if !t.isWaiting {
-		same.placed += n
+		same.withSlot += n
 	}
 	if same.all == 0 {
 		delete(p.byReceiver, key)
@@ -96,14 +104,16 @@ func (p *Port) forgetAsker(t *ticket) {
 	t.asks = nil
 }
 
-// hasRoomFor reports whether another request may wait for a receiver. In a port that is nearly full, a receiver gets no more than remains
-// free. Each condition holds earlier than its counterpart for all requests of a kind. The caller holds the lock.
-func (p *Port) hasRoomFor(t *ticket, receiver any) bool {
+// hasCapacityFor reports whether the request t may join the requests that wait for receiver. If the
+// port is nearly full, those requests may occupy no more slots or connections than remain free.
+// Each threshold here is reached before the corresponding one that refuses a whole route. The
+// caller holds p.mu.
+func (p *Port) hasCapacityFor(t *ticket, receiver any) bool {
 	same, most := p.byReceiver[askerKey{receiver, t.kind}], p.cfg.Limits.Requests
 	switch {
 	case same.all < leastDerived:
 		return true
-	case most-p.requests < min(same.placed, most/placesPerReserved):
+	case most-p.requests < min(same.withSlot, most/slotsPerReserved):
 		return false
 	case t.ownsConnection && p.freeConnections() < min(same.all, p.cfg.Limits.Connections/connectionsPerReserved):
 		return false

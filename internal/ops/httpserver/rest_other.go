@@ -4,5 +4,6 @@ package httpserver
 
 import "net"
 
-// takeRest returns nothing: connections still waiting when the listener closes are lost.
+// takeRest returns nil on this platform, so connections that are still in the accept queue when the
+// listener closes are lost.
 func takeRest(*net.TCPListener) []net.Conn { return nil }

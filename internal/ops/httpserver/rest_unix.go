@@ -9,8 +9,9 @@ import (
 	"syscall"
 )
 
-// takeRest accepts the waiting connections and immediately closes the listener to new ones.
-// It uses system calls because package net can't tell whether connections are waiting.
+// takeRest accepts and returns all connections in l's accept queue, and then immediately shuts the
+// listening socket down. It uses system calls, because package net can't report whether the queue
+// is empty.
 func takeRest(l *net.TCPListener) (rest []net.Conn) {
 	raw, err := l.SyscallConn()
 	if err != nil {

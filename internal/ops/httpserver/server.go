@@ -10,28 +10,31 @@ import (
 	"time"
 )
 
-// Server is an HTTP server that can be drained. Make one with [Start] or [Adopt].
+// Server is an HTTP server that can be drained. Create one with [Start] or [Adopt].
 type Server struct {
-	http     *http.Server
-	intake   intake
-	conns    conns
-	hijacked hijacked
-	draining atomic.Bool
+	http       *http.Server
+	connSource connSource
+	conns      conns
+	hijacked   hijacked
+	draining   atomic.Bool
 }
 
-// intake is the source of a server's connections.
-type intake interface {
+// connSource is the source of a server's connections: either a listener that this package opened,
+// or the listeners of an adopted server.
+type connSource interface {
 	// addr returns the address on which the server listens, or nil if it doesn't yet.
 	addr() net.Addr
-	// drain lets connections arrive for the time drain, or until ctx ends. The requests then get the time grace.
+	// drain blocks while the server continues to accept connections, for the duration drain or
+	// until ctx is done. grace is the time that requests in progress will need afterwards.
 	drain(ctx context.Context, drain, grace time.Duration)
-	// finish ends the server once the open connections have their answers. It fails if ctx ends first.
+	// finish shuts server down once the requests on the open connections have been answered. It
+	// returns an error if ctx is done first.
 	finish(ctx context.Context, server *http.Server, open *conns) error
-	// close returns when the listener is closed. The http.Server is closed already.
+	// close blocks until the listener is closed. The caller has already closed the http.Server.
 	close()
 }
 
-// ownListener is the intake of a server that this package has bound.
+// ownListener is the connSource of a server whose port [Start] has opened.
 type ownListener struct {
 	listener *listener
 	gate     *Gate
@@ -43,18 +46,20 @@ func (o ownListener) addr() net.Addr { return o.listener.Addr() }
 func (o ownListener) drain(ctx context.Context, drain, _ time.Duration) {
 	pause(ctx, drain)
 	o.listener.end()
+	// Accept may be blocked at the connection limit, and must get through the remaining
+	// connections.
 	o.gate.Lift()
 	<-o.accepted
 }
 
 func (o ownListener) finish(ctx context.Context, server *http.Server, open *conns) error {
-	_ = open.wait(ctx) // Shutdown reports the end of ctx
+	_ = open.wait(ctx) // if ctx is done, Shutdown reports that
 	return server.Shutdown(ctx)
 }
 
 func (o ownListener) close() {
 	<-o.accepted
-	_ = o.listener.Close() // ServeTLS leaves it open if it refuses the configuration
+	_ = o.listener.Close() // ServeTLS leaves the listener open if the TLS config is invalid
 }
 
 func pause(ctx context.Context, d time.Duration) {
@@ -66,8 +71,9 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Start binds server.Addr and serves there, with TLS if the server has a TLSConfig, and within the port's limit
-// for connections. The server must have a Handler. failed is called if the server stops accepting before [Server.Shutdown].
+// Start binds server.Addr and serves on it in the background, within the connection limit of port.
+// It uses TLS if the server has a TLSConfig. The server must have a Handler. failed is called if
+// the server stops accepting connections before [Server.Shutdown].
 func Start(server *http.Server, port *Port, failed func(error)) (*Server, error) {
 	l, err := listen(server.Addr)
 	if err != nil {
@@ -84,13 +90,14 @@ func Start(server *http.Server, port *Port, failed func(error)) (*Server, error)
 	return s, nil
 }
 
-// newServer wraps the handler and the hooks of server, to follow its requests and connections.
-func newServer(server *http.Server, from intake) *Server {
-	s := &Server{http: server, intake: from, conns: conns{open: map[net.Conn]bool{}}}
+// newServer returns a Server that wraps the handler and the hooks of server, in order to track its
+// requests and connections.
+func newServer(server *http.Server, from connSource) *Server {
+	s := &Server{http: server, connSource: from, conns: conns{open: map[net.Conn]bool{}}}
 	s.hijacked.ending, s.hijacked.end = context.WithCancelCause(context.Background())
 	handler, observer := server.Handler, server.ConnState
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isUpgrade(r) { // its response needs the header Connection for itself
+		if isUpgrade(r) { // the response must have "Connection: Upgrade", not "close"
 			s.hijacked.serve(w, r, handler)
 			return
 		}
@@ -119,7 +126,7 @@ func (s *Server) serve(l net.Listener) error {
 }
 
 // Addr returns the bound address, or nil for an adopted server that hasn't begun to serve.
-func (s *Server) Addr() net.Addr { return s.intake.addr() }
+func (s *Server) Addr() net.Addr { return s.connSource.addr() }
 
 // IsLocal reports whether no other machine can reach the server.
 func (s *Server) IsLocal() bool { return isLocal(s.Addr()) }
@@ -129,25 +136,28 @@ func isLocal(addr net.Addr) bool {
 	return !ok || tcp.IP.IsLoopback()
 }
 
-// Shutdown ends the server. Call it once.
+// Shutdown stops the server gracefully, in these steps. Call it only once.
 //
-//  1. Every response closes its connection.
-//  2. The server carries on for drain, so that load balancers and clients turn to other servers.
-//  3. It accepts the connections that are already established, but no new ones. An adopted server just closes
-//     its listeners.
-//  4. It ends the contexts of upgrades, such as WebSockets. A second later, the reads of hijacked connections fail.
-//  5. It waits until the requests in progress are answered and the hijacked connections are closed, for grace at
-//     most or until ctx ends. It then closes the remaining connections, and returns an error if one had a request.
+//  1. From the start, every response has the header "Connection: close".
+//  2. The server continues to serve for the duration drain, so that load balancers and clients can
+//     switch to other servers.
+//  3. It accepts the connections that are already established, but no new ones. An adopted server
+//     just closes its listeners.
+//  4. It cancels the contexts of upgrade requests, such as WebSockets. A second later, reads on
+//     hijacked connections fail.
+//  5. It waits until the requests in progress are answered and the hijacked connections are closed,
+//     but at most for the duration grace or until ctx is done. It then closes the remaining
+//     connections, and returns an error if that interrupted a request.
 func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error {
 	s.draining.Store(true)
-	s.intake.drain(ctx, drain, grace)
+	s.connSource.drain(ctx, drain, grace)
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	fresh := time.AfterFunc(min(freshGrace, grace/2), s.conns.closeFresh)
 	defer fresh.Stop()
 	s.hijacked.end(http.ErrServerClosed)
 	readsEnd := time.Now().Add(min(readGrace, grace/2))
-	err := s.intake.finish(ctx, s.http, &s.conns)
+	err := s.connSource.finish(ctx, s.http, &s.conns)
 	if cut := s.hijacked.drain(ctx, readsEnd); cut > 0 && s.http.ErrorLog != nil {
 		s.http.ErrorLog.Printf("%d hijacked connections on %s were cut off after %v: close a connection when its request's context ends or a read fails",
 			cut, s.Addr(), grace)
@@ -161,7 +171,7 @@ func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error
 // Close closes the listener and all connections at once.
 func (s *Server) Close() {
 	_ = s.http.Close()
-	s.intake.close()
+	s.connSource.close()
 	s.hijacked.end(http.ErrServerClosed)
 	s.hijacked.close()
 }

@@ -52,7 +52,7 @@ func TestShutdownAnswersRequestsInProgress(t *testing.T) {
 	open, down := make(chan struct{}), make(chan error, 1)
 	s, result := hold(t, open)
 	go func() { down <- s.Shutdown(context.Background(), 0, time.Minute) }()
-	<-s.intake.(ownListener).accepted
+	<-s.connSource.(ownListener).accepted
 	close(open)
 	require.NoError(t, <-result)
 	require.NoError(t, <-down)

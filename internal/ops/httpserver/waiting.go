@@ -7,18 +7,22 @@ import (
 	"time"
 )
 
-// A request that has been open for a while merely waits, as a long poll does. It gives its place to a short request, and is then bounded only
-// by what it really holds: memory, and a connection. When either runs low, the port refuses the requests that resemble those that wait.
+// A request that has been open for a while is assumed to be waiting, like a long poll. It releases
+// its slot in the request limit, and is then limited only by the resources that it really holds:
+// memory and a connection. When either runs low, the port refuses new requests of the same kind
+// (see kindOf) as the waiting ones.
 
 const (
-	// waitingAfter is how long a request is open until it counts as waiting.
+	// waitingAfter is how long a request must be open before it counts as waiting, and no longer
+	// towards the request limit.
 	waitingAfter = time.Second
-	// waitingPerFree is how many requests of one kind may wait for each connection that is still free.
+	// waitingPerFree is the number of long-running requests that one route may have for each
+	// connection that is still free.
 	waitingPerFree = 7
 )
 
-// kindOf returns a hash of what the requests of one route have in common, whatever ids their paths contain: the method, the first
-// segment, and the number of segments.
+// kindOf returns the kind of r: a hash that approximates its route, regardless of the ids in its
+// path. The hash covers the method, the first path segment and the number of segments.
 func (p *Port) kindOf(r *http.Request) uint64 {
 	first, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	type kind struct {
@@ -28,7 +32,8 @@ func (p *Port) kindOf(r *http.Request) uint64 {
 	return maphash.Comparable(p.seed, kind{r.Method, first, strings.Count(rest, "/") + min(len(rest), 1)})
 }
 
-// noteWaiting lets the requests that have been open for long give up their places. The caller holds the lock.
+// noteWaiting marks the requests that have been open for waitingAfter as waiting, and releases
+// their slots in the request limit. The caller holds p.mu.
 func (p *Port) noteWaiting(now time.Time) {
 	for oldest := p.recent.Front(); oldest != nil; oldest = p.recent.Front() {
 		t := oldest.Value.(*ticket)
@@ -44,7 +49,9 @@ func (p *Port) noteWaiting(now time.Time) {
 	}
 }
 
-// refusalByWaiting returns why there is no room for another request of a kind, or admitted. The caller holds the lock.
+// refusalByWaiting checks whether the long-running requests of t's route already hold too many
+// connections or too much memory. It returns the reason to refuse t, or admitted if there is none.
+// The caller holds p.mu.
 func (p *Port) refusalByWaiting(t *ticket) Refusal {
 	alike, limits := p.waitingByKind[t.kind], p.cfg.Limits
 	switch {
@@ -58,7 +65,8 @@ func (p *Port) refusalByWaiting(t *ticket) Refusal {
 	return admitted
 }
 
-// freeConnections returns how many further connections may have requests. The caller holds the lock.
+// freeConnections returns how many more connections may carry requests, excluding the eighth that
+// is reserved for health probes and refusals. The caller holds p.mu.
 func (p *Port) freeConnections() int {
 	most := p.cfg.Limits.Connections
 	return most - most/8 - p.requests - p.waiting - p.streams

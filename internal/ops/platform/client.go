@@ -21,17 +21,17 @@ import (
 
 const (
 	requestLimit   = 30 * time.Second
-	maxIdle        = 10       // connections that wait for the next request
-	maxAnswer      = 64 << 20 // bytes; a page of 500 pods can have some megabytes
-	maxQuotedBytes = 300      // bytes of an error that are the service's own words
+	maxIdle        = 10       // maximum number of idle connections per host
+	maxAnswer      = 64 << 20 // response limit in bytes; 500 pods can take megabytes
+	maxQuotedBytes = 300      // most bytes of the service's message that an error quotes
 )
 
-// Transport returns a transport without a proxy. A nil config trusts the authorities of the
-// system.
+// Transport returns an HTTP transport that uses config for TLS, and never uses a proxy. If config
+// is nil, the system's certificate authorities are trusted.
 func Transport(config *tls.Config) *http.Transport {
 	config = config.Clone()
 	if config != nil {
-		config.NextProtos = nil // a server that shares the config has added HTTP/2
+		config.NextProtos = nil // a server that shares the config may have added HTTP/2
 	}
 	return &http.Transport{TLSClientConfig: config, MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: time.Minute}
 }
@@ -55,22 +55,23 @@ func NewClient(base string, transport http.RoundTripper) (*Client, error) {
 	}, nil
 }
 
-// Stay makes a client return redirects instead of following them.
+// Stay is a function for http.Client.CheckRedirect that makes the client return redirects instead
+// of following them.
 func Stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // Close closes idle connections. The client can still be used.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Request is what a [Client] sends.
+// Request describes one HTTP request of a [Client].
 type Request struct {
 	Method string
-	Path   string // with its query
+	Path   string // URL path, including the query string
 	Header map[string]string
-	Body   any // is encoded as JSON; nil: none
+	Body   any // request body, to be encoded as JSON; nil for no body
 }
 
-// Do sends a request and decodes the answer into answer. It returns the header of the
-// answer, or a [*Refusal] if its status isn't one of success.
+// Do sends r once, decodes the JSON response into answer, and returns the response's header. If the
+// status isn't 2xx, the error wraps a [*Refusal].
 func (c *Client) Do(ctx context.Context, r Request, answer any) (http.Header, error) {
 	header, err := c.do(ctx, r, answer)
 	if err != nil {
@@ -93,14 +94,14 @@ func (c *Client) do(ctx context.Context, r Request, answer any) (http.Header, er
 	text, err := io.ReadAll(io.LimitReader(got.Body, c.maxAnswer+1))
 	switch {
 	case got.StatusCode < 200 || got.StatusCode > 299:
-		return nil, &Refusal{got.StatusCode, said(got.Header, text), parseRetryAfter(got.Header)}
+		return nil, &Refusal{got.StatusCode, errorMessage(got.Header, text), parseRetryAfter(got.Header)}
 	case err != nil:
 		return nil, fmt.Errorf("the answer breaks off: %w", noAnswer(ctx, err))
 	case int64(len(text)) > c.maxAnswer:
 		return nil, fmt.Errorf("the answer has more than %d bytes", c.maxAnswer)
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
-		if ctx.Err() != nil { // a service that sees its caller go may still send an empty answer
+		if ctx.Err() != nil { // a service may answer a cancelled request with an empty body
 			return nil, noAnswer(ctx, err)
 		}
 		return nil, fmt.Errorf("the answer can't be read: %w", err)
@@ -131,14 +132,14 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 	return request, nil
 }
 
-// Refusal is an answer whose status isn't one of success.
+// Refusal is the error for an HTTP response whose status isn't 2xx.
 type Refusal struct {
 	Status     int
-	Said       string        // the service's own words, or ""
-	RetryAfter time.Duration // how long the service wants to be left alone, or 0
+	Said       string        // error message from the response body, or ""
+	RetryAfter time.Duration // delay that the Retry-After header requests, or 0
 }
 
-// Error returns the status and what the service has said.
+// Error returns the HTTP status and the service's error message.
 func (r *Refusal) Error() string {
 	text := fmt.Sprintf("the API answers %d %s", r.Status, http.StatusText(r.Status))
 	if r.Said != "" && r.Said != http.StatusText(r.Status) {
@@ -147,7 +148,7 @@ func (r *Refusal) Error() string {
 	return text
 }
 
-// Refused reports whether err is a [*Refusal] with one of some statuses.
+// Refused reports whether err wraps a [*Refusal] with one of the given HTTP statuses.
 func Refused(err error, statuses ...int) bool {
 	refusal, ok := errors.AsType[*Refusal](err)
 	for _, s := range statuses {
@@ -158,9 +159,9 @@ func Refused(err error, statuses ...int) bool {
 	return false
 }
 
-// said returns the first line of what a service says about a refusal. It ignores HTML, which
-// comes from a proxy in between.
-func said(header http.Header, body []byte) string {
+// errorMessage returns the first line of the error message in a JSON or plain-text response body.
+// It ignores HTML, which would come from a proxy rather than the service.
+func errorMessage(header http.Header, body []byte) string {
 	var object struct {
 		Message string `json:"message"`
 		Error   string `json:"error"`
@@ -178,7 +179,7 @@ func said(header http.Header, body []byte) string {
 	return strings.ToValidUTF8(text, "")
 }
 
-// reason returns why a request has failed.
+// reason returns why a request failed: the cause of ctx if ctx is done, and otherwise Reason(err).
 func reason(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -186,8 +187,8 @@ func reason(ctx context.Context, err error) error {
 	return Reason(err)
 }
 
-// Reason returns the part of an error of package net or net/http that stays the same: it
-// leaves out the address and the local port.
+// Reason strips the address and the local port from an error of package net or net/http, so that
+// repeated failures have the same text.
 func Reason(err error) error {
 	if failed, ok := errors.AsType[*net.DNSError](err); ok && failed.IsTimeout {
 		return fmt.Errorf("lookup %s: no answer from the name server", failed.Name)
@@ -201,7 +202,8 @@ func Reason(err error) error {
 	return err
 }
 
-// Secret returns the text of a file that has a token or a password.
+// Secret reads a token or password from the file at path, and trims white space. An empty file is
+// an error.
 func Secret(path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -1,15 +1,27 @@
-// Package platform sends requests to Kubernetes, etcd and Consul over HTTP, for lookups
-// (cluster/bootstrap) and for leases (cluster/lease).
+// Package platform provides HTTP clients for Kubernetes, etcd and Consul. They are used for service
+// discovery (cluster/bootstrap) and for leases (cluster/lease).
 //
-//   - Answers are read up to a limit. A request ends with its context, or after 30 seconds.
-//   - Requests to Kubernetes and etcd are retried after 429, 5xx and failures of the connection,
-//     within the time limit of their context, or for 5 seconds if the context has none.
-//   - Tokens and passwords are read from their files when they are sent, because platforms
-//     replace them while a program runs.
-//   - Redirects aren't followed, because they could take a token elsewhere. Proxies aren't
+//   - The size of a response is limited. A request is aborted when its context is done, or after 30
+//     seconds.
+//   - Requests to Kubernetes and etcd are retried after the statuses 429 and 5xx and after
+//     connection failures, within the time limit of their context, or for 5 seconds if the context
+//     has none.
+//   - Tokens and passwords are read from their files each time that they are sent, because
+//     platforms rotate them while a program runs.
+//   - Redirects aren't followed, because they could leak a token to another server. Proxies aren't
 //     used.
-//   - Errors say which service has failed and what it has answered. They stay the same while
-//     nothing changes, so a log needn't repeat them.
+//   - An error names the service that failed, and quotes its response. The same failure always
+//     produces the same text, so callers can avoid logging it repeatedly.
 package platform
 
-// Read client.go, retry.go, kubernetes.go, etcd.go, etcd_members.go.
+// Design
+//
+// Client makes a single attempt at a JSON request, and classifies its failure: a Refusal is a
+// response with an error status, and unanswered means that there was no complete response.
+// Kubernetes and Etcd add authentication and retries, and Etcd also fails over between members. A
+// failed attempt may have taken effect, so only idempotent or conditional requests may be retried.
+// Both clients remember such attempts, so that a conflict with the caller's own earlier write isn't
+// reported as a definite failure; see ErrUncertain. The only lock, Kubernetes.mu, guards a cached
+// Client.
+//
+// Start reading with client.go, then retry.go and etcd_members.go.

@@ -18,12 +18,12 @@ type Etcd struct {
 	user    string
 	tokens  *etcdtoken.Keeper
 	members []*Client
-	first   atomic.Uint32 // the member to ask first: the last one that has answered
+	first   atomic.Uint32 // index of the etcd member to try first; advances on failure
 }
 
-// NewEtcd returns a client of the members at some endpoints; default
-// "http://127.0.0.1:2379". It signs in as user, with the password in a file, unless user is
-// empty.
+// NewEtcd returns a client for the etcd members at endpoints, or at "http://127.0.0.1:2379" if
+// endpoints is empty. Unless user is empty, the client signs in as user, with the password in
+// passwordFile.
 func NewEtcd(endpoints []string, transport http.RoundTripper, user, passwordFile string) (*Etcd, error) {
 	if (user == "") != (passwordFile == "") {
 		return nil, errors.New("give both a user and a file with the password, or neither")
@@ -59,10 +59,10 @@ type Pair struct {
 type rangeBody struct {
 	Key      []byte `json:"key"`
 	End      []byte `json:"range_end,omitempty"`
-	Revision int64  `json:"revision,omitempty,string"` // 0: the latest
+	Revision int64  `json:"revision,omitempty,string"` // etcd revision to read at; 0 for the latest
 }
 
-// Get returns a key. If it doesn't exist, its version is 0.
+// Get returns the value and version of key. If the key doesn't exist, the version is 0.
 func (e *Etcd) Get(ctx context.Context, key string) (Pair, error) {
 	found, err := e.find(ctx, rangeBody{Key: []byte(key)})
 	if err != nil || len(found) == 0 {
@@ -76,8 +76,8 @@ func (e *Etcd) List(ctx context.Context, prefix string) ([]Pair, error) {
 	return e.find(ctx, rangeBody{Key: []byte(prefix), End: after(prefix)})
 }
 
-// after returns the first key behind all those that begin with prefix. {0} stands for the
-// end of all keys.
+// after returns the exclusive end of the range of keys that begin with prefix. If the range has no
+// end, it returns {0}, which is etcd's notation for that.
 func after(prefix string) []byte {
 	end := []byte(prefix)
 	for i := len(end) - 1; i >= 0; i-- {
@@ -119,8 +119,8 @@ type (
 	}
 )
 
-// Swap writes a key if it has the given version, and reports whether it had. Version 0 means
-// that the key doesn't exist.
+// Swap writes value to key if the key has the given version, and reports whether it wrote. Version
+// 0 means that the key must not exist.
 func (e *Etcd) Swap(ctx context.Context, key string, version uint64, value []byte) (bool, error) {
 	body := swapBody{
 		Compare: [1]compareBody{{Key: []byte(key), Target: "VERSION", Result: "EQUAL", Version: version}},
@@ -129,7 +129,7 @@ func (e *Etcd) Swap(ctx context.Context, key string, version uint64, value []byt
 	var answer struct {
 		Succeeded bool `json:"succeeded"`
 	}
-	call := &etcdCall{path: "/v3/kv/txn", body: body, answer: &answer, patient: true}
+	call := &etcdCall{path: "/v3/kv/txn", body: body, answer: &answer, waitForSlow: true}
 	if err := e.do(ctx, call); err != nil || answer.Succeeded || !call.uncertain {
 		return err == nil && answer.Succeeded, err
 	}
@@ -144,8 +144,8 @@ func (e *Etcd) Swap(ctx context.Context, key string, version uint64, value []byt
 	return found.Version == version+1 && bytes.Equal(found.Value, value), nil
 }
 
-// Retains reports whether etcd still has the revision that lies some revisions before the latest,
-// and so hasn't compacted its history since then. It needs only the right to read key.
+// Retains reports whether etcd's history reaches back by the given number of revisions, which means
+// that it hasn't been compacted since then. The user needs only permission to read key.
 func (e *Etcd) Retains(ctx context.Context, key string, revisions int64) (bool, error) {
 	var answer struct {
 		Header struct {
@@ -157,14 +157,14 @@ func (e *Etcd) Retains(ctx context.Context, key string, revisions int64) (bool, 
 		return false, err
 	}
 	_, err = e.find(ctx, rangeBody{Key: []byte(key), Revision: answer.Header.Revision - revisions})
-	if says(err, "has been compacted") {
+	if refusalContains(err, "has been compacted") {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// Put writes a key that vanishes after ttl, unless it is written again until then. ttl is
-// rounded to seconds.
+// Put writes a key that expires after ttl, unless it is written again before then. ttl is rounded
+// to seconds.
 func (e *Etcd) Put(ctx context.Context, key string, value []byte, ttl time.Duration) error {
 	var lease struct{ ID string }
 	grant := map[string]string{"TTL": fmt.Sprintf("%.0f", ttl.Seconds())}
@@ -177,7 +177,7 @@ func (e *Etcd) Put(ctx context.Context, key string, value []byte, ttl time.Durat
 	return e.do(ctx, &etcdCall{path: "/v3/kv/put", body: putBody{[]byte(key), value, lease.ID}, answer: &struct{}{}})
 }
 
-// Delete removes a key. It is no error if the key doesn't exist.
+// Delete removes key. It succeeds even if the key doesn't exist.
 func (e *Etcd) Delete(ctx context.Context, key string) error {
 	return e.do(ctx, &etcdCall{path: "/v3/kv/deleterange", body: rangeBody{Key: []byte(key)}, answer: &struct{}{}})
 }

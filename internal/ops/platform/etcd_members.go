@@ -11,18 +11,23 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
-// skipAfter is how long a member of etcd may take to answer while there are others to ask.
+// skipAfter is how long the client waits for one etcd member before it tries the next. It doesn't
+// apply to the last member.
 const skipAfter = time.Second
 
 // etcdCall is a request that is idempotent or conditional, so that it can be retried.
 type etcdCall struct {
 	path         string
 	body, answer any
-	patient      bool // a slow member isn't skipped, because its attempt would make the next one fail
-	uncertain    bool // a failed attempt may have taken effect
+	// waitForSlow makes the client wait for a slow member instead of trying the next one.
+	// Conditional writes need this, because the slow attempt could still succeed, and make the next
+	// attempt's comparison fail.
+	waitForSlow bool
+	uncertain   bool // set once a failed attempt may have taken effect
 }
 
-// do sends a request until a member has carried it out or refused it, or the time is up.
+// do sends call, and retries until an etcd member has executed it or rejected it permanently, or
+// the time limit of ctx is reached.
 func (e *Etcd) do(ctx context.Context, call *etcdCall) error {
 	return retry(ctx, func() error { return e.signedIn(ctx, call) })
 }
@@ -36,12 +41,13 @@ func (e *Etcd) signedIn(ctx context.Context, call *etcdCall) error {
 			return err
 		}
 		limited, cancel := ctx, func() {}
-		if token.Text != "" && !call.patient { // leaves time for an attempt with another token
+		if token.Text != "" && !call.waitForSlow { // leaves time for an attempt with another token
 			limited, cancel = context.WithTimeoutCause(ctx, timeLeft(ctx)/2, errors.New("no answer in time"))
 		}
 		err = e.anyMember(limited, call, token.Text)
 		cancel()
-		gaveUp := errors.Is(context.Cause(ctx), context.Canceled) // which says nothing about etcd
+		// A cancellation doesn't indicate a problem with etcd.
+		gaveUp := errors.Is(context.Cause(ctx), context.Canceled)
 		if errors.Is(err, errUnanswered) && call.uncertain && !gaveUp {
 			e.tokens.Unanswered(token)
 		}
@@ -51,7 +57,8 @@ func (e *Etcd) signedIn(ctx context.Context, call *etcdCall) error {
 	}
 }
 
-// maxRenewals is how many new tokens one request gets. Each change of a user or role ends all JSON web tokens.
+// maxRenewals is how often one request may sign in again after its token was rejected. Once may not
+// be enough, because each change of an etcd user or role invalidates all JSON web tokens.
 const maxRenewals = 3
 
 func (e *Etcd) signIn(ctx context.Context, password string) (string, error) {
@@ -63,7 +70,8 @@ func (e *Etcd) signIn(ctx context.Context, password string) (string, error) {
 	return answer.Token, err
 }
 
-// anyMember sends a request to one member after another, until one answers for the cluster.
+// anyMember tries the etcd members in turn, until call succeeds or fails with an error that every
+// member would return.
 func (e *Etcd) anyMember(ctx context.Context, call *etcdCall, token string) error {
 	r := Request{Method: http.MethodPost, Path: call.path, Body: call.body}
 	if token != "" {
@@ -73,14 +81,14 @@ func (e *Etcd) anyMember(ctx context.Context, call *etcdCall, token string) erro
 	errs, first := make([]error, members), e.first.Load()
 	for i := range members {
 		limited, cancel := ctx, func() {}
-		if i < members-1 && !call.patient {
+		if i < members-1 && !call.waitForSlow {
 			limited, cancel = context.WithTimeoutCause(ctx, skipAfter, fmt.Errorf("no answer within %v", skipAfter))
 		}
 		at := (first + i) % members
 		_, err := e.members[at].Do(limited, r, call.answer)
 		cancel()
 		call.uncertain = call.uncertain || mayHaveHappened(err)
-		if err = explained(err); !ofOneMember(err) {
+		if err = withAdvice(err); !isMemberSpecific(err) {
 			return err
 		}
 		e.first.CompareAndSwap(at, (at+1)%members)
@@ -92,12 +100,13 @@ func (e *Etcd) anyMember(ctx context.Context, call *etcdCall, token string) erro
 	return errors.Join(errs...)
 }
 
-// ofOneMember reports whether another member may give a better answer. A member that is cut off from
-// the others answers 503. A learner answers 503 in etcd 3.4, and 400 in later versions.
-func ofOneMember(err error) bool {
+// isMemberSpecific reports whether err may be specific to one etcd member, so that it is worth
+// trying another. For example, a member that is cut off from the others answers 503. A learner
+// answers 503 in etcd 3.4, and 400 in later versions.
+func isMemberSpecific(err error) bool {
 	_, refused := errors.AsType[*Refusal](err)
 	return err != nil && !errors.Is(err, errNoSpace) && !etcdtoken.IsRefusal(err) &&
-		(!refused || errors.Is(err, errTemporary) || says(err, forLearner) || Refused(err, http.StatusNotFound))
+		(!refused || errors.Is(err, errTemporary) || refusalContains(err, forLearner) || Refused(err, http.StatusNotFound))
 }
 
 const forLearner = "not supported for learner"
@@ -105,22 +114,23 @@ const forLearner = "not supported for learner"
 var errNoSpace = errors.New("etcd is full (alarm NOSPACE) and refuses all writes: run etcdctl compact, etcdctl defrag and " +
 	"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
 
-// explained adds the fix to refusals that need an operator.
-func explained(err error) error {
+// withAdvice adds instructions to the etcd errors that an operator has to fix. It returns other
+// errors unchanged.
+func withAdvice(err error) error {
 	switch {
-	case says(err, "database space exceeded"):
-		return errNoSpace // in place of the refusal, whose status 429 would be retried
-	case says(err, "CommonName of client"):
+	case refusalContains(err, "database space exceeded"):
+		return errNoSpace // doesn't wrap err, whose status 429 would be retried
+	case refusalContains(err, "CommonName of client"):
 		return fmt.Errorf("%w: with users enabled, the JSON gateway of etcd takes no client certificate that has a common name; "+
 			"use a certificate without one and a password, or module cluster/lease/etcdv3 for leases", err)
-	case Refused(err, http.StatusNotFound) && !says(err, "etcdserver"):
+	case Refused(err, http.StatusNotFound) && !refusalContains(err, "etcdserver"):
 		return fmt.Errorf("%w: name the client URL of etcd, and start etcd with --enable-grpc-gateway", err)
 	}
 	return err
 }
 
-// says reports whether err is a refusal that contains text.
-func says(err error, text string) bool {
+// refusalContains reports whether err wraps a [*Refusal] whose message contains text.
+func refusalContains(err error, text string) bool {
 	refusal, ok := errors.AsType[*Refusal](err)
 	return ok && strings.Contains(refusal.Said, text)
 }

@@ -17,22 +17,24 @@ import (
 // Kubernetes is a client of the Kubernetes API with the rights of a service account. It is
 // safe for concurrent use.
 type Kubernetes struct {
-	API       string            // default: see address
-	Account   string            // folder with token, ca.crt and namespace; default: where Kubernetes mounts it
-	Namespace string            // default: that of the service account
-	Transport http.RoundTripper // default: one that trusts only the authority in ca.crt
+	API string // URL of the API server; by default from the environment
+	// Account is the directory with the service account's files token, ca.crt and namespace. It
+	// defaults to the directory where Kubernetes mounts them.
+	Account   string
+	Namespace string            // namespace of the requests; by default the service account's
+	Transport http.RoundTripper // HTTP transport; by default one that trusts only ca.crt
 
 	mu        sync.Mutex
 	client    *Client
-	authority string // that client trusts
+	authority string // contents of ca.crt when the cached client was created
 }
 
-// Do sends a request about objects in the namespace. api is the API's group and version,
-// such as "apis/coordination.k8s.io/v1", and path is what follows the namespace. The body of a
-// PATCH has the fields to change.
+// Do sends a request for objects in the client's namespace, and decodes the response into answer.
+// api is the API's group and version, such as "apis/coordination.k8s.io/v1", and path is the part
+// of the URL after the namespace. The body of a PATCH is a JSON merge patch.
 //
 // Do retries temporary failures, so a write must be idempotent or conditional. If a write is
-// refused after an attempt whose outcome is unknown, the error is also an [ErrUncertain].
+// refused after an attempt whose outcome is unknown, the error also wraps [ErrUncertain].
 func (k *Kubernetes) Do(ctx context.Context, method, api, path string, body, answer any) error {
 	uncertain := false
 	err := retry(ctx, func() error {
@@ -76,8 +78,8 @@ func (k *Kubernetes) send(ctx context.Context, method, api, path string, body, a
 	return err
 }
 
-// address returns where the API is. Kubernetes says it in the environment of each container, so that
-// name servers aren't needed.
+// address returns the URL of the API server. Unless k.API is set, it prefers the environment
+// variables that Kubernetes sets in each container, so that requests don't depend on DNS.
 func (k *Kubernetes) address() string {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	switch {
@@ -99,7 +101,8 @@ func (k *Kubernetes) Close() {
 	}
 }
 
-// Check returns an error if the service account isn't there.
+// Check returns an error if the service account's token or CA certificate can't be loaded. It sends
+// no request.
 func (k *Kubernetes) Check() error {
 	_, err := k.file("token")
 	if err == nil {
@@ -108,7 +111,7 @@ func (k *Kubernetes) Check() error {
 	return err
 }
 
-// file returns the text of a file of the service account.
+// file returns the contents of the named file in the service account's directory.
 func (k *Kubernetes) file(name string) (string, error) {
 	text, err := Secret(k.path(name))
 	if err != nil {
@@ -121,8 +124,8 @@ func (k *Kubernetes) path(name string) string {
 	return filepath.Join(cmp.Or(k.Account, "/var/run/secrets/kubernetes.io/serviceaccount"), name)
 }
 
-// trusted returns a client that trusts the API's own certificate authority. When the
-// authority has been replaced, it returns a new one.
+// trusted returns a client that trusts the certificate authority in ca.crt. The client is cached,
+// and is replaced when that file changes.
 func (k *Kubernetes) trusted() (*Client, error) {
 	authority, transport := "", k.Transport
 	if transport == nil {

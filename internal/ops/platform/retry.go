@@ -15,27 +15,28 @@ import (
 )
 
 const (
-	retryFor   = 5 * time.Second // if the context has no time limit
+	retryFor   = 5 * time.Second // total time for retries if the context has no time limit
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = 500 * time.Millisecond
-	minAttempt = 100 * time.Millisecond // no retry begins with less time left
+	minAttempt = 100 * time.Millisecond // minimum remaining time for which a retry is started
 )
 
 // Kinds of failures, for errors.Is.
 var (
-	// ErrUncertain: a write was retried, and an earlier attempt may have taken effect. The
-	// conflict that the last attempt has met may therefore be the caller's own write.
+	// ErrUncertain reports that a write was retried, and that an earlier attempt may have taken
+	// effect. If the last attempt failed with a conflict, the cause may therefore be the caller's
+	// own write.
 	ErrUncertain = errors.New("an earlier attempt may have succeeded")
 
 	errTemporary  = errors.New("temporary failure")
 	errUnanswered = errors.New("no answer")
 )
 
-// unanswered is the failure of a request that got no complete answer.
+// unanswered is the error of a request that received no complete response.
 type unanswered struct {
 	error
-	permanent bool // TLS has failed
-	unsent    bool // there was no connection, so the request had no effect
+	permanent bool // set for a TLS failure, which a retry wouldn't fix
+	unsent    bool // set if connecting failed, so the request had no effect
 }
 
 func noAnswer(ctx context.Context, err error) *unanswered {
@@ -54,7 +55,7 @@ func (u *unanswered) Is(kind error) bool {
 	return kind == errUnanswered || kind == errTemporary && !u.permanent
 }
 
-// Is reports whether the refusal is temporary: throttling, or a failure of the server.
+// Is makes the refusal match errTemporary if its status is 429, or a 5xx other than 501.
 func (r *Refusal) Is(kind error) bool {
 	return kind == errTemporary && (r.Status == http.StatusTooManyRequests ||
 		r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented)
@@ -87,8 +88,8 @@ func parseRetryAfter(header http.Header) time.Duration {
 	return max(date.Sub(now), 0)
 }
 
-// RetryAfter returns how long the service that has refused with err wants to be left alone, up to
-// 30 seconds, or 0.
+// RetryAfter returns the delay that the service requested in the Retry-After header of the response
+// behind err, capped at 30 seconds. It returns 0 if there was no such header.
 func RetryAfter(err error) time.Duration {
 	if refusal, ok := errors.AsType[*Refusal](err); ok {
 		return min(refusal.RetryAfter, requestLimit)
@@ -96,7 +97,8 @@ func RetryAfter(err error) time.Duration {
 	return 0
 }
 
-// timeLeft returns how long the attempts of a request may go on.
+// timeLeft returns the total time available for the attempts of a request: the time limit of ctx,
+// capped at requestLimit, or retryFor if ctx has no limit.
 func timeLeft(ctx context.Context) time.Duration {
 	if left, ok := timelimit.Left(ctx, time.Now()); ok {
 		return min(left, requestLimit)
@@ -104,9 +106,9 @@ func timeLeft(ctx context.Context) time.Duration {
 	return retryFor
 }
 
-// retry repeats attempt while it fails temporarily, with exponential backoff and never sooner than
-// Retry-After says. When the next attempt wouldn't fit into the time limit of ctx, retry returns
-// the last failure at once.
+// retry calls attempt until it succeeds or fails permanently. Between calls it waits with
+// exponential backoff, plus any delay that Retry-After requests. If the next attempt wouldn't fit
+// into the time limit of ctx, retry returns the last error at once.
 func retry(ctx context.Context, attempt func() error) error {
 	end := time.Now().Add(timeLeft(ctx))
 	var previous error

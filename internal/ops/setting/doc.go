@@ -1,17 +1,25 @@
-// Package setting is about settings outside of Go: what they are called, how people write them,
-// and how nodes compare them.
+// Package setting handles the textual form of settings: it names their keys, parses their values,
+// and compares them between nodes.
 //
-// [Key] says how the fields of config structs are called in configuration files, and where a
-// running node shows its configuration.
+// [Key] converts the name of a config struct's field to the key that is used in configuration
+// files, and in a running node's report of its configuration.
 //
-// Files, variables and flags share the parsers, such as [ParseDuration] and [Addresses], so a value
-// means the same in all of them.
+// Files, environment variables and flags share the parsers, such as [ParseDuration] and
+// [Addresses], so a value means the same in all of them.
 //
-// Between nodes a setting travels as text. Release 0.2 compares that text, so the text of a
-// value never changes. One value may still have several texts, and there are two ways to tell:
+// Nodes exchange settings as text. Release 0.2 compares that text literally, so the way in which a
+// value is formatted must never change. Different texts may still mean the same value. Later
+// releases recognise that in two ways:
 //
-//   - The text of a downing strategy is parsed; see [Same].
-//   - A declaration carries the normalized value under a second key; see [ValueKey].
+//   - They parse the text of a downing strategy; see [Same].
+//   - A component's declaration carries the normalized value under a second key; see [ValueKey].
 package setting
 
-// Read key.go, text.go, quantity.go, file.go, setting.go, strategy.go.
+// Design
+//
+// The package consists of stateless functions in two independent groups. The parsers in text.go and
+// quantity.go accept the spellings that people know from other tools, but reject those with two
+// possible meanings, such as "MB". The comparison in setting.go and strategy.go keeps nodes from
+// rejecting each other over settings that differ only in their formatting.
+//
+// Start reading with text.go, then setting.go.

@@ -28,8 +28,9 @@ func ReadFile(path string) ([]byte, error) {
 	return content, err
 }
 
-// ReadSecret reads a file with a secret, and refuses an empty one. People write the secret itself in
-// place of its path, so the error has the path only if it can't be a secret.
+// ReadSecret reads the secret in the file at path. An empty file is an error. Users sometimes pass
+// the secret itself instead of a path, so an error from opening the file quotes path only if it
+// looks like a path.
 func ReadSecret(path string) ([]byte, error) {
 	content, err := ReadFile(path)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "open" && !isPath(path) {

@@ -23,8 +23,8 @@ var (
 	errSize     = errors.New("want a size with its unit, such as 512KiB or 4MiB")
 )
 
-// ParseDuration parses a duration as Go, Akka and ISO 8601 write it: 1h30m, 5 seconds, 1.5d, PT10S.
-// A day has 24 hours. Only zero needs no unit.
+// ParseDuration parses a duration in the notation of Go, Akka or ISO 8601: 1h30m, 5 seconds, 1.5d,
+// PT10S. A day is 24 hours. Every value except zero needs a unit.
 func ParseDuration(s string) (time.Duration, error) {
 	s = Trim(s)
 	if d, err := time.ParseDuration(s); err == nil {
@@ -52,7 +52,7 @@ func ParseDuration(s string) (time.Duration, error) {
 	}
 }
 
-// durationUnit returns 0 for an unknown name.
+// durationUnit returns the length of the named unit of time, or 0 if the name is unknown.
 func durationUnit(name string) time.Duration {
 	switch strings.ToLower(name) {
 	case "ns", "nano", "nanos", "nanosecond", "nanoseconds":
@@ -101,7 +101,8 @@ func ParseSize(s string) (int64, error) {
 	return 0, errSize
 }
 
-// scale multiplies without rounding. number matches the pattern decimal.
+// scale returns the exact product of number and unit. number must match the regular expression in
+// the constant decimal.
 func scale(number string, unit int64) *big.Rat {
 	whole, fraction, _ := strings.Cut(strings.ReplaceAll(number, "_", ""), ".")
 	n, _ := new(big.Int).SetString(whole+fraction, 10)
@@ -120,7 +121,7 @@ func truncate(r *big.Rat, negative bool) (int64, error) {
 	return n.Int64(), nil
 }
 
-// DurationFlag is a [flag.Value] that takes what [ParseDuration] does.
+// DurationFlag is a [flag.Value] for a duration in any notation that [ParseDuration] accepts.
 type DurationFlag time.Duration
 
 // Set implements [flag.Value].

@@ -6,13 +6,15 @@ import (
 	"unicode"
 )
 
-// The keys of the downing strategy: when a node joins, and in the cluster's own declaration.
+// The keys under which nodes compare their downing strategies. JoinDowning is used in a join
+// request, and DeclaredDowning in the settings that members declare to each other.
 const (
 	JoinDowning     = "cluster.downing"
 	DeclaredDowning = "Downing"
 )
 
-// Same reports whether two texts of the setting with that key stand for one value.
+// Same reports whether the texts a and b mean the same value of the setting with the given key.
+// Downing strategies are parsed for the comparison; all other settings must match exactly.
 func Same(key, a, b string) bool {
 	if a == b || key != JoinDowning && key != DeclaredDowning {
 		return a == b
@@ -24,9 +26,10 @@ func Same(key, a, b string) bool {
 
 const valueSuffix = " (value)"
 
-// ValueKey returns the key under which a declaration carries the normalized value of the setting
-// with that key. Two nodes that both declare the normalized value compare it in place of the text.
-// Release 0.2 ignores keys that it doesn't declare itself.
+// ValueKey returns the additional key under which a node declares the normalized value of the
+// setting key. If two nodes both declare the normalized value, they compare that instead of the
+// original text. Nodes of release 0.2 ignore the additional key, because they don't declare it
+// themselves.
 func ValueKey(key string) string { return key + valueSuffix }
 
 // KeyOfValue is the inverse of [ValueKey]. It returns false for other keys.
@@ -34,8 +37,9 @@ func KeyOfValue(valueKey string) (key string, ok bool) {
 	return strings.CutSuffix(valueKey, valueSuffix)
 }
 
-// Show returns a text for a message, such that different texts look different. Quotes come out
-// escaped in a log line, so only a text that needs them gets them.
+// Show formats the value of a setting for an error or log message. It adds quotes only if text
+// would otherwise be misread, for example if it is empty or has invisible characters, because
+// quotes appear escaped in log lines.
 func Show(text string) string {
 	if text == "" || text != strings.TrimSpace(text) || text[0] == '"' || strings.ContainsFunc(text, invisible) {
 		return strconv.Quote(text)

@@ -8,16 +8,17 @@ import (
 	"time"
 )
 
-// strategy is the value of one of Troupe's downing strategies.
+// strategy is the parsed description of a built-in downing strategy.
 type strategy struct {
 	name   string
-	fields map[string]string // normalized; those with a zero value are left out
+	fields map[string]string // the strategy's normalized non-zero parameters, by name
 }
 
 func (s strategy) equal(o strategy) bool { return s.name == o.name && maps.Equal(s.fields, o.fields) }
 
-// parseStrategy parses a text such as "static-quorum(3 role=db stable-after=7s unstable-for=0s)".
-// It returns false for the strategy of an application, of which only the text is known.
+// parseStrategy parses the description of a built-in downing strategy, such as "static-quorum(3
+// role=db stable-after=7s unstable-for=0s)". It returns false for any other text, such as the
+// description of an application's own strategy.
 func parseStrategy(text string) (strategy, bool) {
 	name, list, _ := strings.Cut(text, "(")
 	list, closed := strings.CutSuffix(list, ")")
@@ -41,7 +42,8 @@ func parseStrategy(text string) (strategy, bool) {
 	return s, true
 }
 
-// normalize returns the one text of a field's value, "" for the zero value.
+// normalize returns the canonical spelling of value for the strategy parameter key, or "" for a
+// zero value.
 func normalize(key, value string) string {
 	if unquoted, err := strconv.Unquote(value); err == nil && value[0] == '"' {
 		value = unquoted
@@ -58,8 +60,8 @@ func normalize(key, value string) string {
 	return value
 }
 
-// normalizeUnstableFor gives one text to all negative times, which mean never, and leaves out a
-// time that equals the default of three quarters of stable-after.
+// normalizeUnstableFor normalizes the parameter unstable-for. Any negative duration becomes
+// "never", and the parameter is removed if it equals its default, three quarters of stable-after.
 func (s strategy) normalizeUnstableFor() {
 	const key = "unstable-for"
 	unstable, err := time.ParseDuration(s.fields[key])

@@ -9,8 +9,8 @@ import (
 	"unicode"
 )
 
-// Trim removes what editors and shells leave around a value: white space, line ends and a byte
-// order mark.
+// Trim removes the white space, line breaks and byte order marks that editors and shells leave
+// around a value.
 func Trim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
 }
@@ -29,7 +29,7 @@ func Unquote(s string) (string, bool) {
 	return s, false
 }
 
-// ParseBool parses the Booleans of YAML 1.1 in any case, and 1 and 0.
+// ParseBool parses 1, 0 and the Booleans of YAML 1.1, such as "yes" and "off", ignoring case.
 func ParseBool(s string) (bool, error) {
 	switch strings.ToLower(Trim(s)) {
 	case "true", "yes", "y", "on", "1":
@@ -40,7 +40,8 @@ func ParseBool(s string) (bool, error) {
 	return false, errors.New("want true or false")
 }
 
-// Bracketed reports whether a text is a list in brackets, and not an IPv6 address.
+// Bracketed reports whether s is a list in square brackets, as opposed to an IPv6 address such as
+// [::1].
 func Bracketed(s string) bool {
 	if !strings.HasPrefix(s, "[") || !strings.HasSuffix(s, "]") {
 		return false
@@ -52,8 +53,8 @@ func Bracketed(s string) bool {
 
 var listItem = regexp.MustCompile(`[ \t]*(?:"(?:[^"\\]|\\.)*"|'[^']*')[^,\n]*|[^,\n]+`)
 
-// SplitList returns the items of a list in one text: separated by commas or line ends, with or
-// without brackets. Items keep their quotes. Empty items are left out.
+// SplitList splits s into items at commas and line breaks. The list may be enclosed in square
+// brackets. Quoted items keep their quotes, and empty items are omitted.
 func SplitList(s string) (items []string) {
 	s = Trim(s)
 	if Bracketed(s) {
@@ -70,8 +71,8 @@ func SplitList(s string) (items []string) {
 
 var nodeURL = regexp.MustCompile(`^(?i:troupe|akka|pekko)://(?:[^@/]*@)?([^/#]+)(?:#\w+)?/?$`)
 
-// Address returns host:port for the name of a node, such as troupe://shop@10.0.0.1:2551. It only
-// trims other texts.
+// Address extracts host:port from a node URL such as troupe://shop@10.0.0.1:2551. Any other string
+// is only trimmed.
 func Address(s string) string {
 	s = Trim(s)
 	if parts := nodeURL.FindStringSubmatch(s); parts != nil {
@@ -80,7 +81,8 @@ func Address(s string) string {
 	return s
 }
 
-// Addresses returns the addresses in a list, which may also be separated by spaces or semicolons.
+// Addresses splits s as [SplitList] does, and also at spaces and semicolons, and applies [Address]
+// to each item.
 func Addresses(s string) (all []string) {
 	for _, item := range SplitList(s) {
 		item, _ = Unquote(item)
@@ -91,7 +93,8 @@ func Addresses(s string) (all []string) {
 	return all
 }
 
-// BoolFlag is a [flag.Value] that takes what [ParseBool] and package flag do.
+// BoolFlag is a Boolean [flag.Value] that accepts the spellings of both [ParseBool] and package
+// flag.
 type BoolFlag bool
 
 // Set implements [flag.Value].
@@ -107,7 +110,7 @@ func (f *BoolFlag) Set(s string) error {
 // Get implements [flag.Getter].
 func (f *BoolFlag) Get() any { return bool(*f) }
 
-// IsBoolFlag lets the flag stand without a value.
+// IsBoolFlag allows the flag to be given without a value.
 func (f *BoolFlag) IsBoolFlag() bool { return true }
 
 // String implements [flag.Value].

@@ -12,8 +12,9 @@ type limit struct {
 	end time.Time
 }
 
-// With records that an operation has the time d, by the clock now, unless ctx has an earlier
-// limit. With doesn't cancel ctx.
+// With returns a context that records a time limit of d, measured with the clock function now. If
+// ctx already records an earlier limit, With returns ctx. The limit is only information for [Left];
+// it doesn't cancel the context.
 func With(ctx context.Context, now func() time.Time, d time.Duration) context.Context {
 	if outer, ok := ctx.Value(key{}).(limit); ok && outer.end.Sub(outer.now()) < d {
 		return ctx
