@@ -15,10 +15,10 @@ import (
 const (
 	collectorName = "cluster-metrics"
 	collectorPath = "/system/" + collectorName
-	// lookEvery is the time between two looks at how late the collector gets its turn, and at how
-	// many actors wait for theirs.
-	lookEvery = 100 * time.Millisecond
-	// maxSample is how long a sample may take until that is logged.
+	// delayCheckEvery is the interval at which the collector measures the scheduling delay of its
+	// own timer message, and the length of the run queue.
+	delayCheckEvery = 100 * time.Millisecond
+	// maxSample is how long a call of Config.Sample may run before a warning is logged.
 	maxSample = 10 * time.Second
 )
 
@@ -27,10 +27,11 @@ var errStuck = fmt.Errorf("Config.Sample hasn't returned for %v; until it does, 
 // Messages to the collector from its own node.
 type (
 	sampleDue struct{}
-	// lookDue should be handled at the time At.
-	lookDue     struct{ At time.Time }
-	subscribe   struct{ who actor.PID }
-	unsubscribe struct{ who actor.PID }
+	// delayCheckDue is a timer message that is due at the time At. How much later it is handled is
+	// a measurement of the scheduling delay.
+	delayCheckDue struct{ At time.Time }
+	subscribe     struct{ who actor.PID }
+	unsubscribe   struct{ who actor.PID }
 )
 
 // collector is the actor that samples the load of its node, and exchanges reports with the
@@ -40,11 +41,11 @@ type collector struct {
 	core        *core
 	subscribers []actor.PID
 
-	sampling    time.Time     // since when a sample is being taken; zero: none is
-	lastWarning string        // what the last one lacked
-	late        time.Duration // sum over the looks since the last sample
-	queue       float64       // the same
-	looks       int
+	sampling    time.Time     // start time of the running Config.Sample call; zero if none
+	lastWarning string        // text of the last sampling error, to avoid logging it again
+	late        time.Duration // sum of the scheduling delays measured since the last sample
+	queue       float64       // sum of the run queue lengths measured since the last sample
+	delayChecks int
 }
 
 func newCollector(m *Metrics) *collector {
@@ -52,10 +53,10 @@ func newCollector(m *Metrics) *collector {
 }
 
 func (c *collector) PreStart(ctx *actor.Context) error {
-	c.sampling = time.Time{} // a restart takes the result away
+	c.sampling = time.Time{} // a restart discards the result of a running sample
 	c.m.cl.Subscribe(ctx.Self())
 	ctx.Every(c.m.cfg.every(), sampleDue{})
-	c.look(ctx)
+	c.scheduleDelayCheck(ctx)
 	return nil
 }
 
@@ -65,11 +66,11 @@ func (c *collector) Receive(ctx *actor.Context) {
 		if c.core.merge(m.Reports) {
 			c.publish()
 		}
-	case lookDue:
+	case delayCheckDue:
 		c.late += min(max(ctx.Now().Sub(m.At), 0), maxDelay)
 		c.queue += runQueue(c.m.dispatchers())
-		c.looks++
-		c.look(ctx)
+		c.delayChecks++
+		c.scheduleDelayCheck(ctx)
 	case sampleDue:
 		switch late := ctx.Now().Sub(c.sampling); {
 		case c.sampling.IsZero():
@@ -84,7 +85,8 @@ func (c *collector) Receive(ctx *actor.Context) {
 	case subscribe:
 		if !slices.Contains(c.subscribers, m.who) {
 			c.subscribers = append(c.subscribers, m.who)
-			if m.who.IsWatchable() || m.who.IsZero() { // a watch on an entity's ref would end at once
+			// Watching an entity's ref would unsubscribe it at once.
+			if m.who.IsWatchable() || m.who.IsZero() {
 				ctx.WatchWith(m.who, unsubscribe(m))
 			}
 		}
@@ -96,7 +98,8 @@ func (c *collector) Receive(ctx *actor.Context) {
 	}
 }
 
-// nodes returns the members that take part and can take work.
+// nodes returns the members that exchange metrics: those that have the role, are Up or WeaklyUp,
+// and are reachable.
 func nodes(v membership.View, role string) (nodes []membership.Node) {
 	unreachable := v.Unreachable()
 	for _, m := range v.Members() {
@@ -109,11 +112,12 @@ func nodes(v membership.View, role string) (nodes []membership.Node) {
 	return nodes
 }
 
-func (c *collector) look(ctx *actor.Context) {
-	ctx.After(lookEvery, lookDue{ctx.Now().Add(lookEvery)})
+func (c *collector) scheduleDelayCheck(ctx *actor.Context) {
+	ctx.After(delayCheckEvery, delayCheckDue{ctx.Now().Add(delayCheckEvery)})
 }
 
-// sample measures the load, and then tells others.
+// sample calls Config.Sample on another goroutine. When the result arrives, it updates this node's
+// load, notifies the subscribers, and gossips to some peers.
 func (c *collector) sample(ctx *actor.Context) {
 	c.sampling = ctx.Now()
 	actor.Go(ctx, func(context.Context) (l Load, err error) {
@@ -123,11 +127,11 @@ func (c *collector) sample(ctx *actor.Context) {
 		c.sampling = time.Time{}
 		c.logOnce(ctx, err)
 		if err != nil && l == (Load{}) {
-			return // a node that knows nothing of itself must not look idle
+			return // nothing was measured; zeros would make the node look idle
 		}
-		looks := max(c.looks, 1)
-		l.Delay, l.Queue = c.late/time.Duration(looks), c.queue/float64(looks)
-		c.late, c.queue, c.looks = 0, 0, 0
+		delayChecks := max(c.delayChecks, 1)
+		l.Delay, l.Queue = c.late/time.Duration(delayChecks), c.queue/float64(delayChecks)
+		c.late, c.queue, c.delayChecks = 0, 0, 0
 		to, gossipPayload := c.core.sample(ctx.Now(), l)
 		c.publish()
 		sys := ctx.System()
@@ -137,7 +141,7 @@ func (c *collector) sample(ctx *actor.Context) {
 	})
 }
 
-// logOnce logs what can't be measured, once.
+// logOnce logs the sampling error err, unless it is nil or equal to the previous one.
 func (c *collector) logOnce(ctx *actor.Context, err error) {
 	text := ""
 	if err != nil {
@@ -149,7 +153,7 @@ func (c *collector) logOnce(ctx *actor.Context, err error) {
 	c.lastWarning = text
 }
 
-// publish makes what is known visible, and tells the subscribers.
+// publish stores the current loads for [Metrics.Loads], and sends them to all subscribers.
 func (c *collector) publish() {
 	loads := c.core.loads()
 	c.m.loads.Store(&loads)
@@ -158,7 +162,9 @@ func (c *collector) publish() {
 	}
 }
 
-// notify sends the current loads. A subscriber with a full mailbox gets only the latest.
+// notify sends the current loads to the subscriber who. If its mailbox is full, it receives only
+// the latest update.
 func (c *collector) notify(who actor.PID) {
-	_ = who.Offer(overload.Notice{Msg: Changed{c.m.Loads()}, Key: c}, nil) // a drop has been counted
+	// Offer has already counted a dropped message.
+	_ = who.Offer(overload.Notice{Msg: Changed{c.m.Loads()}, Key: c}, nil)
 }

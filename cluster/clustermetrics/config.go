@@ -6,26 +6,26 @@ import (
 	"time"
 )
 
-// Config configures the metrics of a node. The zero value is fit for production.
+// Config configures the load metrics of a node. The zero value is suitable for production.
 type Config struct {
-	// Role is the role of the nodes that measure their load; empty for all nodes. Start
-	// fails on a node without it.
+	// Role is the role of the nodes that measure their load, or empty for all nodes. Start fails on
+	// a node that lacks the role.
 	Role string
-	// Every is the time between two samples of this node's load. After each of them it tells
-	// others what it knows. Default 1 s. With a higher value there is less traffic, but
-	// routers learn later what they have caused: from 3 s on, work swings to and fro between
-	// nodes that are all almost full.
+	// Every is the interval between samples of this node's load. After each sample, the node sends
+	// the loads that it knows to some other nodes. Default 1 s. A higher value reduces the traffic,
+	// but routers see the effect of their decisions later: at 3 s or more, work oscillates between
+	// nodes that are all almost fully loaded.
 	Every time.Duration
-	// HalfLife is the time after which a sample counts half. Default 12 s. With a higher
-	// value, a short burst matters less; with a lower one, routers react sooner, and work
-	// begins to swing sooner.
+	// HalfLife is the age at which a sample has half its original weight in the moving averages.
+	// Default 12 s. With a higher value, a short burst matters less. With a lower one, routers
+	// react sooner, but work is more likely to oscillate between nodes.
 	HalfLife time.Duration
-	// Sample measures the shares of processor time and of memory that are in use, each from 0
-	// to 1. A share that it can't measure is 0, and err says why. If there is neither, the
-	// sample doesn't count, and a node without any gets an average share of the work. Sample
-	// runs on a goroutine of its own, and never twice at the same time: until it returns, the
-	// node's figures stay as they are. Default: what the operating system, the container and
-	// Go's runtime report. Simulations need one of their own.
+	// Sample measures the fractions of CPU time and of memory that are in use, each from 0 to 1. If
+	// it can't measure one of them, it returns 0 for that one, and an error. If it can measure
+	// neither, the sample is ignored; a node without any samples receives an average share of the
+	// work. Sample runs on its own goroutine, and is never called concurrently. The node's metrics
+	// don't change until it returns. Default: what the operating system, the container and Go's
+	// runtime report. Simulations must supply their own function.
 	Sample func() (cpu, memory float64, err error)
 }
 

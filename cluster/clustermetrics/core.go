@@ -9,59 +9,61 @@ import (
 )
 
 const (
-	// fanOut is how many nodes are told after each sample. In a cluster of up to four, these
-	// are all; in larger ones, news takes some rounds.
+	// fanOut is the number of random peers that a node gossips to after each sample. In a cluster
+	// of up to four nodes that reaches everyone; in larger ones, a report takes several rounds to
+	// spread.
 	fanOut = 3
-	// maxReports is how many reports a message has at most.
+	// maxReports is the maximum number of load reports in one gossip message.
 	maxReports = 256
 )
 
-// report is the load of a node as nodes tell each other.
+// report is the load of one node, in the form in which it is gossiped.
 type report struct {
 	Node membership.Node
-	// Seq numbers the samples of the node. Of two reports the one with the higher number
-	// counts.
+	// Seq increases with each sample that the node takes. A report replaces an earlier one for the
+	// same node only if its Seq is higher.
 	Seq  uint64
 	Load Load
 }
 
 func compareReports(a, b report) int { return a.Node.Compare(b.Node) }
 
-// core is what a node knows about loads, and decides which nodes to tell. It has no clock and no
-// network; the collector carries out its output.
+// core holds the load reports that a node knows, and decides what to gossip to which peers. It has
+// no clock and performs no I/O; the collector sends the messages.
 type core struct {
 	self     membership.Node
 	halfLife time.Duration
 	random   *rand.Rand
 
-	peers   []membership.Node // who else takes part, ordered
-	known   []report          // one each, of peers and of this node, ordered by node
+	peers   []membership.Node // other nodes that exchange metrics, sorted
+	known   []report          // latest report of each peer and of this node, sorted by node
 	sampled time.Time
 }
 
-// sample adds a sample of this node. It returns which nodes to tell, and what.
+// sample adds the measurement l to this node's moving average. It returns the peers to gossip to,
+// and the reports to send them.
 func (c *core) sample(now time.Time, l Load) (to []membership.Node, gossipPayload []report) {
-	own := report{Node: c.self, Load: l.within()}
+	own := report{Node: c.self, Load: l.clamped()}
 	at, ok := c.find(c.self)
 	if ok {
 		own = c.known[at]
-		own.Load = own.Load.average(l.within(), now.Sub(c.sampled), c.halfLife)
+		own.Load = own.Load.average(l.clamped(), now.Sub(c.sampled), c.halfLife)
 	}
 	own.Seq++
 	c.sampled = now
 	c.put(at, ok, own)
-	return c.some(), c.gossipPayload(own)
+	return c.randomPeers(), c.gossipPayload(own)
 }
 
-// some returns random peers.
-func (c *core) some() []membership.Node {
+// randomPeers returns up to fanOut peers, chosen at random.
+func (c *core) randomPeers() []membership.Node {
 	to := slices.Clone(c.peers)
 	c.random.Shuffle(len(to), func(i, j int) { to[i], to[j] = to[j], to[i] })
 	return to[:min(len(to), fanOut)]
 }
 
-// gossipPayload returns this node's report and all others, or as many of them as a message may have,
-// picked at random.
+// gossipPayload returns the reports for one gossip message: own, followed by the reports of all
+// other nodes, or by a random selection if they would exceed maxReports.
 func (c *core) gossipPayload(own report) []report {
 	others := slices.DeleteFunc(slices.Clone(c.known), func(r report) bool { return r.Node == c.self })
 	if len(others) >= maxReports {
@@ -71,8 +73,8 @@ func (c *core) gossipPayload(own report) []report {
 	return append([]report{own}, others...)
 }
 
-// merge takes what another node has told, and reports whether any of it was new. It ignores
-// nodes that have gone, or that this one doesn't know yet.
+// merge stores the reports from a peer's gossip, and reports whether any of them was new. It
+// ignores reports about this node, and about nodes that aren't currently its peers.
 func (c *core) merge(gossipPayload []report) (changed bool) {
 	for _, r := range gossipPayload {
 		at, ok := c.find(r.Node)
@@ -85,8 +87,8 @@ func (c *core) merge(gossipPayload []report) (changed bool) {
 	return changed
 }
 
-// setNodes sets who takes part, and forgets all others. It reports whether that has changed
-// what is known.
+// setNodes sets the nodes that exchange metrics, and removes the reports of former peers. It
+// reports whether it removed any.
 func (c *core) setNodes(nodes []membership.Node) (changed bool) {
 	c.peers = slices.DeleteFunc(slices.Clone(nodes), func(n membership.Node) bool { return n == c.self })
 	slices.SortFunc(c.peers, membership.Node.Compare)
@@ -99,7 +101,8 @@ func (c *core) find(n membership.Node) (at int, ok bool) {
 	return slices.BinarySearchFunc(c.known, report{Node: n}, compareReports)
 }
 
-// put adds a report where find has looked, in place of an older one if there is one.
+// put stores r in c.known. at and replace are the results of find for r's node: the index, and
+// whether an older report is there.
 func (c *core) put(at int, replace bool, r report) {
 	if !replace {
 		c.known = slices.Insert(c.known, at, r)
@@ -112,7 +115,7 @@ func (c *core) isPeer(n membership.Node) bool {
 	return ok
 }
 
-// loads returns what is known.
+// loads returns the latest known load of each node, in a new slice that is sorted by node.
 func (c *core) loads() []NodeLoad {
 	all := make([]NodeLoad, len(c.known))
 	for i, r := range c.known {

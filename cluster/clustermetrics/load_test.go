@@ -41,8 +41,8 @@ func TestAverages(t *testing.T) {
 }
 
 func TestFiguresOutOfRange(t *testing.T) {
-	require.Equal(t, Load{CPU: 1, Delay: time.Second, Queue: 1000}, Load{CPU: 1.3, Memory: math.NaN(), Delay: time.Minute, Queue: 1e9}.within())
-	require.Equal(t, Load{}, Load{CPU: -1, Memory: math.Inf(-1), Delay: -1}.within())
+	require.Equal(t, Load{CPU: 1, Delay: time.Second, Queue: 1000}, Load{CPU: 1.3, Memory: math.NaN(), Delay: time.Minute, Queue: 1e9}.clamped())
+	require.Equal(t, Load{}, Load{CPU: -1, Memory: math.Inf(-1), Delay: -1}.clamped())
 }
 
 func TestRoom(t *testing.T) {

@@ -15,7 +15,7 @@ var (
 	errNoLimit = errors.New("memory: there is no limit to compare with; set GOMEMLIMIT")
 )
 
-// machine measures the load of this process and of what it runs in.
+// machine measures the CPU and memory use of this process, its container and its host.
 type machine struct {
 	clock  actor.Clock
 	memory actor.Memory
@@ -25,8 +25,8 @@ type machine struct {
 	last [3]usage
 }
 
-// newMachine returns a machine that has been read once, so that the first sample covers the
-// time from now on.
+// newMachine returns a machine with an initial reading of the CPU counters, so that the first
+// sample covers only the time from now on.
 func newMachine(clock actor.Clock, memory actor.Memory, read func(path string) ([]byte, error)) *machine {
 	m := &machine{clock: clock, memory: memory, read: read, at: clock.Now()}
 	m.last = m.usages()
@@ -35,7 +35,8 @@ func newMachine(clock actor.Clock, memory actor.Memory, read func(path string) (
 
 func machineOf(sys *actor.System) *machine { return newMachine(sys.Clock(), sys.Memory(), os.ReadFile) }
 
-// sample is the default of Config.Sample.
+// sample is the default implementation of Config.Sample. It measures the CPU use since the previous
+// call, and the current memory use.
 func (m *machine) sample() (cpu, memory float64, err error) {
 	now, usages := m.clock.Now(), m.usages()
 	for i, u := range usages {
@@ -55,8 +56,8 @@ func (m *machine) sample() (cpu, memory float64, err error) {
 	return cpu, float64(m.memory.Live()) / float64(limit), err
 }
 
-// usages returns the three ways in which processor time can run out: for the machine, the
-// container and the process.
+// usages reads the CPU counters of the machine, the container and the process, in this order. Any
+// of the three can be the bottleneck.
 func (m *machine) usages() [3]usage {
 	return [3]usage{
 		machineUsage(m.text("/proc/stat")),
@@ -65,7 +66,7 @@ func (m *machine) usages() [3]usage {
 	}
 }
 
-// text returns the content of a file, or nothing if it can't be read.
+// text returns the contents of the file at path, or "" if it can't be read.
 func (m *machine) text(path string) string {
 	b, err := m.read(path)
 	if err != nil {
@@ -74,8 +75,8 @@ func (m *machine) text(path string) string {
 	return string(b)
 }
 
-// runQueue returns how many actors wait for each goroutine of the default dispatcher. Dedicated ones
-// are often full on purpose.
+// runQueue returns the number of waiting actors per goroutine of the default dispatcher. It ignores
+// dedicated dispatchers, because they are often saturated on purpose.
 func runQueue(dispatchers []actor.DispatcherStats) float64 {
 	for _, d := range dispatchers {
 		if d.Name == "default" {

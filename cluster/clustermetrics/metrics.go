@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Metrics knows how busy the nodes of a cluster are. Make it with [Start]. All methods are
-// safe for concurrent use, and none blocks.
+// Metrics tracks the load of the nodes of a cluster. Create it with [Start]. All methods are safe
+// for concurrent use, and none blocks.
 type Metrics struct {
 	cl        *cluster.Cluster
 	cfg       Config
@@ -22,14 +22,15 @@ type Metrics struct {
 	dispatchers func() []actor.DispatcherStats
 }
 
-// Changed is the message that subscribed actors receive.
+// Changed is the message that subscribers receive when the loads have changed; see
+// [Metrics.Subscribe].
 type Changed struct {
-	// Loads is what [Metrics.Loads] returns.
+	// Loads holds the current load of each node, as returned by [Metrics.Loads].
 	Loads []NodeLoad
 }
 
-// Start begins to measure how busy this node is, and to exchange that with other nodes. A
-// system can start it once. It ends with the system.
+// Start begins to measure this node's load, and to exchange the measurements with other nodes. Call
+// it at most once per actor system. The measurements continue until the system stops.
 func Start(cl *cluster.Cluster, cfg Config) (*Metrics, error) {
 	m, err := start(cl, cfg)
 	if err != nil {
@@ -51,7 +52,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Metrics, error) {
 	}
 	m := &Metrics{cl: cl, cfg: cfg, dispatchers: sys.Dispatchers}
 	m.loads.Store(&[]NodeLoad{})
-	c := newCollector(m) // the same after a restart, with all that it knows
+	c := newCollector(m) // created outside the factory, so its state survives restarts
 	var err error
 	if m.collector, err = sys.Internal().Spawn(collectorName, func() actor.Actor { return c }); err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Metrics, error) {
 	return m, started.Put(sys, collectorName, m)
 }
 
-// Of returns what was started on a system, or nil.
+// Of returns the Metrics that [Start] has created on sys, or nil if there are none.
 func Of(sys *actor.System) *Metrics {
 	if all := started.All[*Metrics](sys); len(all) > 0 {
 		return all[0]
@@ -67,15 +68,16 @@ func Of(sys *actor.System) *Metrics {
 	return nil
 }
 
-// Loads returns the load of this node and of all others that take part and are Up or
-// WeaklyUp and reachable, ordered by node. A node is missing until its first sample has
-// arrived.
+// Loads returns the load of this node, and of every other node that exchanges metrics, is Up or
+// WeaklyUp, and is reachable. The result is sorted by node. A node is missing until its first
+// sample has arrived.
 func (m *Metrics) Loads() []NodeLoad { return slices.Clone(*m.loads.Load()) }
 
-// Subscribe sends an actor of this system a [Changed] with what is known now, and another
-// after every change: a few each [Config.Every]. The subscription ends with
-// [Metrics.Unsubscribe] or when the actor stops.
+// Subscribe sends a [Changed] with the current loads to who, an actor on this node, and another
+// after every change. There are usually a few changes per [Config.Every]. The subscription lasts
+// until [Metrics.Unsubscribe] is called or the actor stops.
 func (m *Metrics) Subscribe(who actor.Addressable) { m.collector.Tell(subscribe{who.PID()}) }
 
-// Unsubscribe ends a subscription. The actor still receives what is already in its mailbox.
+// Unsubscribe cancels the subscription of who. The actor still receives the messages that are
+// already in its mailbox.
 func (m *Metrics) Unsubscribe(who actor.Addressable) { m.collector.Tell(unsubscribe{who.PID()}) }

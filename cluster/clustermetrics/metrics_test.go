@@ -189,11 +189,11 @@ func TestDelay(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a := open(t, w, "a:1").start(t, Config{})
 		time.Sleep(time.Second / 2)
-		a.metrics.collector.Tell(lookDue{time.Now().Add(-time.Second / 2)})
-		a.metrics.collector.Tell(lookDue{time.Now().Add(-time.Hour)}) // counts as one second
+		a.metrics.collector.Tell(delayCheckDue{time.Now().Add(-time.Second / 2)})
+		a.metrics.collector.Tell(delayCheckDue{time.Now().Add(-time.Hour)}) // counts as one second
 		w.Until("there is a sample", time.Second, func() bool { return a.knows() != "" })
-		looks := 5 + 2 + 3*4 // each of the two has begun a series of its own
-		require.InDelta(t, 1.5/float64(looks), a.metrics.Loads()[0].Delay.Seconds(), 0.02)
+		delayChecks := 5 + 2 + 3*4 // each of the two has begun a series of its own
+		require.InDelta(t, 1.5/float64(delayChecks), a.metrics.Loads()[0].Delay.Seconds(), 0.02)
 	})
 }
 
@@ -203,7 +203,7 @@ func TestRunQueue(t *testing.T) {
 		a.metrics.dispatchers = func() []actor.DispatcherStats {
 			return []actor.DispatcherStats{{Name: "dedicated/files", Goroutines: 1, Waiting: 90}, {Name: "default", Goroutines: 4, Waiting: 10}}
 		}
-		a.metrics.collector.Tell(lookDue{time.Now()}) // the first look, which comes after the change above
+		a.metrics.collector.Tell(delayCheckDue{time.Now()}) // the first look, which comes after the change above
 		w.Until("b knows a", 30*time.Second, func() bool { return b.knows() == "a:1 b:1" })
 		require.InDelta(t, 2.5, b.metrics.Loads()[0].Queue, 1e-9)
 		require.Zero(t, runQueue(nil), "with an executor of one's own")

@@ -8,16 +8,18 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/cgroup"
 )
 
-// The functions in this file read the files in which Linux reports usage. Text that has
-// another form, or none, yields 0.
+// The functions in this file parse the files in which Linux reports resource usage. They return
+// zero for empty or malformed input.
 
-// usage is processor time that was used, and how many processors can be used at most.
+// usage is one reading of a cumulative CPU time counter, together with the number of available
+// processors.
 type usage struct {
-	used       time.Duration // since some time in the past
-	processors float64       // 0: unknown, or no limit
+	used       time.Duration // cumulative CPU time since an arbitrary starting point
+	processors float64       // number of available processors; 0 if unknown or unlimited
 }
 
-// share returns the share of the processor time that was used between two readings.
+// share returns the fraction of the available CPU time that was used between two readings, which
+// were taken elapsed apart.
 func share(before, after usage, elapsed time.Duration) float64 {
 	if elapsed <= 0 || before.processors <= 0 || after.processors <= 0 {
 		return 0
@@ -28,15 +30,16 @@ func share(before, after usage, elapsed time.Duration) float64 {
 // tick is the unit of processor times in /proc.
 const tick = time.Second / 100
 
-// machineUsage reads /proc/stat: what all processes of the machine use. Time in which a
-// virtual machine waits for its host counts as used.
+// machineUsage parses the contents of /proc/stat, and returns the CPU time of the whole machine.
+// Steal time, in which a virtual machine waits for its host, counts as used.
 func machineUsage(stat string) (u usage) {
 	for line := range strings.Lines(stat) {
 		fields := strings.Fields(line)
 		switch {
 		case len(fields) < 9 || !strings.HasPrefix(fields[0], "cpu"):
 		case fields[0] == "cpu":
-			// Not idle (4) and iowait (5), nor guests, which are a part of user.
+			// Skip idle (4) and iowait (5), and the guest times, which the user time already
+			// includes.
 			for _, i := range []int{1, 2, 3, 6, 7, 8} {
 				u.used += time.Duration(number(fields[i])) * tick
 			}
@@ -47,7 +50,7 @@ func machineUsage(stat string) (u usage) {
 	return u
 }
 
-// processUsage reads /proc/self/stat: what this process uses.
+// processUsage parses the contents of /proc/self/stat, and returns the CPU time of this process.
 func processUsage(stat string, processors int) usage {
 	// The name of the program, in parentheses, may contain anything.
 	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
@@ -57,7 +60,8 @@ func processUsage(stat string, processors int) usage {
 	return usage{time.Duration(number(fields[11])+number(fields[12])) * tick, float64(processors)}
 }
 
-// groupUsage reads cpu.max and cpu.stat of a control group.
+// groupUsage returns the CPU usage of a cgroup, given the contents of its cpu.max (limit) and
+// cpu.stat. The result is zero if the cgroup has no CPU limit.
 func groupUsage(limit, stat string) usage {
 	if processors := cgroup.Processors(limit); processors > 0 {
 		return usage{time.Duration(numberOf(stat, "usage_usec")) * time.Microsecond, processors}
@@ -65,8 +69,8 @@ func groupUsage(limit, stat string) usage {
 	return usage{}
 }
 
-// memoryLimit reads memory.max of a control group and /proc/meminfo: the limit of the group,
-// or else the memory of the machine, in bytes.
+// memoryLimit returns the smaller of the cgroup's memory limit and the machine's memory, in bytes.
+// limit and meminfo are the contents of memory.max and /proc/meminfo.
 func memoryLimit(limit, meminfo string) int64 {
 	total := numberOf(meminfo, "MemTotal:") << 10
 	if group := number(strings.TrimSpace(limit)); group > 0 && (group < total || total == 0) {
@@ -75,7 +79,8 @@ func memoryLimit(limit, meminfo string) int64 {
 	return total
 }
 
-// numberOf returns the number behind a name at the beginning of a line.
+// numberOf finds the line of text whose first word is name, and returns the number that follows, or
+// 0 if there is none.
 func numberOf(text, name string) int64 {
 	for line := range strings.Lines(text) {
 		if fields := strings.Fields(line); len(fields) >= 2 && fields[0] == name {

@@ -8,20 +8,20 @@ import (
 	"github.com/troupe-go/troupe/router"
 )
 
-// FollowWeights makes Metrics a [router.WeightSource]: a routee's weight is the
-// [Load.Room] of its node.
+// FollowWeights implements [router.WeightSource]. A routee's weight is the free capacity of its
+// node, [Load.Room].
 func (m *Metrics) FollowWeights(publish func(weight func(routee actor.PID) float64)) (cancel func(), err error) {
 	return m.By(Load.Room).FollowWeights(publish)
 }
 
-// By returns weights by a single figure, [Load.FreeCPU], [Load.FreeMemory] or
-// [Load.Responsiveness], or by a function of your own:
+// By returns a source of router weights that applies headroom to each node's load. Pass
+// [Load.FreeCPU], [Load.FreeMemory], [Load.Responsiveness] or a function of your own:
 //
 //	metrics.By(clustermetrics.Load.FreeMemory)
 //
-// The function must be pure. A node for which it doesn't return a positive number gets no messages,
-// as long as others get any; if none does, all get equal shares, so that nothing is lost. A node
-// without a sample gets the mean weight of the others.
+// The function must be pure. A node whose weight isn't positive receives no messages. If that
+// applies to all nodes, they receive equal shares instead, so that no message is lost. A node
+// without a sample is given the mean weight of the others.
 func (m *Metrics) By(headroom func(Load) float64) router.WeightSource { return weights{m, headroom} }
 
 type weights struct {
@@ -34,7 +34,7 @@ func (w weights) FollowWeights(publish func(weight func(routee actor.PID) float6
 		return nil, errors.New("Metrics.By was given no function")
 	}
 	sys := w.m.cl.System()
-	// A function that panics would do so again, so its follower isn't restarted.
+	// Don't restart the updater: a headroom function that has panicked would panic again.
 	once := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	pid, err := sys.Internal().Spawn("", func() actor.Actor { return &weightUpdater{w, publish} }, once)
 	if err != nil {
@@ -63,12 +63,13 @@ func (f *weightUpdater) Receive(ctx *actor.Context) {
 	f.publish(weigh(changed.Loads, f.headroom))
 }
 
-// weigh returns the weight of a routee by the load of its node.
+// weigh returns a function that maps a routee to headroom(load of the routee's node). Routees on
+// nodes that aren't in loads have the mean weight.
 func weigh(loads []NodeLoad, headroom func(Load) float64) func(routee actor.PID) float64 {
 	byAddr, mean := make(map[string]float64, len(loads)), 0.
 	for _, n := range loads {
 		weight := headroom(n.Load)
-		if !(weight > 0) || math.IsInf(weight, 1) { // also if it isn't a number
+		if !(weight > 0) || math.IsInf(weight, 1) { // the negated comparison also catches NaN
 			weight = 0
 		}
 		byAddr[n.Node.Addr] = weight

@@ -8,17 +8,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// gossip is what a node tells another about loads.
+// gossip is the message in which a node sends its known load reports to a peer.
 type gossip struct{ Reports []report }
 
 const (
-	maxGossip = 128 << 10 // bytes; more than maxReports of the longest reports
-	minReport = 31        // bytes
+	maxGossip = 128 << 10 // size limit of a gossip message; fits any maxReports reports
+	minReport = 31        // size of the shortest encoded report, in bytes
 )
 
-// Register registers the messages of this package. [Start] calls it. Call it before the
-// node joins a cluster to avoid warnings about unknown messages. They travel on the control
-// connection, so that a busy node can still say that it is busy.
+// Register registers the message types of this package. [Start] calls it too, but calling it before
+// the node joins a cluster avoids warnings about unknown messages. The messages use the control
+// connection, so that an overloaded node can still report its load.
 func Register(reg *codec.Registry) error {
 	if err := codec.Register[gossip](reg, "troupe.clustermetrics.Gossip.v1", codec.PermissionMember, codec.Control, codec.MaxSize(maxGossip)); err != nil {
 		return fmt.Errorf("register the messages of cluster metrics: %w", err)
@@ -26,8 +26,8 @@ func Register(reg *codec.Registry) error {
 	return nil
 }
 
-// AppendWire implements codec's encoding. The load has its length in front, so that a later
-// version can add figures to it.
+// AppendWire appends the wire encoding of g to b. Each load is prefixed with its length, so that a
+// later release can add fields to it.
 func (g gossip) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(b, uint64(len(g.Reports)))
 	for _, r := range g.Reports {
@@ -57,10 +57,10 @@ func (g *gossip) DecodeWire(_ codec.Scope, b []byte) error {
 		one.Seq = r.Uvarint()
 		load := wire.NewReader(r.Bytes())
 		one.Load = Load{CPU: load.Float64(), Memory: load.Float64(), Delay: load.Duration()}
-		if load.Len() > 0 { // older versions don't send it
+		if load.Len() > 0 { // older releases don't send Queue
 			one.Load.Queue = load.Float64()
 		}
-		if r.Err() == nil && (load.Err() != nil || one.Load != one.Load.within()) {
+		if r.Err() == nil && (load.Err() != nil || one.Load != one.Load.clamped()) {
 			r.Fail("the load of %v is out of range", one.Node)
 		}
 		if r.Err() != nil {

@@ -12,47 +12,52 @@ import (
 )
 
 const (
-	// removalDelay is the time between the removal of a routee and the beginning of its stop,
-	// because senders may still be using the previous table.
+	// removalDelay is the time between removing a routee from the routing table and beginning to
+	// stop it. Senders may still be using the previous table during that time.
 	removalDelay = 100 * time.Millisecond
-	// publishDelay is how long changes of single routees are collected before the router is
-	// told, so that a pool of thousands starts with a few new routing tables and not with
-	// thousands.
+	// publishDelay is how long changes of individual routees are batched before they are published
+	// to the router. Without it, starting a pool of thousands would build thousands of routing
+	// tables.
 	publishDelay = 10 * time.Millisecond
-	// maxStartWait is how long the first routees wait for the others. A pool that began with some
-	// of its routees would broadcast to those only, and move most keys a moment later.
+	// maxStartWait is how long a new pool waits for its remaining routees before it starts routing
+	// to the first ones. If it started at once, a broadcast would reach only some routees, and most
+	// keys would move to another routee a moment later.
 	maxStartWait = 500 * time.Millisecond
 )
 
-// deployment decides on which nodes the routees of a pool run. For each routee it has a
-// child, a slot, that keeps the routee running.
+// deployment is the actor that decides on which nodes the routees of a pool run. For each routee it
+// has a child actor, a slot, that keeps the routee running.
 type deployment struct {
 	nodeSelector
 	pool    *pool
 	publish func([]actor.PID)
 
-	nodes          []membership.Node // that may have routees
-	slots          []*slotState
-	refusing       map[membership.Node]bool      // nodes on which the last start has failed
-	retiring       map[actor.PID]membership.Node // removed routees that haven't ended
-	published      bool                          // the router has been given routees, or told that there are none
-	publishPending bool                          // a publishDue is on its way
-	drained        func()                        // nil unless the pool drains
+	nodes    []membership.Node // members that are eligible to run routees, oldest first
+	slots    []*slotState
+	refusing map[membership.Node]bool // nodes on which the last attempt to start a routee failed
+	// removed routees that haven't stopped yet, with their nodes.
+	retiring map[actor.PID]membership.Node
+	// Set once the router has received its first list of routees.
+	published      bool
+	publishPending bool // set while a publishDue timer is running
+	// Called when all routees have stopped; nil unless draining.
+	drained func()
 }
 
-// slotState is a slot as seen by the deployment.
+// slotState is the deployment's record of one slot, the child actor that keeps one routee running.
 type slotState struct {
 	node   membership.Node
 	slot   actor.PID
-	routee actor.PID // zero: not running
-	failed bool      // the last start has failed
+	routee actor.PID // the slot's routee; zero while none is running
+	failed bool      // set if the last attempt to start the routee failed
 }
 
 func (s *slotState) running() bool { return !s.routee.IsZero() }
 
-// Messages of a deployment.
+// Messages to the deployment actor.
 type (
-	// slotChanged says that a slot's routee runs, has stopped (a zero routee), or can't be started.
+	// slotChanged reports that a slot's routee has started (routee is set), has stopped (routee is
+	// zero), or couldn't be started (failed is set).
 	slotChanged struct {
 		slot, routee actor.PID
 		failed       bool
@@ -113,7 +118,8 @@ func (d *deployment) Receive(ctx *actor.Context) {
 	d.checkDrained()
 }
 
-// checkDrained ends a drain when the routees that can be reached have ended.
+// checkDrained completes a pending Drain by calling d.drained, once all routees on reachable nodes
+// have stopped.
 func (d *deployment) checkDrained() {
 	if d.drained == nil {
 		return
@@ -124,6 +130,7 @@ func (d *deployment) checkDrained() {
 		}
 	}
 	d.drained()
+	// Not nil, or reconcile would start new routees.
 	d.drained = func() {}
 }
 
@@ -149,13 +156,15 @@ func (d *deployment) slotChanged(ctx *actor.Context, m slotChanged) {
 	}
 }
 
-// escalate makes a slot that fails take the deployment down with it. The deployment then
-// starts again without routees: a restarted slot wouldn't know its old routee.
+// escalate is the supervision of slots: if a slot fails, the whole deployment fails, and restarts
+// without routees. Restarting only the slot wouldn't work, because it would lose track of its
+// routee.
 var escalate = actor.Supervise{Decide: func(error) actor.Directive { return actor.Escalate }}
 
-// reconcile removes the unwanted slots, and brings the others to the total. A slot that can't start
-// its routee doesn't count, so a node that doesn't offer the routees takes nothing from the
-// others. Such a slot keeps trying until enough routees run.
+// reconcile removes the slots that unwanted selects, and then adds or removes slots to reach the
+// pool's total. A slot that can't start its routee doesn't count towards the total, so other nodes
+// make up for a node that doesn't offer the routees. Such a slot keeps retrying until enough
+// routees are running.
 func (d *deployment) reconcile(ctx *actor.Context, unwanted func(*slotState) bool) {
 	removed := d.removeSlots(ctx, unwanted)
 	total := int(d.pool.total.Load())
@@ -173,11 +182,13 @@ func (d *deployment) reconcile(ctx *actor.Context, unwanted func(*slotState) boo
 	}
 }
 
-// grow adds up to n slots, each on the node that has the fewest.
+// grow adds up to n slots, each on the node with the fewest slots. It prefers nodes on which the
+// last start didn't fail.
 func (d *deployment) grow(ctx *actor.Context, n int) {
 	perNode, count := d.pool.cfg.PerNode, d.countByNode()
 	for _, s := range d.slots {
 		if s.failed {
+			// Treat the node as full: it already has a slot that keeps retrying.
 			count[s.node] = max(count[s.node], perNode)
 		}
 	}
@@ -199,7 +210,8 @@ func (d *deployment) grow(ctx *actor.Context, n int) {
 	}
 }
 
-// removeSlots removes slots, lets their routees finish their mailboxes, and returns their number.
+// removeSlots removes the slots that the function which selects, and returns their number. Their
+// routees stop after they have handled the messages in their mailboxes.
 func (d *deployment) removeSlots(ctx *actor.Context, which func(*slotState) bool) int {
 	before := len(d.slots)
 	d.slots = slices.DeleteFunc(d.slots, func(s *slotState) bool {
@@ -236,8 +248,8 @@ func (d *deployment) countByNode() map[membership.Node]int {
 	return count
 }
 
-// excess returns the usable slots beyond the total: first those without a routee, then those of the
-// nodes that have the most, the newest first.
+// excess returns the slots to remove so that no more than total usable slots remain. It first picks
+// slots without a running routee, and then the newest slots on the nodes with the most slots.
 func (d *deployment) excess(total int) map[*slotState]bool {
 	excess, count := map[*slotState]bool{}, d.countByNode()
 	for range d.usable() - total {
@@ -266,8 +278,8 @@ func (d *deployment) adjust(ctx *actor.Context, change int) {
 	}
 }
 
-// leastLoaded returns the node with the fewest routees, the first in case of a tie; false if
-// all nodes are full.
+// leastLoaded returns the node with the fewest routees according to count, or the first such node
+// in a tie. ok is false if every node already has perNode routees.
 func leastLoaded(nodes []membership.Node, count map[membership.Node]int, perNode int) (best membership.Node, ok bool) {
 	fewest := perNode
 	for _, n := range nodes {
@@ -278,8 +290,9 @@ func leastLoaded(nodes []membership.Node, count map[membership.Node]int, perNode
 	return best, ok
 }
 
-// publishRoutees publishes the running routees. If there is none but one is starting, it publishes
-// nil, which makes the router keep its messages.
+// publishRoutees passes the running routees to the router. If there are none yet, because they are
+// starting or this node hasn't joined, it publishes nil, which makes the router buffer its
+// messages. The first list may be delayed by up to maxStartWait.
 func (d *deployment) publishRoutees(ctx *actor.Context) {
 	refs := make([]actor.PID, 0, len(d.slots))
 	for _, s := range d.slots {

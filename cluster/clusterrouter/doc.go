@@ -1,37 +1,54 @@
 // Package clusterrouter provides cluster-aware routers, which balance messages over routees on the
 // members of a cluster.
 //
+// # Tour
+//
+// [Pool] starts its routees, and [Group] finds existing actors by their paths; [PoolTyped] and
+// [GroupTyped] return typed refs. To have one router for the whole cluster instead of one on each
+// node, spawn it in a singleton. To send more work to nodes with spare capacity, route with
+// router.Weighted and the weights of package clustermetrics.
+//
 // # Guarantees
 //
 //   - The routers behave like those of package router: they are ordinary refs, with the same logics
-//     and options, and without a hop between sender and routee.
+//     and options, and messages go directly from the sender to the routee.
 //   - Routees run on members that are Up or WeaklyUp, are reachable for every other member, and
-//     have all required roles. If the cluster has zones, the routees are in the zone of the router,
-//     except as GroupConfig.OtherZones says. A member that no longer qualifies loses its routees
-//     immediately, and gets new routees when it qualifies again.
-//   - A pool keeps as many routees as its limits allow. The pool replaces a routee that stops or
-//     whose node is gone, after a backoff that grows to 30 s if routees keep failing. Each new
-//     routee goes to the node that has the fewest routees.
-//   - Members that don't have the actors of a group, or don't offer the routees of a pool, are
+//     have all required roles. If the cluster has zones, the routees are in the router's zone,
+//     unless GroupConfig.OtherZones is set. A member that no longer qualifies loses its routees
+//     immediately, and receives new routees when it qualifies again.
+//   - A pool keeps as many routees as its limits allow. It replaces a routee that stops or whose
+//     node is gone, after a backoff that grows to 30 s if routees keep failing. Each new routee
+//     starts on the node that has the fewest routees.
+//   - Members that don't run the actors of a group, or don't offer the routees of a pool, are
 //     ignored.
 //   - Messages wait until this node has joined, and while the only routees of a pool are starting.
-//   - A routee handles its mailbox before it stops: when its pool shrinks or ends, wherever the
-//     routee runs, and for up to 10 s when its own node leaves.
+//   - When a pool shrinks or stops, its routees handle the messages in their mailboxes before they
+//     stop, on whichever node they run. When a routee's own node leaves, the routee has up to 10 s
+//     for that.
 //
 // # Duties
 //
-//   - For a pool, the nodes offer the routees by name (remote.Remote.Offer) and let
-//     members start them (remote.Access.Spawn, which is empty by default).
-//   - For a group, the nodes start the actors themselves. Once a node has had a routee, a message
-//     to a path without an actor is a dead letter on that node.
-//
-// # Tour
-//
-// [Pool] starts routees, [Group] finds them by their paths; [PoolTyped] and [GroupTyped] do the
-// same for one type of message. To have one router for the whole cluster instead of one on each
-// node, spawn it in a singleton. To send more work to nodes with spare capacity, route with
-// router.Weighted and the weights of package clustermetrics.
+//   - For a pool, each node must offer the routees by name (remote.Remote.Offer), and allow members
+//     to start them (remote.Access.Spawn, which is empty by default).
+//   - For a group, each node must start the actors itself. Once the router has found an actor on a
+//     node, it uses all of the group's paths there, and a message to a path without an actor
+//     becomes a dead letter on that node.
 package clusterrouter
 
-// Reading order: group.go, lookup.go (finds the routees of a group), pool.go, deployment.go (decides
-// where those of a pool run), slot.go (starts one and owns it), nodes.go (which members count).
+// Design
+//
+// Package router does the routing. This package only supplies the list of routees: both Pool and
+// Group create a router.Group with a source, which runs an actor that follows the cluster's
+// membership and publishes each new list.
+//
+// For a group, that actor is a lookup. It probes the eligible members for the configured paths. For
+// a pool, it is a deployment, which decides how many routees run on each member, and has one child
+// actor, a slot, for each routee. The slot spawns its routee remotely, replaces it when it stops,
+// and is its owner, so the routee's node stops the routee when the slot stops. Both lookup and
+// deployment embed a nodeSelector, which selects the eligible members and warns if there are none.
+//
+// The state belongs to these actors, so there are no locks. To lose no message when a pool shrinks,
+// a routee is first removed from the published list, and is stopped only after it has worked
+// through its mailbox; see removalDelay and slot.retire.
+//
+// Start reading with nodes.go, then lookup.go and deployment.go.

@@ -12,27 +12,27 @@ import (
 	"github.com/troupe-go/troupe/router"
 )
 
-// GroupConfig says which actors are the routees of a group.
+// GroupConfig specifies which actors are the routees of a group.
 type GroupConfig struct {
 	// Cluster is this node's cluster. Required.
 	Cluster *cluster.Cluster
 	// Paths are the paths of the routees on each node, such as "/user/worker". At least
 	// one is required.
 	Paths []string
-	// Roles are the roles that a node must have, all of them. Default: every node
+	// Roles restricts the routees to the nodes that have all of these roles. Default: every node
 	// qualifies.
 	Roles []string
-	// Total is the maximum number of routees; each node gets one before any node gets a
-	// second. Default 10 000.
+	// Total is the maximum number of routees in the whole cluster. The router uses one routee on
+	// every node before it uses a second on any node. Default 10 000.
 	Total int
-	// RemoteOnly excludes this node.
+	// RemoteOnly excludes the actors on the router's own node from the routees.
 	RemoteOnly bool
-	// OtherZones lets the nodes of other zones take over while no node of this zone
+	// OtherZones lets the router use routees in other zones while no node in its own zone
 	// qualifies. Default: the routees are in this zone.
 	OtherZones bool
 }
 
-// Validate reports which field is out of range.
+// Validate returns an error for the first field that is missing or out of range.
 func (c GroupConfig) Validate() error {
 	if err := checkCommon(c.Cluster, c.Total); err != nil {
 		return err
@@ -48,10 +48,10 @@ func (c GroupConfig) Validate() error {
 	return nil
 }
 
-// Group spawns a router on this node whose routees are actors that the members of the
-// cluster have started themselves. For parent, name, logic and options see
-// [router.Group]. Messages wait until this node has joined the cluster. A member that has an
-// actor at none of the paths gets no messages, as long as another member has one.
+// Group spawns a router on this node whose routees are actors that the members of the cluster have
+// started themselves. For parent, name, logic and opts see [router.Group]. Messages wait until this
+// node has joined the cluster. A member without an actor at any of cfg.Paths receives no messages,
+// as long as another member has such an actor.
 func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: GroupConfig: %w", name, err)
@@ -62,8 +62,8 @@ func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logi
 	}}, logic, opts...)
 }
 
-// GroupTyped is [Group] for routees that take messages of type M. The caller vouches for
-// the type.
+// GroupTyped is like [Group], but returns a typed ref. It doesn't check that the routees accept
+// messages of type M; the caller must ensure that.
 func GroupTyped[M any](parent actor.Spawner, name string, cfg GroupConfig, logic router.Logic, opts ...router.Option) (actor.Ref[M], error) {
 	pid, err := Group(parent, name, cfg, logic, opts...)
 	return actor.Narrow[M](pid), err

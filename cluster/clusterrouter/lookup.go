@@ -13,15 +13,18 @@ import (
 )
 
 const (
-	// probeTimeout is how long a node may take to say whether it has a routee. After that it is
-	// assumed to have one: the answer waits in the mailbox of a busy routee.
+	// probeTimeout is how long a group waits to learn whether a node has a routee. After that it
+	// assumes that the node has one, because the Identify request may be waiting in the mailbox of
+	// a busy routee.
 	probeTimeout = 500 * time.Millisecond
-	// minProbe and maxProbe limit the delay before a node without a routee is asked again.
+	// minProbe and maxProbe are the bounds of the backoff with which a node without a routee is
+	// probed again.
 	minProbe, maxProbe = 100 * time.Millisecond, 2 * time.Second
 )
 
-// lookup is the actor that publishes the routees of a group whenever they change. It leaves out
-// the nodes that have none of the paths, such as a lighthouse.
+// lookup is the actor that finds the routees of a group, and publishes them to the router whenever
+// they change. It omits the nodes that have no actor at any of the group's paths, such as a
+// lighthouse.
 type lookup struct {
 	nodeSelector
 	cfg     GroupConfig
@@ -29,10 +32,10 @@ type lookup struct {
 
 	probes    map[membership.Node]*probe
 	published bool
-	nodes     []membership.Node // that have routees
+	nodes     []membership.Node // nodes whose routees were last published to the router
 }
 
-// presence says whether a node has an actor at one of the paths.
+// presence records whether a node has an actor at one of the group's paths.
 type presence uint8
 
 const (
@@ -41,7 +44,8 @@ const (
 	absent
 )
 
-// probe is the search for routees on one node. It is repeated until it finds one.
+// probe is the state of the search for a group's routees on one node. The search is repeated until
+// it finds a routee.
 type probe struct {
 	node     membership.Node
 	presence presence
@@ -85,7 +89,8 @@ func (l *lookup) Receive(ctx *actor.Context) {
 	}
 }
 
-// identify asks for the actors at the paths, one after another, until one is there.
+// identify sends Identify to each of paths on p's node in turn, until it finds an actor, and
+// records the result in p. If it finds none, it schedules another attempt.
 func (l *lookup) identify(ctx *actor.Context, p *probe, paths []string) {
 	actor.AskAsThen(ctx, routeeAt(ctx.System(), p.node, paths[0]), actor.Identify{}, func(_ actor.ActorIdentity, err error) {
 		letter, dropped := errors.AsType[*actor.DeadLetterError](err)
@@ -110,8 +115,8 @@ func (l *lookup) identify(ctx *actor.Context, p *probe, paths []string) {
 	})
 }
 
-// candidates returns the members that may have routees: those of this zone and, if none of them has
-// a routee and OtherZones is set, those of the other zones.
+// candidates returns the eligible members of this zone. If OtherZones is set and all of them are
+// known to lack a routee, it adds the eligible members of the other zones.
 func (l *lookup) candidates() []membership.Node {
 	candidates := l.inZone(l.view)
 	if l.otherZones && !slices.ContainsFunc(candidates, func(n membership.Node) bool { return l.presenceOf(n) != absent }) {
@@ -130,7 +135,9 @@ func (l *lookup) update(ctx *actor.Context) {
 	if !l.published && (probing || len(nodes) == 0 && l.incomplete()) {
 		return
 	}
-	if len(nodes) == 0 { // a routee may start at any moment, and a node without one says so to askers
+	// Fall back to nodes without a known routee. One may start there at any moment, and until then
+	// the node reports the missing actor to askers.
+	if len(nodes) == 0 {
 		nodes = slices.DeleteFunc(candidates, func(n membership.Node) bool { return probing && l.presenceOf(n) == absent })
 	}
 	if l.published && slices.Equal(nodes, l.nodes) {
@@ -147,7 +154,8 @@ func (l *lookup) presenceOf(n membership.Node) presence {
 	return unknown
 }
 
-// probeAll begins the probes of new nodes, and forgets those of other nodes.
+// probeAll starts a probe for each of nodes that has none yet, and discards the probes of all nodes
+// that aren't in the list.
 func (l *lookup) probeAll(ctx *actor.Context, nodes []membership.Node) {
 	maps.DeleteFunc(l.probes, func(n membership.Node, _ *probe) bool { return !slices.Contains(nodes, n) })
 	for _, n := range nodes {
@@ -160,8 +168,8 @@ func (l *lookup) probeAll(ctx *actor.Context, nodes []membership.Node) {
 	}
 }
 
-// routees returns the actors at the first path on every node, then those at the second,
-// and so on.
+// routees returns the refs of the group's routees, up to Total: the first path on every node, then
+// the second path on every node, and so on.
 func (l *lookup) routees(sys *actor.System) []actor.PID {
 	var refs []actor.PID
 	for _, path := range l.cfg.Paths {

@@ -14,17 +14,17 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
-// totalDefault limits the routees of a router without a Total.
+// totalDefault is the maximum number of routees if a router's config doesn't set Total.
 const totalDefault = 10_000
 
-// filter selects the members that may have routees.
+// filter selects the members that are eligible to run a router's routees.
 type filter struct {
 	roles      []string
 	remoteOnly bool
 	otherZones bool
 }
 
-// inOtherZones returns the members of the other reachable zones that may have routees now.
+// inOtherZones returns the members of the other reachable zones that are eligible to run routees.
 func (f filter) inOtherZones(v membership.View) (nodes []membership.Node) {
 	for _, z := range v.Zones() {
 		if z.Unreachable {
@@ -43,8 +43,8 @@ func isUnreachable(unreachable []membership.Member, n membership.Node) bool {
 	return slices.ContainsFunc(unreachable, func(m membership.Member) bool { return m.Node == n })
 }
 
-// inZone returns the members of a view that may have routees now, oldest first, so that a new
-// member doesn't change where existing routees are.
+// inZone returns the members of v that are eligible to run routees. They are sorted oldest first,
+// so that a new member doesn't displace existing routees.
 func (f filter) inZone(v membership.View) []membership.Node {
 	unreachable := v.Unreachable()
 	var members []membership.Member
@@ -64,22 +64,27 @@ func (f filter) inZone(v membership.View) []membership.Node {
 	return nodes
 }
 
-// noNodesWarnAfter is how long a router may have no node for its routees before it says why.
+// noNodesWarnAfter is how long a router may be without a node for its routees before it logs a
+// warning with the reason.
 const noNodesWarnAfter = 10 * time.Second
 
-// noNodesDue says that noNodesWarnAfter is over.
+// noNodesDue is the timer message that arrives when a router has had no node for its routees for
+// noNodesWarnAfter.
 type noNodesDue struct{}
 
-// nodeSelector selects the nodes of a router's routees, and says why there are none.
+// nodeSelector tracks the cluster's membership for a group or pool, and selects the nodes for its
+// routees. If there are none, it reports the reason to the log and to the doctor.
 type nodeSelector struct {
-	name string // of the router
+	name string // name of the router, for warnings
 	filter
-	view      membership.View
-	ended     bool // this node has ended
-	empty     bool // no node qualifies
-	warned    bool // no node has qualified for noNodesWarnAfter
-	reported  bool // the doctor has been told that there are no routees
-	reportDue bool // the warning came before the node had joined
+	view     membership.View
+	ended    bool // set once this node's membership has ended
+	empty    bool // set while the router has no node for its routees
+	warned   bool // set once the warning about missing routees was logged
+	reported bool // set while the doctor has a report of missing routees
+	// reportDue is set if the warning about missing routees was logged before this node joined. The
+	// warning timer then restarts after the join, so that the doctor is informed too.
+	reportDue bool
 }
 
 func (s *nodeSelector) changed(change cluster.Change) {
@@ -94,8 +99,8 @@ func (s *nodeSelector) joining() bool {
 	return !s.ended && s.view.SelfMember().Status < membership.WeaklyUp
 }
 
-// incomplete reports whether the view may lack members that qualify: the node hasn't joined, or
-// hasn't heard of other zones yet.
+// incomplete reports whether the membership view may still be missing eligible members, because
+// this node hasn't joined, or hasn't learnt of other zones yet.
 func (s *nodeSelector) incomplete() bool {
 	return s.joining() || s.otherZones && len(s.view.Zones()) == 0 && !s.warned && !s.ended
 }
@@ -106,7 +111,8 @@ func (s *nodeSelector) shuttingDown() bool {
 	return status == membership.PreparingForShutdown || status == membership.ReadyForShutdown
 }
 
-// setEmpty records whether no node qualifies. If that lasts, a noNodesDue follows.
+// setEmpty records whether the router is without a node for its routees. If that lasts for
+// noNodesWarnAfter, the actor receives a noNodesDue.
 func (s *nodeSelector) setEmpty(ctx *actor.Context, empty bool) {
 	switch {
 	case !empty:
@@ -119,7 +125,8 @@ func (s *nodeSelector) setEmpty(ctx *actor.Context, empty bool) {
 	s.empty = empty
 }
 
-// warn logs why the router has no routees. dropping says that it has stopped waiting for them.
+// warn logs why the router has no routees, and informs the doctor if this node has joined. dropping
+// indicates that the router no longer buffers messages, so that they become dead letters.
 func (s *nodeSelector) warn(ctx *actor.Context, why string, dropping bool) {
 	s.warned = true
 	effect := "become dead letters"
@@ -128,26 +135,28 @@ func (s *nodeSelector) warn(ctx *actor.Context, why string, dropping bool) {
 	}
 	ctx.Log().Warn().Str("router", s.name).Msgf("the router has no routees, and its messages %s: %s", effect, why)
 	s.reportDue = s.joining()
-	if !s.reportDue { // the doctor has a rule for a node that hasn't joined
+	if !s.reportDue { // the doctor reports a node that hasn't joined separately
 		s.report(ctx, errors.New(why))
 	}
 }
 
-// report tells the doctor why the router has no routees, or with nil that the fault is over.
+// report informs the doctor that the router has no routees, for the reason why. If why is nil, it
+// withdraws that report.
 func (s *nodeSelector) report(ctx *actor.Context, why error) {
 	if s.reported || why != nil {
-		condition.Of(ctx.System()).Set(condition.RouterEmpty, s.name+" "+ctx.Name(), why) // names of routers may repeat
+		// The router's name alone isn't unique.
+		condition.Of(ctx.System()).Set(condition.RouterEmpty, s.name+" "+ctx.Name(), why)
 	}
 	s.reported = why != nil
 }
 
-// PreRestart ends the report of the actor that embeds the selector.
+// PreRestart withdraws the doctor's report of missing routees when the embedding actor restarts.
 func (s *nodeSelector) PreRestart(ctx *actor.Context, _ error) { s.report(ctx, nil) }
 
-// PostStop ends the report of the actor that embeds the selector.
+// PostStop withdraws the doctor's report of missing routees when the embedding actor stops.
 func (s *nodeSelector) PostStop(ctx *actor.Context) { s.report(ctx, nil) }
 
-// why says why no node qualifies.
+// why returns an explanation of why no member is eligible to run routees.
 func (s *nodeSelector) why() string {
 	if s.joining() {
 		return "this node hasn't joined a cluster"
@@ -163,7 +172,8 @@ func (s *nodeSelector) why() string {
 	return fmt.Sprintf("no member that is Up and reachable has all of the roles %q", s.roles)
 }
 
-// source runs an actor that publishes the routees for as long as a router follows it.
+// source supplies the routees of a cluster-aware router. When the router calls Follow, source
+// spawns an actor that publishes the routees until the router cancels.
 type source struct {
 	cluster *cluster.Cluster
 	roles   []string
@@ -175,13 +185,15 @@ func (s source) Follow(publish func([]actor.PID)) (cancel func(), err error) {
 	return cancel, err
 }
 
-// Distributed tells package router that the routees may be on other nodes.
+// Distributed returns true, which indicates to package router that the routees may be on other
+// nodes.
 func (source) Distributed() bool { return true }
 
-// Roles tells package router which roles to name in its errors.
+// Roles returns the roles that the routees' nodes must have, for the error messages of package
+// router.
 func (s source) Roles() []string { return s.roles }
 
-// DelayCause says why the router has no routees yet.
+// DelayCause returns an error that explains why the router has no routees yet.
 func (s source) DelayCause() error {
 	if s.cluster.Status() < membership.WeaklyUp {
 		return errors.New("the router has no routees, because this node hasn't joined a cluster")

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/router"
 )
 
-// PoolConfig says what the routees of a pool are and where they run.
+// PoolConfig specifies which kind of routees a pool starts, and on which nodes.
 type PoolConfig struct {
 	// Cluster is this node's cluster. Required.
 	Cluster *cluster.Cluster
@@ -21,7 +21,7 @@ type PoolConfig struct {
 	// Args is passed to the constructor of each routee. Its type must be registered on
 	// all nodes.
 	Args any
-	// Roles are the roles that a node must have, all of them. Default: every node
+	// Roles restricts the routees to the nodes that have all of these roles. Default: every node
 	// qualifies.
 	Roles []string
 	// Total is the maximum number of routees. Default 10 000. router.AdjustPoolSize
@@ -29,11 +29,11 @@ type PoolConfig struct {
 	Total int
 	// PerNode is the maximum number of routees on one node. Default 1.
 	PerNode int
-	// RemoteOnly excludes this node.
+	// RemoteOnly prevents the pool from starting routees on the router's own node.
 	RemoteOnly bool
 }
 
-// Validate reports which field is out of range.
+// Validate returns an error for the first field that is missing or out of range.
 func (c PoolConfig) Validate() error {
 	if err := checkCommon(c.Cluster, c.Total); err != nil {
 		return err
@@ -47,18 +47,18 @@ func (c PoolConfig) Validate() error {
 	return nil
 }
 
-// Pool spawns a router on this node that starts its routees on the members of the cluster
-// and supervises them. For parent, name, logic and options see [router.Group]: the router
-// behaves like a [router.Pool], except that it replaces routees and keeps running without
-// any. Messages wait until this node has joined the cluster, and while there is no routee but
-// one is starting. A node that can't start routees doesn't count for the Total.
+// Pool spawns a router on this node that starts its routees on the members of the cluster and
+// supervises them. For parent, name, logic and opts see [router.Group]. The router behaves like a
+// [router.Pool], except that it replaces routees that stop, and keeps running when it has none.
+// Messages wait until this node has joined the cluster, and while the only routees are still
+// starting. If a node can't start routees, the other nodes make up the Total.
 //
-// router.AdjustPoolSize sets the Total to the current number of routees plus Change. PerNode
-// still applies: if the nodes are full, the rest starts when other nodes join, and the log
-// says so.
+// router.AdjustPoolSize sets Total to the current number of routees plus Change. PerNode still
+// applies: if all nodes have reached it, the pool logs a warning, and starts the remaining routees
+// when more nodes join.
 //
-// router.RemoveRoutee stops a routee and lowers the Total by one. A PoisonPill inside a router.Broadcast stops
-// the pool.
+// router.RemoveRoutee stops a routee and lowers Total by one. A PoisonPill inside a
+// router.Broadcast stops the pool.
 func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: PoolConfig: %w", name, err)
@@ -73,13 +73,13 @@ func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic,
 	return router.Group(parent, name, p, logic, opts...)
 }
 
-// pool is the source of a pool's routees. It outlives the deployments, which end with an
-// incarnation of the router.
+// pool supplies the routees of a [Pool] to package router. Each incarnation of the router starts a
+// new deployment actor, so pool holds the state that must survive a restart.
 type pool struct {
 	source
 	cfg        PoolConfig
-	total      atomic.Int64 // how many routees there should be
-	deployment actor.PID    // used on the turns of the router only
+	total      atomic.Int64 // target number of routees in the whole cluster
+	deployment actor.PID    // current deployment actor; used only in the router's turns
 }
 
 func (p *pool) Follow(publish func([]actor.PID)) (cancel func(), err error) {
@@ -90,13 +90,14 @@ func (p *pool) Follow(publish func([]actor.PID)) (cancel func(), err error) {
 // RemoveRoutee stops a routee without replacing it.
 func (p *pool) RemoveRoutee(routee actor.PID) { p.deployment.Tell(remove{routee}) }
 
-// Drain stops all routees behind their mailboxes, and calls done when they have ended.
+// Drain stops all routees after they have handled the messages in their mailboxes, and calls done
+// when they have stopped.
 func (p *pool) Drain(done func()) { p.deployment.Tell(drain{done}) }
 
 func (p *pool) AdjustPoolSize(change int) { p.deployment.Tell(adjust{change}) }
 
-// PoolTyped is [Pool] for routees that take messages of type M. The caller vouches for
-// the type.
+// PoolTyped is like [Pool], but returns a typed ref. It doesn't check that the routees accept
+// messages of type M; the caller must ensure that.
 func PoolTyped[M any](parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic, opts ...router.Option) (actor.Ref[M], error) {
 	pid, err := Pool(parent, name, cfg, logic, opts...)
 	return actor.Narrow[M](pid), err

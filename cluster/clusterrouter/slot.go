@@ -9,24 +9,25 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// minRetry and maxRetry limit the pause before a routee is started again. It begins at
-// minRetry once a routee has lived for maxRetry.
+// minRetry and maxRetry are the bounds of the backoff before a routee is started again. The backoff
+// is reset once a routee has run for maxRetry.
 const minRetry, maxRetry = time.Second, 30 * time.Second
 
-// maxFlush is how long a slot waits for its routee to reach the end of its mailbox.
+// maxFlush is how long a removed slot waits for its routee to handle the messages in its mailbox.
 const maxFlush = 30 * time.Second
 
-// slot keeps one routee running on a node. It owns the routee: when the slot ends, for
-// whatever reason, the node stops the routee behind its mailbox.
+// slot is the actor that keeps one routee of a pool running on a given node. It is the routee's
+// owner: when the slot stops for any reason, that node stops the routee, after the messages that
+// are already in its mailbox.
 type slot struct {
 	cfg  PoolConfig
 	node membership.Node
 
 	failures int
 	since    time.Time      // when the routee was started
-	routee   actor.PID      // zero: not running
-	warned   bool           // of a failed start, since the last routee
-	flush    *actor.Promise // nil unless the slot retires
+	routee   actor.PID      // the slot's routee; zero while none is running
+	warned   bool           // set after warning of a failed start, until a start succeeds
+	flush    *actor.Promise // awaits the routee's reply to retire; nil before that
 }
 
 type (
@@ -63,7 +64,7 @@ func (s *slot) start(ctx *actor.Context) {
 	}, func(routee actor.PID, err error) {
 		if err != nil {
 			pause, event := s.retry(ctx, true), ctx.Log().Warn
-			if s.warned { // a node without the routees, such as a lighthouse, refuses permanently
+			if s.warned { // warn only once: a node such as a lighthouse always refuses
 				event = ctx.Log().Debug
 			}
 			s.warned = true
@@ -76,8 +77,9 @@ func (s *slot) start(ctx *actor.Context) {
 	})
 }
 
-// retire stops the slot when the routee has answered a question. The question travels behind the
-// routee's messages, while the news of the slot's end could overtake them.
+// retire sends Identify to the routee, and stops the slot when the reply arrives, or after
+// maxFlush. Identify is queued behind the routee's earlier messages. If the slot stopped at once,
+// the notice of its termination could overtake those messages, and stop the routee too early.
 func (s *slot) retire(ctx *actor.Context) {
 	if s.routee.IsZero() {
 		ctx.Stop(ctx.Self())
@@ -98,7 +100,9 @@ func (s *slot) PostStop(*actor.Context) {
 	}
 }
 
-// retry starts another routee after a pause, which it returns.
+// retry schedules the start of a new routee after a backoff, and returns that delay. It also
+// notifies the deployment; failed is true if the routee couldn't be started, and false if it has
+// stopped.
 func (s *slot) retry(ctx *actor.Context, failed bool) time.Duration {
 	pause := actor.Backoff{Min: minRetry, Max: maxRetry}.Delay(s.failures, nil)
 	s.failures++
