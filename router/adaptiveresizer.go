@@ -18,10 +18,10 @@ import (
 // Use it when routees wait for a shared resource, such as a database, so that more of them
 // may mean less throughput. The pool starts at the lower bound.
 type AdaptiveResizer struct {
-	// Lower and Upper are the bounds of the size. Defaults 1 and 10.
+	// Lower and Upper are the minimum and maximum number of routees. Defaults 1 and 10.
 	Lower, Upper int
-	// Interval is the time between two checks. Default 5 s. A shorter interval reacts
-	// sooner but measures less precisely.
+	// Interval is the time between two checks of the pool's size. Default 5 s. A shorter interval
+	// reacts sooner but measures less precisely.
 	Interval time.Duration
 	// Chance is the probability of trying another size instead of moving towards the best
 	// known one. Default 0.4.
@@ -35,14 +35,14 @@ type AdaptiveResizer struct {
 	// IdleAfter is how long the pool must have had idle routees before it shrinks. Default
 	// 72 h.
 	IdleAfter time.Duration
-	// IdleRatio is the size to which it then shrinks, as a fraction of the largest number
-	// of routees that were busy at once in that time. Default 0.8.
+	// IdleRatio is the size to which an underused pool shrinks after IdleAfter, as a fraction of
+	// the largest number of routees that were busy at once in that period. Default 0.8.
 	IdleRatio float64
-	// Range is how many measured sizes are compared, half of them on each side of the
-	// current one. Default 16.
+	// Range is how many previously measured pool sizes are compared to find the best one, half of
+	// them on each side of the current size. Default 16.
 	Range int
-	// Weight is the weight of the latest measurement of a size, compared with the earlier
-	// ones. Default 0.5.
+	// Weight is the weight of the latest measurement in the moving average of the time per message,
+	// which is kept for each pool size. Default 0.5.
 	Weight float64
 }
 
@@ -89,29 +89,32 @@ func (e AdaptiveResizer) start() decider {
 // explorer is the state of an AdaptiveResizer.
 type explorer struct {
 	AdaptiveResizer
-	looked     bool // at least one look was recorded
-	at         time.Time
-	received   uint64
-	waiting    int
-	idle       *idleStreak           // nil: all routees were busy at the last look
-	perMessage map[int]time.Duration // by size
+	sampled  bool // whether the load has been sampled at least once
+	at       time.Time
+	received uint64
+	waiting  int
+	// idle is the current period in which the pool is underused, or nil if all routees were busy in
+	// the latest sample.
+	idle       *idleStreak
+	perMessage map[int]time.Duration // average time per message for each measured pool size
 }
 
-// idleStreak is a period in which there were idle routees at every look.
+// idleStreak is a period in which every sample of the pool's load found idle routees.
 type idleStreak struct {
 	since time.Time
-	most  int // largest number of busy routees
+	most  int // largest number of busy routees in any sample of the period
 }
 
 func (e *explorer) decide(now time.Time, loads []Load, received uint64, random *rand.Rand) int {
-	e.look(now, loads, received)
+	e.sampleLoad(now, loads, received)
 	size := len(loads)
 	return min(max(size+e.change(now, size, random), e.Lower), e.Upper) - size
 }
 
-// look records the current load. A measurement needs two looks in a row at which all
-// routees were busy.
-func (e *explorer) look(now time.Time, loads []Load, received uint64) {
+// sampleLoad records the current load of the routees; received is the total number of messages routed
+// so far. If all routees were busy in this sample and the previous one, it also measures the time
+// per message for the current pool size.
+func (e *explorer) sampleLoad(now time.Time, loads []Load, received uint64) {
 	waiting, busy := 0, 0
 	for _, l := range loads {
 		n := l.Waiting
@@ -124,7 +127,7 @@ func (e *explorer) look(now time.Time, loads []Load, received uint64) {
 		}
 	}
 	full := busy == len(loads) && busy > 0
-	if full && e.looked && e.idle == nil {
+	if full && e.sampled && e.idle == nil {
 		if processed := int(received-e.received) + e.waiting - waiting; processed > 0 {
 			e.measured(len(loads), now.Sub(e.at)/time.Duration(processed))
 		}
@@ -137,7 +140,7 @@ func (e *explorer) look(now time.Time, loads []Load, received uint64) {
 	default:
 		e.idle.most = max(e.idle.most, busy)
 	}
-	e.looked, e.at, e.received, e.waiting = true, now, received, waiting
+	e.sampled, e.at, e.received, e.waiting = true, now, received, waiting
 }
 
 func (e *explorer) measured(size int, d time.Duration) {
@@ -160,7 +163,8 @@ func (e *explorer) change(now time.Time, size int, random *rand.Rand) int {
 	return e.towardsBest(size)
 }
 
-// try returns a random change.
+// try returns a random number of routees to add, or to remove if negative, in order to explore a
+// pool size near size.
 func (e *explorer) try(size int, random *rand.Rand) int {
 	step := max(1, random.IntN(max(1, int(math.Ceil(float64(size)*e.Step)))))
 	if random.Float64() < e.ChanceDown {
@@ -169,7 +173,8 @@ func (e *explorer) try(size int, random *rand.Rand) int {
 	return step
 }
 
-// towardsBest returns half the distance to the best size nearby, rounded away from zero.
+// towardsBest returns the change that moves the pool halfway from size to the nearby size with the
+// best measured throughput, rounded away from zero.
 func (e *explorer) towardsBest(size int) int {
 	sizes := slices.Sorted(maps.Keys(e.perMessage))
 	at, known := slices.BinarySearch(sizes, size)

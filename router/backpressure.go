@@ -9,23 +9,28 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// courier takes messages to routees. Couriers differ in what they do when the way to a routee is full.
-type courier interface {
-	// pass sends a message, or returns a latch if the way is full.
+// sendPolicy sends messages to routees. Its implementations differ in how they handle backpressure
+// from a routee, which depends on whose goroutine is routing.
+type sendPolicy interface {
+	// pass tries to send e to a routee. Under backpressure it sends nothing and returns a non-nil
+	// retry latch.
 	pass(to actor.PID, e ref.Envelope) (retry *actor.Latch, err error)
-	// insist makes sure that a routee gets a message for which pass has returned a latch.
-	insist(to actor.PID, e ref.Envelope) error
+	// ensureSent sends a message for which pass has reported backpressure, by blocking or by
+	// queueing the message.
+	ensureSent(to actor.PID, e ref.Envelope) error
 }
 
-// bySender is the courier on a sender's goroutine. The sender gets the latch, if the message is for one routee.
+// bySender is the sendPolicy for routing on the sender's goroutine. If a message for a single
+// routee meets backpressure, the retry latch is returned to the sender.
 type bySender struct{}
 
 func (bySender) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) { return ref.Pass(to, e) }
 
-func (bySender) insist(to actor.PID, e ref.Envelope) error { return ref.Tell(to, e) }
+func (bySender) ensureSent(to actor.PID, e ref.Envelope) error { return ref.Tell(to, e) }
 
-// byRouter is the courier of a router actor that waits itself, because it hasn't opened its ref yet. It tells the senders
-// that wait for the ref's buffer that earlier messages move.
+// byRouter is the sendPolicy of a router actor that hasn't published its routing table yet. The
+// actor itself blocks under backpressure. byRouter also tracks progress, so that senders that are
+// blocked on the router's full buffer keep waiting while earlier messages are being sent.
 type byRouter struct {
 	moved atomic.Uint64
 	waits atomic.Bool
@@ -36,14 +41,14 @@ func (c *byRouter) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) {
 	return ref.Pass(to, e)
 }
 
-func (c *byRouter) insist(to actor.PID, e ref.Envelope) error {
+func (c *byRouter) ensureSent(to actor.PID, e ref.Envelope) error {
 	c.waits.Store(true)
 	defer c.waits.Store(false)
 	return ref.Tell(to, e)
 }
 
-// progress changes while messages move. It also changes while the router actor waits for the way to a routee, which has a
-// timeout of its own.
+// progress returns a counter that grows as long as the router actor is sending messages. It also
+// grows while the actor is blocked by backpressure, because that wait has its own timeout.
 func (c *byRouter) progress() uint64 {
 	if c.waits.Load() {
 		return c.moved.Add(1)
@@ -51,9 +56,9 @@ func (c *byRouter) progress() uint64 {
 	return c.moved.Load()
 }
 
-// toOne sends a message to the picked routee. If that routee is full and the logic permits it, another routee gets the
-// message. The sender waits only if no routee has room.
-func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c courier) (retry *actor.Latch, err error) {
+// toOne sends e to the routee picked. If that routee applies backpressure and the logic permits it,
+// e is diverted to another routee. The sender has to wait only if no routee has free capacity.
+func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c sendPolicy) (retry *actor.Latch, err error) {
 	congested := r.congested.Load()
 	if congested {
 		picked = r.preferReady(picked, t.spillTo)
@@ -68,11 +73,13 @@ func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c courier
 	if _, senderRetries := c.(bySender); retry == nil || senderRetries {
 		return retry, err
 	}
-	return nil, c.insist(picked, e)
+	return nil, c.ensureSent(picked, e)
 }
 
-// preferReady replaces a routee whose node takes no messages with a ready routee, if there is one. Each retry of a waiting sender
-// picks a routee anew, so messages that wait for a slow routee would otherwise end as dead letters of a dead routee.
+// preferReady returns picked, unless picked is on a node that isn't accepting messages and one of
+// routees is ready; then it returns that routee. Each retry of a blocked sender picks a routee
+// anew, so a message that waits for a slow routee would otherwise sooner or later be sent to a dead
+// one, and be lost.
 func (r *routingRef) preferReady(picked actor.PID, routees []actor.PID) actor.PID {
 	if picked.IsLocal() || r.isReady(picked) {
 		return picked
@@ -83,7 +90,9 @@ func (r *routingRef) preferReady(picked actor.PID, routees []actor.PID) actor.PI
 	return picked
 }
 
-func (r *routingRef) spill(routees []actor.PID, picked actor.PID, full *actor.Latch, e ref.Envelope, c courier) (*actor.Latch, error) {
+// spill tries to divert e to another of routees, after picked has applied backpressure with the
+// latch full. It returns a latch if no routee has accepted e.
+func (r *routingRef) spill(routees []actor.PID, picked actor.PID, full *actor.Latch, e ref.Envelope, c sendPolicy) (*actor.Latch, error) {
 	choice := ref.Choice{
 		Count: len(routees), First: r.random.IntN(len(routees)),
 		IsReady: func(i int) bool { return routees[i] == picked || r.isReady(routees[i]) },
@@ -103,7 +112,8 @@ func (r *routingRef) spill(routees []actor.PID, picked actor.PID, full *actor.La
 	return full, actor.ErrBackpressure
 }
 
-// spillTargets returns the candidates among which a logic is free to choose. Keys and custom logics permit no other routee.
+// spillTargets returns the candidates to which a message may be diverted when the picked routee
+// applies backpressure. It returns nil for key-based and custom logics, whose choice is binding.
 func spillTargets(picker Picker, candidates []actor.PID) []actor.PID {
 	switch p := picker.(type) {
 	case *roundRobin, randomPicker, smallest:
@@ -122,8 +132,10 @@ func spillTargets(picker Picker, candidates []actor.PID) []actor.PID {
 	return nil
 }
 
-// isReady reports whether a routee keeps up. A mailbox has no back-pressure, so an import would otherwise move from the
-// full connections to the memory of this node. For a pool of this node, the mailboxes of its routees decide.
+// isReady reports whether routee is keeping up, so that messages may be diverted to it. Mailboxes
+// apply no backpressure, so without this check a bulk send that has filled the connections would
+// pile up in this node's memory. If routee is itself a local router, its shared queue or the
+// mailboxes of its routees are checked too.
 func (r *routingRef) isReady(routee actor.PID) bool {
 	if !routee.IsLocal() {
 		return r.runtime.Refs.IsReady(routee)
@@ -143,7 +155,7 @@ func (r *routingRef) isReady(routee actor.PID) bool {
 	return len(t.routees) > 0 && !slices.ContainsFunc(t.routees, func(routee actor.PID) bool { return !r.runtime.Refs.IsReady(routee) })
 }
 
-// routers is the extension that has the running routers of a system.
+// routers is the system extension that maps the path of each running router to its routingRef.
 type routers struct{ byPath sync.Map }
 
 func routersOf(sys *actor.System) *routers {

@@ -14,8 +14,8 @@ import (
 // routee with the fewest stashed messages and calls of actor.Go is preferred. [Broadcast] bypasses
 // the queue. Balancing works only with pools, and not with a [Resizer].
 type Balancing struct {
-	// QueueMax is how many messages may wait. Default 0: no limit. A message that finds the
-	// queue full becomes a dead letter with the reason MailboxFull.
+	// QueueMax is the maximum number of messages in the shared queue. Default 0: no limit. A
+	// message that finds the queue full becomes a dead letter with the reason MailboxFull.
 	QueueMax int
 }
 
@@ -31,8 +31,9 @@ func (b Balancing) check(pool bool) error {
 
 func (Balancing) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil }
 
-// freeWorker is the default logic of troupe.Workers. It is [Balancing], except that keys choose the worker, and that
-// broadcasts and keyed messages keep their place among the jobs. A group passes jobs to its pools with a dispatcher.
+// freeWorker is the default logic of troupe.Workers. In a pool it works like [Balancing], except
+// that the key of a [Keyed] message selects the worker, and that broadcasts and keyed messages
+// don't overtake queued jobs. In a group, a [dispatcher] passes the jobs to the pools.
 type freeWorker struct{}
 
 func (freeWorker) check(bool) error { return nil }
@@ -41,7 +42,8 @@ func (freeWorker) newPicker(routees []actor.PID, before Picker, random *rand.Ran
 	return &keyOrShortest{keys: Rendezvous{}.newPicker(routees, before, random), routees: routees}
 }
 
-// keyOrShortest picks by the key of a [Keyed], and otherwise the routee with the fewest messages. Equal routees take turns.
+// keyOrShortest is a Picker that routes a [Keyed] message by its key, and any other message to the
+// routee with the fewest messages. Ties are broken round robin.
 type keyOrShortest struct {
 	keys    Picker
 	routees []actor.PID
@@ -54,7 +56,7 @@ func (p *keyOrShortest) Pick(msg any) int {
 	}
 	n := len(p.routees)
 	first := int((p.turns.Add(1) - 1) % uint64(n))
-	if !p.routees[first].IsLocal() { // its mailbox can't be seen, so it keeps its turn
+	if !p.routees[first].IsLocal() { // a remote routee's load is unknown, so use plain round robin
 		return first
 	}
 	shortest, _ := leastLoaded(n, func(i int) Load { return loadOf(p.routees[(first+i)%n]) })
@@ -77,7 +79,8 @@ func (c *config) sharesQueue() bool {
 	return false
 }
 
-// mayShapeMailbox reports whether an option may bound or order a mailbox, which then has to hold the backlog.
+// mayShapeMailbox reports whether the spawn option o might limit or reorder a routee's mailbox.
+// Such an option works only if the backlog is in the mailbox, so it rules out a shared queue.
 func mayShapeMailbox(o actor.SpawnOption) bool {
 	switch o.(type) {
 	case actor.Supervise, actor.ShedAsks, actor.StashMax, actor.Intercept, actor.Lifetime, actor.UniqueName, actor.Dedicated, actor.Pinned:

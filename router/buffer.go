@@ -14,11 +14,12 @@ func (r *routingRef) newBuffer() *forward.Queue[ref.Envelope] {
 	return forward.New(forward.Config[ref.Envelope]{
 		System: r.sys, Max: bufferMax, Drop: r.refuse,
 		Stall:  backpressure.NewStall(r.sys.Clock(), forward.StallAfter, r.starter.progress),
-		Resume: func() {}, // open finishes the flush
+		Resume: func() {}, // not needed, because routingRef.open completes the flush
 	})
 }
 
-// buffer handles a message while there is no table. Its results are those of Send.
+// buffer accepts e while no routing table is published: it puts e in the router actor's mailbox, or
+// in the buffer if the table is about to be published. The results are as for [routingRef.Send].
 func (r *routingRef) buffer(e ref.Envelope) (retry *actor.Latch, err error) {
 	if _, event := e.Plain().(actor.DeadLetter); event {
 		// Dropping a message below publishes a DeadLetter event. If this router subscribes
@@ -26,6 +27,7 @@ func (r *routingRef) buffer(e ref.Envelope) (retry *actor.Latch, err error) {
 		return nil, r.actor.TellFrom(e.Msg, e.From)
 	}
 	r.mu.Lock()
+	// Check again under the lock: if open has finished meanwhile, nothing would flush the buffer.
 	if t := r.table.Load(); t != nil {
 		r.mu.Unlock()
 		return r.route(t, e, bySender{})
@@ -44,22 +46,23 @@ func (r *routingRef) startBuffering() {
 	r.buffering = true
 }
 
-// open routes the buffered messages by t, and publishes t for all later ones. If it doesn't return,
-// the remaining messages stay buffered.
+// open routes the buffered messages with table t, and then publishes t to the senders. If user code
+// panics or exits the goroutine meanwhile, the remaining messages stay buffered.
 func (r *routingRef) open(t *table) {
 	defer r.buffered.Hold()
 	r.buffered.Open(func(e ref.Envelope, _ bool) (*actor.Latch, error) {
 		r.routeOnTurn(t, e, &r.starter)
 		return nil, nil
 	})
-	r.mu.Lock() // senders wait for the rest
+	r.mu.Lock() // blocks senders, so that none overtakes the last buffered messages
 	defer r.mu.Unlock()
 	r.buffered.Flush()
 	r.buffering = false
 	r.table.Store(t)
 }
 
-// close sends all messages through the router actor again, beginning with the buffered ones.
+// close withdraws the routing table, so that new messages go to the router actor's mailbox. It
+// first moves all queued and buffered messages to that mailbox.
 func (r *routingRef) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,9 +75,9 @@ func (r *routingRef) close() {
 		}
 	}
 	for _, m := range r.dispatcher.takeAll() {
-		_ = r.actor.TellFrom(m.Msg, m.From) // as above
+		_ = r.actor.TellFrom(m.Msg, m.From) // if this fails, the message becomes a dead letter
 	}
 	for _, e := range r.buffered.Remove(nil) {
-		_ = r.actor.TellFrom(e.Msg, e.From) // as above
+		_ = r.actor.TellFrom(e.Msg, e.From) // if this fails, the message becomes a dead letter
 	}
 }

@@ -9,11 +9,13 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// The router actor calls functions of the program. If it failed with them, it would restart, and
-// the routees of a pool would lose their mailboxes.
+// This file protects the router actor from failures in user code, such as pickers and key
+// functions. Otherwise such a failure would restart the router, and the routees of a pool would
+// lose the messages in their mailboxes.
 
-// newPicker returns the picker for at least one routee. If the weights fail, all routees are
-// equally likely; if a Custom logic fails, there is no routee until the routees change.
+// newPicker returns the picker for routees, which must not be empty. If the user's weight function
+// panics, all routees are equally likely. If a [Custom] logic panics, messages become dead letters
+// until the routees change.
 func (a *routerActor) newPicker(ctx *actor.Context, routees []actor.PID) Picker {
 	logic, fallback := a.cfg.logic, Picker(emptyPicker{})
 	var picker Picker
@@ -35,9 +37,10 @@ func (a *routerActor) newPicker(ctx *actor.Context, routees []actor.PID) Picker 
 	return picker
 }
 
-// routeOnTurn is route on the turn of the router actor. A message whose key function or picker
-// ends the goroutine becomes a dead letter, and the default supervision resumes the router.
-func (r *routingRef) routeOnTurn(t *table, e ref.Envelope, c courier) {
+// routeOnTurn routes e during a turn of the router actor. If a key function or picker exits the
+// goroutine, e becomes a dead letter, and the default supervision resumes the router instead of
+// restarting it.
+func (r *routingRef) routeOnTurn(t *table, e ref.Envelope, c sendPolicy) {
 	e.MayBlock, e.AtOnce = true, false
 	returned := false
 	defer func() {
@@ -61,7 +64,8 @@ func (r *routingRef) decide(err error) actor.Directive {
 	return actor.Restart
 }
 
-// stopsByDefault reports whether an actor without a supervision of its own stops after the failure.
+// stopsByDefault reports whether the default supervision stops an actor that has failed with err,
+// instead of restarting it.
 func stopsByDefault(err error) bool {
 	_, start := errors.AsType[*actor.StartError](err)
 	return start || errors.Is(err, actor.ErrDeathPact) || errors.Is(err, actor.ErrKilled)

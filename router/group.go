@@ -22,9 +22,10 @@ type Source interface {
 // wait. Its methods run on turns of the router.
 type poolSource interface {
 	Source
-	// RemoveRoutee stops a routee behind its mailbox, without replacing it.
+	// RemoveRoutee stops routee after it has emptied its mailbox, and doesn't replace it.
 	RemoveRoutee(routee actor.PID)
-	// Drain stops all routees behind their mailboxes, and calls done when they have ended.
+	// Drain stops all routees after they have emptied their mailboxes, and calls done when all have
+	// stopped.
 	Drain(done func())
 }
 
@@ -37,7 +38,7 @@ func (r Refs) Follow(publish func([]actor.PID)) (func(), error) {
 	return func() {}, nil
 }
 
-// RefsOf returns the source of refs for messages of type M.
+// RefsOf converts typed refs to a [Refs] source.
 func RefsOf[M any](refs ...actor.Ref[M]) Refs {
 	pids := make(Refs, len(refs))
 	for i, r := range refs {
@@ -57,13 +58,13 @@ func Paths(sys *actor.System, paths ...string) Refs {
 	return refs
 }
 
-// Group spawns a router over the existing actors that source provides, and returns its ref;
-// see [Pool]. Until the source has published routees, up to [actor.StashMax] messages wait.
-// A routee that stops is removed. Without routees the group carries on, and messages become
-// dead letters.
+// Group spawns a router over the existing actors that source provides, and returns its ref. The
+// other parameters are as for [Pool]. Until the source has published routees, up to
+// [actor.StashMax] messages wait. A routee that stops is removed. A group without routees keeps
+// running, and its messages become dead letters.
 //
-// Group fails if the name is bad or taken, the parent has stopped, or a setting is invalid.
-// Then nothing has been started.
+// Group returns an error, and starts nothing, if the name is invalid or in use, the parent has
+// stopped, or a setting is invalid.
 func Group(parent actor.Spawner, name string, source Source, logic Logic, opts ...Option) (actor.PID, error) {
 	if isNil(source) {
 		return actor.PID{}, errors.New("spawn router: no source of routees")
@@ -71,9 +72,9 @@ func Group(parent actor.Spawner, name string, source Source, logic Logic, opts .
 	return pidOf(spawn(parent, name, config{logic: logic, source: source}, opts))
 }
 
-// GroupTyped is [Group] for routees that accept messages of type M, which isn't checked.
-// The ref accepts nothing else; its PID also accepts [Broadcast], [GetRoutees] and the
-// other messages of this package.
+// GroupTyped is like [Group], but returns a ref for messages of type M. It doesn't check that the
+// routees accept that type. Use the ref's PID to send [Broadcast], [GetRoutees] and the other
+// messages of this package.
 func GroupTyped[M any](parent actor.Spawner, name string, source Source, logic Logic, opts ...Option) (actor.Ref[M], error) {
 	pid, err := Group(parent, name, source, logic, opts...)
 	return actor.Narrow[M](pid), err

@@ -13,7 +13,7 @@ import (
 
 // Hashable is a message that provides the key by which it is routed.
 type Hashable interface {
-	// HashKey returns the key, or an empty text if there is none.
+	// HashKey returns the message's routing key, or "" if it has none.
 	HashKey() string
 }
 
@@ -68,12 +68,13 @@ func (c ConsistentHash) newPicker(routees []actor.PID, _ Picker, _ *rand.Rand) P
 	return &hashed{key: c.Key, nodes: newRing(namesOf(routees), cmp.Or(c.VirtualNodes, virtualNodesDefault))}
 }
 
-// Rendezvous does the same as [ConsistentHash] by another method: every routee has a rank
-// for each key, and the highest wins. It spreads keys evenly and needs hardly any memory,
-// but the cost of a message grows with the number of routees. Prefer it for up to about
-// ten.
+// Rendezvous sends messages with the same key to the same routee, like [ConsistentHash], but uses
+// rendezvous hashing: every routee has a rank for each key, and the highest wins. It spreads keys
+// evenly and needs hardly any memory, but the cost of a message grows with the number of routees.
+// Prefer it for up to about ten routees.
 type Rendezvous struct {
-	// Key works as in [ConsistentHash].
+	// Key returns the routing key of a message, or "" if it has none. The rules of
+	// [ConsistentHash.Key] apply.
 	Key func(msg any) string
 }
 
@@ -132,7 +133,8 @@ func namesOf(routees []actor.PID) []string {
 	return names
 }
 
-// ring is a hash ring, sorted. Each point owns the hashes from the point before it.
+// ring is a consistent-hash ring, sorted by position. Each point owns the hashes between the
+// previous point and itself.
 type ring []point
 
 type point struct {
@@ -140,8 +142,9 @@ type point struct {
 	node int
 }
 
-// newRing gives each name its virtual points. Equal points are ordered by name, not by
-// index, so that all routers agree whatever the order of their routees.
+// newRing returns a hash ring on which each of names has the given number of virtual points. Points
+// at the same position are ordered by name, not by index, so that all routers agree whatever the
+// order of their routees.
 func newRing(names []string, virtual int) ring {
 	r := make(ring, 0, len(names)*virtual)
 	for i, name := range names {
@@ -156,7 +159,7 @@ func newRing(names []string, virtual int) ring {
 	return r
 }
 
-// find returns the node of the first point at or after key.
+// find returns the index of the routee that owns the first point at or after key on the ring.
 func (r ring) find(key uint64) int {
 	low, high := 0, len(r)
 	for low < high {
@@ -172,7 +175,7 @@ func (r ring) find(key uint64) int {
 	return r[low].node
 }
 
-// ranks are the hashes of the names, for rendezvous hashing.
+// ranks holds the routees' names and their hashes, for rendezvous hashing.
 type ranks struct {
 	hashes []uint64
 	names  []string
@@ -186,7 +189,7 @@ func newRanks(names []string) ranks {
 	return r
 }
 
-// find returns the node with the highest rank for key.
+// find returns the index of the routee with the highest rank for key.
 func (r ranks) find(key uint64) int {
 	best, highest := 0, mix(key^r.hashes[0])
 	for i, h := range r.hashes[1:] {

@@ -19,8 +19,8 @@ import (
 type Logic interface {
 	// check returns an error for invalid settings.
 	check(pool bool) error
-	// newPicker returns the picker for at least one routee. before is the previous picker, or
-	// nil.
+	// newPicker returns a picker for routees, which must not be empty. before is the previous
+	// picker, or nil.
 	newPicker(routees []actor.PID, before Picker, random *rand.Rand) Picker
 }
 
@@ -32,15 +32,15 @@ type Picker interface {
 	Pick(msg any) int
 }
 
-// dispatch says how messages get to the routees.
+// dispatch specifies how a router delivers messages to its routees.
 type dispatch uint8
 
 const (
 	toOne  dispatch = iota // the sender's goroutine sends to the picked routee
 	toAll                  // the sender's goroutine sends to all routees
-	asking                 // a session asks them on behalf of the sender
-	queued                 // the next free routee takes it from a queue
-	pulled                 // a dispatcher passes it to a pool that has a free routee
+	asking                 // a session actor asks the routees on behalf of the sender
+	queued                 // the next free routee takes the message from a shared queue
+	pulled                 // a dispatcher sends the message to a pool with a free routee
 )
 
 func dispatchOf(l Logic) dispatch {
@@ -76,8 +76,8 @@ type roundRobin struct {
 
 func (p *roundRobin) Pick(any) int { return int((p.next.Add(1) - 1) % uint64(len(p.routees))) }
 
-// position returns where to continue in a new list of routees: at the next routee in turn
-// that is still there.
+// position returns the index at which the rotation continues in the new list routees: that of the
+// first routee that was due next and is still in the list.
 func (p *roundRobin) position(routees []actor.PID) uint64 {
 	first := int(p.next.Load() % uint64(len(p.routees)))
 	index := make(map[actor.PID]int, len(routees))
@@ -123,13 +123,14 @@ func (SmallestMailbox) newPicker(routees []actor.PID, _ Picker, random *rand.Ran
 	}
 }
 
-// Load is how busy a routee is.
+// Load describes how busy a routee is.
 type Load struct {
-	// Waiting is how many messages are in its mailbox.
+	// Waiting is the number of messages in the routee's mailbox.
 	Waiting int
-	// Busy says that it is handling a message, or is about to.
+	// Busy reports whether the routee is handling a message, or is about to.
 	Busy bool
-	// Known is false if the routee's mailbox can't be seen.
+	// Known is false if the routee's mailbox can't be inspected, for example because it is on
+	// another node.
 	Known bool
 }
 
@@ -144,7 +145,8 @@ type smallest struct {
 	random *rand.Rand
 }
 
-// Pick returns the routee with the fewest messages, and the first of several equal ones.
+// Pick returns the index of the first routee with the fewest messages, or a random index if no
+// routee's load is known.
 func (p smallest) Pick(any) int {
 	if best, known := leastLoaded(p.n, p.load); known {
 		return best
@@ -216,9 +218,9 @@ func (emptyPicker) Pick(any) int { return -1 }
 // an [actor.Failure]. Later answers are ignored. If there are no routees, the answer is a
 // Failure with [ErrNoRoutee].
 type ScatterGather struct {
-	// Within is how long to wait for the first answer. After that the sender gets a Failure
-	// with [actor.ErrTimeout]. Default 5 s. With a larger value, unanswered questions stay
-	// open longer.
+	// Within is how long to wait for the first reply. After that the sender receives a Failure with
+	// [actor.ErrTimeout]. Default 5 s. With a larger value, unanswered requests stay pending for
+	// longer.
 	Within time.Duration
 }
 

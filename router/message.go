@@ -9,9 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Broadcast sends Message to every routee, whatever the logic. With
-// Broadcast{actor.PoisonPill{}}, all routees first finish their mailboxes and then stop,
-// which ends a pool.
+// Broadcast sends Message to every routee, whatever the logic. With Broadcast{actor.PoisonPill{}},
+// all routees finish their mailboxes and then stop, which also stops a pool.
 type Broadcast struct{ Message any }
 
 // GetRoutees asks a router for its routees.
@@ -35,7 +34,7 @@ type RemoveRoutee struct{ Ref actor.PID }
 // the message unhandled.
 type AdjustPoolSize struct{ Change int }
 
-// Messages of a router actor to itself.
+// Messages that a router actor sends to itself.
 type (
 	opened struct {
 		by    *routerActor
@@ -70,7 +69,7 @@ func Register(reg *codec.Registry) error {
 	)
 }
 
-// AppendWire appends the message inside with its name.
+// AppendWire appends the wire name and the encoding of the wrapped message to b.
 func (m Broadcast) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return s.Registry.Append(s, b, m.Message)
 }
@@ -85,7 +84,8 @@ func (m *Broadcast) DecodeWire(s codec.Scope, b []byte) error {
 	return wire.NewReader(rest).Done()
 }
 
-// AppendWire appends the key, then the message inside with its name.
+// AppendWire appends the key to b, followed by the wire name and the encoding of the wrapped
+// message.
 func (k Keyed) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return s.Registry.Append(s, wire.AppendString(b, k.Key), k.Message)
 }
@@ -108,7 +108,7 @@ func (GetRoutees) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b
 // DecodeWire reads nothing.
 func (*GetRoutees) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the number of refs, then each.
+// AppendWire appends the number of refs to b, followed by each ref.
 func (m Routees) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(b, uint64(len(m.Refs)))
 	for _, r := range m.Refs {
@@ -143,7 +143,7 @@ func (m RemoveRoutee) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *RemoveRoutee) DecodeWire(s codec.Scope, b []byte) error { return m.Ref.DecodeWire(s, b) }
 
-// AppendWire appends the number.
+// AppendWire appends m.Change to b.
 func (m AdjustPoolSize) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendVarint(b, int64(m.Change)), nil
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// outlets is the courier for the messages in the router actor's mailbox. The messages for a routee whose connection is
-// full wait in an outlet, and the router actor serves the other routees meanwhile.
+// outlets is the sendPolicy for messages that the router actor routes from its mailbox. If the
+// connection to a routee is full, the messages for that routee wait in a queue of their own, its
+// outlet, so that the actor can keep serving the other routees.
 type outlets struct {
 	router *routingRef
 	all    []outlet
@@ -21,11 +22,13 @@ type outlet struct {
 	queue  *forward.Queue[ref.Envelope]
 }
 
-// maxOutlet is how many messages wait in an outlet before the router actor waits itself.
+// maxOutlet is how many messages may be queued for one congested routee before the router actor
+// itself blocks.
 const maxOutlet = 100_000
 
-// courier returns the courier for the messages in the router actor's mailbox.
-func (a *routerActor) courier() courier {
+// sendPolicy returns the policy for sending the messages from the router actor's mailbox to
+// routees.
+func (a *routerActor) sendPolicy() sendPolicy {
 	if !a.open { // senders that get the table later must not overtake these messages
 		return &a.ref.starter
 	}
@@ -42,13 +45,14 @@ func (o *outlets) find(routee actor.PID) *forward.Queue[ref.Envelope] {
 }
 
 func (o *outlets) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) {
+	// Earlier messages for this routee are queued, and e must not overtake them.
 	if o.find(to) != nil {
 		return &actor.Latch{}, actor.ErrBackpressure // the router actor doesn't wait for the latch
 	}
 	return ref.Pass(to, e)
 }
 
-func (o *outlets) insist(to actor.PID, e ref.Envelope) error {
+func (o *outlets) ensureSent(to actor.PID, e ref.Envelope) error {
 	queue := o.find(to)
 	isNew := queue == nil
 	if isNew {
@@ -77,25 +81,27 @@ func (o *outlets) add(routee actor.PID) (queue *forward.Queue[ref.Envelope]) {
 }
 
 func (o *outlets) await(queue *forward.Queue[ref.Envelope]) {
-	_ = o.router.sys.Wait(context.Background(), queue.Barrier()) // the context never ends
+	// Can't fail: the context is never cancelled.
+	_ = o.router.sys.Wait(context.Background(), queue.Barrier())
 }
 
-// drain waits until all messages have left the outlets.
+// drain blocks until all messages that are queued for congested routees have been sent.
 func (o *outlets) drain() {
 	for _, out := range o.all {
 		o.await(out.queue)
 	}
 }
 
-// close makes dead letters of the messages in the outlets.
+// close drops the messages that are queued for congested routees, as dead letters.
 func (o *outlets) close() {
 	for _, out := range o.all {
 		out.queue.Close(actor.DropStopped)
 	}
 }
 
-// followsOutlets reports whether a message to the router actor may end the use of a routee, or confirm that end. The
-// messages that were routed before must be sent first.
+// followsOutlets reports whether the router actor must send all messages queued for congested
+// routees before it handles msg. That applies to any message that may remove a routee, or whose
+// reply confirms a removal.
 func followsOutlets(msg any) bool {
 	switch msg.(type) {
 	case drainRequest, actor.PoisonPill, routeesPublished, GetRoutees, RemoveRoutee, AdjustPoolSize, actor.Terminated:

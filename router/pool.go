@@ -6,17 +6,16 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Pool spawns a router with n routees and returns its ref. A message goes straight from
-// its sender to the routee that logic picks. The parent is a *actor.System, its Internal,
-// a *actor.Context or its Group.
+// Pool spawns a router with n routees and returns its ref. A message goes straight from its sender
+// to the routee that logic picks. parent is a *actor.System, a *actor.Context, or the result of
+// System.Internal or Context.Group.
 //
-// Pool returns before the routees have started; messages wait for them. The factory is
-// called for each routee and at each of its restarts, possibly on several goroutines at
-// once. When the last routee has stopped, the router stops, unless it has [KeepEmpty] or a
-// [Resizer].
+// Pool returns before the routees have started; messages wait for them. The factory is called for
+// each routee and at each of its restarts, possibly on several goroutines at once. When the last
+// routee has stopped, the router stops, unless it has [KeepEmpty] or a [Resizer].
 //
-// Pool fails if the name is bad or taken, the parent has stopped, or a setting is invalid.
-// Then nothing has been started.
+// Pool returns an error, and starts nothing, if the name is invalid or in use, the parent has
+// stopped, or a setting is invalid.
 func Pool(parent actor.Spawner, name string, n int, factory func() actor.Actor, logic Logic, opts ...Option) (actor.PID, error) {
 	if factory == nil {
 		return actor.PID{}, errors.New("spawn router: no factory for its routees")
@@ -25,8 +24,8 @@ func Pool(parent actor.Spawner, name string, n int, factory func() actor.Actor, 
 	return pidOf(spawn(parent, name, cfg, opts))
 }
 
-// PoolTyped is [Pool] for routees whose messages are all of type M. The ref accepts nothing
-// else; its PID also accepts [Broadcast], [GetRoutees] and the other messages of this
+// PoolTyped is like [Pool], for routees whose messages are all of type M. The returned ref accepts
+// only that type; use its PID to send [Broadcast], [GetRoutees] and the other messages of this
 // package.
 func PoolTyped[M any](parent actor.Spawner, name string, n int, factory func() actor.Receiver[M], logic Logic, opts ...Option) (actor.Ref[M], error) {
 	var routee func() actor.Actor
@@ -37,8 +36,8 @@ func PoolTyped[M any](parent actor.Spawner, name string, n int, factory func() a
 	return actor.Narrow[M](pid), err
 }
 
-// escalate is the default supervision of routees. After a failed start, a kill or a death
-// pact they stop, like any actor.
+// escalate returns the default supervision of routees, which escalates failures to the router.
+// After a failed start, a kill or a death pact, the routee stops instead, like any actor.
 func escalate() actor.Supervise {
 	return actor.Supervise{Decide: func(err error) actor.Directive {
 		if stopsByDefault(err) {

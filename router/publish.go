@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// publish creates a new table and gives it to the senders.
+// publish builds a new routing table from the current routees. If senders are already routing by
+// themselves, it replaces their table too.
 func (a *routerActor) publish(ctx *actor.Context) {
 	t := &table{routees: a.refs(), dispatch: a.dispatch(), toAll: a.cfg.broadcastIf, nested: a.cfg.nested}
 	t.candidates = t.routees
@@ -37,7 +38,7 @@ func (a *routerActor) publish(ctx *actor.Context) {
 	a.ref.dispatcher.publish(t)
 }
 
-// dispatch returns how messages get to the current routees.
+// dispatch returns the method by which messages are delivered to the current routees.
 func (a *routerActor) dispatch() dispatch {
 	pullsWork := len(a.members) > 0 && !slices.ContainsFunc(a.members, func(m routee) bool { return !m.child })
 	switch {
@@ -49,7 +50,8 @@ func (a *routerActor) dispatch() dispatch {
 	return dispatchOf(a.cfg.logic)
 }
 
-// noteRemoved records the routees on other nodes that the next table lacks.
+// noteRemoved records the remote routees that are in the current table but not in next, so that the
+// error of an ask can still name them.
 func (a *routerActor) noteRemoved(ctx *actor.Context, next *table) {
 	if a.table == nil || !slices.ContainsFunc(a.table.routees, isRemote) {
 		return

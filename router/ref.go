@@ -19,55 +19,64 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// routingRef is the senders' side of a router. It routes on their goroutines, using a table that
-// the router actor publishes. A message takes one of three paths:
+// routingRef is the virtual ref of a router. It routes on the senders' goroutines, using a table
+// that the router actor publishes. It is in one of three states:
 //
-//	closed      there is no table: the router actor routes the message from its mailbox
-//	buffering   the router actor is still working through its mailbox: the message waits here
-//	open        the message is routed by the table
+//	closed      there is no table: messages go to the router actor's mailbox
+//	buffering   the router actor is still routing its mailbox: new messages wait in the ref
+//	open        senders route their messages with the table
 //
-// This keeps the order of messages from one sender to one routee when routing begins. If
-// the router stops, the messages in its mailbox become dead letters like those of any actor.
-// Buffering ends when the router actor opens the ref, or ends.
+// The buffering state keeps the messages from one sender to one routee in order when routing
+// begins. It lasts until the router actor opens the ref, stops or restarts. If the router stops,
+// the messages in its mailbox become dead letters like those of any actor.
 type routingRef struct {
-	runtime    *access.SystemHandle
-	routers    *routers
-	sys        *actor.System
-	self       actor.PID // the ref that users hold
-	actor      actor.PID
-	random     *rand.Rand
-	queue      *queue                        // of a pool whose routees share a queue
-	reporter   *reporter                     // of a pool of troupe.Workers
-	hosts      *hosts                        // of a group of those pools
-	dispatcher *dispatcher                   // of such a group, with the default logic
-	source     Source                        // of a group
-	poolSource bool                          // the source implements poolSource
-	check      func(msg any, from actor.PID) // nil outside tests
+	runtime  *access.SystemHandle
+	routers  *routers
+	sys      *actor.System
+	self     actor.PID // the router's virtual ref, which users hold
+	actor    actor.PID
+	random   *rand.Rand
+	queue    *queue    // queue that a pool's routees share; nil if they share none
+	reporter *reporter // sender of load reports; set only in a troupe.Workers pool
+	hosts    *hosts    // the pools' reports; set only in a troupe.Workers group
+	// dispatcher holds jobs back until a pool has a free worker. It is set only in a troupe.Workers
+	// group with the default logic.
+	dispatcher *dispatcher
+	source     Source // provider of a group's routees; nil in a pool
+	poolSource bool   // whether the group's source starts and stops its routees
+	// check verifies that a message could be sent to another node. It is nil outside tests.
+	check func(msg any, from actor.PID)
 
 	table          atomic.Pointer[table]
-	removed        atomic.Pointer[removal] // nil: there was none
-	received       atomic.Uint64           // only counted for a pool with a Resizer
-	resizing       atomic.Bool             // the router actor has been told to check the size
-	congested      atomic.Bool             // no routee had room for the latest message
+	removed        atomic.Pointer[removal] // most recently removed remote routees; nil if none
+	received       atomic.Uint64           // number of routed messages, counted only with a Resizer
+	resizing       atomic.Bool             // whether a check of the pool's size is pending
+	congested      atomic.Bool             // whether the latest message found no routee with free capacity
 	sessions       atomic.Int64
-	unanswered     atomic.Int64 // sessions whose askers still wait
+	unanswered     atomic.Int64 // ScatterGather or TailChopping requests not answered yet
 	drainRequested atomic.Bool
 	stopped        atomic.Bool
-	dropsLogged    atomic.Bool // see logStopDrops
-	routeFailed    atomic.Bool // the current failure of the router actor concerns one message only
-	starter        byRouter
+	dropsLogged    atomic.Bool // whether jobs dropped by a node's stop have been logged
+	// routeFailed is set if the router actor has failed while routing a single message, so that it
+	// is resumed instead of restarted.
+	routeFailed atomic.Bool
+	starter     byRouter
 
-	// The state of the router actor that survives its restarts.
+	// respawn limits how often dead routees are replaced. Only the router actor uses this field and
+	// the next two; they are kept here to survive its restarts.
 	respawn    respawnBackoff
-	drainWaits bool // a PoisonPill waits until the ref is open
+	drainWaits bool // whether a PoisonPill is waiting for routing to start
 	draining   bool
 
-	mu        sync.Mutex // guards the fields below, and the order of messages to the router actor
+	// mu guards buffering and buffered. Senders also hold it while they send to the router actor's
+	// mailbox in the closed state, which keeps their messages in order.
+	mu        sync.Mutex
 	buffering bool
 	buffered  *forward.Queue[ref.Envelope]
 }
 
-// refuse drops a message for which a queue has no room.
+// refuse drops e, which a queue couldn't accept, as a dead letter. It returns the error for the
+// sender.
 func (r *routingRef) refuse(e ref.Envelope, reason actor.DropReason) error {
 	r.sys.Drop(r.self, withoutKey(e.Plain()), e.From, reason)
 	if reason == actor.DropOverBudget {
@@ -76,24 +85,33 @@ func (r *routingRef) refuse(e ref.Envelope, reason actor.DropReason) error {
 	return actor.ErrMailboxFull
 }
 
-// table is the data for routing. It is immutable.
+// table is an immutable snapshot of the routees and settings that are needed to route a message.
 type table struct {
 	routees    []actor.PID
-	members    []routee    // set only in a pool of troupe.Workers
-	candidates []actor.PID // the ones to pick from
-	picker     Picker      // nil without routees, and for logics that pick none
-	dispatch   dispatch
-	toAll      BroadcastIf       // nil: none
-	nested     bool              // the routees are routers
-	spillTo    []actor.PID       // the candidates that may get a message for which the picked routee has no room
-	inOrder    bool              // keys and broadcasts go through the shared queue
-	failure    *workpool.Failure // nil unless the routees are pools in which no worker can start
-	// resizeEvery is the number of messages after which the router actor checks the size. 0 means
-	// never; a negative value means never, but messages are counted.
+	members    []routee    // records of the routees; set only in a troupe.Workers pool
+	candidates []actor.PID // routees among which the picker chooses
+	// picker chooses a routee for each message. It is nil if there are no routees, or if the logic
+	// doesn't choose a single routee.
+	picker   Picker
+	dispatch dispatch
+	toAll    BroadcastIf // predicate that selects messages to broadcast; may be nil
+	nested   bool        // whether the routees are themselves routers
+	// spillTo lists the routees to which a message may be diverted if the picked routee applies
+	// backpressure.
+	spillTo []actor.PID
+	// inOrder is set if keyed messages and broadcasts pass through the shared queue, so that they
+	// don't overtake earlier jobs.
+	inOrder bool
+	// failure explains why no worker can start in any pool of a troupe.Workers group. Otherwise it
+	// is nil.
+	failure *workpool.Failure
+	// resizeEvery is the number of messages between two checks of the pool's size. If it is 0,
+	// messages aren't counted. If it is negative, they are counted but trigger no check.
 	resizeEvery int
 }
 
-// awaitSpawn waits until spawn has set the refs, because the router actor may run before spawn returns.
+// awaitSpawn blocks until spawn has finished initialising r. The router actor calls it first,
+// because the actor may run before spawn returns.
 func (r *routingRef) awaitSpawn() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,7 +129,8 @@ func (r *routingRef) Explain(any) ref.Explanation {
 	return ref.Explanation{Cause: r.delayCause(), Hops: r.possibleHops()}
 }
 
-// delayCause returns why messages wait for the routees, or nil.
+// delayCause returns an error that explains why the router can't deliver messages at present, or
+// nil if no cause is known.
 func (r *routingRef) delayCause() error {
 	t := r.table.Load()
 	if t != nil && t.failure != nil {
@@ -134,8 +153,9 @@ func (r *routingRef) delayCause() error {
 	return errors.New("the router is restarting")
 }
 
-// possibleHops returns the routees, so that the error of an ask can name one that is in trouble. An
-// unreachable routee is often removed before the ask ends, so those that were removed lately come first.
+// possibleHops returns the routees to which an ask may have been sent, so that the ask's error can
+// name one that has a problem. Recently removed routees are listed first, because an unreachable
+// routee is often removed before the ask times out.
 func (r *routingRef) possibleHops() []actor.PID {
 	var routees []actor.PID
 	if t := r.table.Load(); t != nil {
@@ -147,16 +167,18 @@ func (r *routingRef) possibleHops() []actor.PID {
 	return routees
 }
 
-// removal is the latest change that took routees on other nodes out of a router.
+// removal records which remote routees were last removed from a router, and when.
 type removal struct {
 	routees []actor.PID
 	at      time.Time
 }
 
-// removedMatterFor is how long an ask that times out may have gone to a routee that was removed.
+// removedMatterFor is how long a removed routee is still considered as a possible cause when an ask
+// times out.
 const removedMatterFor = 30 * time.Second
 
-// broadcast returns what every routee gets for msg; false if msg isn't for all of them.
+// broadcast reports whether msg must go to all routees and, if so, returns the message that each of
+// them receives.
 func (t *table) broadcast(msg any) (what any, ok bool) {
 	if m, ok := msg.(Broadcast); ok && t.nested {
 		return msg, true
@@ -187,8 +209,8 @@ func (r *routingRef) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 	return r.buffer(e)
 }
 
-// Pick returns the routee to which Send would pass the message first, and false if Send
-// would do anything else.
+// Pick returns the routee that Send would try first for msg, and the message that this routee
+// should receive. ok is false if Send would do anything other than send msg to one picked routee.
 func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 	t := r.table.Load()
 	if t == nil || t.dispatch != toOne || t.picker == nil || t.failure != nil || r.check != nil {
@@ -211,14 +233,14 @@ func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 	return t.candidates[i], t.forRoutee(msg), true
 }
 
-// route sends a message to the routees that the table selects. Its results are those of Send.
-func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.Latch, err error) {
+// route sends e to the routees that the table t selects. The results are as for [routingRef.Send].
+func (r *routingRef) route(t *table, e ref.Envelope, c sendPolicy) (retry *actor.Latch, err error) {
 	msg, carried := wire.Split(e.Msg)
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
 	if t.failure != nil {
-		if err := r.refuseHopeless(t, e); err != nil {
+		if err := r.refuseIfStartsFail(t, e); err != nil {
 			return nil, err
 		}
 	}
@@ -256,7 +278,8 @@ func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.La
 	return r.toOne(t, t.candidates[i], e, c)
 }
 
-// forRoutee returns what a routee gets for a message.
+// forRoutee returns the form in which a routee receives msg: without its [Keyed] wrapper, unless
+// the routees are routers.
 func (t *table) forRoutee(msg any) any {
 	if t.nested {
 		return msg
@@ -272,9 +295,10 @@ func withoutKey(msg any) any {
 	return msg
 }
 
-// toAll sends a message to every routee. A broadcast can't be repeated for some of the routees, so a patient sender
-// waits here, unless it must not block.
-func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
+// toAll sends e to every routee, and returns the first error. It never returns a retry latch,
+// because a retry would duplicate the message for the routees that already have it. Instead, a
+// sender that may block waits inside toAll, unless e.AtOnce is set.
+func (r *routingRef) toAll(t *table, e ref.Envelope, c sendPolicy) error {
 	_, last := e.Plain().(actor.PoisonPill)
 	if last && r.poolSource { // other nodes may refuse the pill, and the source would replace the routees
 		return r.requestDrain(e.From)
@@ -291,19 +315,19 @@ func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
 	for _, to := range t.routees {
 		retry, err := c.pass(to, e)
 		if retry != nil {
-			err = c.insist(to, e)
+			err = c.ensureSent(to, e)
 		}
 		first = cmp.Or(first, err)
 	}
 	return first
 }
 
-// noRoutee drops a message that no routee can take.
+// noRoutee drops msg because there is no routee for it, and returns [ErrNoRoutee] or [ErrNoKey].
 func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
 	if len(t.routees) == 0 {
 		r.logStopDrops("no node with workers is left")
 	}
-	if cause := r.vacancy(); cause != nil && len(t.routees) == 0 {
+	if cause := r.missingRoleError(); cause != nil && len(t.routees) == 0 {
 		asker.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})
 		return ErrNoRoutee // callers of TryTell may compare it with ==
 	}
@@ -314,7 +338,8 @@ func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
 	return ErrNoRoutee
 }
 
-// withRoles returns the phrase that names the roles of a cluster router's nodes, or "" if there are no roles.
+// withRoles returns a phrase for error messages, such as ` with the role "worker"`, that names the
+// roles a cluster router requires of its nodes. It returns "" if no role is required.
 func (r *routingRef) withRoles() string {
 	s, ok := r.source.(interface{ Roles() []string })
 	switch {
@@ -326,8 +351,9 @@ func (r *routingRef) withRoles() string {
 	return fmt.Sprintf(" with the roles %q", s.Roles())
 }
 
-// vacancy returns the cause for a router without routees, or nil if the router requires no role.
-func (r *routingRef) vacancy() error {
+// missingRoleError returns an error stating that no member with the router's required roles is
+// available, or nil if the router requires no role.
+func (r *routingRef) missingRoleError() error {
 	roles := r.withRoles()
 	if roles == "" {
 		return nil
@@ -337,7 +363,7 @@ func (r *routingRef) vacancy() error {
 
 // emptyError returns [ErrNoRoutee] for a router without routees, with the cause if that is known.
 func (r *routingRef) emptyError() error {
-	if cause := r.vacancy(); cause != nil {
+	if cause := r.missingRoleError(); cause != nil {
 		return fmt.Errorf("%w: %w", ErrNoRoutee, cause)
 	}
 	return ErrNoRoutee

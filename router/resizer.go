@@ -18,21 +18,22 @@ type Resizer interface {
 	bounds() (lower, upper int)
 	// first returns the initial size, given the requested one.
 	first(n int) int
-	// due says when to check the size: after that many messages, or every d.
+	// due returns how often to check the pool's size: after each given number of messages if that
+	// is positive, and every d if d is positive.
 	due() (messages int, d time.Duration)
-	// start returns the decider for one incarnation of a router.
+	// start returns fresh resizer state. It is called each time that the router starts or restarts.
 	start() decider
 }
 
-// decider is the state of a resizer during one incarnation of a router. decide returns the
-// change of size, within the bounds.
+// decider is the state of a resizer during one incarnation of a router. decide returns the number
+// of routees to add, or to remove if negative, within the resizer's bounds.
 type decider interface {
 	decide(now time.Time, loads []Load, received uint64, random *rand.Rand) int
 }
 
 // Resize is a [Resizer] that adds routees when all are busy, and removes some when few are.
 type Resize struct {
-	// Lower and Upper are the bounds of the size. Defaults 1 and 10.
+	// Lower and Upper are the minimum and maximum number of routees. Defaults 1 and 10.
 	Lower, Upper int
 	// Queued is how many messages must wait in the mailbox of a working routee for it to
 	// count as busy. Default 1. With a negative number, every working routee counts. With a
@@ -146,7 +147,7 @@ func (a *routerActor) resize(ctx *actor.Context) {
 	}
 	if change > 0 {
 		if a.ref.respawn.remaining(ctx.Now()) > 0 {
-			return // the latest routees have died
+			return // routees have died recently, so wait for the backoff
 		}
 		a.ref.respawn.spawned(ctx.Now())
 	}

@@ -104,37 +104,37 @@ func TestSettingsOfResizersAreChecked(t *testing.T) {
 
 var start = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// AdaptiveResizer measures only between two looks at which all routees were busy.
+// AdaptiveResizer measures only between two samples at which all routees were busy.
 func TestExploreMeasures(t *testing.T) {
-	type look struct {
+	type loadSample struct {
 		after    time.Duration // since the start
 		pool     string
 		received uint64
 	}
 	for _, test := range []struct {
-		title string
-		looks []look
-		want  map[int]time.Duration
+		title   string
+		samples []loadSample
+		want    map[int]time.Duration
 	}{
-		{"one look measures nothing", []look{{0, "qq", 10}}, map[int]time.Duration{}},
+		{"one sample measures nothing", []loadSample{{0, "qq", 10}}, map[int]time.Duration{}},
 		{
 			"fully used twice: messages received, and taken from the queues",
-			[]look{{0, "QQ", 0}, {5 * time.Second, "qq", 32}},
+			[]loadSample{{0, "QQ", 0}, {5 * time.Second, "qq", 32}},
 			map[int]time.Duration{2: 100 * time.Millisecond},
 		},
-		{"nothing processed", []look{{0, "qq", 0}, {5 * time.Second, "QQ", 18}}, map[int]time.Duration{}},
-		{"not fully used before", []look{{0, "qi", 0}, {5 * time.Second, "qq", 50}}, map[int]time.Duration{}},
-		{"not fully used now", []look{{0, "qq", 0}, {5 * time.Second, "qi", 50}}, map[int]time.Duration{}},
+		{"nothing processed", []loadSample{{0, "qq", 0}, {5 * time.Second, "QQ", 18}}, map[int]time.Duration{}},
+		{"not fully used before", []loadSample{{0, "qi", 0}, {5 * time.Second, "qq", 50}}, map[int]time.Duration{}},
+		{"not fully used now", []loadSample{{0, "qq", 0}, {5 * time.Second, "qi", 50}}, map[int]time.Duration{}},
 		{
 			"weighted with the earlier measurement",
-			[]look{{0, "qq", 0}, {time.Second, "qq", 10}, {2 * time.Second, "qq", 60}},
+			[]loadSample{{0, "qq", 0}, {time.Second, "qq", 10}, {2 * time.Second, "qq", 60}},
 			map[int]time.Duration{2: 60 * time.Millisecond},
 		},
 	} {
 		t.Run(test.title, func(t *testing.T) {
 			e := AdaptiveResizer{}.start().(*explorer)
-			for _, l := range test.looks {
-				e.look(start.Add(l.after), loads(l.pool), l.received)
+			for _, l := range test.samples {
+				e.sampleLoad(start.Add(l.after), loads(l.pool), l.received)
 			}
 			require.Equal(t, test.want, e.perMessage)
 		})
@@ -145,7 +145,7 @@ func TestExploreMeasures(t *testing.T) {
 func TestExploreNotesIdleness(t *testing.T) {
 	e := AdaptiveResizer{}.start().(*explorer)
 	at := func(d time.Duration, pool string) *idleStreak {
-		e.look(start.Add(d), loads(pool), 0)
+		e.sampleLoad(start.Add(d), loads(pool), 0)
 		return e.idle
 	}
 	require.Nil(t, at(0, "bb"))

@@ -8,16 +8,16 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// Service is a [Source] of the actors that are registered under a key. System and Key are
-// required. With the option [PreferLocal], the router uses those on its own node as long as there
-// are any.
+// Service is a [Source] of the actors that are registered with the receptionist under a service
+// key. System and Key are required. With the option [PreferLocal], the router uses the actors on
+// its own node as long as there are any.
 type Service[M any] struct {
-	// System is the system whose receptionist knows the key.
+	// System is the actor system in whose receptionist the key is looked up.
 	System *actor.System
-	// Key is the key.
+	// Key is the service key under which the routees are registered.
 	Key receptionist.ServiceKey[M]
-	// AllZones uses the actors of all zones alike. Default: those of other zones take over
-	// while there is none in this node's zone.
+	// AllZones makes the router use the actors of all zones equally. Default: actors in other zones
+	// are used only while this node's zone has none.
 	AllZones bool
 }
 
@@ -33,7 +33,8 @@ func (s Service[M]) Follow(publish func([]actor.PID)) (func(), error) {
 	return func() { s.System.StopActor(pid) }, nil
 }
 
-// delayCause says why the receptionist hasn't listed the actors yet, if that is known.
+// delayCause returns the reason why the receptionist hasn't listed the actors yet, or nil if none
+// is known.
 func (s Service[M]) delayCause() error {
 	if s.System == nil {
 		return nil // Follow has failed
@@ -54,7 +55,8 @@ func (s Service[M]) replicated() bool {
 	return err == nil && d.Replicated()
 }
 
-// follower is the actor that publishes what is registered under a key.
+// follower is the actor that subscribes to a service key, and passes each list of registered actors
+// to the router.
 type follower[M any] struct {
 	Service[M]
 	publish func([]actor.PID)

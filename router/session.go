@@ -12,13 +12,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Defaults of the logics that ask.
+// Defaults of the fields Within and Every of [ScatterGather] and [TailChopping].
 const (
 	withinDefault = 5 * time.Second
 	everyDefault  = 10 * time.Millisecond
 )
 
-// maxSessions limits how many questions a router may have open.
+// maxSessions limits the number of pending requests of a [ScatterGather] or [TailChopping] router.
 const maxSessions = 10_000
 
 // openSession starts an actor that asks the routees on behalf of the sender of the current
@@ -60,24 +60,24 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 	}
 }
 
-// session asks routees on behalf of one asker and passes the first answer on. It stays
-// until all answers have arrived or the time is up, so that later answers don't become dead
-// letters.
+// session is the actor that handles one request of a [ScatterGather] or [TailChopping] router. It
+// asks the routees and forwards the first reply to the asker. It keeps running until all replies
+// have arrived or the timeout expires, so that later replies don't become dead letters.
 type session struct {
 	ref     *routingRef
 	msg     any
 	carried wire.Carried
 	asker   actor.PID
-	routees []actor.PID // in the order in which to ask them
+	routees []actor.PID // routees to ask, in order
 	within  time.Duration
-	every   time.Duration // 0: all at once
+	every   time.Duration // pause before asking the next routee; 0 asks all at once
 
 	next     int // index of the next routee to ask
-	open     int // asked but not answered yet
+	open     int // number of routees that were asked and haven't replied
 	answered bool
 }
 
-// Messages of a session to itself.
+// Timer messages that a session sends to itself.
 type (
 	askNext struct{}
 	timeUp  struct{}
@@ -85,7 +85,7 @@ type (
 
 // PreStart asks the first routee, or all of them.
 func (s *session) PreStart(ctx *actor.Context) error {
-	access.Turn(ctx).SetCarried(s.carried) // timers inherit it
+	access.Turn(ctx).SetCarried(s.carried) // so that the timers inherit the request's trace
 	ctx.After(s.within, timeUp{})
 	s.ask(ctx)
 	return nil
@@ -115,7 +115,8 @@ func (s *session) Receive(ctx *actor.Context) {
 	}
 }
 
-// routeeAnswer returns the answer of a routee for the asker. The routee has had the request.
+// routeeAnswer prepares a routee's reply msg for the asker. A Failure is marked as coming from a
+// handler, so that the asker doesn't conclude that the request had no effect.
 func (s *session) routeeAnswer(msg any) any {
 	if f, failed := msg.(actor.Failure); failed && asker.Is(s.asker) {
 		return actor.Failure{Err: askoutcome.Handled(f.Err)}
@@ -142,7 +143,7 @@ func (s *session) ask(ctx *actor.Context) {
 	s.finish(ctx)
 }
 
-// answer passes the first answer on.
+// answer sends msg to the asker, unless the session has already replied.
 func (s *session) answer(ctx *actor.Context, msg any) {
 	if s.answered {
 		return
@@ -157,7 +158,8 @@ func (s *session) answer(ctx *actor.Context, msg any) {
 	_ = s.asker.TellFrom(actor.WithTrace(msg, ctx.Trace()), from) // if the asker has stopped, the answer becomes a dead letter
 }
 
-// finish ends the session when no more answers can come.
+// finish stops the session if no more replies can arrive. An asker that has had no reply receives
+// [ErrNoRoutee].
 func (s *session) finish(ctx *actor.Context) {
 	if s.open > 0 || !s.answered && s.next < len(s.routees) {
 		return

@@ -16,7 +16,7 @@ type Weighted struct {
 	// Weights provides the weights. It is required.
 	Weights WeightSource
 
-	weight func(actor.PID) float64 // latest from the source; nil: none yet
+	weight func(actor.PID) float64 // latest function from Weights; nil until one is published
 }
 
 // WeightSource provides the weights of the routees of a [Weighted] router: [NodeWeights],
