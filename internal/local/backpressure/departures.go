@@ -6,17 +6,19 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Departures counts the signs that other nodes take the user messages of a system. Remoting adds to the count. A
-// protocol whose messages are still on their way gives up only when the count stands still.
+// Departures is a progress counter that remoting increments when other nodes accept this system's
+// user messages. A protocol whose messages are still queued behind those uses it to time out only
+// when nothing is moving.
 type Departures struct{ atomic.Uint64 }
 
-// DeparturesOf returns the count of a system.
+// DeparturesOf returns the [Departures] counter of sys.
 func DeparturesOf(sys *actor.System) *Departures {
 	d, _ := actor.Extension(sys, func(*actor.System) (*Departures, error) { return &Departures{}, nil }) // creation can't fail
 	return d
 }
 
-// Progress remembers a count. The zero value is ready to use.
+// Progress detects whether a counter has changed between two checks. The zero value is ready to
+// use.
 type Progress struct{ seen uint64 }
 
 // Changed reports whether the count differs from that of the previous call.

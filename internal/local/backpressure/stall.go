@@ -7,18 +7,21 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Stall is the timeout of queues that wait for a common cause, such as the buffers of all shards and entities of a type.
-// When a sender has waited in vain for one of the queues, no sender waits for any of them until there is progress.
-// A queue that gets its first message later has shown nothing yet, so senders wait for that queue too.
-// A Stall is safe for concurrent use. A nil Stall makes no sender wait.
+// Stall is a timeout shared by queues that would all be blocked by the same cause, such as the
+// buffers of all shards and entities of a type. Once a sender has timed out on one of the queues,
+// no sender waits for any of them until there is progress. The exception is a queue that was empty
+// at that time: it isn't known to be stuck, so senders still wait for it.
+//
+// A Stall is safe for concurrent use. With a nil Stall, no sender waits.
 type Stall struct {
 	idle     After
 	progress func() uint64
-	at       atomic.Uint64 // 1 + the progress at which a wait has ended in vain; 0: none has
-	stalls   atomic.Uint32 // counts those waits
+	at       atomic.Uint64 // progress counter at the latest timeout, plus 1; 0 if none
+	stalls   atomic.Uint32 // number of waits that have timed out
 }
 
-// Mark tells the queues that began to fill before a stall from those that began later.
+// Mark is the number of timeouts that a [Stall] had seen when a queue became non-empty. It shows
+// whether the queue began to fill before or after the latest timeout.
 type Mark uint8
 
 // NewStall returns a Stall that ends a wait once progress has returned the same value for the timeout.
@@ -26,7 +29,8 @@ func NewStall(clock actor.Clock, timeout time.Duration, progress func() uint64) 
 	return &Stall{idle: Idle(clock, timeout, progress), progress: progress}
 }
 
-// Mark returns the mark for a queue that gets its first message now.
+// Mark returns the value that a queue must save when it becomes non-empty, and later pass to
+// [Stall.Timeout].
 func (s *Stall) Mark() Mark {
 	if s == nil {
 		return 0
@@ -34,7 +38,9 @@ func (s *Stall) Mark() Mark {
 	return Mark(s.stalls.Load())
 }
 
-// Timeout returns the argument for [Waiters.Wait], for the queue with a mark.
+// Timeout returns the timeout to pass to [Waiters.Wait], for a queue that saved the mark since. It
+// returns nil, so that the sender doesn't wait, if a wait has timed out since that mark and there
+// has been no progress.
 func (s *Stall) Timeout(since Mark) After {
 	if s == nil || since != s.Mark() && s.at.Load() == s.progress()+1 {
 		return nil
@@ -48,7 +54,8 @@ func (s *Stall) Timeout(since Mark) After {
 	}
 }
 
-// Reset makes senders wait again, because one of the queues has passed messages on. It prolongs no current wait.
+// Reset clears the stalled state, so that senders wait again. Call it when one of the queues has
+// forwarded a message. It doesn't extend waits that are in progress.
 func (s *Stall) Reset() {
 	if s != nil && s.at.Load() != 0 {
 		s.at.Store(0)

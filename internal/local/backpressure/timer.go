@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// After calls a function once a queue has made no progress for as long as its senders wait.
+// After starts the timer that limits a wait for a full queue. The timer calls the given function
+// when the blocked senders should give up.
 type After func(func()) actor.Timer
 
 // Idle returns an After that fires once progress has returned the same value for the timeout. It checks once per
@@ -28,7 +29,7 @@ func Idle(clock actor.Clock, timeout time.Duration, progress func() uint64) Afte
 	}
 }
 
-// idleTimer restarts while there is progress.
+// idleTimer calls f once the progress counter has stayed unchanged for a whole timeout.
 type idleTimer struct {
 	clock    actor.Clock
 	timeout  time.Duration
@@ -37,7 +38,7 @@ type idleTimer struct {
 
 	mu    sync.Mutex
 	seen  uint64
-	timer actor.Timer // nil: it has fired or was stopped
+	timer actor.Timer // timer of the next check; nil after firing or Stop
 }
 
 func (t *idleTimer) check() {

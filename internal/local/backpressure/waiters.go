@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Waiters are the senders that wait for room in one full queue. The lock of the queue guards the value. The zero
-// value is ready to use.
+// Waiters tracks the senders that are blocked on one full queue. It must be guarded by the queue's
+// lock. The zero value is ready to use.
 type Waiters struct {
 	gate    *actor.Latch
 	timer   actor.Timer
@@ -25,6 +25,8 @@ func (w *Waiters) Wait(mu *sync.Mutex, timeout After) *actor.Latch {
 		w.gate = gate
 		w.timer = timeout(func() {
 			mu.Lock()
+			// Release may have ended this wait just as the timer fired; the queue hasn't stalled
+			// then.
 			if w.gate == gate {
 				w.gate, w.timer, w.stalled = nil, nil, true
 			}
@@ -35,11 +37,11 @@ func (w *Waiters) Wait(mu *sync.Mutex, timeout After) *actor.Latch {
 	return w.gate
 }
 
-// HaveGivenUp reports whether a wait has ended in vain, and there has been no room since.
+// HaveGivenUp reports whether a wait has timed out, and the queue has had no free capacity since.
 func (w *Waiters) HaveGivenUp() bool { return w.stalled }
 
-// Release records that there is room. It returns the latch to pass to [Open] after the caller has released the
-// lock; nil if no sender waits.
+// Release records that the queue has free capacity. It returns the latch of the blocked senders, or
+// nil if there are none. The caller must pass it to [Open] after releasing the queue's lock.
 func (w *Waiters) Release() *actor.Latch {
 	gate := w.gate
 	if gate != nil {

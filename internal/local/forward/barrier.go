@@ -2,7 +2,8 @@ package forward
 
 import "github.com/troupe-go/troupe/actor"
 
-// barrier opens when the entries up to a number have left the queue.
+// barrier holds a latch that opens when all entries with sequence numbers up to last have left the
+// queue.
 type barrier struct {
 	last   uint64
 	passed *actor.Latch
@@ -25,7 +26,8 @@ func (q *Queue[T]) Barrier() *actor.Latch {
 	return passed
 }
 
-// passBarriers collects the barriers that have no entry ahead of them any more.
+// passBarriers finds the barriers whose entries have all left the queue, and adds their latches to
+// after, to be opened once the lock is released.
 func (q *Queue[T]) passBarriers(after *effects[T]) {
 	for len(q.barriers) > 0 && (len(q.entries) == 0 || q.entries[0].number > q.barriers[0].last) {
 		after.latches = append(after.latches, q.barriers[0].passed)
@@ -33,8 +35,8 @@ func (q *Queue[T]) passBarriers(after *effects[T]) {
 	}
 }
 
-// AfterReceipt calls f when the messages that this node has sent to the node of an actor have arrived there, or are
-// lost. f runs on a timer, so it may send.
+// AfterReceipt calls f when all messages sent so far to the node of the actor to have arrived there
+// or are lost. f is called from a timer, so it may safely send messages.
 func AfterReceipt(sys *actor.System, to actor.PID, f func()) {
 	actor.Receipt(to).Notify(func() { sys.Clock().AfterFunc(0, f) })
 }

@@ -9,72 +9,88 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
-// Message is what waits in a [Queue].
+// Message is the constraint for the elements of a [Queue].
 type Message interface {
 	// Parts returns the user's message and its sender.
 	Parts() (msg any, from actor.PID)
 }
 
-// Target takes the messages of a forwarding queue. If the way is full, the target returns a latch that opens when there
-// is room. If the way is unknown, the target returns [ErrHold]. Otherwise the target has accepted or dropped the message.
+// Target is the function to which a [Queue] forwards its messages. Under backpressure, it returns a
+// latch that opens when there is free capacity. If the destination is unknown, it returns
+// [ErrHold]. Any other result means that it has accepted or dropped m.
 //
-// queued says that the message has waited, and its sender has gone. The target has to send it as a patient sender would.
+// queued is true if m has waited in the queue, so that its sender's call has already returned. The
+// target must then send m as a sender that may block, so that backpressure yields a latch instead
+// of dropping m.
 type Target[T Message] func(m T, queued bool) (retry *actor.Latch, err error)
 
-// ErrHold is the result of a [Target] that makes the queue keep the message, and hold until the next [Queue.Open].
+// ErrHold is returned by a [Target] that doesn't know where to send a message. The queue keeps the
+// message, and stops forwarding until the next [Queue.Open].
 var ErrHold = errors.New("the way of the message is unknown")
 
-// StallAfter is how long patient senders usually wait for a full queue in which nothing moves.
+// StallAfter is the usual time after which blocked senders give up on a full queue that makes no
+// progress.
 const StallAfter = 3 * time.Second
 
-// Config is what a component supplies. System and Drop are required.
+// Config holds the settings of a [Queue]. System and Drop are required.
 type Config[T Message] struct {
+	// System is the actor system that provides the clock and the memory budget.
 	System *actor.System
-	// Drop makes a message a dead letter, and returns the error for its sender.
+	// Drop reports m as a dead letter, and returns the error for its sender.
 	Drop func(m T, reason actor.DropReason) error
 
-	// Max is how many messages may wait. Asks may exceed Max until they amount to a quarter of Max.
+	// Max is the maximum number of queued messages. Asks have an additional reserve of Max/4, so
+	// that tells can't crowd them out.
 	Max int
 	// Evict makes a full queue drop its oldest message instead of the new message.
 	Evict bool
-	// Admitted says that the node has admitted the messages before. Their bytes are counted, but never refused.
+	// Admitted specifies that the node has already accepted the queue's messages. They count
+	// towards the memory budget, but are never refused for exceeding it.
 	Admitted bool
-	// Room replaces the three fields above, for a queue that shares its bounds with other queues.
+	// Room enforces limits that this queue shares with other queues. If it is set, Max, Evict and
+	// Admitted are ignored.
 	Room Room[T]
 
-	// BlockThreshold is the length from which patient senders wait although there is room. 0 means no such length.
+	// BlockThreshold is the queue length from which senders that may block have to wait, even
+	// though the queue isn't full. 0 disables the threshold.
 	BlockThreshold int
-	// Stall ends the wait of patient senders for a holding queue. With nil they don't wait for a holding queue.
+	// Stall limits how long senders block on a queue that is holding its messages instead of
+	// forwarding them. If it is nil, senders don't block on such a queue.
 	Stall *backpressure.Stall
 
-	// Resume is called on a timer when a forwarding queue can continue. It has to lead to Flush, Open or Hold. The
-	// default calls Flush. An owner sets Resume if its target must run under the owner's lock, or on its turn.
+	// Resume is called from a timer when an interrupted flush can continue. It must cause a call of
+	// Flush, Open or Hold. The default calls Flush. Set Resume if the target must run under a lock
+	// of the queue's owner, or in the owner's turn.
 	Resume func()
-	// Gauges may be shared by the queues of a component, or nil.
+	// Gauges receives the queue's statistics. Several queues may share it, and it may be nil.
 	Gauges *Gauges
 }
 
-// Room limits the messages of several queues together. A queue calls the methods under its lock.
+// Room enforces a capacity limit that several queues share. A queue holds its lock while it calls
+// the methods.
 type Room[T Message] interface {
-	// Reserve makes room for m behind so many messages, or returns why there is no room.
+	// Reserve reserves capacity for m in a queue that already holds length messages. If there is
+	// none, it returns false and the reason for dropping m.
 	Reserve(m *T, length int) (reason actor.DropReason, fits bool)
-	// Release frees the room of a message that no longer waits.
+	// Release frees the capacity that was reserved for m, when m leaves the queue.
 	Release(m *T)
-	// Emptied says that the queue has no messages any more.
+	// Emptied is called when the queue has become empty.
 	Emptied()
 }
 
-// Gauges describe one or more queues.
+// Gauges holds the combined statistics of one or more queues.
 type Gauges struct {
 	// Queued is the number of waiting messages.
 	Queued atomic.Int64
-	// Paced is the number of queues that wait for room on a connection.
+	// Paced is the number of queues that are waiting for free capacity on a connection.
 	Paced atomic.Int64
-	// Moved changes whenever messages make progress. An owner may add its own signs of progress.
+	// Moved is a progress counter that grows with each forwarded message. The owner of the queues
+	// may also increment it for other kinds of progress.
 	Moved atomic.Uint64
 }
 
-// Stall returns the usual Config.Stall: senders wait until nothing has moved for [StallAfter].
+// Stall returns the usual value for Config.Stall: blocked senders give up when g.Moved hasn't
+// changed for [StallAfter].
 func (g *Gauges) Stall(sys *actor.System) *backpressure.Stall {
 	return backpressure.NewStall(sys.Clock(), StallAfter, g.Moved.Load)
 }

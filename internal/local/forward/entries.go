@@ -8,16 +8,19 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
-// Prepend puts messages ahead of all waiting messages, except one that the target is getting. The node has accepted the
-// messages before, so no bound refuses them; with a Config.Room, the caller has reserved their room. Inherited messages
-// count towards Config.Max from now on.
+// Prepend inserts older ahead of all queued messages, except one that is being passed to the
+// target. The node has already accepted these messages, so no limit applies; with a Config.Room,
+// the caller must have reserved their capacity. Messages that were added with [Queue.Inherit] count
+// towards Config.Max after this call.
 func (q *Queue[T]) Prepend(older ...T) { q.insert(q.newEntries(older), false) }
 
-// Inherit is Prepend for a backlog that arrives message by message: m goes behind the earlier inherited messages. Inherited
-// messages don't count towards Config.Max, and aren't evicted.
+// Inherit adds one message of an older backlog that arrives piecemeal. It inserts m after the
+// previously inherited messages, and ahead of the queue's other messages. Inherited messages don't
+// count towards Config.Max, and aren't evicted.
 func (q *Queue[T]) Inherit(m T) { q.insert([]entry[T]{q.newEntry(m)}, true) }
 
-// InheritUncounted is Inherit for a message whose bytes the owner bounds. Those bytes take no room from the node's mailboxes.
+// InheritUncounted is like [Queue.Inherit], but doesn't charge m to the node's memory budget for
+// mailboxes. The caller must limit the size of such messages itself.
 func (q *Queue[T]) InheritUncounted(m T) {
 	e := q.newEntry(m)
 	e.bytes = 0
@@ -55,7 +58,8 @@ func (q *Queue[T]) insert(older []entry[T], inherited bool) {
 	}
 }
 
-// ownInherited makes ordinary entries of the inherited entries, which lie before end.
+// ownInherited clears the inherited flag of q.entries[:end], so that these entries count towards
+// Config.Max.
 func (q *Queue[T]) ownInherited(end int) {
 	for i := range end {
 		q.count(&q.entries[i], -1)
@@ -64,7 +68,8 @@ func (q *Queue[T]) ownInherited(end int) {
 	}
 }
 
-// firstMovable returns the index of the first entry that the target isn't getting.
+// firstMovable returns the index of the first entry that may be moved or removed: 1 while a flush
+// is passing entry 0 to the target, and otherwise 0.
 func (q *Queue[T]) firstMovable() int {
 	if q.flush.running {
 		return 1
@@ -72,8 +77,8 @@ func (q *Queue[T]) firstMovable() int {
 	return 0
 }
 
-// endOfInherited returns the index behind the inherited entries. At most one other entry precedes them: the entry that
-// the target was getting when they came.
+// endOfInherited returns the index just after the entries added by [Queue.Inherit]. At most one
+// other entry precedes them: the one that was being passed to the target when they were inserted.
 func (q *Queue[T]) endOfInherited() int {
 	if (q.inherited > 0 || q.flush.running) && !q.entries[0].inherited {
 		return q.inherited + 1
@@ -81,7 +86,7 @@ func (q *Queue[T]) endOfInherited() int {
 	return q.inherited
 }
 
-// First returns the oldest message.
+// First returns the message at the front of the queue, or false if the queue is empty.
 func (q *Queue[T]) First() (m T, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -102,9 +107,10 @@ func (q *Queue[T]) Messages() []T {
 	return all
 }
 
-// Remove takes the messages that match out of the queue, except one that the target is getting. match runs under the
-// lock of the queue, for the messages in order; nil matches all. With a Config.Room, the caller takes over the room of
-// the removed messages.
+// Remove removes and returns the messages for which match returns true, except one that is being
+// passed to the target. match is called in queue order with the queue's lock held; nil matches all
+// messages. With a Config.Room, the caller becomes responsible for releasing the capacity of the
+// removed messages.
 func (q *Queue[T]) Remove(match func(T) bool) (removed []T) {
 	var after effects[T]
 	defer q.carryOut(&after)
@@ -154,7 +160,8 @@ func (q *Queue[T]) discard(i int, reason actor.DropReason, after *effects[T]) {
 	q.removeAt(i, after)
 }
 
-// removeAt removes an entry, and frees its room. The shorter side closes the gap: an evicted entry may lie behind a long backlog.
+// removeAt removes entry i and releases its capacity. It shifts whichever side of the slice is
+// shorter, because an evicted entry may follow a long inherited backlog.
 func (q *Queue[T]) removeAt(i int, after *effects[T]) {
 	e := &q.entries[i]
 	if q.cfg.Room != nil {
@@ -172,7 +179,8 @@ func (q *Queue[T]) removeAt(i int, after *effects[T]) {
 	q.shrunk(after)
 }
 
-// shrunk does what follows the removal of entries.
+// shrunk must be called after entries are removed. It collects the barriers that have been passed
+// and, if the queue is empty, resets its state.
 func (q *Queue[T]) shrunk(after *effects[T]) {
 	q.passBarriers(after)
 	if len(q.entries) > 0 {
@@ -206,7 +214,8 @@ func (q *Queue[T]) bytesOf(e *entry[T]) *overload.Queue {
 	return &q.tellBytes
 }
 
-// publish lets senders bypass a queue that forwards and is empty.
+// publish updates q.direct, the lock-free fast path by which senders call the target directly while
+// the queue is forwarding and empty.
 func (q *Queue[T]) publish() {
 	direct := q.target
 	if len(q.entries) > 0 {
@@ -224,12 +233,12 @@ func (q *Queue[T]) wake(after *effects[T]) {
 	}
 }
 
-// effects is what an operation does after it has released the lock.
+// effects collects the actions that a queue operation must postpone until it has released the lock.
 type effects[T Message] struct {
 	drops   []drop[T]
 	latches []*actor.Latch
-	pause   uint64       // not 0: Resume is due
-	room    *actor.Latch // that the pause waits for, or nil
+	pause   uint64       // id of the interrupted flush to resume later; 0 if none
+	room    *actor.Latch // latch to wait for before resuming the flush; may be nil
 }
 
 type drop[T Message] struct {
@@ -242,7 +251,7 @@ func (q *Queue[T]) carryOut(after *effects[T]) {
 		q.resumeAfter(after.room, after.pause)
 	}
 	for _, d := range after.drops {
-		_ = q.cfg.Drop(d.m, d.reason) // the sender has gone
+		_ = q.cfg.Drop(d.m, d.reason) // the sender's call has returned, so nobody wants the error
 	}
 	backpressure.Open(after.latches...)
 }

@@ -7,28 +7,34 @@ import (
 )
 
 const (
-	// A flush forwards at most flushFactor times the messages that waited at its beginning, or minFlush messages. Then it
-	// continues later, so that other senders can't keep the flushing goroutine.
+	// One flush forwards at most flushFactor times the initial queue length, or minFlush messages
+	// if that is more. It then continues from a timer, so that other senders can't keep the
+	// flushing goroutine busy indefinitely.
 	flushFactor = 8
 	minFlush    = 1024
-	// flushStallAfter is how long patient senders wait for a target that doesn't return.
+	// flushStallAfter is how long blocked senders wait if a call of the queue's target doesn't
+	// return.
 	flushStallAfter = 10 * time.Second
 )
 
-// flushState is guarded by the lock of the queue.
+// flushState tracks the forwarding of queued messages to the target. It is guarded by Queue.mu.
 type flushState struct {
-	running bool   // a goroutine gives the first entry to the target
-	paced   bool   // a flush has been interrupted, and the queue hasn't been empty since
-	pauses  uint64 // identifies the latest interruption
+	running bool // whether a goroutine is passing the first entry to the target
+	// paced is set when a flush is interrupted, usually by backpressure. It is cleared when the
+	// queue becomes empty or stops forwarding.
+	paced  bool
+	pauses uint64 // count of interrupted flushes, used to ignore stale timers
 }
 
-// Open makes the queue forward to a target, and flushes. It does nothing if the queue is closed.
+// Open starts forwarding to target, and returns the result of [Queue.Flush]. It does nothing if the
+// queue is closed.
 func (q *Queue[T]) Open(target Target[T]) (resumes bool) {
 	q.setTarget(&target)
 	return q.Flush()
 }
 
-// Hold makes messages wait from now on. It doesn't wait for calls of the target that have begun.
+// Hold stops forwarding, so that messages wait in the queue. It doesn't wait for calls of the
+// target that are in progress.
 func (q *Queue[T]) Hold() { q.setTarget(nil) }
 
 func (q *Queue[T]) setTarget(target *Target[T]) {
@@ -47,7 +53,8 @@ func (q *Queue[T]) setTarget(target *Target[T]) {
 	q.publish()
 }
 
-// hold makes the senders that wait for a connection wait by the rules of a holding queue.
+// hold stops forwarding. It wakes the senders that were blocked by a full connection, because a
+// holding queue has different rules for blocking. The caller must hold q.mu.
 func (q *Queue[T]) hold(after *effects[T]) {
 	if q.flush.paced {
 		q.setPaced(false)
@@ -57,11 +64,12 @@ func (q *Queue[T]) hold(after *effects[T]) {
 	q.publish()
 }
 
-// Flush forwards messages on the caller's goroutine, as far as the target takes them. It returns at once if another
-// goroutine does so already. resumes says that Config.Resume will be called, unless the owner acts earlier.
+// Flush forwards queued messages on the caller's goroutine for as long as the target accepts them.
+// It returns at once if another goroutine is already flushing. resumes reports that the flush was
+// interrupted, and that Config.Resume will be called unless the owner intervenes first.
 func (q *Queue[T]) Flush() (resumes bool) { return q.run(true) }
 
-// IsPaced reports whether the messages wait for room on a connection.
+// IsPaced reports whether the queued messages are waiting for free capacity on a connection.
 func (q *Queue[T]) IsPaced() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -80,7 +88,7 @@ func (q *Queue[T]) run(evenIfPaced bool) (resumes bool) {
 	s := step[T]{target: q.target, m: q.entries[0].m, budget: max(minFlush, flushFactor*len(q.entries))}
 	q.mu.Unlock()
 	defer func() {
-		if s.inTarget { // the target has panicked or ended the goroutine, and loses only this message
+		if s.inTarget { // the target has panicked or called Goexit; skip only this message
 			s.budget = 0
 			q.settle(&s, nil, nil)
 		}
@@ -94,16 +102,17 @@ func (q *Queue[T]) run(evenIfPaced bool) (resumes bool) {
 	return resumes
 }
 
-// step is the next call of a flush.
+// step holds the state of a running flush, including the arguments for the next call of the target.
 type step[T Message] struct {
-	target   *Target[T] // nil: the flush is over
+	target   *Target[T] // target to call next; nil when the flush is over
 	m        T
 	budget   int
 	inTarget bool
-	moved    bool // the flush has forwarded a message
+	moved    bool // whether this flush has forwarded any message
 }
 
-// settle takes the target's result for the first entry, and prepares the next step.
+// settle processes retry and err, the target's results for the first entry, and updates s for the
+// next call. resumes reports that the flush was interrupted and will be resumed later.
 func (q *Queue[T]) settle(s *step[T], retry *actor.Latch, err error) (resumes bool) {
 	var after effects[T]
 	defer q.carryOut(&after)
@@ -141,9 +150,10 @@ func (q *Queue[T]) settle(s *step[T], retry *actor.Latch, err error) (resumes bo
 	return more
 }
 
-// pause arranges the call of Resume, for the time when room opens. room may be nil.
+// pause interrupts the flush, and arranges for Config.Resume to be called when the latch room
+// opens, or promptly if room is nil.
 func (q *Queue[T]) pause(room *actor.Latch, after *effects[T]) {
-	if !q.flush.paced { // senders may still wait by the rules of a holding queue, or have given up by those rules
+	if !q.flush.paced { // senders that blocked or gave up while the queue was holding must retry
 		q.wake(after)
 	}
 	q.setPaced(true)
@@ -152,7 +162,9 @@ func (q *Queue[T]) pause(room *actor.Latch, after *effects[T]) {
 	after.pause, after.room = q.flush.pauses, room
 }
 
-// resumeAfter calls Resume on a timer, because a latch opens on a goroutine that may hold a lock, or write to a connection.
+// resumeAfter resumes the flush once the latch room has opened, or promptly if room is nil. It goes
+// through a timer, because the goroutine that opens the latch may hold a lock or be a connection's
+// writer.
 func (q *Queue[T]) resumeAfter(room *actor.Latch, pause uint64) {
 	soon := func() { q.cfg.System.Clock().AfterFunc(0, func() { q.resume(pause) }) }
 	if room == nil {
@@ -187,8 +199,8 @@ func (q *Queue[T]) setPaced(paced bool) {
 	q.flush.paced = paced
 }
 
-// flushProgress changes while a forwarding queue moves. It also changes while the queue waits for a connection, which
-// has a timeout of its own.
+// flushProgress returns a counter that grows as long as the queue is forwarding messages. It also
+// grows while the queue waits for a full connection, because that wait has its own timeout.
 func (q *Queue[T]) flushProgress() uint64 {
 	if q.waitsForRoom.Load() {
 		return q.moved.Add(1)

@@ -12,43 +12,49 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Queue keeps the messages for one target. It is safe for concurrent use.
+// Queue buffers messages and forwards them in order to one [Target]. It is safe for concurrent use.
 type Queue[T Message] struct {
 	cfg     Config[T]
 	account *overload.Account
 
-	direct atomic.Pointer[Target[T]] // the target while the queue forwards and is empty
+	// direct is the target that senders may call without the lock. It is non-nil only while the
+	// queue is forwarding and empty.
+	direct atomic.Pointer[Target[T]]
 	length atomic.Int64
-	// The timer of waiting senders reads these two without the lock.
+	// moved is the queue's progress counter. It and waitsForRoom are atomic because the timer of
+	// blocked senders reads them without the lock.
 	moved        atomic.Uint64
 	waitsForRoom atomic.Bool
 
 	mu        sync.Mutex
-	target    *Target[T] // nil: the queue holds
+	target    *Target[T] // receiver of forwarded messages; nil while not forwarding
 	closed    bool
-	reason    actor.DropReason // of a closed queue
+	reason    actor.DropReason // reason with which a closed queue drops messages
 	entries   []entry[T]
-	inherited int    // entries that don't count towards Max
-	asks      int    // other entries that are asks
-	arrivals  uint64 // the number of the latest entry
-	// Asks have an account of their own, so that the bytes of tells can't exclude them.
+	inherited int    // number of entries added by Inherit, exempt from Config.Max
+	asks      int    // number of queued asks, excluding inherited entries
+	arrivals  uint64 // sequence number of the most recently appended entry
+	// tellBytes and askBytes track the memory of the queued tells and asks. They are separate so
+	// that tells can't crowd out asks.
 	tellBytes, askBytes overload.Queue
 
-	senders  backpressure.Waiters
-	since    backpressure.Mark // of the message that found the queue empty
+	senders backpressure.Waiters
+	// since is the stall count at the moment when the queue last became non-empty. It shows whether
+	// a stall happened before or after that moment.
+	since    backpressure.Mark
 	barriers []barrier
 	flush    flushState
 }
 
 type entry[T Message] struct {
 	m         T
-	number    uint64 // 0 for an entry that was put ahead of other entries
+	number    uint64 // arrival sequence number; 0 if added by Prepend or Inherit
 	bytes     int64
 	ask       bool
 	inherited bool
 }
 
-// New returns a queue that holds.
+// New returns an empty queue, which keeps its messages until [Queue.Open] is called.
 func New[T Message](cfg Config[T]) *Queue[T] {
 	q := &Queue[T]{cfg: cfg}
 	q.account = access.System(cfg.System).Account
@@ -58,25 +64,25 @@ func New[T Message](cfg Config[T]) *Queue[T] {
 	return q
 }
 
-// Len returns how many messages wait, including a message that the target is getting.
+// Len returns the number of queued messages, including one that is being passed to the target.
 func (q *Queue[T]) Len() int { return int(q.length.Load()) }
 
-// OwnLen is Len without the messages of [Queue.Inherit].
+// OwnLen returns the number of queued messages, excluding those added with [Queue.Inherit].
 func (q *Queue[T]) OwnLen() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.entries) - q.inherited
 }
 
-// SetMax changes Config.Max. Messages that wait already stay.
+// SetMax sets Config.Max to n. Messages that are already queued are kept.
 func (q *Queue[T]) SetMax(n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.cfg.Max = n
 }
 
-// Send passes a message to the target if the queue forwards and is empty, and takes no lock in that case. Otherwise
-// Send is [Queue.Push].
+// Send passes m straight to the target, without locking, if the queue is forwarding and empty.
+// Otherwise it behaves like [Queue.Pass].
 func (q *Queue[T]) Send(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	if target := q.direct.Load(); target != nil {
 		retry, err = (*target)(m, false)
@@ -87,7 +93,8 @@ func (q *Queue[T]) Send(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	return q.Pass(m, mayBlock)
 }
 
-// Pass is [Queue.Push] that also forwards the message, unless the queue holds or waits for room.
+// Pass appends m like [Queue.Push] and then flushes, unless the queue is holding or is waiting for
+// a full connection.
 func (q *Queue[T]) Pass(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	retry, err = q.Push(m, mayBlock)
 	if err == nil {
@@ -96,8 +103,9 @@ func (q *Queue[T]) Pass(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	return retry, err
 }
 
-// Push appends a message, and doesn't forward it. If there is no room, a patient sender gets a latch, keeps the message,
-// and tries again when the latch opens. Otherwise a message without room is dropped.
+// Push appends m without forwarding it. If the queue is full and mayBlock is set, Push returns a
+// latch; the caller keeps m and tries again when the latch opens. If mayBlock is false or the queue
+// has stalled, a message that doesn't fit is dropped.
 func (q *Queue[T]) Push(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	retry, reason, fits := q.TryPush(m, mayBlock)
 	switch {
@@ -109,10 +117,12 @@ func (q *Queue[T]) Push(m T, mayBlock bool) (retry *actor.Latch, err error) {
 	return nil, nil
 }
 
-// TryPush is Push that leaves a message without room to the caller.
+// TryPush is like [Queue.Push], but never drops m. fits reports whether m was queued. If it wasn't,
+// either retry is a latch to wait for, or reason explains the refusal.
 func (q *Queue[T]) TryPush(m T, mayBlock bool) (retry *actor.Latch, reason actor.DropReason, fits bool) {
 	e := q.newEntry(m)
 	var after effects[T]
+	// Deferred first, so that it runs after the lock is released.
 	defer q.carryOut(&after)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -145,7 +155,8 @@ func (q *Queue[T]) canEvict() bool {
 	return q.cfg.Evict && q.cfg.Max > 0 && q.endOfInherited() < len(q.entries)
 }
 
-// append adds an entry at the end, unless there is no room for its bytes.
+// append adds e at the end of the queue. If the memory budget or Config.Room refuses e, it returns
+// the reason and false.
 func (q *Queue[T]) append(e entry[T]) (reason actor.DropReason, fits bool) {
 	last := len(q.entries)
 	if last == 0 {
@@ -163,7 +174,8 @@ func (q *Queue[T]) append(e entry[T]) (reason actor.DropReason, fits bool) {
 	return 0, true
 }
 
-// wait returns the latch for a patient sender, or nil if the sender shouldn't wait.
+// wait returns the latch on which a sender should block, or nil if the sender shouldn't wait. The
+// caller must hold q.mu.
 func (q *Queue[T]) wait() *actor.Latch {
 	if q.target != nil {
 		return q.senders.Wait(&q.mu, backpressure.Idle(q.cfg.System.Clock(), flushStallAfter, q.flushProgress))
@@ -171,7 +183,8 @@ func (q *Queue[T]) wait() *actor.Latch {
 	return q.senders.Wait(&q.mu, q.cfg.Stall.Timeout(q.since))
 }
 
-// newEntry measures a message. That may call code of the program, so the caller doesn't hold the lock.
+// newEntry returns a queue entry for m, with its size. Measuring the size may call user code, so
+// the caller must not hold q.mu.
 func (q *Queue[T]) newEntry(m T) entry[T] {
 	e := entry[T]{m: m}
 	if q.cfg.Room == nil {
@@ -192,7 +205,8 @@ func (q *Queue[T]) hasRoom(e entry[T]) bool {
 	return length-min(q.asks, reserve) < q.cfg.Max
 }
 
-// reserve counts the bytes of a new entry, or returns why the entry doesn't fit. The entry is the last in q.entries.
+// reserve charges e, the last entry in q.entries, to the memory budget or to Config.Room. length is
+// the number of entries ahead of e. If e doesn't fit, reserve returns the reason and false.
 func (q *Queue[T]) reserve(e *entry[T], length int) (reason actor.DropReason, fits bool) {
 	if q.cfg.Room != nil {
 		return q.cfg.Room.Reserve(&e.m, length)

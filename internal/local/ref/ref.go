@@ -5,7 +5,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/contract"
 )
 
-// The types of the contract.
+// The generic types of package contract, instantiated with the types of package actor.
 type (
 	Ref         = contract.Ref[actor.PID, actor.Latch]
 	Envelope    = contract.Envelope[actor.PID]
@@ -13,13 +13,13 @@ type (
 	Explanation = contract.Explanation[actor.PID]
 )
 
-// New returns a virtual ref that leads to r.
+// New returns a virtual ref with the given path whose messages are handled by r.
 func New[R Ref](sys *actor.System, path string, r R) actor.PID {
 	return sys.NewRef(path, handler[R]{r})
 }
 
-// Init is [New] for a ref that is part of its implementation. It allocates nothing if R is a pointer. The ref gets
-// its path from Traits.Named.
+// Init is like [New], but initialises v in place, so that v can be a field of its implementation r.
+// It allocates nothing if R is a pointer. The ref's path is provided by Traits.Named.
 func Init[R Ref](v *actor.VirtualRef, sys *actor.System, r R) { v.Init(sys, handler[R]{r}) }
 
 // Of returns the implementation of a ref, or the zero value if that isn't an R.
@@ -28,18 +28,20 @@ func Of[R Ref](pid actor.PID) R {
 	return h.ref
 }
 
-// handler carries a Ref through the exported API of package actor.
+// handler wraps a [Ref] so that it can be passed to the exported API of package actor.
 type handler[R Ref] struct{ ref R }
 
 func (h handler[R]) Contract() Ref { return h.ref }
 
-// Deliver serves programs that call the result of actor.HandlerOf.
+// Deliver sends msg through the wrapped ref. It exists for programs that obtain the handler with
+// actor.HandlerOf and call it directly.
 func (h handler[R]) Deliver(msg any, from actor.PID) error {
 	_, err := h.ref.Send(Envelope{Msg: msg, From: from})
 	return err
 }
 
-// Explained returns the explanation of a ref with one next hop.
+// Explained returns the [Explanation] for a ref that forwards to the single receiver next. cause is
+// the reason why messages are delayed, or nil.
 func Explained(next actor.PID, cause error) Explanation {
 	return Explanation{Cause: cause, Hops: []actor.PID{next}}
 }

@@ -7,10 +7,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
-// ErrClientBehind accompanies the latch of a client's actor, for which a topic doesn't wait.
+// ErrClientBehind is returned with the retry latch when the backpressure comes from an actor on a
+// client. Topics test for it, because they don't wait for slow clients.
 var ErrClientBehind = fmt.Errorf("%w: the client is behind", actor.ErrBackpressure)
 
-// Pass sends a message on to any ref, in the mode of its envelope. Its results are those of [contract.Ref.Send].
+// Pass forwards e to any kind of ref, honouring e.MayBlock and e.AtOnce. The results are as for
+// [contract.Ref.Send].
 func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
 	switch {
 	case e.MayBlock:
@@ -21,7 +23,7 @@ func Pass(to actor.PID, e Envelope) (retry *actor.Latch, err error) {
 	return nil, to.TellFrom(e.Msg, e.From)
 }
 
-// Tell sends a message, and blocks while the way is full, as actor.Ref.Tell does.
+// Tell sends e and blocks under backpressure, as actor.Ref.Tell does.
 func Tell(to actor.PID, e Envelope) error {
 	e.MayBlock = true
 	retry, err := Pass(to, e)

@@ -8,29 +8,34 @@ import (
 )
 
 const (
-	// maxSpill is how many other receivers are tried for one message.
+	// maxSpill is the maximum number of alternative receivers that are tried for one message.
 	maxSpill = 64
-	// recheckAfter is when a sender looks again at receivers that weren't ready. A mailbox doesn't signal its progress.
+	// recheckAfter is how long a blocked sender waits before it checks again on receivers that
+	// weren't keeping up. It has to poll, because a mailbox doesn't signal its progress.
 	recheckAfter = 10 * time.Millisecond
 )
 
-// Choice is a set of receivers of which any may get a message.
+// Choice is a set of interchangeable receivers, to which a message can be diverted when the first
+// choice applies backpressure.
 type Choice struct {
 	// Count is the number of receivers. The search begins at the receiver with the index First.
 	Count, First int
-	// IsReady reports whether a receiver keeps up; see handle.Refs.
+	// IsReady reports whether receiver i is keeping up: its connection works, or its mailbox is
+	// short.
 	IsReady func(i int) bool
-	// Send passes the message to a receiver, for a patient sender.
+	// Send tries to send the message to receiver i, and returns a retry latch under backpressure.
 	Send func(i int) (retry *actor.Latch, err error)
 }
 
-// Spill passes the message to the first ready receiver that has room, and reports whether there was such a receiver.
+// Spill sends the message to the first ready receiver that has free capacity, and reports whether
+// it found one.
 func (c Choice) Spill() (sent bool, err error) {
 	return c.spill(func(*actor.Latch) {})
 }
 
-// SpillOrWait is Spill for a sender that waits. full is the latch of the receiver that was chosen first. If no receiver
-// takes the message, SpillOrWait returns a latch that opens when any receiver may have room.
+// SpillOrWait is like [Choice.Spill], for a sender that may block. full is the retry latch of the
+// receiver that was chosen first. If no receiver accepts the message, SpillOrWait returns a latch
+// that opens when any of them may have free capacity.
 func (c Choice) SpillOrWait(clock actor.Clock, full *actor.Latch) (retry *actor.Latch, err error) {
 	latches := []*actor.Latch{full}
 	sent, err := c.spill(func(l *actor.Latch) { latches = append(latches, l) })
@@ -50,7 +55,8 @@ func (c Choice) SpillOrWait(clock actor.Clock, full *actor.Latch) (retry *actor.
 	return anyRoom, actor.ErrBackpressure
 }
 
-// spill calls skipped for each receiver that doesn't get the message: with its latch, or with nil if it isn't ready.
+// spill tries the receivers until one accepts the message. For each that doesn't, it calls skipped
+// with that receiver's retry latch, or with nil if the receiver isn't ready.
 func (c Choice) spill(skipped func(*actor.Latch)) (sent bool, err error) {
 	stride := max(1, c.Count/maxSpill)
 	for k := range min(c.Count, maxSpill) {

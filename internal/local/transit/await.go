@@ -11,32 +11,36 @@ import (
 	"github.com/troupe-go/troupe/internal/local/await"
 )
 
-// Outcome says how a wait has ended.
+// Outcome reports why [Await] has returned.
 type Outcome uint8
 
 // The outcomes of [Await].
 const (
 	Done      Outcome = iota // the transfer is complete
-	Stalled                  // nothing has moved for the transfer's stall limit
-	OutOfTime                // the budget is exhausted, or the context has ended
+	Stalled                  // the transfer has made no progress for Transfer.Stall
+	OutOfTime                // the stop budget is exhausted, or the context is done
 )
 
-// Transfer describes messages that are on their way.
+// Transfer describes a transfer of messages between nodes, for which a stopping node waits.
 type Transfer struct {
 	// What names the transfer in the error of [actor.System.Stop].
 	What string
 	// Done opens when the transfer is complete. It may be nil if IsDone is set.
 	Done *actor.Latch
-	// IsDone is polled in place of Done, for a state that nothing announces.
+	// IsDone reports whether the transfer is complete. It is polled, and replaces Done if no event
+	// signals the completion.
 	IsDone func() bool
-	// Progress returns a number that changes while the transfer moves.
+	// Progress returns a counter that changes whenever the transfer makes progress.
 	Progress func() uint64
-	// Stall is how long Progress may stand still. It is raised to the [Silence] of the current phase. Default: the
-	// [Patience] of that phase.
+	// Stall is how long the transfer may make no progress before the wait is abandoned. A value
+	// below the [Silence] of the current shutdown phase is raised to that. Default: the [Patience]
+	// of that phase.
 	Stall time.Duration
-	// StallIsSetting says that the user has chosen Stall, so Stall isn't raised.
+	// StallIsSetting specifies that the user has configured Stall, so it applies even if it is
+	// shorter than the failure detector's timeout.
 	StallIsSetting bool
-	// Finite says that later messages can't prolong the transfer, so [Max] doesn't apply.
+	// Finite specifies that later messages can't prolong the transfer, so the time limit [Max]
+	// doesn't apply.
 	Finite bool
 	// CheckEvery is the time between two calls of IsDone and Progress. Default 100 ms.
 	CheckEvery time.Duration
@@ -57,8 +61,8 @@ func (t Transfer) stallLimit(sys *actor.System) time.Duration {
 	return max(t.Stall, Silence(sys, phase))
 }
 
-// unstatedLimit returns how long the wait may take if no budget is stated, or 0 for no limit. The transfer may stand
-// still before and after it moves for Max.
+// unstatedLimit returns the maximum duration of the wait if no stop budget is configured, or 0 for
+// no limit. It allows Max for the transfer itself, plus a pause of stall both before and after.
 func (t Transfer) unstatedLimit(stall time.Duration) time.Duration {
 	if t.Finite {
 		return 0
@@ -66,13 +70,13 @@ func (t Transfer) unstatedLimit(stall time.Duration) time.Duration {
 	return Max + 2*stall
 }
 
-// Await waits while a transfer moves. A task of [AddStopTask] passes a context without an end, so that the wait may
-// outlast the phase.
+// Await waits until t is complete, stalls or runs out of time. A task added with [AddStopTask]
+// passes a context that is never cancelled, so that the wait may outlast the phase's timeout.
 func Await(ctx context.Context, sys *actor.System, t Transfer) Outcome {
 	if t.isDone() {
 		return Done
 	}
-	var wake atomic.Pointer[actor.Latch] // ends the current pause
+	var wake atomic.Pointer[actor.Latch] // opened to cut the current sleep short
 	wake.Store(&actor.Latch{})
 	if t.Done != nil {
 		t.Done.Notify(func() { wake.Load().Open() })
@@ -85,6 +89,8 @@ func Await(ctx context.Context, sys *actor.System, t Transfer) Outcome {
 	seen, movedAt := t.Progress(), began
 	for {
 		pause := &actor.Latch{}
+		// Store the latch before checking isDone, so that a completion in between still ends the
+		// sleep.
 		wake.Store(pause)
 		now, progress := sys.Clock().Now(), t.Progress()
 		if progress != seen {
@@ -102,14 +108,16 @@ func Await(ctx context.Context, sys *actor.System, t Transfer) Outcome {
 			b.NoteCutOff(t.What)
 			return OutOfTime
 		}
-		_ = await.Wake(ctx, sys, pause, min(checkEvery, untilStalled)) // the next round finds the reason
+		_ = await.Wake(ctx, sys, pause, min(checkEvery, untilStalled)) // the next iteration checks ctx
 	}
 }
 
-// AwaitCall is [Await] for a transfer that is complete when call returns, so it sets t.Done. The context of call ends with
-// the wait, and AwaitCall returns after call.
+// AwaitCall runs call, and waits like [Await] for a transfer that is complete when call returns; it
+// sets t.Done itself. When the wait ends, it cancels the context of call and waits for call to
+// return.
 func AwaitCall(sys *actor.System, t Transfer, call func(context.Context)) Outcome {
-	// The deadline frees the asks of call from the ask timeout: their answers come behind the transfer.
+	// An explicit deadline replaces the default ask timeout. That would be too short, because the
+	// replies to the asks in call queue up behind the transfer.
 	ctx := ending.WithDeadline(sys.Clock().Now().Add(Limit(sys) + 3*t.stallLimit(sys)))
 	var returned actor.Latch
 	sys.Executor().Go(func() {

@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// ControlReceipts is the extension of an actor system through which remoting confirms control messages.
+// ControlReceipts is the function that remoting registers as a system extension in order to
+// implement [ControlReceipt].
 type ControlReceipts func(addrs []string) *actor.Latch
 
 // ControlReceipt returns a latch that opens when each of the nodes has read the control messages sent so far, or has no

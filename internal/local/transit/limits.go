@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
-// Max is how long a transfer may move if no budget is stated. It also limits a request whose answer follows a transfer.
+// Max is how long a transfer that keeps making progress may take if no stop budget is configured.
+// It is also the timeout of a request whose reply has to wait for a transfer.
 const Max = 2 * time.Minute
 
 func budgetOf(sys *actor.System) *budget.Budget { return access.System(sys).Budget }
@@ -18,11 +19,13 @@ func Limit(sys *actor.System) time.Duration {
 	return max(Max, sys.Config().StopBudget, budgetOf(sys).UntilDeadline(sys.Clock().Now()))
 }
 
-// SetSilence records how long the failure detector lets a node be silent.
+// SetSilence records d, the time for which a node may be silent before the failure detector
+// declares it unreachable.
 func SetSilence(sys *actor.System, d time.Duration) { budgetOf(sys).SetSilence(d) }
 
-// Silence returns how long a phase has to wait for a silent node: as long as the failure detector does, and 0 without a
-// cluster. If the phase has a configured timeout, half of that timeout remains for other work.
+// Silence returns how long a shutdown phase must wait for a node that doesn't respond: as long as
+// the failure detector does, or 0 without a cluster. If phase has a configured timeout, the result
+// is at most half of it, which leaves time for other work.
 func Silence(sys *actor.System, phase actor.Phase) time.Duration {
 	silence := budgetOf(sys).Silence()
 	configured := sys.Config().Shutdown[phase].Timeout
@@ -32,10 +35,12 @@ func Silence(sys *actor.System, phase actor.Phase) time.Duration {
 	return silence
 }
 
-// Patience returns how long a task of a phase waits without progress, unless the task has a limit of its own.
+// Patience returns the default time for which a task in the shutdown phase waits without seeing
+// progress.
 func Patience(sys *actor.System, phase actor.Phase) time.Duration {
 	return max(sys.PhaseTimeout(phase)/2, Silence(sys, phase))
 }
 
-// Remaining returns the time that the stop's budget leaves to the current phase, at most [Max].
+// Remaining returns how much of the stop budget is left for the current shutdown phase, at most
+// [Max].
 func Remaining(sys *actor.System) time.Duration { return budgetOf(sys).Allow(sys.Clock().Now(), Max) }

@@ -11,15 +11,17 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// AddStopTask is [actor.System.AddStopTask] for a task that its phase awaits beyond the timeout. The task must limit each
-// of its waits: by its context, which still ends with the timeout, by [Await], or by [Within].
+// AddStopTask is like [actor.System.AddStopTask], but the phase waits for task to return even after
+// the phase's timeout. The task must therefore limit each of its own waits: with its context, which
+// still expires at that timeout, with [Await], or with [Within].
 func AddStopTask(sys *actor.System, phase actor.Phase, name string, task func(context.Context) error) (cancel func() bool, err error) {
 	budgetOf(sys).MarkSelfLimited(budget.Task{Stage: string(phase), Name: name})
 	return sys.AddStopTask(phase, name, task)
 }
 
-// Within runs a step of a task with a timeout of its own, or with as much of that timeout as the budget allows. If the
-// budget interrupts the step, [actor.System.Stop] reports the step as what.
+// Within runs step, a part of a shutdown task, with a context that expires after timeout, or
+// earlier if the stop budget requires it. If the budget cuts the step short, the error of
+// [actor.System.Stop] includes the description in the parameter what.
 func Within(sys *actor.System, what string, timeout time.Duration, step func(context.Context) error) error {
 	b, now := budgetOf(sys), sys.Clock().Now()
 	allowed := b.Allow(now, timeout)
@@ -37,7 +39,8 @@ func Within(sys *actor.System, what string, timeout time.Duration, step func(con
 	return err
 }
 
-// AwaitTermination waits for the end of an actor until the deadline of ctx, which is the context of a step of [Within].
+// AwaitTermination waits until pid has stopped or the deadline of ctx has passed. ctx must be the
+// context that [Within] passes to its step.
 func AwaitTermination(ctx context.Context, sys *actor.System, pid actor.PID) error {
 	deadline, _ := ctx.Deadline()
 	for {

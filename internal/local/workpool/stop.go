@@ -11,10 +11,12 @@ import (
 // all still there to share those jobs.
 const StopWindow = time.Second
 
-// StopAdvice ends each log line about jobs that a stop has dropped.
+// StopAdvice is appended to each log message about jobs that were dropped because a node is
+// stopping.
 const StopAdvice = "to give the workers more time, set or raise actor.Config.StopBudget (system.stopBudget)"
 
-// Pool is the access of a stopping node to its own pool. The methods are safe for concurrent use.
+// Pool is the interface through which a stopping node winds down its own worker pool. The methods
+// are safe for concurrent use.
 type Pool interface {
 	// AnnounceStop reports to the routers that the node is stopping. The latch opens when all of
 	// them have confirmed that; see [Query.ConfirmsStop]. It may never open, so limit the wait.
@@ -42,7 +44,7 @@ type Backlog struct {
 	Failing bool
 }
 
-// LongestWaiting returns the most jobs that wait for one worker in particular.
+// LongestWaiting returns the largest number of jobs in any single worker's mailbox and stash.
 func (b Backlog) LongestWaiting() (most int) {
 	for _, w := range b.Busy { //det:ok the maximum has no order
 		most = max(most, w.Waiting)
@@ -58,32 +60,36 @@ type WorkerBacklog struct {
 	Processed uint64
 }
 
-// WorkOff follows the backlog of a stopping pool from one snapshot to the next. The zero value has
-// seen no snapshot.
+// WorkOff decides how long a stopping node waits for its workers, by comparing successive snapshots
+// of the pool's backlog. The zero value is ready to use.
 //
 // Waiting until all workers are idle at the same moment could take for ever, because jobs with keys
-// keep arriving until the node leaves. So a worker has finished once it was idle in any snapshot.
+// keep arriving until the node leaves. So a worker counts as finished once it was idle in any
+// snapshot.
 //
-// Each worker may receive one burst of jobs after it was idle, and one on top of its backlog. Further
-// bursts count as an endless stream, which waiting would only make longer.
+// The node also waits for one burst of jobs that a worker receives after it was idle, and for one
+// on top of its backlog. Further bursts are treated as an endless stream, for which waiting is
+// pointless.
 type WorkOff struct {
-	// unfinished is nil until the first snapshot in which the shared queue is empty.
+	// unfinished holds the backlog trend of each worker that hasn't finished. It is nil until a
+	// snapshot finds the shared queue empty.
 	unfinished map[actor.PID]trend
 	reopened   map[actor.PID]bool // the workers that have received a burst after they were idle
 }
 
-// trend follows the backlog of one worker.
+// trend tracks whether the backlog of one worker is shrinking.
 type trend struct {
-	low      WorkerBacklog // the latest low point
-	peak     int           // the most waiting jobs since then
-	hadBurst bool          // low has been raised once, after a burst
+	low      WorkerBacklog // snapshot at the latest minimum of the worker's backlog
+	peak     int           // largest number of waiting jobs since the latest minimum
+	hadBurst bool          // whether the one permitted burst of extra jobs has occurred
 }
 
 // burstJobs is the smallest change of a backlog that marks the beginning or the end of a burst.
 const burstJobs = 4
 
-// Observe returns whether jobs are waiting that are worth delaying the stop for, and whether any
-// worker still has to finish. othersStay specifies whether other nodes will take over the keys.
+// Observe records the snapshot b. waiting reports whether there are queued jobs that are worth
+// delaying the stop for, and busy whether any worker still has to finish. othersStay specifies
+// whether other nodes will take over this pool's keys.
 func (w *WorkOff) Observe(b Backlog, othersStay bool) (waiting, busy bool) {
 	if b.Queued > 0 {
 		w.unfinished = nil
