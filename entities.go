@@ -169,6 +169,8 @@ func startEntities[M any](n *Node, c *sharding.Config[M], journal persistence.Jo
 	return entities, nil
 }
 
+// describe records the sharding handle, the role and the command type of a started entity type.
+//
 //go:noinline
 func (t *entityType) describe(entities interface{ ShardOf(id string) int }, role string, commands reflect.Type) {
 	t.entities, t.role, t.commands = entities, role, commands
@@ -314,6 +316,8 @@ type storedType struct {
 	reminders    *entityReminders // service for Effect.Remind; nil if effects can't set reminders
 }
 
+// newStoredType describes the named persistent entity type. event is nil for a durable state.
+//
 //go:noinline
 func newStoredType(name string, state, event reflect.Type, cfg persistence.Config[any]) *storedType {
 	return &storedType{name: name, eventSourced: event != nil, state: state, event: cmp.Or(event, state), config: cfg}

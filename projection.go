@@ -35,10 +35,10 @@ type ProjectionConfig struct {
 }
 
 // Projection starts a projection that passes the events of an entity type to handle, in order and
-// at least once; see package persistence/projection. The parameter of is the entity type; if it is
-// nil, the Filter in the config selects the events. The projection runs on one node at a time, and
-// a cluster's projections are spread evenly over the nodes that have been ready at least once. The
-// offset is stored under name, which must never change.
+// at least once; see package persistence/projection. The parameter "of" is the entity type; if it
+// is nil, the Filter in the config selects the events. The projection runs on one node at a time,
+// and a cluster's projections are spread evenly over the nodes that have been ready at least once.
+// The offset is stored under name, which must never change.
 func Projection(n *Node, name string, of sharding.Region, handle func(ctx context.Context, events []projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	return startProjection(n, name, of, cfg, func() (projection.Target, error) { return n.atLeastOnce(handle) })

@@ -144,7 +144,7 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusRequestEntityTooLarge, "the request is too large"
 	case class == errclass.NotDone:
 		return http.StatusServiceUnavailable, "the service is overloaded or unavailable at the moment; the request had no effect"
-	case class == errclass.InDoubt: // the HTTP status of a write in doubt
+	case class == errclass.InDoubt:
 		return http.StatusServiceUnavailable, "the service is unavailable at the moment; the request may or may not have had its effect"
 	}
 	return http.StatusInternalServerError, "internal error"

@@ -121,8 +121,9 @@ func copyOf(v reflect.Value) reflect.Value {
 	return c
 }
 
-// culprit returns the first leaf that causes one of the error messages in wrong, together with that
-// message. It returns nil if changing a single leaf removes none of the errors.
+// culprit finds the setting that causes one of the validation errors in wrong. It returns the first
+// of leaves (the fields that were set) whose replacement removes an error, together with that
+// error's message. It returns nil if there is no such field.
 func culprit(leaves []leaf, wrong []string, validate func() error) (*leaf, string) {
 	for _, w := range wrong {
 		for i, l := range leaves {
