@@ -2,72 +2,86 @@
 // A message that is published to a [Topic] reaches all its subscribers. Publishers and subscribers
 // don't know each other, and topics needn't be created.
 //
+// # Usage
+//
+// Most programs need only [Topic.Subscribe] and [Topic.Publish]. Subscribers that join a group with
+// [Topic.SubscribeGroup] divide the messages among themselves. [Topic.Stream] subscribes code
+// outside actors, such as an HTTP handler.
+//
+// [Topic.Count] and [CountTopics] count subscribers and topics. [Topics] and [PublishTo] let
+// operators list topics and publish messages.
+//
+// To send to one actor by name, or to all actors with that name, register the actors under a
+// receptionist.ServiceKey and call its Send or SendToAll.
+//
 // # Guarantees
 //
 //   - A message reaches each subscriber at most once, and the messages of one publisher stay in
 //     order, with the exceptions that docs/concepts/delivery.md lists. In each subscriber group,
-//     one subscriber gets the message.
+//     one subscriber receives the message.
 //   - A message without subscribers doesn't count as lost: it has its own metric, and isn't counted
 //     as a dead letter. The message is still published as an actor.DeadLetter event.
-//   - Topics are typed: a subscriber only gets messages of its own type. Between nodes, the
-//     registered name identifies the type.
+//   - Topics are typed: a subscriber receives only messages of its own type. Between nodes, the
+//     wire name identifies the type.
 //   - A subscriber that stops is unsubscribed from all topics. An entity or a singleton stays
-//     subscribed until it is unsubscribed, and a publication starts the entity wherever it lives.
+//     subscribed until it is unsubscribed, and a publication starts the entity on its host.
 //   - A slow subscriber delays neither the publisher nor other subscribers. If its mailbox is full,
 //     its copy becomes a dead letter.
-//   - A [Stream] is subscribed on all reachable nodes when it is returned. A stream ends with
-//     [ErrGap] rather than skip messages for a slow reader, or continue after a partition.
+//   - When [Topic.Stream] returns, all reachable nodes know of the subscription. If its reader is
+//     too slow, or after a network partition, a [Stream] fails with [ErrGap] instead of skipping
+//     messages.
 //   - In a cluster, other nodes learn of a subscription within milliseconds, or within seconds if a
-//     message was lost. A publication travels once to each node with subscribers, however many
+//     message was lost. A publication is sent once to each node with subscribers, however many
 //     subscribers the node has, and once for each group.
 //
-// A topic retains no messages: a subscriber misses what is published before it subscribes, or while
-// its node is cut off. If no message may be lost, use package delivery.
+// A topic retains no messages: a subscriber misses those that are published before it subscribes,
+// or while its node is cut off. If no message may be lost, use package delivery.
 //
 // # Limits
 //
-//   - On a node that has just started and knows no remote subscriber, up to 10,000 messages wait up to
-//     10 s for the cluster's subscriptions.
-//   - A topic costs one small entry per node with subscribers, so a cluster can have many thousands of topics.
+//   - On a node that has just started and knows no remote subscriber, up to 10,000 messages wait up
+//     to 10 s for the cluster's subscriptions.
+//   - A topic costs one small entry per node with subscribers, so a cluster can have many thousands
+//     of topics.
 //   - A topic whose name, including the group, exceeds 4,096 bytes works only locally.
 //   - A group prefers its subscribers in the publisher's zone. A node of that zone whose connection
 //     has broken, or that has been silent for about a second, is chosen only if no other subscriber
 //     accepts the message.
 //   - A [Stream] doesn't detect messages that are lost in a crash or a brief disconnection.
-//   - In the simulator, end a stream with [Stream.Close], because cancelling a standard context starts a
-//     goroutine outside the simulation.
+//   - In the simulator, end a stream with [Stream.Close], because cancelling a standard context
+//     starts a goroutine outside the simulation.
 //
 // # Entities and singletons as subscribers
 //
-// The subscription of an entity's ref, a singleton's ref or the ref of a daemon's worker survives passivation,
-// moves and crashes. If an entity subscribes ctx.Self() instead, the subscription ends when that instance stops.
+// The subscription of an entity's ref, a singleton's ref or the ref of a daemon's worker survives
+// passivation, moves and crashes. If an entity subscribes ctx.Self() instead, the subscription ends
+// when that instance stops.
 //
 //   - The subscription is only in memory, and is lost once all nodes that know of it have stopped.
 //     Subscribing is idempotent, so subscribe at every start.
-//   - [Topic.Unsubscribe] has no effect if it races with Subscribe, or if the calling node hasn't learned
-//     of the subscription.
-//   - A crash can lose publications. Publications become dead letters if a buffer is full, if no reachable
-//     node has started the entity type, or if the subscribed worker no longer exists because its daemon was rescaled.
-//   - A node that hasn't started the entity type publishes through a relay node, and messages may be
-//     reordered when the relay changes.
+//   - [Topic.Unsubscribe] has no effect if it races with Subscribe, or if the calling node hasn't
+//     learned of the subscription.
+//   - A crash can lose publications. Publications become dead letters if a buffer is full, if no
+//     reachable node has started the entity type, or if the subscribed worker no longer exists
+//     because its daemon was rescaled.
+//   - A node that hasn't started the entity type publishes through another node that has. Messages
+//     may be reordered when it switches to a different one.
 //   - The subscription refers to the entity or singleton in the subscribing node's zone, unless
 //     Sharding.RefIn or singleton.Proxy names another zone.
-//   - Other virtual refs, such as the result of Sharding.ByID, stay subscribed only until their node stops.
+//   - Other virtual refs, such as the result of Sharding.ByID, stay subscribed only until their
+//     node stops.
 //
 // # Duties
 //
 //   - Call receptionist.Start on every node of a cluster that uses topics, before the first use.
-//     Otherwise a topic reaches only the subscribers in its own process, and the log says so.
-//   - Register the messages with the system's registry if they leave the process.
-//
-// # Tour
-//
-// [Topic.Subscribe] and [Topic.Publish] are all that most programs need. The subscribers of
-// [Topic.SubscribeGroup] share the messages. [Topic.Count] and [CountTopics] count subscribers and
-// topics. [Topics] and [PublishTo] let operators list topics and publish messages.
-//
-// [Topic.Stream] subscribes code outside actors, such as an HTTP handler.
-//
-// To send to one actor by name, or to all actors with that name, register the actors under a
-// receptionist.ServiceKey and call its Send or SendToAll.
+//     Otherwise a topic reaches only the subscribers in its own process, and a warning is logged.
+//   - Register the message types with the system's registry if messages are sent to other
+//     processes.
 package pubsub
+
+// This package is a typed layer over package internal/local/directory, which stores the
+// subscriptions and sends the messages. Only Stream has state of its own. It subscribes a virtual
+// ref that appends to a bounded queue, guarded by Stream.mu. Once a stream has ended it queues
+// nothing more, so a reader never sees a message that follows an overflow.
+//
+// Start reading with topic.go, then stream.go.

@@ -26,11 +26,13 @@ func CountTopics(ctx context.Context, s *actor.System) (int, error) {
 	return n, nil
 }
 
-// Topics returns topics with subscribers, sorted by key: those that come after the key after,
-// limit at most. A key is the name of the topic and the Go type of its messages, with a space
-// between them. The refs are the subscribers on this node, the entities and singletons, and one
-// actor for each other node that has subscribers. It is for operators. It doesn't start a receptionist, and blocks like
-// [actor.Ask].
+// Topics lists the topics that have subscribers, for operators. It returns at most limit topics,
+// sorted by key, and only those whose keys are greater than after. A key is the topic's name and
+// the Go type of its messages, separated by a space. Each topic's refs are the subscribers on this
+// node, the subscribed entities and singletons, and one actor for each other node that has
+// subscribers.
+//
+// Topics blocks like [actor.Ask]. It doesn't start a receptionist.
 func Topics(ctx context.Context, s *actor.System, after string, limit int) ([]receptionist.Registration, error) {
 	pid, err := receptionist.Started(s)
 	if err != nil || pid.IsZero() {
@@ -43,9 +45,9 @@ func Topics(ctx context.Context, s *actor.System, after string, limit int) ([]re
 	return page, nil
 }
 
-// PublishTo publishes a message to the topics with a name that take it: that for messages of its
-// own type, and that for any. It reports whether anybody has subscribed to one of them. Like
-// [Topics], it is for operators.
+// PublishTo publishes msg to a topic that is given by name only, for operators. It publishes to
+// both Topic[T](topic), where T is the dynamic type of msg, and Topic[any](topic). heard reports
+// whether either of them has subscribers.
 func PublishTo(ctx context.Context, s *actor.System, topic string, msg any) (heard bool, err error) {
 	pid, err := receptionist.Started(s)
 	if err != nil || pid.IsZero() {

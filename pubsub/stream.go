@@ -19,14 +19,15 @@ import (
 
 // Errors of a [Stream]. Test for them with errors.Is.
 var (
-	// ErrGap: the stream has ended because it would otherwise skip messages. Its buffer was full, or
-	// a member of the cluster was unreachable for a while. Open a new stream and read the state again.
+	// ErrGap means that the stream has ended because it would otherwise skip messages: its buffer
+	// was full, or a member of the cluster was unreachable for a while. Open a new stream, and then
+	// reload any state that you derive from the messages.
 	ErrGap = codec.NewError("troupe.pubsub.Gap", "publications were missed")
-	// ErrClosed: [Stream.Close] was called.
+	// ErrClosed means that [Stream.Close] was called.
 	ErrClosed = errors.New("the stream is closed")
 )
 
-// StreamConfig configures a [Stream]. The zero value is fit for production.
+// StreamConfig configures a [Stream]. The zero value is suitable for production.
 type StreamConfig struct {
 	// Buffer is how many messages may wait for the reader; one more ends the stream with [ErrGap].
 	// Default 1024. A higher value tolerates longer bursts, and lets a slow reader hold more memory.
@@ -40,18 +41,21 @@ type Stream[M any] struct {
 	dir   streamDirectory
 	key   directory.Key
 	ref   actor.PID
-	ctx   context.Context // limits the life of the stream
+	ctx   context.Context // context whose cancellation ends the stream
 	limit int
-	ready actor.Latch // ends the wait for the other nodes
+	// ready opens when the other nodes know of the subscription, or when the wait for them is
+	// abandoned.
+	ready actor.Latch
 
 	mu      sync.Mutex
 	queue   []M
-	readers []*actor.Latch // wait for a message
+	readers []*actor.Latch // one latch for each reader that is waiting for a message
 	ended   error
-	unwatch func() bool // stops watching ctx
+	unwatch func() bool // cancels the callback that ends the stream when ctx is done
 }
 
-// streamDirectory hides the generic containers of the directory from the packages that name a [Topic].
+// streamDirectory holds the methods of directory.Directory that a Stream uses. It is an interface
+// so that packages which use a [Topic] don't depend on the directory's generic container types.
 type streamDirectory interface {
 	OpenStream(topic directory.Key, ref actor.PID, s directory.Stream) error
 	CloseStream(topic directory.Key, ref actor.PID, s directory.Stream)
@@ -66,9 +70,10 @@ func openStreamDirectory(sys *actor.System) (streamDirectory, error) {
 	return dir, nil
 }
 
-// Stream subscribes to the topic until ctx ends or the stream is closed. It returns when the
-// subscription is in effect on all reachable nodes that have joined, so state that the caller reads afterwards, together
-// with the stream, has no gap. It waits for the other nodes for at most 10 s.
+// Stream subscribes to the topic until ctx is done or the stream is closed. It returns once all
+// reachable nodes that have joined the cluster know of the subscription, and fails if that takes
+// more than 10 s. The caller can therefore open a stream and then read the current state, without
+// missing an update in between.
 func (t Topic[M]) Stream(ctx context.Context, s *actor.System, cfg StreamConfig) (*Stream[M], error) {
 	stream := &Stream[M]{sys: s, key: t.key(s), ctx: ctx, limit: cmp.Or(cfg.Buffer, 1024)}
 	if err := stream.open(); err != nil {
@@ -119,12 +124,15 @@ func (s *Stream[M]) All() iter.Seq2[M, error] {
 	}
 }
 
-// Next returns the next message. If ctx ends first, Next returns the cause, and the stream stays
-// open: use that to send keep-alives.
+// Next waits for the next message and returns it. If ctx is done first, Next returns its cause and
+// the stream stays open, so a short timeout can be used to send keep-alives.
 //
-// Errors of a stream that has ended:
-//   - [ErrGap], or [actor.ErrStopped] with the reason why the node has ended, after the buffered messages
-//   - the cause of the stream's context, or [ErrClosed], at once
+// Once the stream has ended, Next returns an error:
+//
+//   - After a gap or the stop of the node, it first returns the buffered messages, and then
+//     [ErrGap], or [actor.ErrStopped] with the reason for the stop.
+//   - After [Stream.Close] or the cancellation of the stream's context, it returns [ErrClosed] or
+//     the context's cause at once.
 func (s *Stream[M]) Next(ctx context.Context) (M, error) {
 	for {
 		if s.ctx.Err() != nil {
@@ -144,7 +152,9 @@ func (s *Stream[M]) Next(ctx context.Context) (M, error) {
 	}
 }
 
-// take returns the next message, or the end of the stream, or else a latch that opens when there is either.
+// take returns the next buffered message or, if there is none, the error that has ended the stream.
+// If the stream is empty and still open, it returns a latch that opens when the caller should try
+// again.
 func (s *Stream[M]) take() (msg M, woken *actor.Latch, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,7 +174,8 @@ func (s *Stream[M]) take() (msg M, woken *actor.Latch, err error) {
 // Close ends the subscription and discards the buffered messages. Closing again has no effect.
 func (s *Stream[M]) Close() { s.end(ErrClosed, true) }
 
-// end ends the subscription. The first cause stays.
+// end cancels the subscription and wakes the readers, who receive the cause from the first call. If
+// discard is set, buffered messages are dropped.
 func (s *Stream[M]) end(cause error, discard bool) {
 	s.mu.Lock()
 	s.ended = cmp.Or(s.ended, cause)
@@ -188,7 +199,8 @@ func wake(readers []*actor.Latch) {
 	}
 }
 
-// streamInput is a stream as the directory and the publishers see it.
+// streamInput is the receiving side of a Stream. It implements the virtual ref that publishers send
+// to, and directory.Stream.
 type streamInput[M any] struct{ s *Stream[M] }
 
 func (in streamInput[M]) Send(e ref.Envelope) (*actor.Latch, error) {
@@ -213,7 +225,7 @@ func (s *Stream[M]) accept(published any, from actor.PID) error {
 	case s.ended != nil:
 	case len(s.queue) < s.limit:
 		s.queue, readers, s.readers = append(s.queue, msg), s.readers, nil
-	default: // ends under the lock, so that no later message follows the lost one
+	default: // end the stream under the lock, so that no message follows the lost one
 		overflow = fmt.Errorf("%w: the reader is more than %d messages behind; read faster, or raise StreamConfig.Buffer", ErrGap, s.limit)
 		s.ended = overflow
 	}

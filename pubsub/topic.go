@@ -22,24 +22,25 @@ func (t Topic[M]) key(s *actor.System) directory.Key {
 	return directory.NewKey(s.Registry(), directory.Topic, string(t), reflect.TypeFor[M]())
 }
 
-// Publish sends msg to all subscribers, and to one of each group. If there is nobody, it is
-// discarded. Publish never waits for a subscriber: the copy for a full mailbox becomes a dead
-// letter. Like [actor.Ref.Tell], it waits for a full connection as long as that node keeps
-// accepting messages.
+// Publish sends msg to all subscribers, and to one member of each subscriber group. If there are no
+// subscribers, msg is discarded. Publish never waits for a subscriber: the copy for a full mailbox
+// becomes a dead letter. Like [actor.Ref.Tell], it waits for a full connection as long as the other
+// node keeps accepting messages.
 func (t Topic[M]) Publish(s *actor.System, msg M) error {
 	return publish(s, t.key(s), msg, wire.Carried{})
 }
 
-// PublishContext is Publish for a message that carries the trace and the metadata of ctx; see [actor.Ref.TellContext].
+// PublishContext is like [Topic.Publish], but attaches the trace and the metadata of ctx to the
+// message; see [actor.Ref.TellContext].
 func (t Topic[M]) PublishContext(ctx context.Context, s *actor.System, msg M) error {
 	return publish(s, t.key(s), msg, carriedBy(ctx, s))
 }
 
-// Subscribe makes ref receive the published messages until it unsubscribes or stops. The
-// zero Ref is an [actor.ErrNoRecipient].
+// Subscribe makes ref receive the published messages until it unsubscribes or stops. It returns
+// [actor.ErrNoRecipient] if ref is the zero Ref.
 //
-// The ref of an entity or a singleton stays subscribed until it is unsubscribed, wherever it runs. A
-// publication starts an entity that isn't running.
+// The ref of an entity or a singleton stays subscribed until it is unsubscribed, wherever it runs.
+// A publication starts an entity that isn't running.
 func (t Topic[M]) Subscribe(s *actor.System, ref actor.Ref[M]) error {
 	if err := subscribe(s, t.key(s), ref.PID()); err != nil {
 		return fmt.Errorf("subscribe to topic %.100q: %w", string(t), err)
@@ -47,16 +48,16 @@ func (t Topic[M]) Subscribe(s *actor.System, ref actor.Ref[M]) error {
 	return nil
 }
 
-// Unsubscribe ends a subscription.
-// For an entity or a singleton, a node that has just started defers the call until it has the cluster's
+// Unsubscribe cancels the subscription of ref. If ref is an entity or a singleton and this node has
+// just started, the cancellation takes full effect once the node has received the cluster's
 // subscriptions.
 func (t Topic[M]) Unsubscribe(s *actor.System, ref actor.Ref[M]) error {
 	return unsubscribe(s, t.key(s), ref.PID())
 }
 
-// SubscribeGroup makes ref a subscriber that shares the work with others: of each published
-// message, one random subscriber of a group gets a copy. A topic can have many groups beside
-// its other subscribers, and an actor can be in several.
+// SubscribeGroup adds ref to a named group of subscribers that share the work: each published
+// message goes to one random member of the group. A topic can have many groups in addition to its
+// ordinary subscribers, and an actor can be in several groups.
 func (t Topic[M]) SubscribeGroup(s *actor.System, group string, ref actor.Ref[M]) error {
 	if err := subscribe(s, t.key(s).InGroup(group), ref.PID()); err != nil {
 		return fmt.Errorf("subscribe to topic %.100q in group %.100q: %w", string(t), group, err)
@@ -64,12 +65,12 @@ func (t Topic[M]) SubscribeGroup(s *actor.System, group string, ref actor.Ref[M]
 	return nil
 }
 
-// UnsubscribeGroup ends a subscription of [Topic.SubscribeGroup].
+// UnsubscribeGroup removes ref from a group that it has joined with [Topic.SubscribeGroup].
 func (t Topic[M]) UnsubscribeGroup(s *actor.System, group string, ref actor.Ref[M]) error {
 	return unsubscribe(s, t.key(s).InGroup(group), ref.PID())
 }
 
-// Count says who hears a topic.
+// Count holds the subscriber counts that [Topic.Count] returns.
 type Count struct {
 	// Subscribers is the number of subscribers on this node, those of groups included. Entities and
 	// singletons count on every node.
@@ -78,9 +79,9 @@ type Count struct {
 	Nodes int
 }
 
-// Count counts the subscribers. It blocks like [actor.Ask]. A node that hasn't received the cluster's
-// subscriptions yet doesn't report none: it waits for them until the deadline of ctx, or for 10 s
-// without one.
+// Count counts the topic's subscribers. It blocks like [actor.Ask]. If it finds none on a node that
+// hasn't received the cluster's subscriptions yet, it waits for those until the deadline of ctx, or
+// for 10 s if ctx has no deadline.
 func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
 	counted, err := count(ctx, s, t.key(s))
 	if err != nil {
@@ -89,8 +90,8 @@ func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
 	return Count(counted), nil
 }
 
-// The functions below call the system's directory, or send a message to the receptionist that the
-// program has chosen instead.
+// The functions below call the system's directory. If the program has installed its own
+// receptionist, they send that actor a message instead.
 
 func publish(s *actor.System, key directory.Key, msg any, carried wire.Carried) error {
 	d, custom, err := directory.Open(s, receptionist.Ref)
@@ -140,7 +141,9 @@ func count(ctx context.Context, s *actor.System, key directory.Key) (directory.C
 	return d.Count(ctx, key)
 }
 
-// carriedBy returns the trace and the metadata of ctx. Inlined into a generic method, it would expose the handle's types to users' packages.
+// carriedBy returns the trace and the metadata of ctx. It must not be inlined into the generic
+// methods of Topic, because that would expose internal types of the system's handle to users'
+// packages.
 //
 //go:noinline
 func carriedBy(ctx context.Context, s *actor.System) wire.Carried {

@@ -11,23 +11,29 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// A stream must know when the other nodes send it their publications. The distributed data can't tell:
-// a node that lists the subscription may still receive an earlier removal of it. So the subscribing
-// node asks each member to pin the subscription, which holds whatever the data says, until the data
-// has converged or the last local subscriber has gone.
+// A pubsub.Stream must know when all other nodes have begun to send it their publications. The
+// distributed data can't show that, because a node that lists the subscription may still receive an
+// earlier removal of it. So the subscribing node asks each member to pin the subscription: to
+// honour it regardless of the distributed data. A pin expires after pinLasts, which gives the data
+// time to converge, or ends when the last local subscriber has gone.
 const (
 	pinLasts = 30 * time.Second
-	// pinRetry is the delay before a member that hasn't pinned a subscription is asked again.
+	// pinRetry is the delay before a member that hasn't confirmed a stream's subscription is asked
+	// again.
 	pinRetry = 50 * time.Millisecond
-	// unpinnedGrace is how long the data gets to reach a member whose release has no pins.
+	// unpinnedGrace is how long a stream waits for its subscription to be replicated to a member
+	// whose release can't confirm subscriptions.
 	unpinnedGrace = 250 * time.Millisecond
 )
 
-// announcement is the state of a local subscription that a stream has waited for.
+// announcement tracks which members have confirmed this node's subscription to a topic, for the
+// streams that wait for it.
 type announcement struct {
-	key       directory.Key
-	waiters   []*actor.Latch
-	confirmed map[uint64]bool // by UID; false: the member has been asked
+	key     directory.Key
+	waiters []*actor.Latch
+	// confirmed has an entry, by UID, for each member that was asked to confirm the subscription.
+	// The value is true once it has done so.
+	confirmed map[uint64]bool
 }
 
 // Messages to the replicator from its own node.
@@ -36,7 +42,8 @@ type (
 		key  directory.Key
 		done *actor.Latch
 	}
-	// pinResult says that a member has the subscription, or has to be asked again.
+	// pinResult reports whether a member has confirmed a subscription. If it hasn't, it must be
+	// asked again.
 	pinResult struct {
 		of        *announcement
 		uid       uint64
@@ -44,11 +51,12 @@ type (
 	}
 )
 
-// announce opens m.done when all reachable members have the subscription.
+// announce opens m.done once all reachable members have confirmed this node's subscription to the
+// topic m.key.
 func (r *replicator) announce(ctx *actor.Context, m announce) {
 	r.sync(ctx)
 	element := subscribersElement(m.key)
-	if r.own.places[element] == nil { // the stream has ended, or its topic isn't shared
+	if r.own.places[element] == nil { // the stream has ended, or its topic isn't replicated
 		m.done.Open()
 		return
 	}
@@ -61,14 +69,16 @@ func (r *replicator) announce(ctx *actor.Context, m announce) {
 	r.advance(ctx, a)
 }
 
-// advanceAll follows a change of the members, or the arrival of the cluster's data.
+// advanceAll rechecks all subscriptions that await confirmation from other members. It is called
+// when the membership changes or the cluster's data has arrived.
 func (r *replicator) advanceAll(ctx *actor.Context) {
 	for _, element := range slices.Sorted(maps.Keys(r.announced)) {
 		r.advance(ctx, r.announced[element])
 	}
 }
 
-// advance asks the members that haven't been asked, and releases the waiters if all have confirmed.
+// advance asks the members that haven't been asked yet to confirm the subscription a. Once all
+// reachable members have confirmed it, it wakes the waiting streams.
 func (r *replicator) advance(ctx *actor.Context, a *announcement) {
 	maps.DeleteFunc(a.confirmed, func(uid uint64, _ bool) bool { return !r.members.all[uid].Reachable })
 	a.waiters = slices.DeleteFunc(a.waiters, (*actor.Latch).IsOpen)
@@ -96,7 +106,8 @@ func (r *replicator) advance(ctx *actor.Context, a *announcement) {
 	}
 }
 
-// isJoining reports whether a member of this zone gets no distributed data yet, which can last long.
+// isJoining reports whether node is a member of this zone with the status Joining. Such a member
+// receives no distributed data, possibly for a long time, so streams don't wait for it.
 func (r *replicator) isJoining(node directory.Node) bool {
 	m, ok := r.members.view.Member(membership.Node{Addr: node.Addr, UID: node.UID})
 	return ok && m.Status == membership.Joining
@@ -128,7 +139,8 @@ func (r *replicator) pinned(ctx *actor.Context, m pinResult) {
 	r.advance(ctx, m.of)
 }
 
-// withdraw releases the pins of an element that this node has just removed.
+// withdraw is called after this node has removed the subscription element. It tells the members
+// that were asked to pin the subscription to release it; see [pin].
 func (r *replicator) withdraw(ctx *actor.Context, element string) {
 	a := r.announced[element]
 	if a == nil || r.own.places[element] != nil {
@@ -143,7 +155,9 @@ func (r *replicator) withdraw(ctx *actor.Context, element string) {
 	}
 }
 
-// pin handles the request of another node. It refuses a node to which this node wouldn't publish yet.
+// pin handles another node's request to pin or unpin its subscription. It refuses to pin if this
+// node wouldn't publish to that node yet, because that node is unreachable or none of its data has
+// arrived.
 func (r *replicator) pin(ctx *actor.Context, m pin) {
 	key, valid := directory.Decode(m.Key)
 	p, element := r.peers[m.UID], subscribersElement(key)
@@ -170,7 +184,7 @@ func (r *replicator) unpin(ctx *actor.Context, p *peer, element string) {
 	}
 }
 
-// expirePins releases the pins of a peer that end by the given time.
+// expirePins releases those of p's pinned subscriptions that expire at or before the time by.
 func (r *replicator) expirePins(ctx *actor.Context, p *peer, by time.Time) {
 	for _, element := range slices.Sorted(maps.Keys(p.pins)) {
 		if !p.pins[element].After(by) {

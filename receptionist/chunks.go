@@ -13,20 +13,22 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// A node keeps its entries in chunks: keys of the distributed data that only this node writes, with
-// at most maxChunk elements. A change then costs every node constant time, and an entry that ends
-// frees its place for another, whereas a key for each topic would stay for ever.
+// A node stores its registrations in chunks: sets in the distributed data that only this node
+// writes, each with at most maxChunk elements. A change then costs every node constant time. The
+// slot of a removed registration is reused, whereas a separate key for each topic would stay in the
+// distributed data for ever.
 const (
 	chunkPrefix = "node/"
 	maxChunk    = 64
 )
 
-// The kinds of elements in a chunk. Unknown kinds are ignored.
+// The kinds of elements that a node stores in its replicated sets (chunks). Unknown kinds are
+// ignored.
 const (
 	kindPresence    = "presence"    // the node runs this version of the receptionist
 	kindActor       = "actor"       // an actor of a service, with path and id
 	kindSubscribers = "subscribers" // the node has subscribers of a topic or a group
-	kindProxy       = "proxy"       // the node has a proxy for a family of durable entries
+	kindProxy       = "proxy"       // the node has a proxy for an entity type or a singleton
 )
 
 func chunkName(zone string, node directory.Node, number int) string {
@@ -53,15 +55,18 @@ func actorElement(key directory.Key, at actor.Location) string {
 	return directory.Quote(kindActor, at.Path, strconv.FormatUint(at.ID, 10)) + " " + key.Encode()
 }
 
-// ownChunks places this node's elements in chunks.
+// ownChunks assigns this node's encoded registrations (elements) to its bounded, replicated sets
+// (chunks), and tracks the changes that haven't been written yet.
 type ownChunks struct {
 	zone   string
 	self   directory.Node
 	next   int                   // the number of the next new chunk
-	places map[string]*placement // by element
-	shared map[localEntry]string // the element of each local entry; a stopped actor may have no location
-	spare  []*chunk              // those with room
-	dirty  []*chunk              // those with pending changes
+	places map[string]*placement // chunk and reference count of each encoded registration
+	// shared holds the encoded form of each local registration. It is kept for the removal, because
+	// a stopped actor may no longer have a location to encode.
+	shared map[localEntry]string
+	spare  []*chunk // chunks with fewer than maxChunk elements
+	dirty  []*chunk // chunks with changes that haven't been written
 	byName map[string]*chunk
 }
 
@@ -70,7 +75,8 @@ type localEntry struct {
 	ref actor.PID
 }
 
-// placement counts the entries behind an element: different refs can have the same location.
+// placement records which chunk holds an encoded registration, with a reference count. Different
+// refs can have the same location, and therefore the same encoding.
 type placement struct {
 	chunk *chunk
 	count int
@@ -79,7 +85,7 @@ type placement struct {
 type chunk struct {
 	name    string
 	size    int
-	pending map[string]bool // true: add the element
+	pending map[string]bool // unwritten changes: true adds the element, false removes it
 }
 
 func newOwnChunks(zone string, self directory.Node) ownChunks {
@@ -123,7 +129,8 @@ func (o *ownChunks) remove(element string) {
 	o.note(p.chunk, element, false)
 }
 
-// note records a change. Changes of an element alternate, so two of them cancel out.
+// note records that element must be added to c, or removed if add is false. Additions and removals
+// of an element alternate, so a second pending change cancels the first.
 func (o *ownChunks) note(c *chunk, element string, add bool) {
 	if c.pending == nil {
 		c.pending, o.dirty = map[string]bool{}, append(o.dirty, c)
@@ -135,16 +142,16 @@ func (o *ownChunks) note(c *chunk, element string, add bool) {
 	c.pending[element] = add
 }
 
-// rewrite makes every element a pending change. No other change may be pending, or follow before
-// they are written.
+// rewrite schedules all of this node's elements to be written again. No other change may be
+// pending, or be made before they are written, because two changes of one element cancel out.
 func (o *ownChunks) rewrite() {
 	for _, element := range slices.Sorted(maps.Keys(o.places)) {
 		o.note(o.places[element].chunk, element, true)
 	}
 }
 
-// evacuate moves the elements out of a chunk that another node has deleted, because it had never
-// heard that this node is a member.
+// evacuate moves this node's elements from the named chunk to other chunks. It is needed when
+// another node has deleted that chunk because it never learned that this node is a member.
 func (o *ownChunks) evacuate(name string) {
 	deleted := o.byName[name]
 	if deleted == nil {
@@ -160,6 +167,7 @@ func (o *ownChunks) evacuate(name string) {
 	}
 }
 
+// share records the local change c in this node's chunks, for writeChunks to replicate.
 func (r *replicator) share(ctx *actor.Context, c directory.Change) {
 	entry := localEntry{c.Key, c.Ref}
 	if !c.Add {

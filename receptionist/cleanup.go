@@ -14,9 +14,9 @@ import (
 // Its data can arrive before the news that it has joined.
 const unknownNodeGrace = time.Minute
 
-// cleanUp removes what nodes that are no members have left in the distributed data. The directory
-// ignores these entries anyway. A zone removes only its own nodes and those of zones that have
-// ended, because it learns late who joins another zone.
+// cleanUp deletes the registrations that non-members have left in the distributed data; the
+// directory already ignores them. It deletes only those of nodes in this zone or in zones that no
+// longer exist, because news of nodes that join another zone arrives late.
 func (r *replicator) cleanUp(ctx *actor.Context) {
 	if !r.members.joined {
 		return
@@ -52,8 +52,9 @@ func (r *replicator) cleanUp(ctx *actor.Context) {
 	}
 }
 
-// isCleaner reports whether this node is the first of its zone that runs the receptionist and can be
-// reached. The leader may be a lighthouse.
+// isCleaner reports whether this node is responsible for deleting the registrations of former
+// members. That is the reachable node of the zone with the lowest address among those that run the
+// receptionist. The leader can't be used, because it may be a lighthouse without a receptionist.
 func (r *replicator) isCleaner() bool {
 	for uid := range r.peers { //det:ok only whether there is one counts
 		if m := r.members.all[uid]; m.Reachable && m.Zone == r.zone && m.Compare(r.self) < 0 {

@@ -11,9 +11,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// The entries of entities and singletons belong to no node. They are spread over a fixed number of
-// buckets, keys of the distributed data that every node writes. All nodes put an entry in the same
-// bucket, so it exists once however many have added it.
+// Registrations of entities and singletons belong to no node. They are hashed to a fixed number of
+// buckets: sets in the distributed data that any node may write. All nodes choose the same bucket
+// for a registration, so it exists only once, however many nodes have added it.
 const (
 	bucketPrefix = "durable/"
 	bucketCount  = 256
@@ -43,7 +43,8 @@ func (r *replicator) writeBuckets(ctx *actor.Context, changes []directory.Change
 	}
 }
 
-// readBucket applies the changes of a bucket to the directory. written has the changes that this node has just made.
+// readBucket reads the named set of entity and singleton registrations, and applies its changes to
+// the directory. written holds the changes that this node has just made to that set.
 func (r *replicator) readBucket(ctx *actor.Context, name string, written map[string]bool) {
 	value, err := read[elements](r.data, name)
 	if err != nil {
@@ -55,8 +56,9 @@ func (r *replicator) readBucket(ctx *actor.Context, name string, written map[str
 	r.buckets[name] = value
 }
 
-// bucketChanges yields the elements in which the directory differs from a bucket's value, each with its presence in
-// the value. The directory has the previous value and the written changes, which another node may have undone.
+// bucketChanges yields the updates that bring the directory in line with now, the current value of
+// a bucket: each differing element, and whether now contains it. The directory currently reflects
+// before plus this node's changes in written, which another node may have undone.
 func bucketChanges(before, now elements, written map[string]bool) iter.Seq2[string, bool] {
 	return func(yield func(string, bool) bool) {
 		for element, added := range now.Since(before) {

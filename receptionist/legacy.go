@@ -11,35 +11,37 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// legacyRefs is the format of release 0.2: a key of the distributed data for each zone and each
-// text of a key. It has the actors of a service, or for a topic one actor of each node with
-// subscribers. This node always reads these keys. It mirrors its own entries into them only while a
-// legacy node is a member, because the keys can never be removed.
+// legacyRefs is the format in which release 0.2 replicates registrations, with one key in the
+// distributed data for each zone and each service or topic. It holds the actors of a service or,
+// for a topic, one actor on each node with subscribers. This node always reads these keys. It
+// copies (mirrors) its own registrations to them only while a node of release 0.2 is a member,
+// because the keys can never be removed.
 type legacyRefs = ddata.ORSet[actor.PID]
 
 const (
 	legacyPrefix = "at"
-	// mirrorDelay combines changes: writing a legacy key takes time in proportion to its size.
+	// mirrorDelay is how long changes are batched before they are written in the format of release
+	// 0.2. Each such write takes time in proportion to the size of the whole set.
 	mirrorDelay = 5 * time.Millisecond
 )
 
 type mirrorDue struct{}
 
-// legacy is the state of the exchange with legacy nodes.
+// legacy holds the state for exchanging registrations with nodes of release 0.2.
 type legacy struct {
-	keys    map[string]legacyKey // by name in the distributed data
-	ownZone map[uint64]int       // the number of entries in this zone's keys, by node
+	keys    map[string]legacyKey // last value read of each key in the format of release 0.2
+	ownZone map[uint64]int       // number of legacy registrations in this zone, by node UID
 
 	mirroring bool
-	mirrored  map[string]bool // the texts of the keys with entries of this node
-	outdated  map[string]bool // the texts of the keys to write
+	mirrored  map[string]bool // services and topics whose legacy keys list this node's actors
+	outdated  map[string]bool // services and topics whose legacy keys must be rewritten
 	timerSet  bool
 }
 
-// legacyKey is a key when it was last read.
+// legacyKey holds the refs that were last read from one key in the format of release 0.2.
 type legacyKey struct {
 	all     []actor.PID
-	applied []actor.PID // those of legacy nodes, which the directory has
+	applied []actor.PID // refs from nodes of release 0.2, as added to the directory
 }
 
 func newLegacy() legacy {
@@ -110,7 +112,9 @@ func (l *legacy) count(refs []actor.PID, by int) {
 	}
 }
 
-// rereadLegacy follows the arrival of a node's first chunk: its legacy entries are mirrors.
+// rereadLegacy is called when the node uid turns out to use the current format. Its registrations
+// in the format of release 0.2 are then mere copies, so the keys that hold them are read again to
+// remove the duplicates from the directory.
 func (r *replicator) rereadLegacy(ctx *actor.Context, uid uint64) {
 	for name, key := range r.legacy.keys { //det:ok a set
 		if slices.ContainsFunc(key.applied, func(ref actor.PID) bool { return ref.Location().UID == uid }) {
@@ -119,7 +123,8 @@ func (r *replicator) rereadLegacy(ctx *actor.Context, uid uint64) {
 	}
 }
 
-// removeLegacy removes the entries of a node that has gone from this zone's keys.
+// removeLegacy deletes the registrations of the former member uid from this zone's keys in the
+// format of release 0.2.
 func (r *replicator) removeLegacy(ctx *actor.Context, uid uint64) {
 	if r.legacy.ownZone[uid] == 0 {
 		return
@@ -132,7 +137,8 @@ func (r *replicator) removeLegacy(ctx *actor.Context, uid uint64) {
 	}
 }
 
-// setMirroring begins to mirror this node's entries, or withdraws them.
+// setMirroring turns on or off the copying of this node's registrations to the format of release
+// 0.2. Turning it off removes the copies.
 func (r *replicator) setMirroring(ctx *actor.Context, on bool) {
 	if r.legacy.mirroring != on {
 		r.legacy.mirroring = on
@@ -165,7 +171,8 @@ func (r *replicator) mirrorText(ctx *actor.Context, text string) {
 	}
 }
 
-// mirror makes this node's entries in the outdated legacy keys equal to those in the directory.
+// mirror rewrites this node's registrations in the outdated keys of the release 0.2 format, so that
+// they match the directory.
 func (r *replicator) mirror(ctx *actor.Context) {
 	l := &r.legacy
 	texts := slices.Sorted(maps.Keys(l.outdated))

@@ -14,7 +14,7 @@ import (
 type members struct {
 	view         membership.View
 	joined       bool
-	all          map[uint64]directory.Member // also those of zones that can't be reached
+	all          map[uint64]directory.Member // members of all zones, even unreachable zones, by UID
 	forDirectory directory.Members
 }
 
@@ -47,14 +47,15 @@ func membersOf(v membership.View, lacksReceptionist func(uid uint64) bool) membe
 	return m
 }
 
-// setMembers takes a new view of the cluster, or new results of probes.
+// setMembers updates the replicator and the directory from the view v. It is called when the
+// membership changes, and when a probe has found out whether a member runs the receptionist.
 func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
 	before := r.members
 	r.members = membersOf(v, r.lacksReceptionist)
 	if was, now := before.forDirectory, r.members.forDirectory; was.Zoned != now.Zoned ||
 		!slices.Equal(was.Zones, now.Zones) || !maps.Equal(was.Nodes, now.Nodes) {
 		r.dir.SetMembers(now)
-		r.mirrorAll(ctx) // the gateways may have changed
+		r.mirrorAll(ctx) // other nodes may now forward to entities and singletons
 		r.advanceAll(ctx)
 	}
 	for _, uid := range slices.Sorted(maps.Keys(before.all)) {

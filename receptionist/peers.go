@@ -11,19 +11,22 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// peer is another node with chunks.
+// peer is another node whose replicated registrations (chunks) this node has received.
 type peer struct {
 	node   directory.Node
 	zone   string
-	chunks map[string][]string // their elements when they were last read, by name
-	// counts says in how many chunks an element is: its removal from one chunk and its addition to
-	// another can arrive in either order.
+	chunks map[string][]string // last read elements of each of the node's chunks, by name
+	// counts holds a reference count for each of the node's registrations: one for each chunk that
+	// contains it, and one if it is pinned. When a registration moves between chunks, the removal
+	// and the addition can arrive in either order.
 	counts map[string]int
-	// pins have the times until which elements count once more; see announce.go.
+	// pins holds the expiry time of each subscription that the node has asked this node to honour
+	// regardless of the distributed data; see announce.go.
 	pins map[string]time.Time
 }
 
-// readChunk applies the changes of a chunk to the directory.
+// readChunk reads the named chunk, one of a node's replicated sets of registrations, and applies
+// its changes to the directory.
 func (r *replicator) readChunk(ctx *actor.Context, name string) {
 	zone, node, ok := parseChunkName(name)
 	if !ok {
@@ -45,6 +48,8 @@ func (r *replicator) readChunk(ctx *actor.Context, name string) {
 		r.endProbe(ctx, node.UID)
 	}
 	before, now := p.chunks[name], slices.Collect(value.All())
+	// Count up before counting down, so that an unchanged element never reaches zero and drops out
+	// of the directory for a moment.
 	for _, element := range now {
 		r.count(ctx, p, element, +1)
 	}
@@ -61,7 +66,9 @@ func (r *replicator) readChunk(ctx *actor.Context, name string) {
 	}
 }
 
-// count changes the count of an element by one, and applies its first addition and its last removal.
+// count adds change, which is 1 or -1, to the reference count of p's registration element. The
+// registration is added to the directory when the count leaves zero, and removed when it returns to
+// zero.
 func (r *replicator) count(ctx *actor.Context, p *peer, element string, change int) {
 	before := p.counts[element]
 	p.counts[element] += change
@@ -81,7 +88,7 @@ func (r *replicator) applyElement(ctx *actor.Context, p *peer, element string, p
 	switch {
 	case kind == kindProxy:
 		r.dir.SetProxy(path, p.node, present)
-		r.mirrorAll(ctx) // the gateway may have changed
+		r.mirrorAll(ctx) // another node may now forward to this entity type or singleton
 	case kind == kindSubscribers && hasKey:
 		at.Path = relayPath
 		r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at), RelayKey: encoded}, present)

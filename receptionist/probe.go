@@ -9,17 +9,20 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// A member without chunks runs no receptionist, or that of release 0.2, which leaves no trace
-// until it registers something. A probe asks the member for its actors: such a legacy node has a
-// replicator and no relay. Members without a receptionist are asked again, because they may start one.
+// Timing of probes. A member that has replicated no chunks runs either no receptionist or that of
+// release 0.2, which writes nothing until it registers something. A probe tells the two apart by
+// checking which actors the member has: release 0.2 has the replicator but not the relay. Members
+// without a receptionist are probed repeatedly, because they may start one later.
 const (
 	minProbeBackoff, maxProbeBackoff = 50 * time.Millisecond, 5 * time.Second
 	probeTimeout                     = 5 * time.Second
-	// otherZoneProbeDelay lets the chunks of another zone arrive first, which saves a connection.
+	// otherZoneProbeDelay is the wait before a member of another zone is probed for its
+	// receptionist. If its replicated data arrives first, no probe and no connection is needed.
 	otherZoneProbeDelay = 2 * time.Second
 )
 
-// probe is what is known about a member without chunks.
+// probe records whether a member that has replicated no chunks runs no receptionist, or that of
+// release 0.2.
 type probe struct {
 	lacksReceptionist bool
 	legacy            bool
@@ -39,7 +42,8 @@ func (r *replicator) lacksReceptionist(uid uint64) bool {
 	return r.probes[uid] != nil && r.probes[uid].lacksReceptionist
 }
 
-// planProbes begins to probe the new members, and forgets those that have gone.
+// planProbes starts checking which receptionist, if any, each new member runs. It discards the
+// results for former members.
 func (r *replicator) planProbes(ctx *actor.Context) {
 	legacyNodes := false
 	maps.DeleteFunc(r.probes, func(uid uint64, _ *probe) bool {
@@ -62,7 +66,8 @@ func (r *replicator) planProbes(ctx *actor.Context) {
 	r.setMirroring(ctx, legacyNodes)
 }
 
-// endProbe follows the arrival of a member's first chunk.
+// endProbe stops probing the member uid. It is called when that member's first chunk arrives, which
+// shows that it runs a current receptionist.
 func (r *replicator) endProbe(ctx *actor.Context, uid uint64) {
 	if r.probes[uid] != nil {
 		delete(r.probes, uid)
@@ -104,7 +109,7 @@ func (r *replicator) probed(ctx *actor.Context, m probeResult) {
 	case m.err == nil && m.path == replicatorPath:
 		p.lacksReceptionist = false
 		r.sendProbe(ctx, m.uid, relayPath)
-	case m.err == nil: // its chunks are on their way
+	case m.err == nil: // the member has the relay too, so its chunks will arrive
 	case missing && m.path == relayPath:
 		p.legacy = true
 	default:

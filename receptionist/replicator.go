@@ -16,19 +16,21 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// elements is the value of a chunk or a bucket in the distributed data.
+// elements is a replicated set of registrations, each encoded as a string.
 type elements = ddata.ORSet[string]
 
 const (
-	// maintainEvery is the interval of the clean-up, and of the search for proxies that have started.
+	// maintainEvery is how often the replicator cleans up after former members, and checks for
+	// newly started proxies of entities and singletons.
 	maintainEvery = time.Second
-	// The bounds of the backoff with which a node that is Up checks whether it has the data.
+	// minReadyCheck and maxReadyCheck bound the backoff with which a new member polls whether it
+	// has received the cluster's distributed data.
 	minReadyCheck, maxReadyCheck = 2 * time.Millisecond, 250 * time.Millisecond
 )
 
 // Messages to the replicator from its own node.
 type (
-	syncDue     struct{ done *actor.Latch } // done may be nil
+	syncDue     struct{ done *actor.Latch } // requests a sync, after which done opens unless it is nil
 	maintainDue struct{}
 	readyCheck  struct{ after time.Duration }
 	forward     struct {
@@ -49,19 +51,23 @@ type replicator struct {
 	self    directory.Node
 	zone    string
 
-	members   members
-	own       ownChunks
-	peers     map[uint64]*peer    // the other nodes that have chunks, by UID
-	buckets   map[string]elements // the value of each bucket when it was last read
-	proxies   []string            // the families for which this node has announced a proxy
-	probes    map[uint64]*probe   // of the members without chunks, by UID
+	members members
+	own     ownChunks
+	peers   map[uint64]*peer    // other nodes whose registrations have arrived, by UID
+	buckets map[string]elements // the value of each bucket when it was last read
+	proxies []string            // entity types and singletons advertised as having a proxy here
+	// probes records, by UID, which receptionist is run by each member that has replicated no
+	// chunks.
+	probes    map[uint64]*probe
 	legacy    legacy
-	announced map[string]*announcement // by element
-	absent    map[uint64]time.Time     // since when a node that has left data is no member
+	announced map[string]*announcement // confirmation state of each subscription that a stream awaited
+	// absent records, by UID, since when each node that still has registrations in the distributed
+	// data has been missing from the membership.
+	absent map[uint64]time.Time
 
-	changed      map[string]bool // keys of the distributed data to read
-	syncPending  bool            // a syncDue is on its way
-	checking     bool            // a readyCheck is on its way
+	changed      map[string]bool // changed keys of the distributed data, not yet read
+	syncPending  bool            // whether a syncDue message is pending
+	checking     bool            // whether a readyCheck message is scheduled
 	synchronized bool
 }
 
@@ -95,12 +101,12 @@ func (r *replicator) PreStart(ctx *actor.Context) error {
 	r.cluster.Subscribe(ctx.Self())
 	suspicion.Of(r.sys).Subscribe(ctx.Self())
 	ctx.Every(maintainEvery, maintainDue{})
-	r.checking, r.legacy.timerSet = false, false // a restart ends the timers
+	r.checking, r.legacy.timerSet = false, false // a restart cancels the timers
 	for _, uid := range slices.Sorted(maps.Keys(r.probes)) {
 		ctx.After(0, probeDue{uid})
 	}
 	for _, a := range r.announced { //det:ok each is changed alone
-		clear(a.confirmed) // a restart also ends the asks
+		clear(a.confirmed) // a restart also abandons the pending asks
 	}
 	r.sync(ctx)
 	r.advanceAll(ctx)
@@ -155,7 +161,8 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	}
 }
 
-// readSoon combines the changes of a key that are in the mailbox.
+// readSoon schedules a read of the distributed data's key name. The read happens after the messages
+// that are now in the mailbox, so that several changes need only one read.
 func (r *replicator) readSoon(ctx *actor.Context, name string) {
 	r.changed[name] = true
 	if !r.syncPending {
@@ -179,7 +186,7 @@ func (r *replicator) sync(ctx *actor.Context) {
 	r.writeBuckets(ctx, durable)
 	names := slices.Sorted(maps.Keys(r.changed))
 	r.changed = map[string]bool{}
-	slices.Reverse(names) // the chunks first: they tell which legacy entries are mirrors
+	slices.Reverse(names) // chunks first: they show which legacy entries are only copies
 	durableChanged := len(durable) > 0
 	for _, name := range names {
 		switch {
@@ -198,7 +205,8 @@ func (r *replicator) sync(ctx *actor.Context) {
 	r.writeChunks(ctx)
 }
 
-// checkReady tells the directory when it has everything that existed when this node joined.
+// checkReady notifies the directory once this node has received all registrations that existed when
+// it joined. Until then, it schedules another check after the delay again.
 func (r *replicator) checkReady(ctx *actor.Context, again time.Duration) {
 	switch {
 	case r.synchronized:
@@ -207,7 +215,9 @@ func (r *replicator) checkReady(ctx *actor.Context, again time.Duration) {
 			r.changed[name] = true
 		}
 		r.sync(ctx)
-		r.own.rewrite() // others ignore the changes of a node that they don't know, and would wait for gossip
+		// Other nodes have ignored this node's writes while they didn't know it as a member. Write
+		// them again, so that those nodes needn't wait for gossip.
+		r.own.rewrite()
 		r.writeChunks(ctx)
 		r.synchronized = true
 		r.dir.Synchronized()
@@ -244,7 +254,7 @@ func (r *replicator) register(ctx *actor.Context, m registration) {
 	}
 }
 
-// read returns this node's value of a key.
+// read returns the local replica's value of the key name.
 func read[T ddata.Type[T]](data *ddata.Data, name string) (value T, err error) {
 	key, err := ddata.Use[T](data, name)
 	if err != nil {
@@ -275,14 +285,15 @@ func apply(s elements, changes map[string]bool) elements {
 	return s.Remove(removed...).Add(added...)
 }
 
-// logUnshared reports that a key can't be written, unless the node is ending anyway.
+// logUnshared logs err, a failure to replicate the key name. It does nothing if err is nil or the
+// node is stopping.
 func (r *replicator) logUnshared(ctx *actor.Context, name string, err error) {
 	if err != nil && !errors.Is(err, actor.ErrStopped) {
 		ctx.Log().Error().Str("key", name[:min(len(name), 200)]).Err(err).Msg("registrations can't be replicated to other nodes")
 	}
 }
 
-// link is the directory's way to the replicator.
+// link implements directory.Replicator by sending messages to the replicator actor.
 type link struct {
 	cluster    *cluster.Cluster
 	replicator actor.PID

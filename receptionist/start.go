@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// The actors of each node. Other nodes know their paths.
+// The names and paths of the receptionist's two actors. Other nodes address them by these paths.
 const (
 	replicatorName = "cluster-receptionist"
 	relayName      = "cluster-relay"
@@ -20,9 +20,9 @@ const (
 	relayPath      = "/system/" + relayName
 )
 
-// Start connects the services and topics of this node with those of the cluster. It fails
-// with actor.ErrNameTaken if something was registered before, because that starts the local
-// receptionist. It ends with the system.
+// Start connects the services and topics of this node with those of the cluster, until the actor
+// system stops. Call it before the first use of a service key or topic. Such a use starts a
+// receptionist that is only local, and Start then fails with actor.ErrNameTaken.
 func Start(cl *cluster.Cluster) error {
 	if err := start(cl); err != nil {
 		return fmt.Errorf("start the cluster's receptionist: %w", err)
@@ -48,7 +48,8 @@ func start(cl *cluster.Cluster) error {
 	if err != nil {
 		return err
 	}
-	// The relay exists before the replicator, or a probe would take this node for a legacy node.
+	// Spawn the relay before the replicator. Otherwise another node's probe could find only the
+	// replicator, and mistake this node for one of release 0.2.
 	relay, err := sys.Internal().Spawn(relayName, func() actor.Actor { return relayActor{dir} })
 	if err != nil {
 		return err
@@ -57,7 +58,8 @@ func start(cl *cluster.Cluster) error {
 	if err := dir.Replicate(link{cl, sys.RefAt("", replicatorPath)}, r.members.forDirectory); err != nil {
 		return err
 	}
-	// A restart keeps the state, which describes what is in the directory and in the distributed data.
+	// The factory reuses r, so that a restart keeps its record of the contents of the directory and
+	// the distributed data.
 	if _, err := sys.Internal().Spawn(replicatorName, func() actor.Actor { return r }); err != nil {
 		return err
 	}

@@ -9,22 +9,24 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// relay is a message that was published on another node, for the subscribers on this node.
-// Key is an encoded key, or its text if one of the two nodes is a legacy node.
+// relay carries a publication to another node, which passes it to its local subscribers. Key is the
+// topic in the form of directory.Key.Encode, or of Key.Text if either node runs release 0.2.
 type relay struct {
 	Key string
 	Msg any
 }
 
-// registration registers or deregisters an actor on its own node. Key is as in [relay].
+// registration asks the node of the actor Ref to register or deregister it. Key has the same format
+// as in [relay].
 type registration struct {
 	Key      string
 	Ref      actor.PID
 	Register bool
 }
 
-// pin asks a node to treat the node with the UID as a subscriber of the encoded Key, whatever the
-// distributed data says. The answer is a bool. Without Hold it ends that, and has no answer.
+// pin, with Hold set, asks the receiver to treat the node UID as a subscriber of the encoded Key,
+// regardless of the distributed data. The reply is a bool that reports whether it does. With Hold
+// false, the message cancels that request, and has no reply.
 type pin struct {
 	UID  uint64
 	Key  string

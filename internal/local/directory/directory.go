@@ -13,18 +13,22 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
-// Directory has the services and topics that one system knows. It is safe for concurrent use.
+// Directory holds the service registrations and topic subscriptions that one actor system knows of.
+// It is safe for concurrent use.
 type Directory struct {
-	sys          *actor.System
-	receptionist atomic.Pointer[actor.PID] // nil: not started, or replaced by the program
-	check        sendable.Check            // nil outside tests
+	sys *actor.System
+	// receptionist is the actor that serves the directory. It is nil before that actor starts, or
+	// if the program uses a receptionist of its own.
+	receptionist atomic.Pointer[actor.PID]
+	// check verifies that a message could be sent to another node. It is nil outside tests.
+	check sendable.Check
 
 	mu      sync.Mutex
 	types   matcher
 	random  *rand.Rand
 	entries map[Address][]*entry
-	groups  map[string]*set[Address]   // by the name of the topic
-	byActor map[actor.PID]*set[*entry] // where an actor is registered or listens
+	groups  map[string]*set[Address]   // subscriber groups of each topic, by topic name
+	byActor map[actor.PID]*set[*entry] // entries in which each actor is registered or listens
 
 	panicLogged time.Time
 
@@ -37,15 +41,16 @@ type Directory struct {
 	unheard      unheard
 }
 
-// entry has the actors under an address, for one description of the message type.
+// entry holds the actors that are registered under one [Key], and the listeners of that key.
+// Differing descriptions of the same message type have separate entries.
 type entry struct {
 	key       Key
 	local     set[actor.PID]
-	remote    []*remoteRefs  // sorted by node
-	durable   []*durableRefs // sorted by zone
+	remote    []*remoteRefs  // actors on other nodes, sorted by node
+	durable   []*durableRefs // registered entities and singletons, sorted by zone
 	listeners set[actor.PID]
-	listings  map[actor.PID]func(Found) any // by listener
-	listed    bool                          // the listeners have had a listing
+	listings  map[actor.PID]func(Found) any // function that builds each listener's listing message
+	listed    bool                          // whether a listing has been sent to any listener
 }
 
 func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durable) > 0 }
@@ -70,8 +75,9 @@ func Of(sys *actor.System) (*Directory, error) {
 	})
 }
 
-// Open returns the directory of a system, after start has started its receptionist if necessary.
-// If the program has replaced the receptionist, Open returns that actor and no directory.
+// Open returns the directory of sys. If the receptionist isn't running yet, it first calls start to
+// start it. If the program has installed its own receptionist, Open returns a nil directory, and
+// that actor as custom.
 func Open(sys *actor.System, start func(*actor.System) (actor.PID, error)) (d *Directory, custom actor.PID, err error) {
 	if d, err = Of(sys); err != nil {
 		return nil, actor.PID{}, err
@@ -87,7 +93,7 @@ func Open(sys *actor.System, start func(*actor.System) (actor.PID, error)) (d *D
 	return d, actor.PID{}, nil
 }
 
-// unlock releases the lock, and then wakes the actors that have new work.
+// unlock releases d.mu, and then wakes the receptionist and the replicator if they have new work.
 func (d *Directory) unlock() {
 	serve, replicate := d.work.wake(), d.replication.wake()
 	replicator := d.replication.replicator
@@ -110,7 +116,8 @@ func (d *Directory) find(key Key) *entry {
 	return nil
 }
 
-// matching yields the entries that a look-up of the key combines.
+// matching yields the entries that have the address of key and a matching message type. The caller
+// must hold d.mu.
 func (d *Directory) matching(key Key) iter.Seq[*entry] {
 	return func(yield func(*entry) bool) {
 		d.types.note(key.Type)
@@ -122,7 +129,8 @@ func (d *Directory) matching(key Key) iter.Seq[*entry] {
 	}
 }
 
-// groupsOf yields the keys of the groups that a topic may have.
+// groupsOf yields a key, with topic's message type, for each subscriber group that exists under
+// topic's name.
 func (d *Directory) groupsOf(topic Key) iter.Seq[Key] {
 	return func(yield func(Key) bool) {
 		if groups := d.groups[topic.Name]; groups != nil {
@@ -149,7 +157,8 @@ func (d *Directory) ensure(key Key) *entry {
 	return e
 }
 
-// prune removes an entry that is empty. Iterations over the address may continue.
+// prune removes e if it has no actors and no listeners. It copies the slice of entries, so it is
+// safe to call during an iteration.
 func (d *Directory) prune(e *entry) {
 	if e.hasActors() || e.listeners.size > 0 {
 		return

@@ -10,15 +10,18 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Durable is an entity or a singleton. It belongs to no node, so its entries outlive the node that
-// made them, and end only by deregistration. Each zone has its own instance.
+// Durable identifies an entity or a singleton in the directory. Such a recipient belongs to no
+// node, so its registrations outlive the node that made them, and last until they are deregistered.
+// Each zone has its own instance.
 type Durable struct {
 	Zone string
-	// Path leads to the instance on every node of the zone that has a proxy for it.
+	// Path is the ref path of the entity or singleton. It is valid on every node of the zone that
+	// has a proxy for it.
 	Path string
 }
 
-// The paths of refs to entities and singletons. The first two are part of the wire format.
+// The path prefixes of refs to entities and singletons. entityRoot and singletonRoot are part of
+// the wire format.
 const (
 	entityRoot        = "/sharding/"
 	singletonRoot     = "/system/singleton-"
@@ -26,25 +29,27 @@ const (
 	zoneSingletonRoot = "/singleton-proxy/"
 )
 
-// KeyMax is the size in bytes of the longest name, with its group, that is replicated.
+// KeyMax is the maximum combined length, in bytes, of the name and group of a key that is
+// replicated to other nodes.
 const KeyMax = 4096
 
-// durableRefs are the entities and singletons of one zone in an entry.
+// durableRefs holds the entities and singletons of one zone that are registered under a key.
 type durableRefs struct {
 	zone  string
 	paths set[string]
 }
 
-// proxies knows which nodes can pass messages on to entities and singletons. A family is a
-// singleton or a type of entities, see [Durable.Family].
+// proxies records which nodes can forward messages to the registered entities and singletons. It
+// does so per family, which is one singleton or one entity type; see [Durable.Family].
 type proxies struct {
-	families   map[string]*set[string] // the registered paths of this zone, by family
-	uses       map[string]int          // the number of entries with such a path
-	singletons map[string]actor.PID    // the refs that the program has registered, by path
-	nodes      map[string][]Node       // that have a proxy, sorted, by family
+	families   map[string]*set[string] // registered paths in this zone, by singleton or entity type
+	uses       map[string]int          // number of entries in which each path is registered
+	singletons map[string]actor.PID    // singleton refs that the program has registered, by path
+	nodes      map[string][]Node       // sorted nodes with a proxy, by singleton or entity type
 }
 
-// Family returns the path of a singleton, or the prefix of the paths of an entity's type.
+// Family identifies the proxy that is needed to reach r. For a singleton it returns the path, and
+// for an entity the path prefix that all entities of its type share.
 func (r Durable) Family() string {
 	if strings.HasPrefix(r.Path, entityRoot) {
 		return r.Path[:strings.LastIndexByte(r.Path, '/')+1]
@@ -54,7 +59,8 @@ func (r Durable) Family() string {
 
 func isSingletonName(name string) bool { return strings.HasPrefix(name, "singleton-") }
 
-// durableAt returns the entity or singleton that a ref leads to.
+// durableAt returns the entity or singleton that the location at refers to, or false if it refers
+// to neither within this cluster.
 func (d *Directory) durableAt(at actor.Location) (Durable, bool) {
 	if rest, ok := strings.CutPrefix(at.Path, zoneEntityRoot); ok {
 		zone, entity, _ := strings.Cut(rest, "/")
@@ -74,7 +80,7 @@ func (d *Directory) durableAt(at actor.Location) (Durable, bool) {
 	if member, ok := members.Nodes[at.UID]; ok {
 		return Durable{member.Zone, at.Path}, true
 	}
-	foreign := at.Addr != "" && at.Addr != d.sys.Addr() // of a process outside the cluster
+	foreign := at.Addr != "" && at.Addr != d.sys.Addr() // the ref belongs to a process outside the cluster
 	return Durable{members.zone(), at.Path}, !foreign
 }
 
@@ -93,7 +99,7 @@ func (d *Directory) updateDurable(key Key, r Durable, ref actor.PID, add bool) e
 		d.proxies.singletons[r.Path] = ref
 	}
 	key.Type = key.Type.portable()
-	d.recordDurable(key, r, true) // also if it is known: the addition then wins over a concurrent removal
+	d.recordDurable(key, r, true) // even if already registered, so that it wins over a concurrent removal
 	d.addDurable(key, r)
 	return nil
 }
@@ -106,7 +112,9 @@ func (d *Directory) removeMatchingDurable(key Key, r Durable) {
 	}
 }
 
-// SetDurable applies a change that another node has made, unless this node has made a later one.
+// SetDurable applies another node's registration of the entity or singleton r under key, or its
+// deregistration if present is false. It does nothing if this node has its own change to that
+// registration that isn't replicated yet.
 func (d *Directory) SetDurable(key Key, r Durable, present bool) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -158,7 +166,8 @@ func (d *Directory) removeDurable(e *entry, r Durable) bool {
 	return true
 }
 
-// LocalProxies returns the families with entries for which this node has a proxy, sorted.
+// LocalProxies returns the singletons and entity types that have registrations and for which this
+// node has a proxy, as sorted results of [Durable.Family].
 func (d *Directory) LocalProxies() (families []string) {
 	var samples []Durable
 	d.mu.Lock()
@@ -174,7 +183,8 @@ func (d *Directory) LocalProxies() (families []string) {
 	return families
 }
 
-// SetProxy records whether a node has a proxy for a family.
+// SetProxy records whether node has a proxy for family, which names a singleton or an entity type;
+// see [Durable.Family].
 func (d *Directory) SetProxy(family string, node Node, present bool) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -190,9 +200,10 @@ func (d *Directory) SetProxy(family string, node Node, present bool) {
 	d.reachabilityChanged()
 }
 
-// gateway returns the node that passes on messages from nodes without a proxy. All nodes with the
-// same view choose the same one, and keep it, so that the messages of a sender stay in order.
-func (d *Directory) gateway(r Durable) (Node, bool) {
+// forwarder returns the node through which nodes without a proxy send messages to r, or false if
+// none is reachable. All nodes with the same view choose the same node every time, so that each
+// sender's messages stay in order.
+func (d *Directory) forwarder(r Durable) (Node, bool) {
 	for _, node := range d.proxies.nodes[r.Family()] {
 		if member := d.replication.members.Nodes[node.UID]; member.Reachable && member.Zone == r.Zone {
 			return node, true
@@ -201,11 +212,13 @@ func (d *Directory) gateway(r Durable) (Node, bool) {
 	return Node{}, false
 }
 
-// localProxy returns this node's ref for a path. The caller must not hold the lock.
+// localProxy returns the local ref of the entity or singleton at path. ok reports whether this node
+// has a proxy for it. The caller must not hold d.mu.
 func (d *Directory) localProxy(path string) (ref actor.PID, ok bool) {
 	if strings.HasPrefix(path, entityRoot) {
 		ref = d.sys.RefOf(actor.Location{System: d.sys.Name(), Path: path})
-		return ref, !ref.IsWatchable() // without the type of entities, it is the ref of a path
+		// If the entity type is unknown here, RefOf returns a watchable path ref.
+		return ref, !ref.IsWatchable()
 	}
 	d.mu.Lock()
 	ref = d.proxies.singletons[path]
@@ -217,12 +230,12 @@ func (d *Directory) localProxy(path string) (ref actor.PID, ok bool) {
 	return ref, ok
 }
 
-// resolve returns a ref that leads to an entity or singleton. If no node that can be reached has a
-// proxy, ok is false, and the ref only names it. The caller must not hold the lock.
+// resolve returns a ref for sending to the entity or singleton r. If no reachable node has a proxy
+// for r, ok is false, and the ref serves only to identify r. The caller must not hold d.mu.
 func (d *Directory) resolve(r Durable) (ref actor.PID, ok bool) {
 	d.mu.Lock()
 	own := r.Zone == d.replication.members.zone()
-	node, found := d.gateway(r)
+	node, found := d.forwarder(r)
 	d.mu.Unlock()
 	if own {
 		if ref, ok = d.localProxy(r.Path); ok {

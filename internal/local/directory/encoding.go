@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// encodedMark begins an encoded key. No text of a service or a topic begins with it.
+// encodedMark is the prefix of the results of [Key.Encode]. It distinguishes them from the
+// [Key.Text] of any service or topic.
 const encodedMark = "2 "
 
-// Encode returns the key as nodes exchange it.
+// Encode returns the key in the string form that nodes exchange.
 func (k Key) Encode() string {
 	return encodedMark + Quote(string(k.Kind), k.Name, k.Group, k.Type.Registered, k.Type.Short, k.Type.Package)
 }
@@ -34,7 +35,8 @@ func Quote(fields ...string) string {
 	return string(b)
 }
 
-// Unquote reads the first fields that [Quote] joined, and returns what follows them.
+// Unquote parses the leading fields of text, a result of [Quote], into fields. It returns the
+// remaining text, and false if text is malformed.
 func Unquote(text string, fields ...*string) (rest string, ok bool) {
 	for _, f := range fields {
 		if *f, text, ok = cutQuoted(text); !ok {
@@ -53,8 +55,9 @@ func cutQuoted(text string) (field, rest string, ok bool) {
 	return field, strings.TrimPrefix(text[len(quoted):], " "), err == nil
 }
 
-// Text returns the key with only the short Go name of its type. Operators see this form, the
-// receptionist's messages carry it, and nodes of release 0.2 know no other.
+// Text returns the readable form of the key, in which the message type appears only by its short Go
+// name. This form is shown to operators and used in the receptionist's messages. It is the only
+// form that nodes of release 0.2 understand.
 func (k Key) Text() string {
 	switch k.Kind {
 	case Service, Topic:
@@ -83,8 +86,9 @@ func ParseText(text string) Key {
 	return k
 }
 
-// spaceBeforeType finds the space between a name and a Go type, which can both contain spaces. In
-// the type of a message they are within brackets, or before the brace of a struct or an interface.
+// spaceBeforeType returns the index of the space that separates the name from the Go type in text,
+// or -1. Both parts may contain spaces, but in a message type they occur only within brackets, or
+// before the brace of a struct or an interface.
 func spaceBeforeType(text string) int {
 	depth := 0
 	for i := len(text) - 1; i >= 0; i-- {

@@ -6,23 +6,25 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Kind says what a key names. Its values are part of the encodings of keys.
+// Kind specifies whether a key names a service, a topic or a subscriber group. Its values appear in
+// encoded keys.
 type Kind string
 
-// The kinds.
+// The values of [Kind].
 const (
 	Service Kind = "service"
 	Topic   Kind = "topic"
 	Group   Kind = "group"
-	// Opaque is the kind of any other text that a program sends to the receptionist as a key.
+	// Opaque is the kind of a key that a program has sent to the receptionist as text, and that
+	// isn't in the format of the other kinds.
 	Opaque Kind = "opaque"
 )
 
-// Address is a key without its type.
+// Address is a [Key] without its message type.
 type Address struct {
 	Kind Kind
 	Name string
-	// Group is the name of the group of the topic Name, if Kind is [Group].
+	// Group is the name of a subscriber group within the topic. It is set only if Kind is [Group].
 	Group string
 }
 
@@ -32,16 +34,17 @@ type Key struct {
 	Type Type
 }
 
-// Type describes the messages of a key. Fields are empty if they aren't known.
+// Type describes the message type of a key, in a form that can be compared across nodes. Unknown
+// fields are empty.
 type Type struct {
-	// Registered is the name in the registry.
+	// Registered is the type's wire name, or "" if the type isn't registered.
 	Registered string
 	// Short is the Go name with the name of the package, such as "shop.Price".
 	Short string
 	// Package is the import path of a type that isn't registered.
 	Package string
 
-	goType reflect.Type // nil in a key that was decoded
+	goType reflect.Type // the Go type itself; nil in a decoded key
 }
 
 // NewKey returns the key of a service or a topic.
@@ -76,14 +79,14 @@ func (k Key) InGroup(group string) Key {
 // IsSubscription reports whether the key is that of a topic or of a group.
 func (k Key) IsSubscription() bool { return k.Kind == Topic || k.Kind == Group }
 
-// portable returns what other nodes know of the type.
+// portable returns t without its reflect.Type, which is the form that other nodes see.
 func (t Type) portable() Type {
 	t.goType = nil
 	return t
 }
 
-// identical reports whether two descriptions belong in one entry. A Go type keeps its entry when
-// it is registered later.
+// identical reports whether t and o belong in the same directory entry. Local types are compared by
+// reflect.Type, so that a type keeps its entry if it is given a wire name later.
 func (t Type) identical(o Type) bool {
 	if t.goType != nil || o.goType != nil {
 		return t.goType == o.goType
@@ -93,29 +96,30 @@ func (t Type) identical(o Type) bool {
 
 func (t Type) isInterface() bool { return t.goType != nil && t.goType.Kind() == reflect.Interface }
 
-// accepts reports whether msg has the type, as far as the type is known.
+// accepts reports whether msg is assignable to t. It returns true if t's Go type is unknown.
 func (t Type) accepts(msg any) bool {
 	return t.goType == nil || msg == nil || reflect.TypeOf(msg).AssignableTo(t.goType)
 }
 
 type goName struct{ pkg, short string }
 
-// matcher decides whether two descriptions mean the same type.
+// matcher decides whether two [Type] values describe the same message type.
 type matcher struct {
 	registry   *codec.Registry
-	interfaces map[goName]bool // that this process uses in keys
+	interfaces map[goName]bool // interface types that this process uses in keys
 }
 
-// note records a type that this process uses.
+// note records that this process uses t in a key, if t is an interface type.
 func (m *matcher) note(t Type) {
 	if t.isInterface() && t.Package != "" {
 		m.interfaces[goName{t.Package, t.Short}] = true
 	}
 }
 
-// matches compares by the best identity that both sides have: the Go type, the registered name, or
-// the Go name. An interface can't be registered, so it may move to another package of the same name,
-// unless this process uses both interfaces.
+// matches reports whether own and other describe the same message type. It compares the most
+// precise identity that both have: the reflect.Type, the wire name, or the Go name. An interface
+// has no wire name, so it matches by its short name even if its import path has changed, unless
+// this process uses both interfaces.
 func (m *matcher) matches(own, other Type) bool {
 	switch {
 	case own.goType != nil && other.goType != nil:

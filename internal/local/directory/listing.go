@@ -7,31 +7,34 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// A listing costs time in proportion to its size, so one for each change would make n registrations
-// quadratic. Changes are combined if a key has more than maxExact actors, or if the receptionist is
-// more than maxNotices listings behind. The delay grows with the size, which limits the share of
-// time that listings take.
+// Limits for batching listings, the messages that tell listeners which actors a key has. Building
+// one takes time in proportion to its size, so a listing for each change would make n registrations
+// quadratic. Changes are therefore batched if a key has more than maxExact actors, or if maxNotices
+// listings are waiting to be sent. The batching delay grows with the size of the listing, which
+// limits the share of time spent on listings.
 const (
 	maxExact      = 64
 	maxNotices    = 4096
 	delayPerActor = 5 * time.Microsecond
-	delayPerCopy  = 200 * time.Nanosecond // of one ref for one listener
+	delayPerCopy  = 200 * time.Nanosecond // extra batching delay per listed actor and listener
 )
 
-// listener is an actor that gets listings, with the function that makes them.
+// listener is an actor that is notified of the changes of a key, with the function that builds its
+// messages.
 type listener struct {
 	ref     actor.PID
 	listing func(Found) any
 }
 
+// notice is a listing that the receptionist actor has yet to send.
 type notice struct {
 	key      Key
 	snapshot snapshot
 	to       []listener
 }
 
-// Listen makes who receive the result of listing now and after each change of the key, until
-// [Directory.Unlisten] or its end.
+// Listen subscribes who to the actors under key. Now and after each change, who receives the
+// message that listing builds, until [Directory.Unlisten] is called or who stops.
 func (d *Directory) Listen(key Key, who actor.PID, listing func(Found) any) {
 	if who.IsZero() || listing == nil {
 		return
@@ -54,7 +57,7 @@ func (d *Directory) Listen(key Key, who actor.PID, listing func(Found) any) {
 	d.notify(e, []actor.PID{who})
 }
 
-// Unlisten ends the listings of a key for who.
+// Unlisten cancels the subscription to key that [Directory.Listen] has created for who.
 func (d *Directory) Unlisten(key Key, who actor.PID) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -77,7 +80,8 @@ func (d *Directory) removeListener(e *entry, who actor.PID) {
 	d.prune(e)
 }
 
-// changed follows each change of the actors in an entry.
+// changed must be called after the actors in e have changed. It schedules listings for the affected
+// listeners, and removes e if it is empty.
 func (d *Directory) changed(e *entry) {
 	for _, o := range d.entries[e.key.Address] {
 		if o.listeners.size > 0 && d.types.matches(o.key.Type, e.key.Type) {
@@ -87,7 +91,8 @@ func (d *Directory) changed(e *entry) {
 	d.prune(e)
 }
 
-// reachabilityChanged announces the keys whose listings depend on other nodes.
+// reachabilityChanged schedules new listings for the keys that have remote actors, entities or
+// singletons, whose reachability may have changed.
 func (d *Directory) reachabilityChanged() {
 	for _, e := range d.work.listened.all() {
 		for o := range d.matching(e.key) {
@@ -99,7 +104,7 @@ func (d *Directory) reachabilityChanged() {
 	}
 }
 
-// announce arranges that all listeners of an entry get the current listing.
+// announce schedules a listing of the current actors for all listeners of e.
 func (d *Directory) announce(e *entry) {
 	w := &d.work
 	if w.outdated.has(e) {
@@ -127,8 +132,8 @@ func (d *Directory) sizeOf(key Key) (n int) {
 	return n
 }
 
-// notify queues the current listing for some listeners. An empty listing waits until the entries of
-// other nodes have arrived, unless it follows one that wasn't empty.
+// notify queues a listing of the current actors of e for the listeners in to. If the first listing
+// would be empty, it is postponed until the registrations of other nodes have arrived.
 func (d *Directory) notify(e *entry, to []actor.PID) {
 	n := notice{key: e.key, snapshot: d.snapshot(e.key)}
 	if d.startup.active && n.snapshot.empty() && !e.listed {
@@ -142,7 +147,7 @@ func (d *Directory) notify(e *entry, to []actor.PID) {
 	d.work.notices = append(d.work.notices, n)
 }
 
-// announceOutdated queues the listings of the keys whose changes were combined.
+// announceOutdated queues the listings that were postponed in order to batch changes.
 func (d *Directory) announceOutdated() {
 	d.mu.Lock()
 	defer d.unlock()
@@ -154,19 +159,22 @@ func (d *Directory) announceOutdated() {
 	w.outdated, w.delay, w.timerSet = set[*entry]{}, 0, false
 }
 
-// listingKey identifies the listings of which a listener with a full mailbox gets only the latest.
+// listingKey identifies the listings of one key for one listener. If the listener's mailbox is
+// full, only the latest listing with each listingKey is kept.
 type listingKey struct {
 	key      Key
 	listener actor.PID
 }
 
-// sendListing gives each listener its own copy, because a listing function may keep the slices.
+// sendListing sends the listing n to its listeners. Each receives its own copy, because a listing
+// function may keep the slices.
 func (d *Directory) sendListing(n notice, sender actor.PID) {
 	for _, l := range n.to {
 		func() {
 			defer d.contain(l.ref, Found{})
 			if msg := l.listing(d.found(n.snapshot)); msg != nil {
-				_ = l.ref.Offer(overload.Notice{Msg: msg, Key: listingKey{n.key, l.ref}}, sender) // a drop has been counted
+				// A failed send is counted as a dead letter.
+				_ = l.ref.Offer(overload.Notice{Msg: msg, Key: listingKey{n.key, l.ref}}, sender)
 			}
 		}()
 	}

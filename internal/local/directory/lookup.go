@@ -7,29 +7,31 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Found has the actors under a key.
+// Found is the result of a look-up: the actors that are registered under a key.
 type Found struct {
-	// Refs are those of this zone that can be reached, or those of the other zones if there are none.
+	// Refs are the reachable actors in this node's zone or, if there are none, those in the other
+	// zones.
 	Refs        []actor.PID
 	Unreachable []actor.PID
-	// Zones are the zones with actors that can be reached. It is nil in a cluster without zones.
+	// Zones lists the reachable actors by zone. It is nil in a cluster without zones.
 	Zones []Zone
 }
 
-// Zone has the actors of one zone.
+// Zone lists the actors that a look-up has found in one zone.
 type Zone struct {
 	Name string
 	Refs []actor.PID
 }
 
-// Counted has the number of subscribers on this node, and of reachable nodes with subscribers.
+// Counted holds the number of a topic's subscribers on this node, and the number of reachable nodes
+// with subscribers.
 type Counted struct{ Subscribers, Nodes int }
 
-// snapshot is what a key has at one moment. It is taken under the lock, and turned into a [Found]
-// without it.
+// snapshot holds the actors under a key at one moment. It is taken with Directory.mu held, and
+// converted to a [Found] after the lock is released.
 type snapshot struct {
 	members     Members
-	refs        []Zone // the slices are shared
+	refs        []Zone // reachable actors; the slices are shared and read-only
 	unreachable [][]actor.PID
 	durable     []Durable
 }
@@ -85,7 +87,8 @@ func distinct[T comparable](all []T) []T {
 	})
 }
 
-// byZone returns the actors of a snapshot. The caller must not hold the lock.
+// byZone returns the reachable actors in s, grouped by zone, and the unreachable ones. The caller
+// must not hold d.mu.
 func (d *Directory) byZone(s snapshot) (zones []Zone, unreachable []actor.PID) {
 	refs := map[string][]actor.PID{}
 	for _, z := range s.refs {
@@ -141,7 +144,9 @@ func (d *Directory) Lookup(key Key) Found {
 	return d.found(s)
 }
 
-// Find is [Directory.Lookup] for programs: see [settled].
+// Find is like [Directory.Lookup], but first lets the receptionist remove the actors that are known
+// to have stopped. If it finds nothing on a node that has just joined, it waits for the
+// registrations of other nodes.
 func (d *Directory) Find(ctx context.Context, key Key) (Found, error) {
 	d.reportUnreplicated(key)
 	return settled(ctx, d, func() (Found, bool) {
@@ -150,8 +155,8 @@ func (d *Directory) Find(ctx context.Context, key Key) (Found, error) {
 	})
 }
 
-// Count counts the subscribers of a topic: see [settled]. Entities and singletons count as
-// subscribers on this node.
+// Count counts the subscribers of topic. Entities and singletons count as subscribers on this node.
+// Like [Directory.Find], it may wait for the registrations of other nodes.
 func (d *Directory) Count(ctx context.Context, topic Key) (Counted, error) {
 	return settled(ctx, d, func() (Counted, bool) {
 		c := d.count(topic)
@@ -159,7 +164,8 @@ func (d *Directory) Count(ctx context.Context, topic Key) (Counted, error) {
 	})
 }
 
-// CountTopics returns the number of topics with subscribers on any node: see [settled].
+// CountTopics returns the number of topics with subscribers on any node. Like [Directory.Find], it
+// may wait for the registrations of other nodes.
 func (d *Directory) CountTopics(ctx context.Context) (int, error) {
 	return settled(ctx, d, func() (int, bool) {
 		n := d.countTopics()
@@ -167,12 +173,15 @@ func (d *Directory) CountTopics(ctx context.Context) (int, error) {
 	})
 }
 
-// settled reads after the receptionist has removed the actors of whose end it has been told. If read
-// finds nothing, and the entries of other nodes haven't arrived yet, settled waits for them.
+// settled calls read once the receptionist has handled its pending messages, so that stopped actors
+// have been removed. If read finds nothing and the registrations of other nodes haven't arrived
+// yet, settled waits for them and calls read again.
 func settled[T any](ctx context.Context, d *Directory, read func() (result T, found bool)) (result T, err error) {
 	if _, err = actor.AskAs[barrier](ctx, *d.receptionist.Load(), any(barrier{})); err != nil {
 		return result, err
 	}
+	// Check before reading. Otherwise the registrations could arrive between the two steps, and a
+	// stale empty result would be taken as final.
 	starting := d.starting()
 	result, found := read()
 	if found || !starting {
@@ -234,7 +243,7 @@ func (d *Directory) countTypes(name string) int {
 	return len(types)
 }
 
-// Keys returns the sorted texts of all keys with actors.
+// Keys returns all keys that have actors, sorted and in the form of [Key.Text].
 func (d *Directory) Keys() []string { return d.texts((*entry).hasActors) }
 
 func (d *Directory) texts(wanted func(*entry) bool) (texts []string) {
@@ -255,8 +264,8 @@ func (d *Directory) texts(wanted func(*entry) bool) (texts []string) {
 	return slices.Compact(texts)
 }
 
-// Everywhere returns the actors under a key that can be reached, in all zones. For a subscription,
-// other nodes are represented by their relays.
+// Everywhere returns the reachable actors under key in all zones. For a topic or group, the
+// subscribers on each other node are represented by the one actor that relays publications to them.
 func (d *Directory) Everywhere(key Key) []actor.PID {
 	d.mu.Lock()
 	s := d.snapshot(key)

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// pool is a set of recipients from which one is picked.
+// pool is a set of recipients, with its weight in the random choice of one recipient.
 type pool struct {
 	weight   int
 	refs     *set[actor.PID]
@@ -19,7 +19,9 @@ type pool struct {
 	durable  *durableRefs
 }
 
-// sendToOne picks a recipient in constant time. Only if that recipient is full or refuses, it tries the others.
+// sendToOne sends the message to one random recipient under key, and reports whether any accepted
+// it. The first pick doesn't enumerate the recipients; the others are tried only if that one is
+// full or refuses.
 func (m *delivery) sendToOne(key Key, r reach) bool {
 	d := m.d
 	d.mu.Lock()
@@ -32,7 +34,7 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 	if len(tiers) == 0 {
 		return false
 	}
-	sent := m.insist(first, key, r)
+	sent := m.sendOrDivert(first, key, r)
 	if !sent {
 		var all []target
 		d.mu.Lock()
@@ -40,16 +42,16 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 			all = append(all, shuffled(tier, d.random)...)
 		}
 		d.mu.Unlock()
-		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && m.insist(t, key, r) })
+		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && m.sendOrDivert(t, key, r) })
 	}
-	m.heard = m.heard || sent
+	m.delivered = m.delivered || sent
 	return sent
 }
 
-// insist sends the message to a recipient, and reports whether the message was taken. While the way is full, another
-// recipient of the preferred tier may take the message. The sender waits only if none can, and a publisher never
-// waits for a client.
-func (m *delivery) insist(t target, key Key, r reach) (taken bool) {
+// sendOrDivert sends the message to t, and reports whether it was accepted. Under backpressure, it
+// diverts the message to another recipient of the highest preference. It blocks only if none of
+// them can accept the message, and never blocks a publisher for a slow client.
+func (m *delivery) sendOrDivert(t target, key Key, r reach) (taken bool) {
 	for {
 		retry, err := m.try(t)
 		if retry == nil {
@@ -61,13 +63,13 @@ func (m *delivery) insist(t target, key Key, r reach) (taken bool) {
 			return err == nil
 		}
 		if isClient && key.Kind == Group {
-			impatient := *m
-			impatient.mayBlock = false
-			taken = impatient.offer(t)
+			nonBlocking := *m
+			nonBlocking.mayBlock = false
+			taken = nonBlocking.offer(t)
 			m.dropped = m.dropped || !taken
 			return taken
 		}
-		_ = m.d.sys.Wait(context.Background(), retry) // the context never ends
+		_ = m.d.sys.Wait(context.Background(), retry) // can't fail: the context is never cancelled
 	}
 }
 
@@ -88,10 +90,10 @@ func (m *delivery) spill(full *actor.Latch, chosen target, key Key, r reach) (re
 	}.SpillOrWait(d.sys.Clock(), full)
 }
 
-// tiers returns the recipients under a key by preference, without empty tiers: for a service this
-// node, this zone, and the other zones. For a group, this node is one of the nodes of its zone, and
-// all nodes have the same weight. Suspected nodes come last, because their messages are lost if they
-// have crashed.
+// tiers returns the recipients under key, grouped in order of preference and without empty tiers.
+// For a service, the order is this node, this zone, and the other zones. For a subscriber group,
+// this node ranks with the rest of its zone, and all nodes have the same weight. Suspected nodes
+// come last, because a message to them is lost if they have crashed.
 func (d *Directory) tiers(key Key, r reach) [][]pool {
 	const node, zone, otherZones, lastResort = 0, 1, 2, 3
 	members, tiers := d.replication.members, make([][]pool, 3)

@@ -41,9 +41,10 @@ func (d *Directory) update(key Key, ref actor.PID, add bool) error {
 	return nil
 }
 
-// ownedElsewhere reports whether the node of a remote actor has to change its entry: if several
-// nodes did, an older registration could undo a deregistration. An actor of a process without the
-// cluster's receptionist can subscribe to topics here.
+// ownedElsewhere reports whether a registration or deregistration of the remote actor ref must be
+// forwarded to that actor's own node. If several nodes changed the same registration, an older
+// registration could undo a deregistration. As an exception, this node keeps the topic
+// subscriptions of actors whose process doesn't run the cluster's receptionist.
 func (d *Directory) ownedElsewhere(key Key, ref actor.PID, at actor.Location) bool {
 	if d.replication.replicator == nil || d.hasLocal(key, ref) {
 		return false
@@ -83,7 +84,8 @@ func (d *Directory) removeLocal(e *entry, ref actor.PID) {
 	d.changed(e)
 }
 
-// index notes that an actor is in an entry. An actor is watched while it is in any.
+// index records that the actor who is registered in e or listens to it. The receptionist watches an
+// actor as long as it is in any entry.
 func (d *Directory) index(who actor.PID, e *entry) {
 	if addTo(d.byActor, who, e) {
 		d.work.watches.add(who)
@@ -105,7 +107,7 @@ func (d *Directory) terminated(who actor.PID) {
 		return
 	}
 	delete(d.byActor, who)
-	for _, e := range in.all() { // first, so that it gets no listing of its own end
+	for _, e := range in.all() { // listeners first, so that the stopped actor isn't sent a listing
 		d.removeListener(e, who)
 	}
 	for _, e := range in.all() {

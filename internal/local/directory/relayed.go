@@ -5,8 +5,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Relayed passes a publication from another node to the local subscribers. key is encoded, or is the
-// text from a node that knows no durable entries: then the gateways of those serve them.
+// Relayed delivers msg, a publication from another node, to the local subscribers. key is a result
+// of [Key.Encode], or of [Key.Text] if the publisher runs a release that doesn't know subscriptions
+// of entities and singletons. In that case, Relayed also delivers msg to the entities and
+// singletons for which this node forwards messages.
 func (d *Directory) Relayed(key string, msg any) {
 	k, encoded := Decode(key)
 	if !encoded {
@@ -32,7 +34,7 @@ func (d *Directory) Relayed(key string, msg any) {
 			local = append(local, e.local.all())
 		}
 		if !encoded {
-			durable = append(durable, d.gatewayFor(e)...)
+			durable = append(durable, d.forwardedHere(e)...)
 		}
 	}
 	for _, r := range distinct(durable) {
@@ -45,7 +47,7 @@ func (d *Directory) Relayed(key string, msg any) {
 
 	m := delivery{d: d, key: k, msg: msg}
 	if k.Kind == Group {
-		m.heard = len(targets) > 0 && (m.offer(targets[0]) || m.sendToOne(k, reach{local: true}))
+		m.delivered = len(targets) > 0 && (m.offer(targets[0]) || m.sendToOne(k, reach{local: true}))
 		m.finish(actor.DropNoRecipient)
 		return
 	}

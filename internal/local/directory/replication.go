@@ -8,18 +8,19 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Replicator connects a directory with those of other nodes. Its methods are called on any
-// goroutine, without the lock.
+// Replicator connects a directory with those of other nodes. Its methods may be called on any
+// goroutine, and never with the directory's lock held.
 type Replicator interface {
-	// Wake says that [Directory.TakeChanges] has something new. It must not block.
+	// Wake signals that [Directory.TakeChanges] has new changes to return. It must not block.
 	Wake()
-	// Forward registers or deregisters a remote actor on its own node.
+	// Forward asks the node of the remote actor ref to register it under key, or to deregister it
+	// if add is false.
 	Forward(key Key, ref actor.PID, add bool)
 	// Relay returns the message that carries a publication to another node.
 	Relay(key string, msg any) any
 	// Announce opens done when the reachable members know that this node has subscribers of a topic.
 	Announce(topic Key, done *actor.Latch)
-	// Waiting says why the entries of other nodes haven't arrived yet.
+	// Waiting returns the reason why the registrations of other nodes haven't arrived yet.
 	Waiting() error
 }
 
@@ -38,46 +39,49 @@ func (n Node) Compare(o Node) int {
 type Member struct {
 	Node
 	Zone string
-	// Reachable is also false for a member that is exiting or down.
+	// Reachable reports whether the member is reachable and neither exiting nor down.
 	Reachable bool
-	// NoReceptionist says that the member is known not to run the cluster's receptionist.
+	// NoReceptionist is set if the member is known not to run the cluster's receptionist.
 	NoReceptionist bool
 }
 
 // Members is a view of the cluster. It is immutable.
 type Members struct {
-	// Zoned says that the cluster has zones.
+	// Zoned reports whether the cluster is divided into zones.
 	Zoned bool
 	// Zones are the zones that can be reached, beginning with this node's.
 	Zones []string
-	// Nodes are the members of these zones, by UID.
+	// Nodes holds the members of the reachable zones, by UID.
 	Nodes map[uint64]Member
 }
 
 func (m Members) zone() string { return m.Zones[0] }
 
-// Change is an addition or a removal that other nodes have to learn.
+// Change is a local registration or deregistration that must be replicated to other nodes.
 type Change struct {
-	// Key is the same pointer in the addition and the removal of a local actor.
+	// Key is the key that has changed. The registration of a local actor and its later removal use
+	// the same pointer.
 	Key *Key
 	Add bool
 	// Ref is the actor of a service. It is zero for a subscription: other nodes only learn of the
 	// first and the last local subscriber.
 	Ref actor.PID
-	// Durable is set for an entity or a singleton.
+	// Durable identifies the entity or singleton that was added or removed. It is zero for an
+	// ordinary actor.
 	Durable Durable
 }
 
-// Remote is what another node has under a key.
+// Remote describes one registration on another node.
 type Remote struct {
 	Node Node
 	// Ref is the actor of a service, or the actor that relays publications to the node's subscribers.
 	Ref actor.PID
-	// RelayKey is the key in the form that this relay understands.
+	// RelayKey is the key to send with each publication to that node, in the form that its release
+	// understands. It is empty for a service.
 	RelayKey string
 }
 
-// remoteRefs are the actors of one other node in an entry.
+// remoteRefs holds the actors that one other node has registered under a key.
 type remoteRefs struct {
 	node     Node
 	relayKey string
@@ -89,14 +93,15 @@ type durableEntry struct {
 	ref Durable
 }
 
-// replication is the directory's side of the exchange with its [Replicator].
+// replication holds the state that a directory shares with its [Replicator]: the view of the
+// cluster, and the local changes that await replication.
 type replication struct {
-	replicator Replicator // nil: there is none
+	replicator Replicator // link to other nodes; nil if the directory isn't replicated
 	members    Members
-	suspects   []Node // the members that don't answer at the moment
+	suspects   []Node // currently suspected members
 	changes    []Change
-	unshared   map[durableEntry]bool // those in changes
-	woken      bool                  // the replicator knows that there are changes
+	unshared   map[durableEntry]bool // entity and singleton registrations with unreplicated changes
+	woken      bool                  // whether the replicator has been notified of the changes
 }
 
 // wake reports whether the replicator has to be woken.
@@ -108,8 +113,8 @@ func (r *replication) wake() bool {
 	return true
 }
 
-// Replicate attaches a replicator to a directory that is still empty. Until [Directory.Synchronized],
-// the directory doesn't conclude from a missing entry that there is none.
+// Replicate attaches r to the directory, which must still be empty. Until [Directory.Synchronized]
+// is called, the directory assumes that other nodes may have registrations that it hasn't seen.
 func (d *Directory) Replicate(r Replicator, members Members) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -164,7 +169,7 @@ func (d *Directory) SetMembers(members Members) {
 	d.reachabilityChanged()
 }
 
-// SetSuspects replaces the members that don't answer at the moment. It affects only the choice of one
+// SetSuspects replaces the list of suspected members. The list affects only the choice of one
 // recipient among several. Listings and broadcasts still include those members, which may be alive.
 func (d *Directory) SetSuspects(nodes []Node) {
 	d.mu.Lock()
@@ -194,15 +199,16 @@ func (d *Directory) SetRemote(key Key, r Remote, present bool) {
 	d.changed(e)
 }
 
-// Owned returns what this node stands for under a key, for nodes that know no durable entries: its
-// local actors, and the entities and singletons whose gateway it is. refs leaves out the entities,
-// which have no address.
+// Owned returns the registrations under key that this node advertises to older nodes, which don't
+// know registrations of entities and singletons. These are its local actors, plus the entities and
+// singletons for which it forwards messages. owned reports whether there are any. refs omits the
+// entities, which have no address.
 func (d *Directory) Owned(key Key) (refs []actor.PID, owned bool) {
 	var durable []Durable
 	d.mu.Lock()
 	for e := range d.matching(key) {
 		refs = append(refs, e.local.all()...)
-		durable = append(durable, d.gatewayFor(e)...)
+		durable = append(durable, d.forwardedHere(e)...)
 	}
 	d.mu.Unlock()
 	owned = len(refs)+len(durable) > 0
@@ -214,11 +220,12 @@ func (d *Directory) Owned(key Key) (refs []actor.PID, owned bool) {
 	return refs, owned
 }
 
-// gatewayFor returns the entities and singletons of an entry whose gateway this node is.
-func (d *Directory) gatewayFor(e *entry) (durable []Durable) {
+// forwardedHere returns the entities and singletons in e for which this node is the forwarder: the
+// node through which nodes without a proxy send their messages.
+func (d *Directory) forwardedHere(e *entry) (durable []Durable) {
 	for _, in := range e.durable {
 		for _, path := range in.paths.all() {
-			if node, ok := d.gateway(Durable{in.zone, path}); ok && node.UID == d.sys.UID() {
+			if node, ok := d.forwarder(Durable{in.zone, path}); ok && node.UID == d.sys.UID() {
 				durable = append(durable, Durable{in.zone, path})
 			}
 		}
@@ -226,7 +233,8 @@ func (d *Directory) gatewayFor(e *entry) (durable []Durable) {
 	return durable
 }
 
-// OwnedKeys returns the sorted texts of the keys under which this node may stand for something.
+// OwnedKeys returns the keys that have local actors, entities or singletons, sorted and in the form
+// of [Key.Text].
 func (d *Directory) OwnedKeys() []string {
 	return d.texts(func(e *entry) bool { return e.local.size+len(e.durable) > 0 })
 }

@@ -12,42 +12,43 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// reach says which recipients a step of a delivery serves. A node that has just started serves its
-// own actors at once, and the others when it knows them.
+// reach selects the recipients for one pass of a delivery: local actors, all others, or both. A
+// node that has just started delivers to its local actors at once, and to the others when their
+// registrations have arrived.
 type reach struct{ local, others bool }
 
 type target struct {
 	ref      actor.PID
-	relayKey string  // not empty: ref is the relay of another node
-	durable  Durable // if ref is zero
+	relayKey string  // topic key, set if ref relays to another node's subscribers
+	durable  Durable // entity or singleton to send to; used if ref is zero
 }
 
-// delivery is one message on its way.
+// delivery tracks one message while it is sent to the recipients under a key.
 type delivery struct {
-	d      *Directory
-	key    Key
-	msg    any
-	sender actor.PID
-	toOne  bool
-	served set[Address] // the keys of which one actor has got the message
-	heard  bool
-	// mayBlock says that the sender waits for a full connection. dropped says that a recipient has made a dead letter
-	// of the message.
+	d         *Directory
+	key       Key
+	msg       any
+	sender    actor.PID
+	toOne     bool
+	served    set[Address] // subscriber groups in which one member has the message
+	delivered bool
+	// mayBlock specifies whether the sender waits for a full connection. dropped is set once the
+	// message has been reported as a dead letter for some recipient.
 	mayBlock, dropped bool
 }
 
 // Parts implements forward.Message.
 func (m delivery) Parts() (any, actor.PID) { return m.msg, m.sender }
 
-// Broadcast sends msg to all actors under the key, and to one of each group of a topic. If there is
-// none, msg becomes a dead letter, or counts as [Directory.Unheard].
-// sender is the sender for the members of groups.
+// Broadcast sends msg to all actors under key and, for a topic, to one member of each subscriber
+// group. Only group members see sender as the sender. If there is no recipient, msg becomes a dead
+// letter, or is counted by [Directory.Unheard].
 func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
 	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, mayBlock: true})
 }
 
-// Send sends msg to one actor under the key: on this node, or else in this zone, if there is any.
-// A suspected node is the last choice. If there is no actor at all, msg becomes a dead letter.
+// Send sends msg to one actor under key, preferring this node and then this zone. A suspected node
+// is the last choice. If there is no actor at all, msg becomes a dead letter.
 func (d *Directory) Send(key Key, msg any, sender actor.PID) {
 	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, mayBlock: true})
 }
@@ -63,14 +64,14 @@ func (d *Directory) dispatch(m delivery) {
 		return
 	}
 	m.run(reach{local: true})
-	if !m.toOne || !m.heard {
+	if !m.toOne || !m.delivered {
 		d.hold(m)
 	}
 }
 
-// finish makes the message a dead letter if nobody has got it.
+// finish reports the message as a dead letter if no recipient has received it.
 func (m *delivery) finish(reason actor.DropReason) {
-	if !m.heard && !m.dropped && (reason != actor.DropNoRecipient || !m.d.noteUnheard(m.key, m.msg, m.sender)) {
+	if !m.delivered && !m.dropped && (reason != actor.DropNoRecipient || !m.d.noteUnheard(m.key, m.msg, m.sender)) {
 		m.d.sys.Drop(*m.d.receptionist.Load(), m.msg, m.sender, reason)
 	}
 }
@@ -104,7 +105,7 @@ func (m *delivery) run(r reach) {
 	}
 	d.mu.Unlock()
 
-	m.heard = m.heard || len(local)+len(targets) > 0
+	m.delivered = m.delivered || len(local)+len(targets) > 0
 	d.deliverAll(local, targets, m.msg, m.mayBlock)
 	for _, group := range groups {
 		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
@@ -136,14 +137,15 @@ func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, ma
 	}
 }
 
-// deliverLocal is deliver for the recipients that this node has registered, with one deferred call for
-// all of them. It returns how many it has served, which is all unless one has panicked.
+// deliverLocal sends msg to refs, which are registered on this node, under a single deferred
+// recover. It returns how many refs it has processed: all of them, or those up to and including one
+// that panicked.
 func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 	defer contain.Panic(func(p *actor.PanicError) { d.panicked(refs[served-1], msg, p.Value) })
 	for _, ref := range refs {
 		served++
 		if ref.IsLocal() {
-			_ = ref.Offer(msg, nil) // a drop has been counted
+			_ = ref.Offer(msg, nil) // a failed send is counted as a dead letter
 		} else {
 			ref.Tell(msg)
 		}
@@ -159,14 +161,14 @@ func (d *Directory) deliver(t target, msg any, mayBlock bool) {
 	case !ok:
 		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
 	case ref.IsLocal():
-		_ = d.offer(ref, msg, actor.PID{}, mayBlock) // a drop has been counted
+		_ = d.offer(ref, msg, actor.PID{}, mayBlock) // a failed send is counted as a dead letter
 	default:
 		ref.Tell(msg)
 	}
 }
 
-// offer sends a message without waiting for a mailbox. A patient sender waits for a full connection, also one
-// behind the ref of an entity or a singleton.
+// offer sends msg without waiting for a full mailbox. If mayBlock is set, it does wait for a full
+// connection, including one on the route to an entity or a singleton.
 func (d *Directory) offer(to actor.PID, msg any, sender actor.PID, mayBlock bool) error {
 	e := ref.Envelope{Msg: msg, From: sender, AtOnce: true}
 	if mayBlock {
@@ -176,10 +178,10 @@ func (d *Directory) offer(to actor.PID, msg any, sender actor.PID, mayBlock bool
 	return err
 }
 
-// errNotSent says that a recipient is unknown, or has panicked.
+// errNotSent means that a recipient couldn't be resolved, or that sending to it has panicked.
 var errNotSent = errors.New("the recipient didn't get the message")
 
-// try sends the message to one recipient. Its results are those of ref.Pass.
+// try sends the message to t. Like ref.Pass, it returns a retry latch under backpressure.
 func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	d, sender := m.d, m.sender
 	err = errNotSent
@@ -196,18 +198,22 @@ func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	return retry, err
 }
 
-// offer is try for a delivery that isn't patient. It reports whether the recipient has taken the message.
+// offer sends the message to t, and reports whether t has accepted it. It is for deliveries that
+// must not block.
 func (m *delivery) offer(t target) (taken bool) {
 	_, err := m.try(t)
 	return err == nil
 }
 
-// route returns the ref and the message for a target.
+// route returns the ref to which msg must be sent in order to reach t, and the message to send,
+// which is wrapped if another node relays it. It returns false if t is an entity or singleton that
+// can't be reached.
 func (d *Directory) route(t target, msg any) (actor.PID, any, bool) {
 	switch {
 	case t.relayKey != "":
 		plain, carried := wire.Split(msg)
-		return t.ref, carried.On(d.replication.replicator.Relay(t.relayKey, plain)), true // set before any relay is known
+		// No lock needed: replicator is set before any relay is known.
+		return t.ref, carried.On(d.replication.replicator.Relay(t.relayKey, plain)), true
 	case t.ref.IsZero():
 		ref, ok := d.resolve(t.durable)
 		return ref, msg, ok
@@ -218,7 +224,8 @@ func (d *Directory) route(t target, msg any) (actor.PID, any, bool) {
 // panicLogEvery limits the log lines about panics, which can follow every publication.
 const panicLogEvery = 10 * time.Second
 
-// contain keeps a panic in the code behind one recipient from the other recipients. Defer it.
+// contain recovers from a panic while msg is sent to recipient, so that the other recipients still
+// receive msg. It must be deferred.
 func (d *Directory) contain(recipient actor.PID, msg any) {
 	if r := recover(); r != nil {
 		d.panicked(recipient, msg, r)

@@ -9,7 +9,8 @@ func (d *Directory) Replicated() bool {
 	return d.replication.replicator != nil
 }
 
-// checkSendable shows the system's check a publication, or a message to a service of a cluster.
+// checkSendable checks, in tests, that the message of m could be sent to another node. It checks
+// all publications, and messages to services if the directory is replicated.
 func (d *Directory) checkSendable(m delivery) {
 	if m.key.IsSubscription() || d.Replicated() {
 		d.check(fmt.Sprintf("%s %q", m.key.Kind, m.key.Name), m.msg, m.sender)

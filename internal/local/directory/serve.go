@@ -8,35 +8,35 @@ import (
 	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
-// The messages that package pubsub sends to a receptionist that the program has chosen.
+// The messages that package pubsub sends if the program has installed its own receptionist.
 type (
-	// Publish publishes Message to the topic whose text is Key.
+	// Publish publishes Message to a topic. Key is the topic's [Key.Text].
 	Publish struct {
 		Key     string
 		Message any
 	}
-	// Count asks who hears a topic. The answer is a [Counted].
+	// Count asks for the number of a topic's subscribers. The reply is a [Counted].
 	Count struct{ Key string }
 	// CountAll asks for the number of topics with subscribers. The answer is an int.
 	CountAll struct{}
 )
 
-// Messages of a directory to its receptionist.
+// Messages that a directory sends to its receptionist actor.
 type (
 	workDue     struct{}
 	listingsDue struct{}
-	barrier     struct{} // is its own answer
+	barrier     struct{} // echoed to the asker once earlier messages are handled
 )
 
-// work is what the receptionist actor has to do for the directory.
+// work holds the pending tasks of the receptionist actor: watches to update and listings to send.
 type work struct {
 	watches  set[actor.PID] // actors to watch or unwatch
 	notices  []notice
 	listened set[*entry]   // entries with listeners
-	outdated set[*entry]   // those whose listings wait for the timer
-	delay    time.Duration // of the timer
+	outdated set[*entry]   // entries whose listings are postponed to batch changes
+	delay    time.Duration // how long to postpone the batched listings
 	timerSet bool
-	woken    bool // a workDue is on its way
+	woken    bool // whether a workDue message is pending
 }
 
 // wake reports whether the receptionist has to be woken.
@@ -48,13 +48,14 @@ func (w *work) wake() bool {
 	return true
 }
 
-// ServedBy names the receptionist. That actor has to call [Directory.Start], [Directory.Receive]
-// and [Directory.Stop].
+// ServedBy sets the directory's receptionist actor, unless it already has one. That actor must call
+// [Directory.Start], [Directory.Receive] and [Directory.Stop].
 func (d *Directory) ServedBy(receptionist actor.PID) {
 	d.receptionist.CompareAndSwap(nil, &receptionist)
 }
 
-// Start renews the watches and the timer, which a restart of the receptionist ends.
+// Start must be called when the receptionist actor starts or restarts. It restores the watches and
+// the timer, which are lost in a restart.
 func (d *Directory) Start(ctx *actor.Context) {
 	d.ServedBy(ctx.Self())
 	d.mu.Lock()
@@ -65,14 +66,15 @@ func (d *Directory) Start(ctx *actor.Context) {
 	d.work.timerSet, d.work.woken = false, false
 }
 
-// Stop sends the messages that still wait for other nodes, or makes them dead letters. It
-// ends the streams.
+// Stop must be called when the receptionist actor stops. It sends the messages that were waiting
+// for the registrations of other nodes, or drops them as dead letters, and closes all streams.
 func (d *Directory) Stop() {
 	d.release(false)
 	d.endStreams(actor.ErrStopped)
 }
 
-// Receive handles a message of the receptionist, and reports whether it was one for the directory.
+// Receive handles the receptionist actor's current message if it is meant for the directory, and
+// reports whether it was.
 func (d *Directory) Receive(ctx *actor.Context) bool {
 	switch m := ctx.Message().(type) {
 	case workDue:

@@ -8,13 +8,13 @@ import (
 // set keeps its elements in the order of their addition. Adding, removing and picking take
 // amortized constant time. The zero set is empty, and the zero T can't be an element.
 type set[T comparable] struct {
-	slots    []T       // a removed element leaves the zero T
-	index    map[T]int // nil while the set is small
+	slots    []T       // elements in insertion order; removed ones leave a zero T
+	index    map[T]int // position of each element in slots; nil for a small set
 	size     int
-	snapshot []T // nil: out of date
+	snapshot []T // cached result of all; nil after a change
 }
 
-// maxUnindexed is the number of slots up to which a search is cheaper than a map.
+// maxUnindexed is the number of slots up to which a linear search is cheaper than a map.
 const maxUnindexed = 8
 
 func (s *set[T]) find(e T) int {
@@ -29,7 +29,7 @@ func (s *set[T]) find(e T) int {
 
 func (s *set[T]) has(e T) bool { return s.find(e) >= 0 }
 
-// add reports whether e is new.
+// add inserts e, and reports whether it was absent.
 func (s *set[T]) add(e T) bool {
 	if s.has(e) {
 		return false
@@ -43,7 +43,7 @@ func (s *set[T]) add(e T) bool {
 	return true
 }
 
-// remove reports whether e was there.
+// remove deletes e, and reports whether it was present.
 func (s *set[T]) remove(e T) bool {
 	var none T
 	at := s.find(e)
@@ -87,7 +87,8 @@ func (s *set[T]) all() []T {
 	return s.snapshot
 }
 
-// pick returns a random element of a set that isn't empty. At least half of the slots are in use.
+// pick returns a random element of the set, which must not be empty. At least half of the slots are
+// in use, so it needs few tries.
 func (s *set[T]) pick(random *rand.Rand) T {
 	var none T
 	for {

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
-// Bounds for what waits until the entries of other nodes have arrived.
+// Limits that apply while a new node waits for the registrations of other nodes: how long calls and
+// messages wait, and how many messages are held back.
 const (
 	startupWait = 10 * time.Second
 	maxHeld     = 10_000
@@ -20,12 +21,14 @@ const (
 
 // startup is the state of a replicated directory that doesn't know the entries of other nodes yet.
 type startup struct {
-	active   bool
-	ended    error                    // why the entries will never arrive
-	held     *forward.Queue[delivery] // for the recipients on other nodes
-	timed    bool                     // a timer will release the held messages
-	removals set[durableEntry]        // of entries that may still arrive
-	unlisted set[*entry]              // whose listeners wait for their first listing
+	active bool
+	ended  error                    // reason why this node's membership has ended, or nil
+	held   *forward.Queue[delivery] // messages that wait for the registrations of other nodes
+	timed  bool                     // whether a timer is set to release the held messages
+	// removals holds deregistrations of entities and singletons. They are repeated once the
+	// registrations of other nodes have arrived.
+	removals set[durableEntry]
+	unlisted set[*entry] // entries whose listeners still await their first listing
 	waiters  set[*actor.Latch]
 }
 
@@ -41,7 +44,8 @@ func (d *Directory) newHeld() *forward.Queue[delivery] {
 	})
 }
 
-// releaseDue tells the receptionist to send the held messages.
+// releaseDue tells the receptionist to send the messages that were waiting for the registrations of
+// other nodes. synchronized is set if those registrations have arrived.
 type releaseDue struct{ synchronized bool }
 
 func (s *startup) deferRemoval(key Key, r Durable, remove bool) {
@@ -58,10 +62,12 @@ func (d *Directory) starting() bool {
 	return d.startup.active
 }
 
-// Synchronized says that the entries that other nodes had when this node joined have arrived.
+// Synchronized notifies the directory that it has received all registrations that other nodes had
+// when this node joined.
 func (d *Directory) Synchronized() { d.receptionist.Load().Tell(releaseDue{synchronized: true}) }
 
-// Ended says that the node has ended. Calls that wait for other nodes return the cause.
+// Ended notifies the directory that this node's membership has ended. Streams are closed, and calls
+// that are waiting for other nodes return cause.
 func (d *Directory) Ended(cause error) {
 	d.mu.Lock()
 	d.startup.ended = cause
@@ -73,8 +79,9 @@ func (d *Directory) Ended(cause error) {
 	d.endStreams(cause)
 }
 
-// mustHold reports whether a message has to wait for the entries of other nodes: if none is known
-// for its key, or if it would overtake a message that waits.
+// mustHold reports whether a message for key must be held back until the registrations of other
+// nodes have arrived. That is so during start-up if no remote recipient is known for key, and
+// whenever the message would overtake one that is held.
 func (d *Directory) mustHold(key Key) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -107,14 +114,15 @@ func (d *Directory) knownElsewhere(key Key) bool {
 	return false
 }
 
-// hold keeps a message that the local actors have got for the other recipients.
+// hold queues m, which has already been offered to the local actors, until the recipients on other
+// nodes are known.
 func (d *Directory) hold(m delivery) {
 	for {
-		retry, _ := d.startup.held.Send(m, m.mayBlock) // a drop has been counted
+		retry, _ := d.startup.held.Send(m, m.mayBlock) // a failed send is counted as a dead letter
 		if retry == nil {
 			break
 		}
-		_ = d.sys.Wait(context.Background(), retry) // the context never ends
+		_ = d.sys.Wait(context.Background(), retry) // can't fail: the context is never cancelled
 	}
 	d.limitHolding()
 }
@@ -138,7 +146,9 @@ func (d *Directory) releaseIfHeld() {
 	}
 }
 
-// release sends the held messages to the recipients that are known by now.
+// release sends the messages that were held back during start-up to the recipients that are known
+// by now. If synchronized is set, the registrations of other nodes have arrived, and the start-up
+// phase ends.
 func (d *Directory) release(synchronized bool) {
 	var waiters []*actor.Latch
 	d.mu.Lock()

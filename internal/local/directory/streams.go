@@ -9,21 +9,22 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Stream is a subscriber that isn't an actor, so the directory tells it when the node ends. Its
-// methods are called without the lock, and must not block.
+// Stream is a topic subscriber that isn't an actor, so the directory has to notify it when the node
+// stops. Its methods are called without the directory's lock, and must not block.
 type Stream interface {
-	// End says that no more publications will come.
+	// End notifies the stream that no more publications will arrive, because of cause.
 	End(cause error)
-	// Interrupt says that publications from a member may have been lost.
+	// Interrupt notifies the stream that publications from member may have been lost.
 	Interrupt(member string)
 }
 
 type streams struct {
 	open  set[Stream]
-	ended error // not nil: the node has ended
+	ended error // reason why the node has stopped; nil while it runs
 }
 
-// OpenStream subscribes ref, which leads to s, to a topic. It fails if the node has ended.
+// OpenStream subscribes the stream s to topic. ref is the ref through which s receives
+// publications. OpenStream fails if the node has stopped.
 func (d *Directory) OpenStream(topic Key, ref actor.PID, s Stream) error {
 	d.reportUnreplicated(topic)
 	d.mu.Lock()
@@ -58,7 +59,8 @@ func (d *Directory) endStreams(cause error) {
 	}
 }
 
-// Interrupt tells the streams that a member was cut off, and is back.
+// Interrupt notifies all streams that member was cut off and is reachable again, so that some of
+// its publications may have been lost.
 func (d *Directory) Interrupt(member string) {
 	d.mu.Lock()
 	all := d.streams.open.all()
@@ -70,9 +72,8 @@ func (d *Directory) Interrupt(member string) {
 
 var errUnconfirmed = errors.New("a reachable member hasn't confirmed the subscription")
 
-// Announce waits until the reachable members send this node their publications to a topic that has a
-// local subscriber, for at most startupWait. It opens woken when it is done; the caller may open it
-// earlier to end the wait.
+// Announce waits until all reachable members know that this node subscribes to topic, for at most
+// startupWait. It opens woken when it is done; the caller may open woken earlier to end the wait.
 func (d *Directory) Announce(ctx context.Context, topic Key, woken *actor.Latch) error {
 	d.mu.Lock()
 	replicator, e := d.replication.replicator, d.find(topic)
@@ -80,7 +81,7 @@ func (d *Directory) Announce(ctx context.Context, topic Key, woken *actor.Latch)
 	if replicator == nil || e == nil {
 		return nil
 	}
-	defer woken.Open() // the replicator forgets the waiter
+	defer woken.Open() // lets the replicator discard this waiter
 	var expired actor.Latch
 	timer := d.sys.Clock().AfterFunc(startupWait, func() {
 		expired.Open()

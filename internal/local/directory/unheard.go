@@ -11,13 +11,13 @@ import (
 // watches a live view, so the system doesn't count them as lost.
 type unheard struct {
 	count atomic.Uint64
-	to    actor.PID // the recipient in their DeadLetter events
+	to    actor.PID // recipient named in the DeadLetter events of such publications
 }
 
 // Unheard returns the number of publications that had no subscriber.
 func (d *Directory) Unheard() uint64 { return d.unheard.count.Load() }
 
-// IsUnheard reports whether the event is that of a publication without subscribers.
+// IsUnheard reports whether letter describes a publication to a topic without subscribers.
 func (d *Directory) IsUnheard(letter actor.DeadLetter) bool { return letter.To == d.unheard.to }
 
 // noteUnheard counts a publication that nobody has received, unless the topic has subscribers that

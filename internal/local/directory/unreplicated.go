@@ -8,20 +8,24 @@ import (
 )
 
 // unreplicated detects that a member of a cluster uses topics or services without the cluster's
-// receptionist. They then work within the process, which looks like lost messages.
+// receptionist. They then work only within the process, which looks like lost messages.
 type unreplicated struct {
-	settled   atomic.Bool // nothing more to note: there is a replicator, or a key has been used
-	first     string      // the first key that was used
+	// settled is set once further uses of keys needn't be recorded: the directory is replicated, or
+	// the first use is already known.
+	settled   atomic.Bool
+	first     string // text of the first key that was used without replication
 	inCluster bool
 }
 
-// ownPrefix begins the names of Troupe's own services, for which a cluster's receptionist is optional.
+// ownPrefix is the name prefix of Troupe's own services. Using them without the cluster's
+// receptionist causes no warning.
 const ownPrefix = "troupe "
 
-// UnreplicatedCure says what to do about [Directory.Unreplicated].
+// UnreplicatedCure is the advice for operators when [Directory.Unreplicated] reports a key.
 const UnreplicatedCure = "call receptionist.Start on this node before anything subscribes, registers or publishes"
 
-// reportUnreplicated notes the use of a key.
+// reportUnreplicated is called whenever a key is used. On the first use, it logs a warning if this
+// node is in a cluster but doesn't replicate its directory.
 func (d *Directory) reportUnreplicated(key Key) {
 	u := &d.unreplicated
 	if u.settled.Load() || strings.HasPrefix(key.Name, ownPrefix) {
@@ -38,7 +42,8 @@ func (d *Directory) reportUnreplicated(key Key) {
 	}
 }
 
-// NoteCluster says that a system has become a node of a cluster.
+// NoteCluster records that sys is a node of a cluster, which enables the warning about topics and
+// services that aren't replicated.
 func NoteCluster(sys *actor.System) {
 	d, err := Of(sys)
 	if err != nil {
