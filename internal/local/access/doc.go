@@ -1,3 +1,3 @@
-// Package access is the way from Troupe's components into package actor. It returns the handles that internal/base/handle
-// declares, without an allocation or a lock.
+// Package access gives Troupe's components access to the unexported features of package actor. It
+// returns the handles that internal/base/handle declares, without allocating or locking.
 package access

@@ -9,7 +9,8 @@ import (
 
 type origin = handle.Origin[actor.PID]
 
-// AskerOf returns the actor from whose turn or work a context is derived, or the zero PID.
+// AskerOf returns the actor that ctx originates from, through either its turn or its asynchronous
+// work. It returns the zero PID if there is no such actor.
 func AskerOf(ctx context.Context) actor.PID {
 	if o, ok := ctx.Value(handle.OriginKey{}).(origin); ok {
 		return o.Actor()
@@ -20,7 +21,9 @@ func AskerOf(ctx context.Context) actor.PID {
 	return actor.PID{}
 }
 
-// CallerOf returns [handle.Origin.Caller] for the context of an ask, or 0 if no actor asks.
+// CallerOf identifies a nested ask. If ctx belongs to an actor that is itself handling an ask,
+// CallerOf returns the uid of the node that this outer ask came from, and otherwise 0. See
+// [handle.Origin.Caller].
 func CallerOf(ctx context.Context) uint64 {
 	if o, ok := ctx.Value(handle.OriginKey{}).(origin); ok && o.Caller() != 0 {
 		return o.Caller()

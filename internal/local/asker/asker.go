@@ -6,14 +6,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Is reports whether the sender of a message is an ask, on this node or another.
+// Is reports whether sender is the temporary reply ref of an ask, on this node or another.
 func Is(sender actor.PID) bool { return wire.IsAskPath(sender.Location().Path) }
 
-// Peek is actor.Context.Sender for a caller that only examines the sender, or passes it on with the request. The runtime keeps
-// track of the request, so an ask still ends when its handler fails or its node is gone.
+// Peek returns the sender of the current message, for a caller that only inspects the sender or
+// forwards it with the request. Unlike actor.Context.Sender, it doesn't signal that the actor may
+// reply later. The runtime keeps tracking the request, so the ask still fails promptly if its
+// handler fails or its node is gone.
 func Peek(ctx *actor.Context) actor.PID { return access.Turn(ctx).PeekSender() }
 
-// Refuse makes a message a dead letter. If its sender is an ask, the ask fails with cause.
+// Refuse drops msg as a dead letter with the given reason. If msg is the request of an ask, the ask
+// fails with cause.
 func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason actor.DropReason, cause error) {
 	if Is(sender) {
 		sender.Tell(actor.Failure{Err: cause})
@@ -22,8 +25,9 @@ func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason a
 	sys.Drop(to, msg, sender, reason)
 }
 
-// StandIn prepares a promise that replaces an ask as the sender of its request. The promise stays open after a failure if the ask
-// would, and the timeout of the ask names that failure. The promise's function has to pass the answer on.
+// StandIn prepares promise to replace ask as the sender of a forwarded request. After a handler's
+// failure, the promise keeps waiting for a reply if the original ask would have, and the failure is
+// included in that ask's timeout error. The promise's callback must forward the reply to ask.
 func StandIn(sys *actor.System, promise actor.Promise, ask actor.PID) {
 	asks := access.System(sys).Asks
 	if asks.IsHandled(ask) {

@@ -1,4 +1,4 @@
-// Package asker serves the components that pass on messages for others, such as proxies and
-// shards. When a message can't be delivered, a sender that waits for an answer gets the cause at
-// once instead of a timeout.
+// Package asker provides helpers for components that forward messages, such as proxies and shards.
+// With them, an ask whose request can't be delivered fails at once with the cause, instead of
+// timing out.
 package asker

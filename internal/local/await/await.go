@@ -14,7 +14,8 @@ func Sleep(ctx context.Context, sys *actor.System, d time.Duration) error {
 	return Wake(ctx, sys, &actor.Latch{}, d)
 }
 
-// Wake is [Sleep] that also ends when wake opens. It opens wake after d, so wake serves only this wait.
+// Wake is like [Sleep], but returns early if the latch wake opens. It opens wake itself after d, so
+// wake must not be used for anything else.
 func Wake(ctx context.Context, sys *actor.System, wake *actor.Latch, d time.Duration) error {
 	defer sys.Clock().AfterFunc(d, func() { wake.Open() }).Stop()
 	return sys.Wait(ctx, wake)
@@ -24,11 +25,11 @@ func Wake(ctx context.Context, sys *actor.System, wake *actor.Latch, d time.Dura
 func Within(ctx context.Context, sys *actor.System, l *actor.Latch, d time.Duration) bool {
 	var wake actor.Latch
 	l.Notify(func() { wake.Open() })
-	_ = Wake(ctx, sys, &wake, d) // l has the outcome
+	_ = Wake(ctx, sys, &wake, d) // only the state of l matters
 	return l.IsOpen()
 }
 
-// Limit returns a context that ends with parent, or after d on the system's clock.
+// Limit is like context.WithTimeout, but measures d on the clock of sys.
 func Limit(parent context.Context, sys *actor.System, d time.Duration) (_ context.Context, cancel func()) {
 	ctx := ending.New()
 	timer := sys.Clock().AfterFunc(d, func() { ctx.End(fmt.Errorf("%w (%v)", actor.ErrTimeout, d)) })

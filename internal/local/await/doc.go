@@ -1,2 +1,3 @@
-// Package await waits for a limited time through the clock and the executor of a system, so that the simulator controls the wait.
+// Package await provides timed waits that use an actor system's clock and executor, so that the
+// simulator can control them.
 package await

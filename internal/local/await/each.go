@@ -6,9 +6,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Each calls work for each index below count, on at most workers goroutines of the system's
-// executor. After an error it begins no further call. It returns one of the errors once all calls
-// have ended, so work must limit its own time.
+// Each calls work for each index from 0 to count-1, on at most workers goroutines of the system's
+// executor. After an error it starts no further call. It waits for all running calls, so work must
+// limit its own duration, and then returns one of the errors or nil.
 func Each(sys *actor.System, count, workers int, work func(i int) error) (failure error) {
 	var taken atomic.Int64
 	errs := make([]error, min(count, workers))

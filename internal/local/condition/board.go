@@ -14,34 +14,34 @@ import (
 // Kind is a class of faults. The doctor has one rule for each kind.
 type Kind int
 
-// The kinds of faults.
+// The kinds of faults. Each comment states the name under which such a fault is recorded.
 const (
-	LeaseStoreDown    Kind = iota // by the name of the lease
-	DataStoreDown                 // by the name of the distributed data
-	SingletonMissing              // by the name of the singleton
-	ReminderStoreDown             // by the name of the reminders
-	RouterEmpty                   // by the name of the cluster router
-	DeliveryStalled               // by the path of the producer
-	FeedSourceDown                // by the name of the feed
-	FeedStopped                   // by the name of the feed
-	FeedLagging                   // by the name of the feed
-	ComponentAbsent               // by the kind and name of the component
-	WorkersFailing                // by the name of the workers
-	EntitiesNeverIdle             // by the type of the entities
-	RemindersFailing              // by the name of the reminders
+	LeaseStoreDown    Kind = iota // a lease's store is failing; keyed by lease name
+	DataStoreDown                 // the store of distributed data is failing; keyed by its name
+	SingletonMissing              // a singleton isn't running; keyed by its name
+	ReminderStoreDown             // the store of reminders is failing; keyed by their name
+	RouterEmpty                   // a cluster router has no routees; keyed by its name
+	DeliveryStalled               // reliable delivery is stuck; keyed by the producer's path
+	FeedSourceDown                // a feed can't read its source; keyed by feed name
+	FeedStopped                   // a feed has stopped; keyed by feed name
+	FeedLagging                   // a feed is falling behind; keyed by feed name
+	ComponentAbsent               // a component is missing; keyed by its kind and name
+	WorkersFailing                // no worker of a pool can start; keyed by the workers' name
+	EntitiesNeverIdle             // entities have no idle moment; keyed by entity type
+	RemindersFailing              // reminders keep failing; keyed by their name
 	kinds
 )
 
 // Fault is the current fault of a component.
 type Fault struct {
 	Name, Reason string
-	expires      time.Time // zero: never
+	expires      time.Time // time at which the fault is forgotten; zero means never
 }
 
 // maxFaults limits the faults of one kind. Further faults aren't recorded.
 const maxFaults = 1000
 
-// Board has the current faults of a system. It is safe for concurrent use.
+// Board records the current faults of a system's components. It is safe for concurrent use.
 type Board struct {
 	clock actor.Clock
 
@@ -58,10 +58,12 @@ func Of(sys *actor.System) *Board {
 	return b
 }
 
-// Set records the fault of a component until the next call. A nil error clears the fault.
+// Set records err as the current fault of the named component, replacing any earlier fault of that
+// kind. A nil err clears the fault.
 func (b *Board) Set(kind Kind, name string, err error) { b.SetUntil(kind, name, err, time.Time{}) }
 
-// SetUntil is [Board.Set] for an operation that may never be repeated: the fault also expires.
+// SetUntil is like [Board.Set], but the fault is cleared automatically at expires. Use it for an
+// operation that may never be repeated, so that no later success would clear the fault.
 func (b *Board) SetUntil(kind Kind, name string, err error, expires time.Time) {
 	var reason string
 	if err != nil {
@@ -98,10 +100,10 @@ func (b *Board) expire(kind Kind) {
 	maps.DeleteFunc(b.faults[kind], func(_ string, f Fault) bool { return !f.expires.IsZero() && !now.Before(f.expires) })
 }
 
-// Refusal is the event that a store has refused a write because the data has a newer owner. Package
-// troupe then checks whether another cluster has replaced this node.
+// Refusal is the event that is published when a store refuses a write because the data has a newer
+// owner. Package troupe then checks whether another cluster has replaced this node.
 type Refusal struct {
 	Err error
-	// Newest is the epoch of the owner; zero if the store doesn't report that epoch.
+	// Newest is the epoch of the data's current owner, or zero if the store doesn't report it.
 	Newest actor.Epoch
 }

@@ -1,2 +1,3 @@
-// Package contain turns a panic of user code into an error. Package callback also isolates runtime.Goexit.
+// Package contain turns a panic in user code into an error. Use package callback instead if
+// runtime.Goexit must be handled too.
 package contain

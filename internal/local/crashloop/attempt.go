@@ -9,15 +9,18 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
-// Attempt is work in progress that the other members are told about.
+// Attempt is work in progress that is announced to the other members, so that they can delay its
+// retry if this node crashes.
 type Attempt struct {
 	guard     *Guard
 	begun     change
 	at        time.Time
 	announced *actor.Latch
-	place     *list.Element // in Guard.byAge
+	place     *list.Element // this attempt's element in the list Guard.byAge
 
-	unansweredAt time.Time // see Unanswered; the guard's lock protects it
+	// unansweredAt is the time at which the attempt's ask was reported as unanswered, or zero. It
+	// is guarded by Guard.mu.
+	unansweredAt time.Time
 }
 
 // Announced returns a latch that opens when the work may begin.
@@ -37,8 +40,9 @@ func (a *Attempt) End() {
 	a.guard.end(a)
 }
 
-// Unanswered reports that the attempt has sent a request to some other member, which hasn't answered.
-// If a member fails before the next attempt, the item is blamed. a may be nil.
+// Unanswered records that the attempt has sent a request to another member and received no reply.
+// If any member fails before the next attempt, the item is blamed for that crash, and its retry is
+// delayed. a may be nil.
 func (a *Attempt) Unanswered() {
 	if a == nil {
 		return

@@ -27,8 +27,11 @@
 // Nothing is stored: if all members stop, the delays are forgotten.
 package crashloop
 
-// Reading order: item.go has the types with which components describe their work to the Guard in
-// guard.go and attempt.go, and gate.go adapts the guard to a stream of items.
-// ledger.go holds the state and makes the decisions, without a clock or a lock.
-// members.go receives the news of the cluster, and reporter.go is the actor that exchanges the
-// messages of wire.go.
+// Components describe their work as an Item or a Batch, and ask the node's Guard before each
+// attempt; a Gate does that for a stream of items. The Guard keeps its decisions in a ledger, which
+// has no clock or lock of its own. The cluster reports membership changes to the Guard directly,
+// and the reporter actor exchanges announcements with the other members. Guard.mu protects all
+// shared state. The Guard never blocks while it holds that lock, so components may call it with
+// their own locks held. A node has at most one open attempt for each source of items.
+//
+// Start reading with item.go, then guard.go and ledger.go.

@@ -6,25 +6,27 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// waitBudget is how long a stream waits for announcements in all after a single crash. On a slow
-// network, that keeps an ordinary recovery fast, and a bad item deep in a backlog costs one more host.
+// waitBudget is the total time that a stream may spend waiting for its attempts to be announced
+// after a single crash. The limit keeps an ordinary recovery fast on a slow network. In exchange, a
+// harmful item deep in a backlog may crash one more host before it is detected.
 const waitBudget = 100 * time.Millisecond
 
-// Gate guards a stream whose items are handled one at a time. One announcement covers all items
-// that are waiting, so the stream doesn't pay a round trip for each. A gate isn't safe for concurrent use.
+// Gate protects against crash loops in a stream whose items are handled one at a time. It announces
+// all waiting items to the other members at once, so that the stream doesn't need a round trip for
+// each. A Gate isn't safe for concurrent use.
 type Gate struct {
 	guard *Guard
 	next  func() (b Batch, repeated bool)
 	wake  func()
 
-	fault  time.Time     // the guard's last fault, as of the previous batch
-	waited time.Duration // for announcements since that fault
+	fault  time.Time     // value of Guard.LastFault at the previous batch
+	waited time.Duration // time spent waiting for announcements since a member failed
 
-	attempt    *Attempt // nil if the admitted items need no announcement
-	admitted   int      // how many more items may pass without asking the guard
-	announcing bool     // the admitted items wait for the announcement of attempt
+	attempt    *Attempt // attempt for the current batch; nil if it isn't announced
+	admitted   int      // number of items that may still pass without a new check
+	announcing bool     // whether the current batch is still being announced
 	delay      *Delay
-	timer      actor.Timer // calls wake at the end of the delay
+	timer      actor.Timer // timer that calls wake when an item's delay has passed
 }
 
 // NewGate returns a gate. next describes the waiting items, and reports whether they may be repeated
@@ -67,7 +69,7 @@ func (g *Gate) admit() bool {
 	return !g.announcing
 }
 
-// Done reports that the node has survived an item.
+// Done records that an item has been handled without crashing the node.
 func (g *Gate) Done() {
 	if g.admitted > 1 {
 		g.admitted--
@@ -76,7 +78,8 @@ func (g *Gate) Done() {
 	}
 }
 
-// RenewBudget lets the stream wait for announcements again, because the repeated items begin only now.
+// RenewBudget resets the time that the stream has spent waiting for announcements, which waitBudget
+// limits. Call it when the stream reaches the items that a crashed host may have attempted.
 func (g *Gate) RenewBudget() { g.waited = 0 }
 
 // Delay returns why the next item is delayed, or nil.

@@ -11,14 +11,16 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// ReplayFor is how long the first items of a stream on a new host count as repeated work. Later
-// items aren't announced, so they run at full speed, and an unrelated crash doesn't delay them.
+// ReplayFor is how long after a stream starts on a new host its items count as work that a crashed
+// host may have attempted. Later items aren't announced to other members, so they run at full
+// speed, and an unrelated crash doesn't delay them.
 const ReplayFor = 10 * time.Second
 
 const (
 	// unansweredFor is how long a request may still crash its receiver after the ask has timed out.
 	unansweredFor = 30 * time.Second
-	// maxParts is into how many parts a blamed batch is split. Each part costs a round trip.
+	// maxParts is the maximum number of parts into which a batch is split when it is retried after
+	// a crash. Each part costs a round trip.
 	maxParts = 64
 )
 
@@ -29,15 +31,17 @@ type Guard struct {
 	active atomic.Bool
 
 	mu       sync.Mutex
-	reporter actor.PID // zero until Start
+	reporter actor.PID // actor that sends reports to other members; zero until Start
 	view     membership.View
-	suspects []membership.Node // unlike ledger.silent, this includes members that leave or are gone
+	// suspects lists all suspected nodes. Unlike ledger.silent, it includes those that are leaving
+	// or are no longer members.
+	suspects []membership.Node
 	ledger   ledger
-	open     map[string]*Attempt // this node's attempts, by source
-	byAge    list.List           // the same attempts, oldest first
+	open     map[string]*Attempt // this node's attempts in progress, by Item.Source
+	byAge    list.List           // this node's attempts in progress, oldest first
 	unsent   []change
-	// announced opens when the other members have the unsent changes. It is nil unless an attempt
-	// waits for that.
+	// announced opens when other members have received the changes that are now in unsent. It is
+	// nil if no attempt is waiting for that.
 	announced *actor.Latch
 }
 
@@ -50,7 +54,7 @@ type (
 // Of returns the guard of a system.
 func Of(sys *actor.System) *Guard {
 	g, err := actor.Extension(sys, func(*actor.System) (*Guard, error) { return &Guard{sys: sys}, nil })
-	if err != nil { // the system has ended
+	if err != nil { // the system has stopped
 		return &Guard{sys: sys}
 	}
 	return g
@@ -132,7 +136,8 @@ func (g *Guard) Begin(item Item, repeated bool) *Attempt {
 	return a
 }
 
-// Answered ends the attempt of a source whose answer has arrived after [Attempt.Unanswered].
+// Answered ends the open attempt for source. Call it when a reply arrives after
+// [Attempt.Unanswered] was called.
 func (g *Guard) Answered(source string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,8 +146,9 @@ func (g *Guard) Answered(source string) {
 	}
 }
 
-// Split returns the first n items of a batch that may be attempted together. Blamed items are
-// attempted alone, or in small parts if they are many, so that the next crash narrows down the cause.
+// Split returns the first n items of b that may be attempted together, combined into one Item.
+// Items that were in progress at a crash are attempted alone, or in small parts if there are many,
+// so that the next crash narrows down the cause.
 func (g *Guard) Split(b Batch) (first Item, n int) {
 	g.mu.Lock()
 	g.judgeEarlierAttempts(g.sys.Clock().Now(), b.Source)
@@ -171,8 +177,9 @@ func (g *Guard) Admit(b Batch, repeated bool) (n int, _ *Attempt, _ *Delay) {
 	return n, g.Begin(item, repeated), nil
 }
 
-// judgeUnanswered blames an attempt without an answer if a member has failed since it began. This
-// node doesn't know which member has received the request. The caller holds the lock.
+// judgeUnanswered blames the attempt a for a crash if its ask went unanswered and any member has
+// failed since a began. Any member counts, because this node doesn't know which one received the
+// request. The caller must hold g.mu.
 func (g *Guard) judgeUnanswered(now time.Time, a *Attempt) {
 	switch {
 	case a == nil || a.unansweredAt.IsZero():
@@ -184,8 +191,9 @@ func (g *Guard) judgeUnanswered(now time.Time, a *Attempt) {
 	}
 }
 
-// judgeAllUnanswered can't be left to the next attempts, because those may run on other nodes. The
-// caller holds the lock.
+// judgeAllUnanswered checks for each attempt with an unanswered ask whether it may have crashed
+// another member. The check can't wait until the work is retried, because the retry may run on
+// another node. The caller must hold g.mu.
 func (g *Guard) judgeAllUnanswered(now time.Time) {
 	for e := g.byAge.Front(); e != nil; {
 		a := e.Value.(*Attempt)
@@ -194,14 +202,16 @@ func (g *Guard) judgeAllUnanswered(now time.Time) {
 	}
 }
 
-// judgeEarlierAttempts blames the attempts of a source whose host is silent but not yet downed.
-// The caller holds the lock.
+// judgeEarlierAttempts runs before work from source is attempted. It blames earlier attempts of
+// that source for a crash if their host is suspected but not yet downed, or if their ask went
+// unanswered and a member has failed. The caller must hold g.mu.
 func (g *Guard) judgeEarlierAttempts(now time.Time, source string) {
 	g.shareBlame(g.ledger.takeOver(now, source))
 	g.judgeUnanswered(now, g.open[source])
 }
 
-// expire forgets old blame, and ends the unanswered attempts that nobody has repeated.
+// expire forgets the items that were blamed for a crash long ago, and closes the attempts whose ask
+// went unanswered and that were never retried.
 func (g *Guard) expire(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -209,7 +219,8 @@ func (g *Guard) expire(now time.Time) {
 	g.judgeAllUnanswered(now)
 }
 
-// shareBlame tells the other members about blamed items. The caller holds the lock.
+// shareBlame sends news, a list of items that are blamed for a crash, to the other members. The
+// caller must hold g.mu.
 func (g *Guard) shareBlame(news []change) {
 	if len(news) > 0 {
 		g.unsent = append(g.unsent, news...)
@@ -217,7 +228,8 @@ func (g *Guard) shareBlame(news []change) {
 	}
 }
 
-// end withdraws an attempt, unless that has happened before. The caller holds the lock.
+// end closes the attempt a, if it is still open, and schedules a report of that to the other
+// members. The caller must hold g.mu.
 func (g *Guard) end(a *Attempt) {
 	source := a.begun.Item.Source
 	if g.open[source] != a {

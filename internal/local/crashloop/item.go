@@ -21,9 +21,10 @@ type Item struct {
 	// Source identifies a sequence of items, such as the events of one projection, on all nodes.
 	// A node has at most one attempt in progress for each source.
 	Source string
-	// First and Last are the lowest and the highest position. A source with one item leaves them zero.
+	// First and Last are the lowest and highest position that the item covers in its source. They
+	// are zero if the source has only one item.
 	First, Last Position
-	// Count is the number of pieces in a batch, or 0 for an item that is no batch.
+	// Count is the number of pieces of work if the item is a batch, and otherwise 0.
 	Count int
 	// Name describes the item to an operator.
 	Name string
@@ -40,7 +41,7 @@ type Batch struct {
 	Source, Title string
 	// Len is the number of items, at least 1.
 	Len int
-	// Position and Name describe the item with an index.
+	// Position and Name return the position and the display name of the batch's item at index.
 	Position func(index int) Position
 	Name     func(index int) string
 }
@@ -69,7 +70,8 @@ func (b Batch) prefix(n int) Item {
 	return item
 }
 
-// Delay reports that an item must not be attempted yet. It is a temporary error.
+// Delay is the temporary error for an item that must not be attempted yet, because it was in
+// progress when a host crashed.
 type Delay struct {
 	// Blamed is the work that was in progress at the latest crash. It includes the delayed item.
 	Blamed Item

@@ -20,25 +20,28 @@ const (
 	maxCrashes = 2
 	// maxDoublings limits the delay to 16 times the first one, so that a fix takes effect soon.
 	maxDoublings = 4
-	// blameFor is how long an item stays blamed after its delay. It outlasts the backoffs of the
-	// components, so that the next attempt is still announced.
+	// blameFor is how long an item is still remembered as a possible cause of crashes after its
+	// delay has passed. It outlasts the backoffs of the components, so that the next attempt is
+	// still announced.
 	blameFor = 15 * time.Minute
-	// itemsMax limits the blamed items, and the announced attempts of each node.
+	// itemsMax limits both the number of items that are blamed for crashes and the number of open
+	// attempts on each node.
 	itemsMax = 1 << 14
 )
 
-// ledger records recent crashes, the attempts of other members, and blamed items.
+// ledger records recent crashes, the attempts that other members have in progress, and the items
+// that are blamed for a crash.
 type ledger struct {
 	firstDelay time.Duration
 
-	silent      []membership.Node // the members that don't answer at the moment
+	silent      []membership.Node // currently suspected members, except those that are leaving
 	silentSince map[membership.Node]time.Time
 	lastFault   time.Time // when a member last fell silent or was found to have crashed
 	lastDeath   time.Time // when the latest crashed member stopped answering
 	crashes     []crash   // the latest maxCrashes crashes, newest first
 
 	members map[membership.Node]*announcements
-	blamed  map[string]*blame // by source
+	blamed  map[string]*blame // items that were in progress at a crash, by Item.Source
 }
 
 // crash records when a member was found to have crashed.
@@ -50,7 +53,7 @@ type crash struct {
 // announcements holds the attempts that another member has in progress.
 type announcements struct {
 	seq  uint64            // the sequence number of the member's latest report
-	open map[string]change // by source
+	open map[string]change // the member's attempts in progress, by Item.Source
 }
 
 // blame records that an item was in progress at a crash.
@@ -70,7 +73,7 @@ func (l *ledger) onAlert(now time.Time) bool {
 	return len(l.silent) > 0 || len(l.crashes) > 0 && now.Sub(l.crashes[0].at) < alertFor
 }
 
-// recentCrashes returns the crashes that keep the node on alert.
+// recentCrashes returns the known crashes that happened less than alertFor ago.
 func (l *ledger) recentCrashes(now time.Time) (recent []recentCrash) {
 	for _, c := range l.crashes {
 		if ago := now.Sub(c.at); ago < alertFor {
@@ -80,8 +83,8 @@ func (l *ledger) recentCrashes(now time.Time) (recent []recentCrash) {
 	return recent
 }
 
-// lostMembers counts the recent crashes and the silent members. A report may name the crash of a
-// member that is only silent for this node, and that member counts once.
+// lostMembers returns the number of members that have crashed recently or are suspected. A member
+// counts only once if this node suspects it and another node has reported its crash.
 func (l *ledger) lostMembers(now time.Time) int {
 	return len(l.silent) + len(slices.DeleteFunc(l.recentCrashes(now), func(c recentCrash) bool {
 		return slices.ContainsFunc(l.silent, func(n membership.Node) bool { return n.UID == c.UID })
@@ -115,12 +118,14 @@ func (l *ledger) setSilent(now time.Time, silent []membership.Node) {
 	l.silent, l.silentSince = silent, since
 }
 
-// hasLostMemberSince reports whether a member that was answering at some time has crashed or is silent now.
+// hasLostMemberSince reports whether a member that was still responding at time at has since
+// crashed or is now suspected.
 func (l *ledger) hasLostMemberSince(at time.Time) bool {
 	return l.lastDeath.After(at) || slices.ContainsFunc(l.silent, func(n membership.Node) bool { return l.silentSince[n].After(at) })
 }
 
-// crashed begins or prolongs the alert, and returns the items that it has blamed.
+// crashed records the crash of n, which makes this node announce its attempts for the next
+// alertFor. It blames the items that n had in progress, and returns them.
 func (l *ledger) crashed(now time.Time, n membership.Node) []change {
 	l.addCrash(crash{n.UID, now})
 	l.lastFault = now
@@ -151,8 +156,9 @@ func (l *ledger) takeOver(now time.Time, source string) (news []change) {
 	return news
 }
 
-// strike blames an attempt for one more crash. The count comes from the announcement, so a crash
-// counts once even if this node also hears of it from other members.
+// strike blames the item of attempt for one more crash, and returns the change to report. The
+// previous count comes from the attempt's announcement, so a crash counts only once even if other
+// members report it too.
 func (l *ledger) strike(now time.Time, attempt change) change {
 	c := change{Kind: itemBlamed, Item: attempt.Item, Strikes: max(attempt.Strikes, 0) + 1}
 	c.Wait = l.delay(c.Item.Source, c.Strikes)
@@ -160,15 +166,17 @@ func (l *ledger) strike(now time.Time, attempt change) change {
 	return c
 }
 
-// delay adds up to half to the doubled delay, so that items which were blamed together are
-// attempted at different times. A hash takes the place of a random number, so all nodes agree.
+// delay returns how long to delay an item of source that is blamed for strikes crashes. The delay
+// doubles with each crash. Up to 50 % of jitter is added, so that items which were blamed together
+// are retried at different times; it comes from a hash, so that all nodes agree.
 func (l *ledger) delay(source string, strikes int) time.Duration {
 	d := l.firstDelay << min(max(strikes-1, 0), maxDoublings)
 	hash := sha256.Sum256(fmt.Append(nil, source, strikes))
 	return d + time.Duration(binary.BigEndian.Uint64(hash[:])%uint64(d/2+1))
 }
 
-// record notes a blamed item, unless the ledger knows of that crash or of a later one.
+// record stores the blamed item in c, unless the ledger already knows of that crash or of a later
+// one.
 func (l *ledger) record(now time.Time, c change) {
 	next := &blame{Delay: Delay{Blamed: c.Item, Until: now.Add(c.Wait)}, strikes: c.Strikes}
 	switch old := l.blamed[c.Item.Source]; {
@@ -191,7 +199,7 @@ func (l *ledger) record(now time.Time, c change) {
 	l.blamed[c.Item.Source] = next
 }
 
-// blameOf returns the record that covers an item, or nil.
+// blameOf returns the record of the crash at which item was in progress, or nil if there is none.
 func (l *ledger) blameOf(item Item) *blame {
 	if b := l.blamed[item.Source]; b != nil && b.Blamed.overlaps(item) {
 		return b

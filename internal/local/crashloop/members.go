@@ -7,11 +7,13 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// shortList is the number of blamed items up to which every witness passes them on.
+// shortList is the largest number of items blamed for a crash that every member reports to the
+// others. Only the oldest members report a longer list.
 const shortList = 64
 
-// MembersChanged blames the attempts of the members that have crashed. The cluster calls it before
-// it tells its subscribers, because those begin to take over the work at once.
+// MembersChanged applies a change of membership. The work that crashed members had in progress is
+// blamed, and thus delayed. The cluster calls it before it notifies its subscribers, because those
+// begin to take over the work at once.
 func (g *Guard) MembersChanged(v membership.View, events []membership.Event) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,12 +11,15 @@ import (
 
 const (
 	reporterName = "crash-loops"
-	// receiptWithin is how long attempts wait until a member has received their announcement.
+	// receiptWithin is the longest time that attempts wait for other members to acknowledge a round
+	// of announcements.
 	receiptWithin = 250 * time.Millisecond
-	// witnesses is how many members must have received an announcement. The copies for the others
-	// are on their way by then, and waiting for those would let the most distant member set the pace.
+	// witnesses is how many members must have received the announcement of an attempt before the
+	// attempt starts. The copies for the others are in transit by then, and waiting for those would
+	// let the most distant member set the pace.
 	witnesses = 2
-	// gatherFor is how long the ends of attempts wait for further changes to share a report.
+	// gatherFor is how long the report of a finished attempt is delayed, so that it can be batched
+	// with further changes.
 	gatherFor = 10 * time.Millisecond
 	// expireEvery is how often an active guard checks whether it is still needed.
 	expireEvery = 30 * time.Second
@@ -44,18 +47,20 @@ type reporter struct {
 	guard *Guard
 	links map[membership.Node]*link
 
-	round   *actor.Latch   // releases the attempts of the round in flight; nil if there is none
-	awaited []*actor.Latch // the receipts of that round
+	// round opens when the announcements in flight are acknowledged or overdue, which lets their
+	// attempts start. It is nil if none are in flight.
+	round   *actor.Latch
+	awaited []*actor.Latch // delivery receipts for the announcements in flight
 }
 
-// link is the state of the reports to one member.
+// link tracks the reports that have been sent to one member.
 type link struct {
 	seq     uint64       // the sequence number of the latest report sent
-	current bool         // the member has been sent all changes
+	current bool         // whether the member has been sent all changes so far
 	receipt *actor.Latch // opens when the latest awaited report has arrived; may be nil
 }
 
-// Further messages of the reporter. The last two are also the keys of their timers.
+// Messages that the reporter sends to itself. roundOverdue and expiryDue also serve as timer keys.
 type (
 	receiptArrived struct{}
 	roundOverdue   struct{}
@@ -116,7 +121,8 @@ func (r *reporter) received(ctx *actor.Context, m report) {
 
 func isPending(receipt *actor.Latch) bool { return receipt != nil && !receipt.IsOpen() }
 
-// send reports the unsent changes, unless a round is in flight; the end of that round calls send again.
+// send sends the unsent changes to the other members. It does nothing while earlier announcements
+// await acknowledgement; endRound then triggers it again.
 func (r *reporter) send(ctx *actor.Context) {
 	if r.round != nil {
 		return
@@ -136,7 +142,8 @@ func (r *reporter) send(ctx *actor.Context) {
 	}
 	g.mu.Unlock()
 
-	// Only a few nodes pass on a bare alert, so that a crash doesn't connect all pairs of members.
+	// Only a few nodes send a report that contains nothing but crashes, so that a crash doesn't
+	// open connections between all pairs of members.
 	passesAlert := len(header.Crashes) > 0 && slices.Contains(v.Observers(""), v.Self)
 	for _, m := range members {
 		switch l := r.links[m.Node]; {
@@ -153,7 +160,8 @@ func (r *reporter) send(ctx *actor.Context) {
 	}
 }
 
-// reachable updates the links, and returns the members that get reports now.
+// reachable updates r.links to match the view v. It returns the members to send reports to: all
+// others that are not exiting, down or listed in silent.
 func (r *reporter) reachable(v membership.View, silent []membership.Node) (members []membership.Member) {
 	maps.DeleteFunc(r.links, func(n membership.Node, _ *link) bool {
 		_, isMember := v.Member(n)
@@ -175,7 +183,8 @@ func (r *reporter) reachable(v membership.View, silent []membership.Node) (membe
 	return members
 }
 
-// sendTo sends changes to one member, and makes the round wait until they have arrived.
+// sendTo sends changes to the member n, with m as the header of each report. If attempts are
+// waiting for this announcement, it also requests a delivery receipt.
 func (r *reporter) sendTo(ctx *actor.Context, n membership.Node, m report, changes []change) {
 	g, l := r.guard, r.links[n]
 	to := g.sys.RefOf(actor.Location{System: g.sys.Name(), Addr: n.Addr, UID: n.UID, Path: ctx.Self().Path()})

@@ -9,9 +9,11 @@ import (
 // report tells another member what has changed on the sender's node. Times travel as durations,
 // so the nodes' clocks needn't agree.
 type report struct {
-	// Previous is the Seq of the report that this one continues, or 0 if it starts from scratch.
+	// Seq numbers the reports to one member. Previous is the Seq of the report that this one builds
+	// on, or 0 if this report starts a full state.
 	Seq, Previous uint64
-	// Crashes passes the alert on to a member that has joined after those crashes.
+	// Crashes lists the recent crashes, so that a member that joined after them announces its
+	// attempts too.
 	Crashes []recentCrash
 	Changes []change
 }
@@ -22,7 +24,7 @@ type recentCrash struct {
 	Ago time.Duration
 }
 
-// change is the news about one source.
+// change is one entry of a report: an attempt has begun or ended, or an item is blamed for a crash.
 type change struct {
 	Kind changeKind
 	Item Item
@@ -36,7 +38,7 @@ type changeKind uint8
 
 const (
 	attemptBegun changeKind = iota + 1
-	attemptEnded            // only Item.Source is set
+	attemptEnded            // an attempt has finished; only Item.Source is set
 	itemBlamed
 )
 
@@ -56,7 +58,7 @@ func split(changes []change) (parts [][]change) {
 	return append(parts, changes[first:])
 }
 
-// Register registers the message of the package.
+// Register registers the message type in which members report their attempts to each other.
 func Register(reg *codec.Registry) error {
 	return codec.Register[report](reg, "troupe.cluster.Attempts.v1", codec.PermissionMember, codec.HighPriority)
 }

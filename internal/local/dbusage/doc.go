@@ -1,2 +1,3 @@
-// Package dbusage tells the doctor how many connections the server of a node's store has left.
+// Package dbusage samples how many connections are in use on the database server behind a node's
+// store, so that the doctor can warn before they run out.
 package dbusage

@@ -7,10 +7,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Usage is how many connections all clients have open, and how many the server permits. The zero Usage is unknown.
+// Usage is the number of connections that are open on a database server, from all its clients, and
+// the server's limit. The zero value means that they are unknown.
 type Usage struct{ Open, Limit int }
 
-// server is a store that can ask its server. The call ends within the store's timeout.
+// server is implemented by stores that can query their database server's connection count. The call
+// returns within the store's timeout.
 type server interface {
 	ServerConnections(ctx context.Context) (open, limit int, err error)
 }
@@ -29,8 +31,9 @@ func watchOf(sys *actor.System) *watch {
 	return w
 }
 
-// Watch makes a store the source of a system's samples, if the store has the method ServerConnections. ctx must end when
-// the system begins to stop, so that a server that doesn't answer can't delay the stop.
+// Watch selects store as the one that [Sample] queries for sys, if store has a ServerConnections
+// method. ctx must be cancelled when the system begins to stop, so that an unresponsive server
+// can't delay the stop.
 func Watch(ctx context.Context, sys *actor.System, store any) {
 	if s, ok := store.(server); ok {
 		ask := func() (open, limit int, err error) { return s.ServerConnections(ctx) }
@@ -38,7 +41,9 @@ func Watch(ctx context.Context, sys *actor.System, store any) {
 	}
 }
 
-// Sample asks the server, unless another call is doing so. It blocks. After a failure the usage is unknown.
+// Sample queries the database server's connection usage and saves it for [Latest]. It blocks during
+// the query, but returns at once if another call is running. A failed query resets the usage to
+// unknown.
 func Sample(sys *actor.System) {
 	w := watchOf(sys)
 	ask := w.ask.Load()
@@ -54,7 +59,8 @@ func Sample(sys *actor.System) {
 	w.latest.Store(&Usage{open, limit})
 }
 
-// Latest returns the last sample.
+// Latest returns the connection usage that [Sample] last measured, or the zero Usage if it is
+// unknown.
 func Latest(sys *actor.System) Usage {
 	if latest := watchOf(sys).latest.Load(); latest != nil {
 		return *latest

@@ -8,25 +8,26 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// namesMax bounds a [Set]. A forgotten node costs its successors only the usual wait.
+// namesMax is the maximum size of a [Set]. Evicting a node is safe: taking over its work then
+// merely involves the usual wait.
 const namesMax = 1024
 
-// Set has the nodes whose processes are proven to have ended. It is safe for concurrent use.
+// Set holds the nodes whose processes are proven to have exited. It is safe for concurrent use.
 type Set struct {
 	mu    sync.Mutex
-	names []string // oldest first
+	names []string // names of the dead nodes, in the order they were added
 }
 
-// Of returns the set of an actor system.
+// Of returns the set of nodes that sys knows to be dead.
 func Of(sys *actor.System) *Set {
 	s, err := actor.Extension(sys, func(*actor.System) (*Set, error) { return &Set{}, nil })
-	if err != nil { // the system has ended
+	if err != nil { // the system has stopped
 		return &Set{}
 	}
 	return s
 }
 
-// Add records that the process of a node has ended.
+// Add records that the process of n has exited.
 func (s *Set) Add(n membership.Node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -36,16 +37,18 @@ func (s *Set) Add(n membership.Node) {
 	s.names = append(s.names, n.String())
 }
 
-// Has reports whether the process of a node has ended.
+// Has reports whether the process of n is known to have exited.
 func (s *Set) Has(n membership.Node) bool { return s.HasOwner(n.String()) }
 
-// HasOwner is [Set.Has] for the owner of a lease, which Troupe's components name by [membership.Node.String].
+// HasOwner is like [Set.Has], but takes the owner name of a lease. Troupe's components use
+// [membership.Node.String] as that name.
 func (s *Set) HasOwner(owner string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Contains(s.names, owner)
 }
 
-// Departure is published by remoting when a peer has announced the stop of its system, or when another
-// incarnation has taken the peer's address. Unlike a quarantine, a departure is no guess.
+// Departure is published by remoting when a peer has announced that its system is stopping, or when
+// another incarnation has taken the peer's address. Unlike a quarantine, it shows for certain that
+// the peer is gone.
 type Departure struct{ Node membership.Node }

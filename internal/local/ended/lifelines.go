@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 )
 
-// Lifelines returns the keeper that remoting has registered, or an error if the system has no remoting.
+// Lifelines returns the component of remoting that maintains the lifeline connections of sys, or an
+// error if sys has no remoting.
 func Lifelines(sys *actor.System) (lifeline.Keeper, error) {
 	return actor.Extension(sys, func(*actor.System) (lifeline.Keeper, error) { return nil, errors.ErrUnsupported })
 }

@@ -11,30 +11,33 @@ import (
 	"github.com/troupe-go/troupe/internal/base/outage"
 )
 
-// Class says who is at fault for an error, and whether repeating the request can help.
+// Class indicates who is at fault for an error, and whether retrying the request can help.
 type Class string
 
-// The classes.
+// The values of [Class].
 const (
-	// Invalid: the sender is at fault, and the request can never succeed.
+	// Invalid means that the sender is at fault, and the request can never succeed.
 	Invalid Class = "invalid"
-	// NotDone: the failure is temporary, and the request had no effect.
+	// NotDone means that the failure is temporary, and the request had no effect.
 	NotDone Class = "not done"
-	// InDoubt: the failure is temporary, and the request may have had its effect.
+	// InDoubt means that the failure is temporary, and the request may have taken effect.
 	InDoubt Class = "in doubt"
-	// Permanent: a repetition of the request would fail too.
+	// Permanent means that a retry of the request would fail too.
 	Permanent Class = "permanent"
-	// Broken: the failure is permanent, but stored data or the deployment is at fault. The request may succeed after a repair.
+	// Broken means that stored data or the deployment is at fault. The request keeps failing until
+	// that is repaired.
 	Broken Class = "broken"
 )
 
 // Temporary reports whether the same request may succeed later without an operator.
 func (c Class) Temporary() bool { return c == NotDone || c == InDoubt }
 
-// Blameless reports whether the failure says nothing about the request, which must therefore not be rejected.
+// Blameless reports whether the failure is unrelated to the request's content. Such a request must
+// not be rejected as bad.
 func (c Class) Blameless() bool { return c.Temporary() || c == Broken }
 
-// The marks with which an application decides the class of its error. If an error has both, it is temporary.
+// An application wraps one of these errors to choose the class of its own error. An error that
+// wraps both is temporary.
 var (
 	ErrTemporary = codec.NewError("troupe.feed.Temporary", "temporary failure")
 	ErrPermanent = codec.NewError("troupe.feed.Permanent", "permanent failure")
@@ -60,13 +63,14 @@ type markedError struct{ cause, mark error }
 func (e *markedError) Error() string   { return e.cause.Error() }
 func (e *markedError) Unwrap() []error { return []error{e.cause, e.mark} }
 
-// Rule gives a class to the errors that wrap one of its targets.
+// Rule assigns Class to every error that wraps one of Targets.
 type Rule struct {
 	Class   Class
 	Targets []error
 }
 
-// named returns a rule for errors from codec.NewError.
+// named returns a rule that assigns c to the errors that codec.NewError has created under names,
+// which omit the prefix "troupe.".
 func named(c Class, names ...string) Rule {
 	r := Rule{Class: c}
 	for _, name := range names {
@@ -75,7 +79,8 @@ func named(c Class, names ...string) Rule {
 	return r
 }
 
-// outcomes describe a whole operation, and so outrank the causes that they wrap.
+// outcomes holds the rules for errors that describe the result of a whole operation. They take
+// precedence over the causes that such errors wrap.
 var outcomes = []Rule{
 	{InDoubt, []error{ErrTemporary}}, // the application's own verdicts
 	{Permanent, []error{ErrPermanent}},
@@ -85,7 +90,7 @@ var outcomes = []Rule{
 	named(Invalid, "sharding.InvalidID", "saga.NotFound", "saga.Status", "saga.TooLarge"),
 }
 
-// causes are in the order of their precedence.
+// causes holds the rules for low-level causes of a failure. The first rule that matches wins.
 var causes = []Rule{
 	{InDoubt, []error{context.DeadlineExceeded, context.Canceled}},
 	named(InDoubt, "client.Disconnected"),
@@ -96,10 +101,11 @@ var causes = []Rule{
 		"client.Closed", "delivery.Closed", "pubsub.Gap", "stream.Overflow"),
 }
 
-// lastResort applies if nothing else is known about the cause.
+// lastResort holds the rules that apply only if no other rule matches.
 var lastResort = []Rule{named(Broken, "persistence.Recovery")}
 
-// Of returns the class of an error. The rules in more have the lowest precedence among temporary causes.
+// Of returns the class of err. The extra rules in more apply only if no built-in rule for outcomes
+// or temporary causes matches.
 func Of(err error, more ...Rule) Class {
 	c := ofCause(err, more)
 	if c == NotDone && errors.Is(err, askoutcome.ErrHandled) {
@@ -108,7 +114,7 @@ func Of(err error, more ...Rule) Class {
 	return c
 }
 
-// ofCause returns the class that an error has unless a handler has passed the error on.
+// ofCause returns the class of err without considering whether a handler has received the request.
 func ofCause(err error, more []Rule) Class {
 	if c, ok := match(err, outcomes); ok {
 		return c

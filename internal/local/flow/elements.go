@@ -51,14 +51,14 @@ func (e *Encoder) Append(body []byte, element any) ([]byte, error) {
 type Decoder struct {
 	scope codec.Scope
 	rest  []byte
-	named bool // the batch has named a type
+	named bool // whether a type name has been read in the current batch
 	last  *codec.Decoding
 }
 
 // Reset begins to read the elements of a batch.
 func (d *Decoder) Reset(batch *Frame) { d.scope, d.rest, d.named = batch.Scope, batch.Body, false }
 
-// Next returns the next element. A batch has as many as its Count says.
+// Next decodes and returns the next element of the batch. Call it at most Frame.Count times.
 func (d *Decoder) Next() (any, error) {
 	header, width := binary.Uvarint(d.rest)
 	if width <= 0 {

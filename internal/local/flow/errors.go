@@ -6,14 +6,14 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// The causes of a stream's end. Package stream exports and documents them.
+// The errors with which a stream can end. Package stream exports and documents them.
 var (
 	ErrCanceled    = codec.NewError("troupe.stream.Canceled", "the consumer has canceled the stream")
 	ErrInterrupted = codec.NewError("troupe.stream.Interrupted", "the stream was interrupted")
 	ErrExpired     = codec.NewError("troupe.stream.Expired", "the stream has expired")
 )
 
-// ErrAbsent ends a side whose peer has ended before it sent a frame.
+// ErrAbsent is the error of a stream whose other side stopped before sending any frame.
 var ErrAbsent = fmt.Errorf("%w: the other end or its node was gone before the first element", ErrInterrupted)
 
 var (

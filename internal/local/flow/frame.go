@@ -13,24 +13,29 @@ import (
 // Kind is the kind of a [Frame]. The numbers are on the wire. Frames of unknown kinds are ignored.
 type Kind uint8
 
-// The kinds, with the fields of Frame that they use.
+// The kinds of frames. Each comment names the fields of [Frame] that the kind uses.
 const (
-	// Credit, from the receiver: it has Received batches without a gap, has Consumed some of them, and
-	// allows a Window beyond those. If the frame answers a probe, it repeats Probe and Sent. A MayBlock
-	// receiver needs no probes to know that the sender lives; release 0.3 neither writes nor reads that field.
+	// Credit is the receiver's acknowledgement. Received is the number of batches that have arrived
+	// without a gap, Consumed is how many of those are consumed, and Window is how much may be sent
+	// beyond the consumed ones. A reply to a probe echoes Probe and Sent. MayBlock is set if the
+	// receiver needs no probes to know that the sender is alive; release 0.3 neither writes nor
+	// reads that field.
 	Credit Kind = 1
-	// Batch, from the sender: Count elements of Size bytes, with the number Seq, counted from 0. The Last
-	// batch has the producer's Err. After a batch that WantsCredit is consumed, the receiver sends a Credit.
+	// Batch carries Count elements, of Size bytes in total, from the sender. Seq numbers the
+	// batches from 0. The final batch has Last set, and the producer's error in Err. If WantsCredit
+	// is set, the receiver sends a Credit once the batch is consumed.
 	Batch Kind = 2
-	// Probe, from the sender: it has Sent batches, and asks for a Credit. Probe counts probes, from 1.
+	// Probe is the sender's request for a Credit frame. The field Sent is the number of batches
+	// sent so far, and the field Probe numbers the probes from 1.
 	Probe Kind = 3
-	// Close, from either side: it has ended with Err, or has consumed everything if Err is nil.
+	// Close is sent by either side to end the stream with the error Err. A nil Err means that the
+	// receiver has consumed everything.
 	Close Kind = 4
 	// Closed acknowledges a Close.
 	Closed Kind = 5
 )
 
-// Window is an amount of elements, by number and by size.
+// Window is an amount of stream data, measured both in elements and in bytes.
 type Window struct{ Elements, Bytes uint64 }
 
 func (w Window) plus(v Window) Window { return Window{w.Elements + v.Elements, w.Bytes + v.Bytes} }
@@ -45,16 +50,20 @@ func (w Window) Reaches(limit Window) bool {
 // Quarter returns a quarter of w, rounded up.
 func (w Window) Quarter() Window { return Window{(w.Elements + 3) / 4, (w.Bytes + 3) / 4} }
 
-// The largest window. A sender keeps that much for retransmission, whatever its peer allows.
+// ElementsMax and BytesMax limit a stream's window. A sender keeps at most this much for
+// retransmission, even if the receiver allows more.
 const (
 	ElementsMax = 1 << 20
 	BytesMax    = 16 << 20
 )
 
-// Frame is the only message between the ends of a stream.
+// Frame is the only type of message that the two sides of a stream exchange. Its Kind determines
+// which fields are used.
 type Frame struct {
-	Kind               Kind
-	Last, WantsCredit  bool
+	Kind              Kind
+	Last, WantsCredit bool
+	// MayBlock is set in a Credit frame if the receiver needs no probes to know that the sender is
+	// alive. It is unrelated to backpressure.
 	MayBlock           bool
 	Seq, Count, Size   uint64
 	Received, Consumed uint64
@@ -62,12 +71,13 @@ type Frame struct {
 	Window             Window
 	Err                error
 
-	// Body has the encoded elements of a batch; see [Encoder].
+	// Body holds the encoded elements of a batch; see [Encoder].
 	Body []byte
-	// Scope is how Body has to be decoded: with the refs and the permissions of the connection that has
-	// brought the frame. It is zero in a frame that was never decoded.
+	// Scope is the scope for decoding Body, with the ref translation and the permissions of the
+	// connection on which the frame arrived. It is zero in a frame that was never decoded.
 	Scope codec.Scope
-	// Values replaces Body within one system. It is a slice of the element type.
+	// Values holds the batch as a slice of the element type. It is used instead of Body if both
+	// sides are in the same actor system.
 	Values any
 }
 
@@ -76,7 +86,7 @@ func (f *Frame) amount() Window { return Window{f.Count, f.Size} }
 // MessageSize implements actor.Sizer.
 func (f Frame) MessageSize() int { return len(f.Body) }
 
-// frameMax is above every limit of a transport.
+// frameMax is the size limit of an encoded [Frame]. It is larger than the limit of any transport.
 const frameMax = 1 << 30
 
 // Register registers [Frame].
@@ -107,8 +117,9 @@ func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// transcode prepares a batch that a gateway passes on, so that the elements are subject to the client's
-// permissions and their refs are translated. A batch that fails becomes the last one.
+// transcode re-encodes a batch that a gateway forwards, so that the client's permissions apply to
+// the elements and their refs are translated. If an element fails, the batch is cut off there and
+// ends the stream with the error.
 func (f *Frame) transcode(to codec.Scope) {
 	var in Decoder
 	in.Reset(f)

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Owners knows the actors of a system that have open streams, so that sharding doesn't take them for
+// Owners records which actors of a system have open streams, so that sharding doesn't treat them as
 // idle. It is safe for concurrent use.
 type Owners struct {
 	mu   sync.Mutex

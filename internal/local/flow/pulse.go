@@ -1,18 +1,24 @@
 package flow
 
-// Pulse detects the silence of a node for all streams with that node that rest. The silence begins with the first
-// unanswered question, so that a shorter outage ends no stream.
+// Pulse is the failure detector that all dormant streams with one peer node share, since they send
+// no frames themselves. It measures silence from the first unanswered ping, so that an outage
+// shorter than [SilenceTicks] ends no stream.
 type Pulse struct {
-	asked int // ticks with a question since the node was last heard; negative during the pause after an answer
+	// asked is the number of pings since the node last replied. It is negative during the pause
+	// that follows a reply.
+	asked int
 }
 
-// Join notes a side that begins to rest, and so has heard its peer recently.
+// Join is called when a stream becomes dormant. It resets the count of unanswered pings, because
+// that stream has recently received a frame from the node.
 func (p *Pulse) Join() { p.asked = min(p.asked, 0) }
 
-// Heard notes an answer of the node.
+// Heard records that the peer node has replied to a ping.
 func (p *Pulse) Heard() { p.asked = 1 - idleTicks }
 
-// Tick reports whether to ask the node for an answer, and whether the resting sides get the input [Silence].
+// Tick advances the detector by one tick. ask reports whether to ping the node now. silent reports
+// that the node has been silent for too long, so that the dormant streams must be given the input
+// [Silence].
 func (p *Pulse) Tick() (ask, silent bool) {
 	p.asked++
 	return p.asked > 0, p.asked > SilenceTicks

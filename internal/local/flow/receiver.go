@@ -6,33 +6,34 @@ import "fmt"
 type Receiver struct {
 	session
 	window    Window
-	early     map[uint64]Frame // batches behind a gap, by Seq
-	delivered []holding        // batches that aren't consumed
-	held      Window           // early and delivered; bytes as they have arrived
+	early     map[uint64]Frame // batches that have arrived out of order, by Seq
+	delivered []batchInfo      // batches delivered to the consumer but not yet consumed
+	held      Window           // total size of all received batches that aren't consumed
 	largest   uint64           // bytes of the largest batch so far
 	consumed  uint64
-	complete  bool // the last batch was delivered
+	complete  bool // whether the stream's final batch has been delivered
 }
 
-// holding is what the receiver remembers of a batch.
-type holding struct {
+// batchInfo is the receiver's record of a delivered batch, which it keeps until the batch is
+// consumed.
+type batchInfo struct {
 	memory      Window
 	wantsCredit bool
 }
 
-func holdingOf(f *Frame) holding {
+func batchInfoOf(f *Frame) batchInfo {
 	bytes := uint64(len(f.Body)) // Size is only the sender's claim
-	return holding{Window{f.Count, max(min(f.Size, bytes), bytes/maxExpansion)}, f.WantsCredit}
+	return batchInfo{Window{f.Count, max(min(f.Size, bytes), bytes/maxExpansion)}, f.WantsCredit}
 }
 
-// maxExpansion is by what factor the body of a batch may exceed its Size without counting. A body grows
-// when a gateway translates the refs in it.
+// maxExpansion is the factor by which a batch's body may exceed its declared Size before the excess
+// counts against the window. A body grows when a gateway translates the refs in it.
 const maxExpansion = 8
 
 // NewReceiver returns a Receiver that waits for a Sender to join.
 func NewReceiver(w Window) *Receiver { return &Receiver{window: w} }
 
-// Step handles an input.
+// Step advances the receiver by one input, and returns the actions that the caller must perform.
 func (r *Receiver) Step(in Input) (out Effects) {
 	if in.Kind == Arrive && in.Frame.Kind == Close && in.Frame.Err == nil {
 		in.Frame.Err = fmt.Errorf("%w: the other end has closed it without a cause", ErrInterrupted)
@@ -87,7 +88,7 @@ func (r *Receiver) accept(f *Frame, out *Effects) error {
 	if _, again := r.early[f.Seq]; again || f.Seq < r.received() || r.complete {
 		return nil
 	}
-	size := holdingOf(f).memory
+	size := batchInfoOf(f).memory
 	r.held, r.largest = r.held.plus(size), max(r.largest, size.Bytes)
 	if f.Count == 0 && !f.Last || f.Seq-r.consumed > r.window.Elements ||
 		r.held.Elements > r.window.Elements || r.held.Bytes > r.window.Bytes+r.largest {
@@ -102,7 +103,7 @@ func (r *Receiver) accept(f *Frame, out *Effects) error {
 	}
 	for next, there := *f, true; there && !r.complete; next, there = r.early[r.received()] {
 		delete(r.early, next.Seq)
-		r.delivered, r.complete = append(r.delivered, holdingOf(&next)), next.Last
+		r.delivered, r.complete = append(r.delivered, batchInfoOf(&next)), next.Last
 		out.Deliver = append(out.Deliver, next)
 	}
 	return nil

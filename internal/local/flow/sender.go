@@ -2,25 +2,30 @@ package flow
 
 import "fmt"
 
-// maxStalls is how many probes in a row may find the same batch missing.
+// maxStalls is the number of consecutive probes that must find the same batch missing before the
+// stream fails.
 const maxStalls = 30
 
 // Sender is the producer's side of a stream. The zero value waits for a Receiver to join.
 type Sender struct {
 	session
-	window   Window
-	kept     []Frame // the batches that aren't consumed; received ones have lost their elements
-	consumed uint64  // batches, and so the Seq of kept[0]
-	released Window  // the elements of the consumed batches
-	unasked  Window  // produced since the last batch that wants credit
+	window Window
+	// kept holds the batches that the receiver hasn't consumed. The elements of a batch are freed
+	// once its receipt is acknowledged.
+	kept     []Frame
+	consumed uint64 // number of consumed batches, which is the Seq of kept[0]
+	released Window // total size of the batches that the receiver has consumed
+	unasked  Window // amount produced since the last batch with WantsCredit
 	received uint64
 	sent     uint64
 
-	mayBlock  bool // the receiver needs no probes
-	probes    uint64
-	idle      int    // ticks since the last probe
-	evaluated uint64 // answers to probes up to this number say nothing new
-	stalls    int    // probes that have found the batch numbered received missing
+	needsNoProbes bool // whether the receiver needs no probes as a sign of life
+	probes        uint64
+	idle          int // ticks since the last probe
+	// evaluated is the number of the last probe before the latest loss was handled. Replies to
+	// probes up to that number trigger no retransmission.
+	evaluated uint64
+	stalls    int // number of probes that have found the same batch missing
 }
 
 // Limit returns how much the producer may have produced since the beginning. The producer may add an
@@ -30,10 +35,10 @@ func (s *Sender) Limit() Window { return s.released.plus(s.window) }
 // Window returns the window of the receiver. It is zero until the first credit.
 func (s *Sender) Window() Window { return s.window }
 
-// Step handles an input.
+// Step advances the sender by one input, and returns the actions that the caller must perform.
 func (s *Sender) Step(in Input) (out Effects) {
 	begins := s.phase == waiting
-	if !s.step(&in, s.mayBlock && len(s.kept) == 0, &out) {
+	if !s.step(&in, s.needsNoProbes && len(s.kept) == 0, &out) {
 		return out
 	}
 	switch in.Kind {
@@ -89,7 +94,7 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 	case f.Window.Elements == 0 || f.Window.Bytes == 0:
 		return violation("has an empty window")
 	}
-	s.mayBlock = f.MayBlock
+	s.needsNoProbes = f.MayBlock
 	s.window = Window{min(f.Window.Elements, ElementsMax), min(f.Window.Bytes, BytesMax)}
 	for ; s.received < f.Received; s.received++ {
 		batch := &s.kept[s.received-s.consumed]
@@ -107,8 +112,9 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 	return nil
 }
 
-// retransmit repeats the batches that a probe has overtaken. They are lost. Repetitions of large ones back
-// off, because the other node may be refusing them.
+// retransmit resends the unacknowledged batches with a Seq below sent. They count as lost, because
+// a later probe has reached the receiver. Large batches are resent with exponential backoff,
+// because the other node may be refusing them.
 func (s *Sender) retransmit(sent uint64, out *Effects) error {
 	missing := s.kept[s.received-s.consumed : sent-s.consumed]
 	s.evaluated = s.probes

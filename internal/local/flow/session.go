@@ -7,84 +7,95 @@ const (
 	TickInterval = time.Second
 	// SilenceTicks is how many ticks a side waits for a frame before it gives up.
 	SilenceTicks = 30
-	// idleTicks is the interval of probes when nothing is outstanding.
+	// idleTicks is the number of ticks between a sender's probes while no batch is outstanding.
 	idleTicks = 5
-	// restTicks is how long a side that may rest waits for a frame first. It outlasts the probes of a sender that doesn't rest.
+	// restTicks is the number of ticks without a frame after which a side of a stream may become
+	// dormant. It exceeds idleTicks, so a receiver stays awake while its sender keeps probing.
 	restTicks = idleTicks + 2
-	// closeTicks is how often a Close is repeated.
+	// closeTicks is how many times an unacknowledged Close frame is resent, once per tick.
 	closeTicks = 5
 )
 
 // InputKind is the kind of an [Input].
 type InputKind uint8
 
-// The kinds, with the fields of Input that they use.
+// The kinds of inputs. Each comment names the fields of [Input] that the kind uses.
 const (
-	// Join: this side knows its peer, and begins. The other side begins with the first frame.
+	// Join starts the side of a stream that knows its peer. The other side starts when the first
+	// frame arrives.
 	Join InputKind = iota + 1
-	// Arrive: Frame has come from the peer.
+	// Arrive reports that Input.Frame has arrived from the peer.
 	Arrive
-	// Tick: TickInterval has passed.
+	// Tick reports that TickInterval has passed.
 	Tick
-	// Lose: the peer or its node has ended.
+	// Lose reports that the peer or its node has stopped.
 	Lose
-	// Leave: this side ends with Err. Only a consumer that has seen the last batch leaves with nil.
+	// Leave closes this side of the stream with Input.Err. The error is nil only for a consumer
+	// that has seen the last batch.
 	Leave
-	// Produce, for a Sender: Frame is the next batch. The Sender sets its Kind and Seq.
+	// Produce gives a Sender its next batch in Input.Frame. The Sender sets the frame's Kind and
+	// Seq.
 	Produce
-	// Consume, for a Receiver: the consumer is done with the oldest batch that was delivered.
+	// Consume tells a Receiver that the consumer has finished the oldest delivered batch.
 	Consume
-	// Supervise: the owner learns when the peer ends, and can watch the peer's node with a [Pulse]. So this side may rest.
+	// Supervise declares that the caller detects the peer's failure itself, by watching the peer
+	// and running a [Pulse] for its node. This side may then become dormant while it is idle; see
+	// [Effects.Rest].
 	Supervise
-	// Silence: the peer's node has been unreachable for SilenceTicks.
+	// Silence reports that the peer's node has been unreachable for SilenceTicks.
 	Silence
 )
 
-// Input is something that happens to a side of a stream.
+// Input is an event for the state machine of a [Sender] or [Receiver].
 type Input struct {
 	Kind  InputKind
 	Frame Frame
 	Err   error
 }
 
-// Effects is what the owner of a side has to do after a step, in the order of the fields.
+// Effects lists the actions that the caller of Step must perform, in the order of the fields.
 type Effects struct {
-	// Send has the frames for the peer. Resent of them are retransmissions.
+	// Send holds the frames to send to the peer. Resent is how many of them are retransmissions.
 	Send   []Frame
 	Resent int
-	// Deliver has batches for the consumer.
+	// Deliver holds the batches to pass to the consumer.
 	Deliver []Frame
-	// Ended is true once: the stream is over, because of Err.
+	// Ended is set in the one step in which the stream ends. Err then holds the cause.
 	Ended bool
 	Err   error
-	// Stop is true once, with Ended or later: the side needs no more inputs.
+	// Stop is set when the state machine needs no more inputs. That happens once, together with
+	// Ended or later.
 	Stop bool
-	// Rest is true only after a Tick: the side needs no ticks until its next other input. Until a frame arrives, the owner
-	// must watch the peer's node.
+	// Rest is set, only after a Tick, when this side of the stream becomes dormant: it needs no
+	// ticks until its next other input. The caller must monitor the peer's node until a frame
+	// arrives.
 	Rest bool
 }
 
 type phase uint8
 
 const (
-	waiting phase = iota // for the first frame of an unknown peer
-	joining              // for the first frame of a known peer
+	waiting phase = iota // waiting for the first frame from a peer not yet known
+	joining              // waiting for the first frame from a known peer
 	open
-	closing // for the acknowledgement of a Close
+	closing // waiting for the peer to acknowledge a Close frame
 	stopped
 )
 
-// session is what both sides have in common: the beginning, the end and failure detection.
+// session holds the state that [Sender] and [Receiver] have in common, for opening, closing and
+// failure detection.
 type session struct {
 	phase phase
-	ticks int   // since the last frame, or since the first Close
-	err   error // of the Close
+	ticks int   // ticks since the last frame arrived, or since closing began
+	err   error // error to repeat in each Close frame
 
 	supervised bool
 }
 
-// step handles an input, and reports whether the side has to handle it too. calm says that the side has nothing to repeat.
-func (s *session) step(in *Input, calm bool, out *Effects) bool {
+// step handles the part of in that is common to both sides, and reports whether the Sender or
+// Receiver must handle in too. mayRest is true if that side has nothing to retransmit or probe for,
+// so that it could become dormant.
+func (s *session) step(in *Input, mayRest bool, out *Effects) bool {
 	switch {
 	case s.phase == stopped:
 	case s.phase == closing:
@@ -108,12 +119,13 @@ func (s *session) step(in *Input, calm bool, out *Effects) bool {
 		s.stop(errLost, out)
 	case in.Kind == Leave:
 		s.close(in.Err, out)
-	case in.Kind == Produce && s.supervised && calm: // the peer has owed no frame until now
+	// Silence was expected until now, so restart the timeout.
+	case in.Kind == Produce && s.supervised && mayRest:
 		s.ticks = 0
 		return true
 	case in.Kind != Tick:
 		return true
-	case s.phase == open && s.supervised && calm:
+	case s.phase == open && s.supervised && mayRest:
 		s.ticks++
 		if s.ticks >= restTicks {
 			s.ticks, out.Rest = 0, true

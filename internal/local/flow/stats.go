@@ -10,14 +10,14 @@ import (
 // Outcome is how a stream has ended.
 type Outcome uint8
 
-// The outcomes.
+// The ways in which a stream can end.
 const (
 	Completed Outcome = iota
 	Canceled
 	Interrupted
 	Expired
 	Failed
-	Outcomes // their number
+	Outcomes // number of Outcome values
 )
 
 // String returns the outcome as the value of a metric's label.
@@ -40,21 +40,21 @@ func OutcomeOf(err error) Outcome {
 	return Failed
 }
 
-// SideStats counts the producers or the consumers of a system.
+// SideStats holds the counters for either all stream producers or all stream consumers of a system.
 type SideStats struct {
 	Open     atomic.Int64
 	Elements atomic.Uint64
 	Ended    [Outcomes]atomic.Uint64
 }
 
-// Stats counts the streams of a system.
+// Stats holds the stream counters of a system, for metrics.
 type Stats struct {
 	Producers, Consumers SideStats
 	// Resent counts retransmitted batches.
 	Resent atomic.Uint64
 }
 
-// StatsOf returns the counters of a system.
+// StatsOf returns the stream counters of sys.
 func StatsOf(sys *actor.System) (*Stats, error) {
 	return actor.Extension(sys, func(*actor.System) (*Stats, error) { return &Stats{}, nil })
 }

@@ -1,2 +1,3 @@
-// Package journalid tells sharding in which journal a node stores a type of entities, so that all hosts of the type use one journal.
+// Package journalid records which journal a node uses for each entity type, so that sharding can
+// check that all hosts of the type use the same one.
 package journalid

@@ -7,12 +7,13 @@ import (
 
 type journalID string
 
-// Set records the id of a type's journal. Call it before the type's sharding starts.
+// Set records id as the id of the journal that stores the entity type named kind. Call it before
+// sharding starts for that type.
 func Set(sys *actor.System, kind, id string) {
-	_ = started.Put(sys, kind, journalID(id)) // it fails only if the system has ended
+	_ = started.Put(sys, kind, journalID(id)) // fails only if the system has stopped
 }
 
-// Of returns the id of a type's journal, or "" if that is unknown.
+// Of returns the id of the journal that stores the entity type named kind, or "" if it is unknown.
 func Of(sys *actor.System, kind string) string {
 	ids, err := started.On[journalID](sys)
 	if err != nil {

@@ -8,33 +8,38 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Declaration is what a node has declared about a type of entities that takes part in durable messages. It never changes.
+// Declaration holds a node's settings for an entity type that sends or receives durable messages.
+// It is immutable.
 type Declaration struct {
-	// Self describes the type as the receiver of its own refused messages.
+	// Self describes the entity type itself as a receiver, for the commands that are returned to it
+	// when its messages are refused.
 	Self Receiver
-	// Receivers has the types to which the entities may send, by name.
+	// Receivers holds the entity types to which this type may send durable messages, by name.
 	Receivers map[string]Receiver
-	// Admit returns an error while the courier lags so far that commands from outside mustn't send. It doesn't block.
+	// Admit returns an error while the courier lags so far behind that external commands must not
+	// create more durable messages. It doesn't block.
 	Admit func() error
 	// CanDecrypt reports whether the type's courier can read an encrypted refusal, whichever member runs
 	// it. It may block for a second.
 	CanDecrypt func(context.Context) bool
 }
 
-// Receiver describes a type of entities that gets durable messages.
+// Receiver describes an entity type that receives durable messages.
 type Receiver struct {
-	// Commands is the type of its commands.
+	// Commands is the Go type of the commands that the receiving entities accept.
 	Commands reflect.Type
-	// CheckID returns an error for an id that no entity can have.
+	// CheckID returns an error if id is not a valid entity id for the receiving type.
 	CheckID func(id string) error
 }
 
-// Declare records the declaration of a type. The caller has made the type's deletions wait for its courier.
+// Declare records d as the declaration of the entity type named senders. The caller must already
+// have arranged that this type's events aren't deleted before its courier has handled them.
 func Declare(sys *actor.System, senders string, d *Declaration) error {
 	return started.Put(sys, senders, d)
 }
 
-// Of returns the declaration of a type, or nil.
+// Of returns the durable-message declaration of the entity type named senders, or nil if there is
+// none.
 func Of(sys *actor.System, senders string) *Declaration {
 	all, err := started.On[*Declaration](sys)
 	if err != nil {

@@ -1,20 +1,26 @@
-// Package outbox has what the three parties of a durable message share: the entity that stores the message, the courier that
-// reads it (package courier), and the entity that receives it through package relay.
+// Package outbox defines the types and stored formats of durable messages. They are shared by the
+// entity that stores a message, the courier that reads it (package courier), and the entity that
+// receives it through package relay.
 //
 // # Stored formats
 //
-// All records are events with the name persistence.HandledName, which recoveries and projections of every release skip.
+// All records are journal events named persistence.HandledName, which recoveries and projections of
+// every release skip.
 //
 //	persistence id                    events
-//	the sender's                      a [Message] with the [Tag], in the append of the command that has sent it; see also [AppendExtent]
+//	that of the sending entity        a [Message] tagged with [Tag], written atomically with the command's events; see also [AppendExtent]
 //	troupe.outbox/TYPE/start          one empty event, which precedes the first message of the type
-//	troupe.outbox/TYPE/progress       the courier's [Listing]s; each append ends with a [Progress]
+//	troupe.outbox/TYPE/progress       the courier's [Listing]s; each write ends with a [Progress]
 //	troupe.outbox/TYPE/parked/DIGEST  the parked messages of one receiver, each a [Posted]
-//	troupe.outbox/TYPE/keys/DIGEST    a [Key] for each message that one entity is returning
+//	troupe.outbox/TYPE/keys/DIGEST    a [Key] for each refused message that one entity is returning to its sender
 //	troupe.outbox/TYPE/refused        the latest dead letters, each a [Posted]
 //	troupe.outbox/TYPE/rejected       rejections for retired types, each a [Posted] with only a receiver and its last rejected offset
 //
-// A reader ignores bytes after the fields that it knows.
+// A decoder ignores any bytes after the fields that it knows.
 package outbox
 
-// Reading order: message.go, key.go, extent.go, position.go, progress.go, declaration.go, inspect.go.
+// The package performs no I/O and has no locks. Package persistence imports it, so it has its own
+// copy of Offset, and parses some records of that package itself. Older releases read the same
+// journal during a rolling update, so a format may only gain fields at its end.
+//
+// Start reading with message.go, then progress.go.

@@ -7,24 +7,27 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// OwnIDs is the prefix of the persistence ids for which [IsOwnID] reports true.
+// OwnIDs is the prefix of the persistence ids under which couriers store their own data; see
+// [IsOwnID].
 const OwnIDs = idPrefix
 
-// SendersOfStart reverses [StartID].
+// SendersOfStart returns the entity type whose [StartID] is id. ok is false if id isn't such an id.
 func SendersOfStart(id string) (senders string, ok bool) {
 	senders, _, _ = strings.Cut(strings.TrimPrefix(id, idPrefix), "/")
 	return senders, id == StartID(senders)
 }
 
-// ParkedIDs returns the prefix of each [ParkedID] of a type of senders.
+// ParkedIDs returns the common prefix of the persistence ids that hold the parked messages of the
+// entity type senders; see [ParkedID].
 func ParkedIDs(senders string) string {
 	id := ParkedID(senders, Address{})
 	return id[:strings.LastIndex(id, "/")+1]
 }
 
-// Description is the record of a message as operators see it in the history of an entity.
+// Description is the readable form in which operators see a stored durable message in an entity's
+// history.
 type Description struct {
-	// DurableMessage is the purpose, in words.
+	// DurableMessage is the message's [Purpose] as text, such as "sent".
 	DurableMessage string
 	To, Command    string
 	// Content is the decoded command; nil if the record has none, or if the program can't decode it.
@@ -33,8 +36,9 @@ type Description struct {
 	Reason    string `json:",omitempty"`
 }
 
-// Describe returns the description of an event persistence.HandledName, or false if the event isn't a readable message. The scope
-// may lack a registry.
+// Describe returns the readable form of the durable message in an event named
+// persistence.HandledName. It returns false if the event holds no decodable message. If scope has
+// no registry, the command's content is omitted.
 func Describe(scope codec.Scope, tags []string, payload []byte) (Description, bool) {
 	if !slices.Contains(tags, Tag) {
 		return Description{}, false

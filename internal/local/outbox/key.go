@@ -17,14 +17,15 @@ import (
 // middle of a history. So the receiver stores a key under [KeysID] first, and encrypts the message
 // with it. The courier deletes the key after the delivery, which makes that copy unreadable.
 type Key struct {
-	// Seq is the number of the key's event.
+	// Seq is the sequence number of the event in which the key is stored.
 	Seq uint64
 	// To is the entity to which the message is returned.
 	To     Address
 	secret []byte
 }
 
-// NewKey returns a random key. No decision depends on its bytes, so a simulation needs no seed for it.
+// NewKey returns a random encryption key. The key's bytes never affect control flow, so they
+// needn't be derived from a simulation's seed.
 func NewKey(seq uint64, to Address) *Key {
 	k := &Key{Seq: seq, To: to, secret: make([]byte, 32)}
 	_, _ = secret.Numbers(0, "").Read(k.secret) // never fails
@@ -47,9 +48,10 @@ const encryptedName = "troupe.outbox.Encrypted.v1"
 
 // Encrypted is the payload of the command in an encrypted message.
 type Encrypted struct {
-	// KeySeq identifies the key among those of the entity that has stored the message.
+	// KeySeq is the [Key.Seq] of the encryption key, among the keys of the entity that has stored
+	// the message.
 	KeySeq uint64
-	// Command is the registered name of the real command, for operators.
+	// Command is the wire name of the encrypted command, for display to operators.
 	Command    string
 	ciphertext []byte
 }

@@ -10,13 +10,15 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Tag marks the record of a message in the history of its sender.
+// Tag is the event tag that marks a durable message in its sender's history.
 const Tag = "troupe.outbox"
 
-// SizeMax limits the encoded commands of one message, in bytes. It leaves room in an event for the other fields of a [Posted].
+// SizeMax limits the total size, in bytes, of the encoded commands in one durable message. It
+// leaves enough space in an event for the other fields of a [Posted].
 const SizeMax = 1_000_000
 
-// Offset is persistence.Offset, which this package can't import.
+// Offset is a position in the journal. It duplicates persistence.Offset, which this package can't
+// import.
 type Offset struct{ Commit, Index uint64 }
 
 // After reports whether o is later than p.
@@ -41,7 +43,7 @@ func readOffset(r *wire.Reader) Offset { return Offset{r.Uvarint(), r.Uvarint()}
 // Address identifies an entity.
 type Address struct{ Type, ID string }
 
-// AddressOf returns the address of the entity with a persistence id.
+// AddressOf splits persistenceID into the entity's type and id.
 func AddressOf(persistenceID string) Address {
 	kind, id, _ := strings.Cut(persistenceID, "/")
 	return Address{Type: kind, ID: id}
@@ -56,7 +58,7 @@ func (a Address) append(b []byte) []byte {
 
 func readAddress(r *wire.Reader) Address { return Address{r.String(), r.String()} }
 
-// Encoded is a command with its registered name. The zero value is no command.
+// Encoded is an encoded command with its wire name. The zero value means that there is no command.
 type Encoded struct {
 	Name    string
 	Payload []byte
@@ -68,17 +70,19 @@ func (e Encoded) append(b []byte) []byte {
 
 func readEncoded(r *wire.Reader) Encoded { return Encoded{r.String(), bytes.Clone(r.Bytes())} }
 
-// Purpose says why a [Message] was stored.
+// Purpose specifies why a [Message] was stored.
 type Purpose uint8
 
-// The values are part of the stored format.
+// The values of [Purpose]. The numbers are part of the stored format.
 const (
-	// Sent: an effect has sent the message.
+	// Sent marks an ordinary durable message, sent by a command's effect.
 	Sent Purpose = iota
-	// Returned: the entity has refused a message, and sends its IfRefused back.
+	// Returned marks a message that carries an IfRefused command back to the sender of a message
+	// that the entity has refused.
 	Returned
-	// Dead: the entity has refused a message without IfRefused. To is the sender of that message, and Command has only its
-	// name. The courier lists a dead letter instead of delivering it.
+	// Dead records that the entity has refused a message that had no IfRefused command. To is the
+	// sender of the refused message, and Command holds only its name. The courier doesn't deliver
+	// this record, but lists it as a dead letter.
 	Dead
 )
 
@@ -87,12 +91,14 @@ type Message struct {
 	Purpose            Purpose
 	To                 Address
 	Command, IfRefused Encoded
-	// Reason is the text of the refusal; empty for the purpose Sent.
+	// Reason is the error text with which the receiver refused the original message. It is empty if
+	// Purpose is Sent.
 	Reason  string
 	Carried wire.Carried
 }
 
-// emptyOutcome begins the record. Release 0.5 reads it as a change of no reminders, and ignores the rest.
+// emptyOutcome is the prefix of every stored [Message]. Release 0.5 decodes it as an empty list of
+// reminder changes and ignores the rest, so the record is harmless to that release.
 const emptyOutcome = "\x00\x00\x00"
 
 // Append appends the stored form of m.
@@ -123,24 +129,26 @@ func readMessage(r *wire.Reader) Message {
 	return m
 }
 
-// Posted is a message together with its place in the journal.
+// Posted is a durable message together with its sender and its position in the journal.
 type Posted struct {
 	Message
 	From Address
-	// Seq and Time are those of the record in the sender's history.
+	// Seq and Time are the sequence number and timestamp of the event that holds the message in the
+	// sender's history.
 	Seq    uint64
 	Time   time.Time
 	Offset Offset
 }
 
-// Size estimates the bytes that p takes.
+// Size returns the approximate size of p in bytes.
 func (p *Posted) Size() int {
 	const fixed = 256
 	texts := len(p.From.ID) + len(p.To.ID) + len(p.Reason) + len(p.Carried.Trace) + len(p.Carried.Metadata)
 	return fixed + texts + len(p.Command.Payload) + len(p.IfRefused.Payload)
 }
 
-// Append appends the form in which p is parked and sent.
+// Append appends the encoding of p to b. This encoding is used both for parked messages and on the
+// network.
 func (p *Posted) Append(b []byte) []byte {
 	b = wire.AppendUvarint(p.From.append(p.Offset.append(b)), p.Seq)
 	return p.Message.Append(wire.AppendVarint(b, p.Time.UnixNano()))

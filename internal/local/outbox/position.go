@@ -2,28 +2,37 @@ package outbox
 
 import "github.com/troupe-go/troupe/internal/wire"
 
-// A receiver stores the offset of the last message that it has decided among its positions in feeds.
-// Package persistence writes those records. A courier reads them only if the receiver's type no longer
-// exists, so that no entity can be asked.
+// The names under which a receiving entity stores the offset of the last durable message that it
+// has handled. Package persistence writes that offset in the same records as the entity's positions
+// in feeds. A courier reads these records only if the receiver's type no longer exists, so that the
+// entity can't be asked.
 const (
-	// PositionsKey begins a record with positions.
+	// PositionsKey is the key at the start of a stored record that holds an entity's positions in
+	// feeds and outboxes.
 	PositionsKey = "\x00troupe.feed.positions"
-	// SnapshotWithRecords is the name of a snapshot whose payload begins with a list of records.
+	// SnapshotWithRecords is the wire name of a snapshot whose payload begins with Troupe's own
+	// records, such as the entity's positions in feeds.
 	SnapshotWithRecords = "troupe.persistence.Remembering.v1"
 	// LogPrefix begins the names of all positions that belong to durable messages.
 	LogPrefix = "\x00outbox."
-	// CommitPrefix, followed by the name of a courier's log, names the first half of an [Offset].
+	// CommitPrefix, followed by the name of a courier's log, is the name under which a receiver
+	// stores Offset.Commit of the last message that it has handled.
 	CommitPrefix = LogPrefix + "c"
-	// IndexPrefix names the second half in the same way.
+	// IndexPrefix, followed by the name of a courier's log, is the name under which a receiver
+	// stores Offset.Index of the last message that it has handled.
 	IndexPrefix = LogPrefix + "i"
 )
 
-// DecidedInRecord returns the offset for a courier's log in an event persistence.HandledName, or zero.
+// DecidedInRecord returns the offset of the last message that a receiver has handled from the
+// courier's log named log, or zero if none is recorded. payload belongs to one of the receiver's
+// events named persistence.HandledName.
 func DecidedInRecord(log string, payload []byte) Offset {
 	return readDecided(log, wire.NewReader(payload))
 }
 
-// DecidedInSnapshot returns the offset for a courier's log in a snapshot, or zero.
+// DecidedInSnapshot returns the offset of the last message that a receiver has handled from the
+// courier's log named log, or zero if none is recorded. name and payload are those of the
+// receiver's snapshot.
 func DecidedInSnapshot(log, name string, payload []byte) (at Offset) {
 	if name != SnapshotWithRecords {
 		return at
@@ -35,7 +44,8 @@ func DecidedInSnapshot(log, name string, payload []byte) (at Offset) {
 	return at
 }
 
-// readDecided reads one record: a key, a number, and a list of named values.
+// readDecided reads one record from r, and returns the offset that it stores for log, or zero. A
+// record consists of a key, a number, and a list of named values.
 func readDecided(log string, r *wire.Reader) (at Offset) {
 	hasPositions := r.String() == PositionsKey
 	r.Uvarint()

@@ -8,64 +8,73 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// idPrefix begins the persistence ids of all couriers.
+// idPrefix is the prefix of the persistence ids under which couriers store their own data.
 const idPrefix = "troupe.outbox/"
 
 // IsOwnID reports whether a persistence id belongs to a courier.
 func IsOwnID(id string) bool { return strings.HasPrefix(id, idPrefix) }
 
-// StartID returns the persistence id whose only event precedes all messages of a type of senders. A new courier begins at the
-// offset of that event, so it neither reads the years before the first message, nor repeats the messages in a copy of the journal.
+// StartID returns the persistence id of a marker event that precedes all durable messages of the
+// entity type senders. A new courier starts reading at that event's offset. It therefore skips the
+// history from before the first message, and doesn't redeliver the messages in a copy of the
+// journal.
 func StartID(senders string) string { return idPrefix + senders + "/start" }
 
-// ProgressID returns the persistence id with the progress of a type's courier.
+// ProgressID returns the persistence id under which the courier of the entity type senders stores
+// its progress.
 func ProgressID(senders string) string { return idPrefix + senders + "/progress" }
 
-// RefusedID returns the persistence id with the dead letters of the messages that a type has refused.
+// RefusedID returns the persistence id that stores the dead letters for durable messages that
+// entities of the type refusers have refused.
 func RefusedID(refusers string) string { return idPrefix + refusers + "/refused" }
 
-// RejectedID returns the persistence id with the rejections of messages whose receivers' type no longer exists.
+// RejectedID returns the persistence id that records which messages from the entity type senders
+// were rejected after their receivers' type ceased to exist.
 func RejectedID(senders string) string { return idPrefix + senders + "/rejected" }
 
-// ParkedID returns the persistence id with the parked messages from a type to one receiver.
+// ParkedID returns the persistence id that stores the parked messages from the entity type senders
+// to the receiver to.
 func ParkedID(senders string, to Address) string {
 	return idPrefix + senders + "/parked/" + to.Digest()
 }
 
-// KeysID returns the persistence id with the keys for the refusals of one entity; see [Key].
+// KeysID returns the persistence id that stores the keys with which the entity refuser encrypts the
+// messages that it returns; see [Key].
 func KeysID(refuser Address) string { return idPrefix + refuser.Type + "/keys/" + refuser.Digest() }
 
-// Digest identifies the address in 32 characters, however long its id is.
+// Digest returns a hash of the address as 32 hexadecimal digits, however long the entity's id is.
 func (a Address) Digest() string {
 	sum := sha256.Sum256(a.append(nil))
 	return fmt.Sprintf("%x", sum[:16])
 }
 
-// Record is an event of a [ProgressID]: a [Progress] or a [Listing].
+// Record is an event that a courier stores under its [ProgressID]: a [Progress] or a [Listing].
 type Record interface {
 	// Append appends the stored form.
 	Append(b []byte) []byte
 }
 
-// Progress is how far a courier has got.
+// Progress is a courier's stored checkpoint.
 type Progress struct {
-	// Start is the offset of the event of [StartID]. In another journal, that event has another offset.
+	// Start is the offset of the marker event under [StartID]. That event has a different offset in
+	// a copy of the journal, so a mismatch reveals a checkpoint from another journal.
 	Start Offset
-	// Done is the offset up to which all messages are decided or parked.
+	// Done is the offset up to which all messages have been handled by their receivers or parked.
 	Done Offset
 	// Listed counts the receivers that may have parked messages.
 	Listed uint64
-	// Paused says that an operator has paused the reading.
+	// Paused reports whether an operator has paused the courier.
 	Paused bool
 }
 
-// Listing says whether a receiver may have parked messages.
+// Listing adds a receiver to the courier's list of receivers that may have parked messages, or
+// removes it if Listed is false.
 type Listing struct {
 	Receiver Address
 	Listed   bool
 }
 
-// The first byte of a record.
+// The first byte of an encoded [Record], which identifies its type.
 const (
 	progressRecord = 'p'
 	listingRecord  = 'l'

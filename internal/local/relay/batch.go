@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Position is the place of a record in its log. Positions grow even if a log is truncated and reuses
-// offsets, because the epoch grows then.
+// Position identifies a record within one partition of a feed. Positions keep growing even if the
+// partition is truncated and reuses offsets, because Epoch increases then.
 type Position struct {
 	Epoch  int32
 	Offset int64
@@ -23,7 +23,7 @@ func (p Position) After(q Position) bool {
 	return cmp.Or(cmp.Compare(p.Epoch, q.Epoch), cmp.Compare(p.Offset, q.Offset)) > 0
 }
 
-// Append appends the position. The form is also stored in journals.
+// Append appends the encoding of p to b. This encoding is also stored in journals.
 func (p Position) Append(b []byte) []byte {
 	return wire.AppendVarint(wire.AppendVarint(b, int64(p.Epoch)), p.Offset)
 }
@@ -31,33 +31,39 @@ func (p Position) Append(b []byte) []byte {
 // ReadPosition reverses [Position.Append].
 func ReadPosition(r *wire.Reader) Position { return Position{int32(r.Varint()), r.Varint()} }
 
-// Item is a decoded record.
+// Item is one decoded feed record or durable message in a [Batch].
 type Item struct {
 	Msg   any
 	Trace actor.Trace
 	At    Position
-	// Durable is set for a durable message, which has neither Trace nor At. Only the entity recognises its duplicates.
+	// Durable is set if the item is a durable message; Trace and At are then unused. Duplicates of
+	// durable messages are detected by the entity, not by the inlet.
 	Durable *outbox.Posted
 }
 
-// Batch is the oldest records of one log that an entity hasn't confirmed. Nobody changes Items.
+// Batch carries to an entity its oldest unconfirmed records from one feed partition or courier.
+// Items must not be modified.
 type Batch struct {
-	overload.Paced // a feed has one batch on its way to an entity
+	overload.Paced // a feed sends an entity only one batch at a time
 
 	// Log identifies one partition as read by one feed.
 	Log   string
 	Items []Item
 
-	endAttempt func() // set once [Inlet.Screen] has announced the batch; it stays on this node
+	// endAttempt tells the crash-loop guard that the batch has finished. [Inlet.Screen] sets it
+	// when it announces the batch to other members. It is never sent to another node.
+	endAttempt func()
 }
 
-// Result answers a Batch.
+// Result is the reply to a [Batch]. It reports how many items the entity has handled.
 type Result struct {
-	// Confirmed is how many of the first items are done. Duplicates of them had been confirmed before.
+	// Confirmed is the number of items at the start of the batch that have been handled. Duplicates
+	// is how many of those had already been confirmed earlier.
 	Confirmed, Duplicates int
-	// Err is why the next item isn't done; nil if it hasn't been tried.
+	// Err is the error of the first unconfirmed item, or nil if no further item was tried.
 	Err error
-	// Refused says that Err is the entity's answer, and doesn't look temporary.
+	// Refused reports that the entity itself has replied with Err, and that Err doesn't look
+	// temporary.
 	Refused bool
 }
 

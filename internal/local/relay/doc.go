@@ -1,15 +1,27 @@
-// Package relay is the entity's end of a feed or a courier. A [Batch] of records travels to an entity as one
-// message. On the entity's node, an [Inlet] passes the records to the entity one at a time, each with
-// a [Step] as its sender, and answers the batch with a [Result].
+// Package relay delivers the records of feeds, and durable messages, to an entity. A feed or
+// courier sends the entity a [Batch] of records as one message. On the entity's node, an [Inlet]
+// passes the records to the entity one at a time, each with a [Step] as its sender, and replies to
+// the batch with a [Result]. An ordered source of records, such as one partition of a feed, is
+// called a log.
 //
 // # Guarantees
 //
-//   - An entity gets the next record of a log only after it has confirmed the previous record. So
-//     every record before a confirmed [Position] has been handled, and one position for each log
-//     suffices for deduplication. The inlet keeps that position in memory; package persistence stores it.
-//   - Records of feeds that the inlet has seen confirmed are skipped.
-//   - A batch ends after the first record that is confirmed more than 250 ms after its start, so a
-//     slow entity reports its progress.
+//   - An entity receives the next record of a log only after it has confirmed the previous record.
+//     So every record before a confirmed [Position] has been handled, and one position for each log
+//     suffices for deduplication. The inlet keeps that position in memory; package persistence
+//     stores it.
+//   - The inlet skips feed records that it knows the entity has confirmed.
+//   - Once a batch has run for 250 ms, it ends with the next confirmation, so that a slow entity
+//     still reports its progress.
 package relay
 
-// Reading order: batch.go, durable.go, send.go, failure.go, inlet.go, hold.go, screen.go.
+// # Design
+//
+// Sending one record at a time would cost a network round trip each, and putting a whole batch in
+// the mailbox would let later records pass one that has failed. The Inlet therefore steps through
+// the batch locally. It has no actor or goroutine: a Step is a virtual ref, and the entity's reply
+// to it sends the next record. The Inlet has a cursor for each log and a run for each batch in
+// progress. Inlet.mu guards them all, and is never held during a send. Only the first reply to a
+// Step counts.
+//
+// Start reading with batch.go, then inlet.go.

@@ -9,24 +9,27 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// DurableBatch is a [Batch] of durable messages. It has a wire name of its own, so that release 0.5 never decides such a message by
-// the rules of feeds. The commands travel as they are stored, so a node in between drops no field that it doesn't know.
+// DurableBatch is a [Batch] of durable messages. It has its own wire name, so that a node of
+// release 0.5 never handles these messages as feed records. The commands are sent in their stored
+// encoding, so that a forwarding node can't drop fields that it doesn't know.
 type DurableBatch struct {
-	overload.Paced // a courier has one batch on its way to an entity
+	overload.Paced // a courier sends an entity only one batch at a time
 
 	Log   string
-	Items []Item // made by DurableItem
+	Items []Item // the durable messages, each created by DurableItem
 
-	endAttempt func() // see Batch
+	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.
 }
 
-// NoCommand reaches the entity in place of a command that it must not decide.
+// NoCommand is sent to an entity in place of a durable message's command, if the command can't be
+// decoded or an operator has rejected it.
 type NoCommand struct {
 	// Err is why the command can't be decoded; nil if an operator has rejected the message.
 	Err error
 }
 
-// DurableItem returns the item for a message.
+// DurableItem decodes the durable message m into a batch item. The item holds a [NoCommand] if
+// rejected is set, or if m is encrypted or can't be decoded.
 func DurableItem(s codec.Scope, m *outbox.Posted, rejected bool) Item {
 	if rejected {
 		return Item{Msg: NoCommand{}, Durable: m}
@@ -47,7 +50,7 @@ func isRejected(item Item) bool {
 	return isAbsent && absent.Err == nil
 }
 
-// BatchOf returns the batch that a message is.
+// BatchOf returns msg as a Batch if it is a [Batch] or a [DurableBatch], and otherwise false.
 func BatchOf(msg any) (Batch, bool) {
 	switch m := msg.(type) {
 	case Batch:
@@ -88,8 +91,8 @@ func (m *DurableBatch) DecodeWire(s codec.Scope, b []byte) error {
 // Durable returns the durable message of a step, or nil for the record of a feed.
 func (s *Step) Durable() *outbox.Posted { return s.run.items[s.index].Durable }
 
-// Blame records whether a durable message is the cause if the entity fails now. It has no effect
-// for the record of a feed.
+// Blame records whether a failure of the entity from now on should be attributed to this step's
+// durable message; see [Inlet.TakeBlame]. It has no effect for a feed record.
 func (s *Step) Blame(isCause bool) {
 	if s.Durable() != nil {
 		s.run.inlet.blamed.Store(isCause)

@@ -1,15 +1,17 @@
 package relay
 
-// holdState says whether the confirmation of a [Step] has to wait until the entity has stored the record's position.
+// holdState tracks whether the confirmation of a [Step] is postponed until the entity has stored
+// the record's position.
 type holdState uint8
 
 const (
 	notHeld  holdState = iota // a confirmation takes effect at once
-	holding                   // between Hold and EndHold, while the record has no confirmation
-	withheld                  // the record is confirmed, and only Release ends the step
+	holding                   // Hold was called, and the record isn't confirmed yet
+	withheld                  // a confirmation has arrived, and takes effect at Release
 )
 
-// Hold withholds a confirmation that arrives before [Step.EndHold]. A refusal or a failure still takes effect at once.
+// Hold postpones any confirmation of the record that arrives before [Step.EndHold], so that the
+// caller can first store the record's position. A refusal or a failure still takes effect at once.
 func (s *Step) Hold() {
 	in := s.run.inlet
 	in.mu.Lock()
@@ -19,7 +21,8 @@ func (s *Step) Hold() {
 	}
 }
 
-// EndHold reports whether a confirmation is withheld. If so, the caller must call [Step.Release].
+// EndHold ends the period that [Step.Hold] began, and reports whether the record was confirmed in
+// it. If so, the caller must call [Step.Release] for the confirmation to take effect.
 func (s *Step) EndHold() bool {
 	in := s.run.inlet
 	in.mu.Lock()
@@ -30,7 +33,8 @@ func (s *Step) EndHold() bool {
 	return s.hold == withheld
 }
 
-// Release lets a withheld confirmation take effect. If err isn't nil, the batch ends as with [Step.Fail] instead.
+// Release applies a confirmation that [Step.Hold] has postponed. If err isn't nil, it fails the
+// batch instead, like [Step.Fail].
 func (s *Step) Release(err error) {
 	in := s.run.inlet
 	in.mu.Lock()
@@ -46,7 +50,8 @@ func (s *Step) Release(err error) {
 	s.confirmAndUnlock(false)
 }
 
-// ReleaseLast is [Step.Release] that also ends the batch. The feed sends the remaining records again.
+// ReleaseLast is like [Step.Release], but also ends the batch after this record. The feed then
+// sends the remaining records again.
 func (s *Step) ReleaseLast(err error) {
 	s.run.expire()
 	s.Release(err)

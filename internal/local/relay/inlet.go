@@ -14,81 +14,91 @@ import (
 )
 
 const (
-	// timeSlice is the time after which a batch begins no further record.
+	// timeSlice is how long a batch may run. After that, it ends as soon as the current record is
+	// confirmed.
 	timeSlice = 250 * time.Millisecond
 	// forwardedFor is how long an actor of another node can answer a record that was forwarded to it.
 	forwardedFor = time.Minute
-	// stepsAtOnce is how many steps share an allocation. Steps aren't reused, because a late answer would count
-	// for another record.
+	// stepsAtOnce is how many Step values are allocated together. Steps are never reused, because a
+	// late reply would then confirm the wrong record.
 	stepsAtOnce = 32
 )
 
-// Entity is where the records of an inlet go.
+// Entity describes the entity to which an [Inlet] delivers records.
 type Entity struct {
 	Type, ID string
 	// Runs reports whether an actor is an incarnation of the entity, or a descendant of an incarnation.
 	Runs func(actor.PID) bool
 	// Send sends a message to the entity. It must not block.
 	Send func(msg any, from actor.PID) error
-	// Blameless reports whether an error of the entity says nothing about the record. It runs on the entity's node, because
-	// errors such as those of the network lose their types on the way to the feed.
+	// Blameless reports whether an error from the entity is unrelated to the record's content, as
+	// an outage is. It is evaluated on the entity's node, because errors such as network errors
+	// lose their types when they are sent to the feed.
 	Blameless func(error) bool
 }
 
-// Positionless marks a behaviour of package persistence whose journal must have only the behaviour's events.
+// Positionless is implemented by persistent behaviours for which no feed positions may be stored,
+// because their history must contain only their own events.
 type Positionless interface{ StoresNoFeedPositions() }
 
-// Inlet passes batches to one entity. It is safe for concurrent use.
+// Inlet unpacks batches of feed records or durable messages, and passes the records to one entity,
+// one at a time. It is safe for concurrent use.
 type Inlet struct {
 	sys    *actor.System
 	entity Entity
-	blamed atomic.Bool // see Step.Blame
+	blamed atomic.Bool // whether to attribute a failure to a durable message
 
-	mu      sync.Mutex // guards the cursors, and their runs and steps; never held during a send
+	// mu guards the cursors, their runs and their steps. It is never held while a message is sent.
+	mu      sync.Mutex
 	cursors []*cursor
 	known   actor.PID // the last actor for which Entity.Runs was true
 }
 
-// cursor is the progress of the entity in one log.
+// cursor tracks an entity's progress through the records from one feed partition or courier.
 type cursor struct {
 	log       string
-	opened    time.Time // when the first batch arrived
+	opened    time.Time // time at which the first batch from this source arrived
 	confirmed Position
-	begun     bool // confirmed is set
-	current   *run // nil between batches; an earlier run ends after its present record
+	begun     bool // whether the field confirmed holds a valid position
+	// current is the batch in progress, or nil. If a newer batch replaces it, the older one ends
+	// after its current record.
+	current *run
 }
 
-// run is a batch on its way into the entity.
+// run is the state of one batch while its records are passed to the entity.
 type run struct {
 	inlet      *Inlet
 	cursor     *cursor
 	from       actor.PID
 	items      []Item
-	endAttempt func() // see Batch; may be nil
-	step       *Step  // of the item that the entity has
-	spare      []Step // for the next items
-	next       int    // the item that the entity has
+	endAttempt func() // endAttempt tells the crash-loop guard that the batch has finished. It may be nil.
+	step       *Step  // reply ref of the item that the entity is handling
+	spare      []Step // preallocated steps for the following items
+	next       int    // index of the item that the entity is handling
 	duplicates int
 	timer      actor.Timer
 	expired    bool
 	ended      bool
-	refused    bool // the entity has refused the item next
+	refused    bool // whether the entity has refused items[next]
 }
 
-// Step is the sender of one record. The first message to it confirms or refuses the record.
+// Step is the virtual ref that an entity sees as the sender of one record. The first reply to it
+// decides the outcome: an actor.Failure fails the record, and any other message confirms it.
 type Step struct {
 	actor.VirtualRef
-	run     *run
-	index   int
-	promise actor.Promise // zero unless somebody has needed an address
+	run   *run
+	index int
+	// promise receives replies from other nodes. It is zero until [Step.Actor] creates it.
+	promise actor.Promise
 	hold    holdState
 }
 
 // NewInlet returns the inlet of an entity.
 func NewInlet(sys *actor.System, entity Entity) *Inlet { return &Inlet{sys: sys, entity: entity} }
 
-// Accept begins a batch, and returns its first step, whose message the caller sends to the entity. It
-// returns nil if it has answered the batch.
+// Accept starts the batch b, whose [Result] will go to from. It returns the first step, and the
+// caller must send that step's message to the entity. If all items are duplicates, Accept replies
+// itself and returns nil.
 func (in *Inlet) Accept(b Batch, from actor.PID) *Step {
 	in.mu.Lock()
 	r := &run{inlet: in, cursor: in.cursor(b.Log), from: from, items: b.Items, endAttempt: b.endAttempt}
@@ -114,7 +124,7 @@ func (in *Inlet) cursor(log string) *cursor {
 	return in.cursors[i]
 }
 
-// Steps returns the steps that wait for the entity.
+// Steps returns the steps of the records that are waiting for the entity's reply.
 func (in *Inlet) Steps() (steps []*Step) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -158,7 +168,7 @@ func (r *run) end() {
 	}
 }
 
-// answer reports the outcome of a run that has ended.
+// answer sends the [Result] of the finished batch to its sender.
 func (r *run) answer(err error, refused bool) {
 	if r.timer != nil {
 		r.timer.Stop()
@@ -169,7 +179,7 @@ func (r *run) answer(err error, refused bool) {
 	r.from.Tell(Result{Confirmed: r.next, Duplicates: r.duplicates, Err: err, Refused: refused})
 }
 
-// StepOf returns the step that a sender is, or nil.
+// StepOf returns the [Step] behind sender, or nil if sender is another kind of ref.
 func StepOf(sender actor.PID) *Step { return ref.Of[*Step](sender) }
 
 // OwnStep returns the step of the message that an actor is handling, if the record is for the actor's entity.
@@ -190,8 +200,9 @@ func OwnStep(ctx *actor.Context) *Step {
 	return s
 }
 
-// IsConfirmed reports whether the entity has confirmed the record or a later record. A copy that was sent after
-// a timeout may still wait in the entity's mailbox or stash then.
+// IsConfirmed reports whether the entity has already confirmed this record or a later one. That can
+// happen if the record was resent after a timeout, and the second copy has waited in the entity's
+// mailbox or stash.
 func (s *Step) IsConfirmed() bool {
 	r := s.run
 	r.inlet.mu.Lock()
@@ -207,7 +218,7 @@ func (s *Step) IsRefused() bool {
 	return r.refused && r.next == s.index
 }
 
-// IsFor reports whether the feed has sent the record to an entity.
+// IsFor reports whether the record is addressed to the entity with the given type and id.
 func (s *Step) IsFor(entityType, id string) bool {
 	e := &s.run.inlet.entity
 	return e.Type == entityType && e.ID == id
@@ -225,7 +236,8 @@ func (s *Step) Message() any {
 // Origin returns the record's log and position.
 func (s *Step) Origin() (log string, at Position) { return s.run.cursor.log, s.run.items[s.index].At }
 
-// Send takes the entity's answer.
+// Send receives the entity's reply to the record. An actor.Failure ends the batch, and any other
+// message confirms the record.
 func (s *Step) Send(e ref.Envelope) (*actor.Latch, error) {
 	if f, failed := e.Plain().(actor.Failure); failed {
 		s.refuse(cmp.Or(f.Err, errNoCause))
@@ -235,18 +247,19 @@ func (s *Step) Send(e ref.Envelope) (*actor.Latch, error) {
 	return nil, nil
 }
 
-// Traits implements ref.Ref. A step is paced, because an entity gets one record at a time.
+// Traits implements ref.Ref. It sets Paced, because the inlet already limits the entity to one
+// record at a time.
 func (s *Step) Traits() ref.Traits { return ref.Traits{Front: s, Named: s, Paced: true} }
 
-// Explain implements ref.Ref. Nothing waits in a step.
+// Explain implements ref.Ref. The result is empty, because a step never delays messages.
 func (*Step) Explain(any) ref.Explanation { return ref.Explanation{} }
 
 var errNoCause = errors.New("the entity has answered with an actor.Failure without an error")
 
 func (s *Step) refuse(err error) { s.finish(err, !s.run.inlet.entity.Blameless(err)) }
 
-// Fail ends the batch with an error that isn't the record's fault. It never sends to the entity, so the
-// caller may hold the lock of the entity's route.
+// Fail ends the batch with an error that isn't the record's fault. It never sends to the entity, so
+// the caller may hold the lock under which sharding routes the entity's messages.
 func (s *Step) Fail(err error) { s.finish(err, false) }
 
 func (s *Step) finish(err error, refused bool) {
@@ -259,7 +272,8 @@ func (s *Step) finish(err error, refused bool) {
 	s.endAndUnlock(err, refused)
 }
 
-// endAndUnlock ends the batch at this record. The caller holds the lock.
+// endAndUnlock ends the batch at this record, and reports err to the batch's sender. It unlocks
+// Inlet.mu, which the caller must hold.
 func (s *Step) endAndUnlock(err error, refused bool) {
 	r := s.run
 	r.end()
@@ -270,10 +284,12 @@ func (s *Step) endAndUnlock(err error, refused bool) {
 	r.answer(err, refused)
 }
 
-// isOver reports whether the step has had its answer. The caller holds the lock.
+// isOver reports whether the step has already been answered or its batch has ended. The caller must
+// hold Inlet.mu.
 func (s *Step) isOver() bool { return s.run.ended || s.run.next != s.index || s.hold == withheld }
 
-// Confirm says that the record is done, and sends the next one. Only the first answer to a step counts.
+// Confirm marks the record as handled, and sends the entity the next one. duplicate specifies that
+// the entity had already handled the record earlier. Only the first reply to a step counts.
 func (s *Step) Confirm(duplicate bool) {
 	r := s.run
 	r.inlet.mu.Lock()
@@ -288,7 +304,8 @@ func (s *Step) Confirm(duplicate bool) {
 	}
 }
 
-// confirmAndUnlock moves the batch past this record. The caller holds the lock.
+// confirmAndUnlock records the confirmation, and then sends the next record or the batch's result.
+// It unlocks Inlet.mu, which the caller must hold.
 func (s *Step) confirmAndUnlock(duplicate bool) {
 	r := s.run
 	if c, at := r.cursor, r.items[s.index].At; s.Durable() == nil && (!c.begun || at.After(c.confirmed)) {
@@ -315,7 +332,9 @@ func (s *Step) confirmAndUnlock(duplicate bool) {
 	}
 }
 
-// Actor gives the step an address, so that the entity can forward the record to another node.
+// Actor returns a ref through which other nodes can reply to the step, so that the entity can
+// forward the record to another node. It creates that ref on demand, unless the step is already
+// finished.
 func (s *Step) Actor() actor.PID {
 	in := s.run.inlet
 	in.mu.Lock()
@@ -335,10 +354,10 @@ func (s *Step) Actor() actor.PID {
 	return s.promise.PID()
 }
 
-// Path is the path of a step that has had its answer.
+// Path returns the placeholder path for a step that has already been answered.
 func (s *Step) Path() string { return "/feed/record" }
 
-// release ends the promise of a step that has had its answer.
+// release frees p, the promise of a finished step. p may be zero.
 func release(p actor.Promise) {
 	if p != (actor.Promise{}) {
 		p.Fail(actor.ErrStopped)

@@ -8,16 +8,18 @@ import (
 	"github.com/troupe-go/troupe/internal/local/crashloop"
 )
 
-// Screen keeps a record from crashing one host after another, and returns the part of a batch that
-// the inlet may accept now. tookOver specifies whether the entity may come from a crashed host.
+// Screen applies crash-loop protection to b, and returns the leading part of b that the inlet may
+// accept now. tookOver specifies whether the entity may have moved here from a crashed host.
 //
-// If ok is false, the caller is done with the batch. Either Screen has refused it with a temporary
-// error, or it sends the batch to the entity again once the other members know of the attempt.
+// If ok is false, the caller must not process the batch. Either Screen has refused it with a
+// temporary error, or Screen will resend it to the entity once the other members know of the
+// attempt.
 func (in *Inlet) Screen(guard *crashloop.Guard, b Batch, from actor.PID, tookOver bool) (_ Batch, ok bool) {
 	if b.endAttempt != nil || len(b.Items) == 0 {
 		return b, true
 	}
-	// An operator's rejection is the way to get rid of such a message, so it must not wait.
+	// Operators get rid of a message that crashes hosts by rejecting it, so rejections are never
+	// delayed.
 	if isRejected(b.Items[0]) {
 		if next := slices.IndexFunc(b.Items, func(item Item) bool { return !isRejected(item) }); next > 0 {
 			b.Items = b.Items[:next]
@@ -39,7 +41,8 @@ func (in *Inlet) Screen(guard *crashloop.Guard, b Batch, from actor.PID, tookOve
 		again = DurableBatch(b) // the shard may move meanwhile, and then the batch is encoded again
 	}
 	attempt.Announced().Notify(func() {
-		// The latch may be open already, and the caller holds the lock of the entity's route.
+		// Send on another goroutine: if the latch is already open, this function runs while the
+		// caller holds the lock of the entity's route.
 		in.sys.Executor().Go(func() {
 			if in.entity.Send(again, from) != nil { // the sender learns of the drop, and tries again
 				attempt.End()
@@ -49,7 +52,8 @@ func (in *Inlet) Screen(guard *crashloop.Guard, b Batch, from actor.PID, tookOve
 	return b, false
 }
 
-// isReplaying reports whether the entity has only just begun to receive the records of a log.
+// isReplaying reports whether the first batch from log arrived less than crashloop.ReplayFor ago,
+// so that a previous host may have attempted the same records.
 func (in *Inlet) isReplaying(log string) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -7,14 +7,16 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// A batch has at most BatchItems items. It ends with the item that takes it to BatchBytes.
+// BatchItems is the maximum number of items in a batch. BatchBytes is the size at which no further
+// item is added, so the last item may exceed it.
 const (
 	BatchItems = 512
 	BatchBytes = 256 << 10
 )
 
-// Send offers a [Batch] or a [DurableBatch] to an entity, and calls done once. done must not block or send to an entity, because its
-// caller may hold the lock of a route.
+// Send sends a [Batch] or a [DurableBatch] to entity without blocking, and calls done once with the
+// result. done must not block or send to an entity, because it may be called while sharding holds a
+// routing lock.
 func Send(sys *actor.System, entity actor.PID, batch any, timeout time.Duration, done func(Result)) {
 	b, _ := BatchOf(batch)
 	count := len(b.Items)

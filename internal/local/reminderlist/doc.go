@@ -1,2 +1,3 @@
-// Package reminderlist lets the management list the reminders of an entity, without their values.
+// Package reminderlist lets package management list the reminders of an entity, without their
+// payloads.
 package reminderlist

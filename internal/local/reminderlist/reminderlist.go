@@ -12,27 +12,30 @@ import (
 type Entry struct {
 	// Name is the name under which the reminder was set.
 	Name string
-	// Due is the time of the next occurrence, and Attempt the time of its next delivery.
+	// Due is when the reminder is next due, and Attempt is when the next attempt to deliver it will
+	// be made.
 	Due, Attempt time.Time
-	// Failures is the number of failed deliveries of that occurrence.
+	// Failures is the number of failed attempts to deliver the occurrence that is due.
 	Failures int
-	// Every is the time between two repetitions, or 0.
+	// Every is the interval at which the reminder repeats, or 0 if it has no fixed interval.
 	Every time.Duration
-	// Cron and Zone repeat the reminder by the calendar.
+	// Cron and Zone are the cron expression and the time zone of a reminder that repeats on a
+	// calendar schedule.
 	Cron, Zone string
-	// ValueType is the registered name of the value's type, or empty.
+	// ValueType is the wire name of the reminder's value, or "" if it has no value.
 	ValueType string
 }
 
 // List reads the reminders of an entity from their store.
 type List func(ctx context.Context, entity string) ([]Entry, error)
 
-// Set records how to list the reminders of a type of entities.
+// Set registers list as the function that lists reminders for the entity type named kind.
 func Set(sys *actor.System, kind string, list List) {
-	_ = started.Put(sys, kind, list) // it fails only if the system has ended
+	_ = started.Put(sys, kind, list) // fails only if the system has stopped
 }
 
-// Of returns the list of a type of entities, or nil if the system has no reminders for the type.
+// Of returns the function that lists reminders for the entity type named kind, or nil if the system
+// has no reminders for that type.
 func Of(sys *actor.System, kind string) List {
 	lists, err := started.On[List](sys)
 	if err != nil {

@@ -14,41 +14,47 @@ import (
 )
 
 const (
-	// patience is how long a reader may take to catch up, and the pause before it is asked again.
-	patience = time.Second
-	// reportAfter is how long deletions wait before that is reported.
+	// catchUpWait is how long a deletion waits for a reader to catch up, and also the pause before
+	// the next try.
+	catchUpWait = time.Second
+	// reportAfter is how long deletions must have been blocked before [Gate.Err] reports them.
 	reportAfter = 10 * time.Second
 	// maxPostponed limits the deletions that wait for one reader.
 	maxPostponed = 100_000
 )
 
-// Reader must see the events of some persistence ids before they are deleted.
+// Reader describes a consumer that must handle the events of certain persistence ids before those
+// events may be deleted.
 type Reader struct {
 	Name  string
 	Reads func(id string) bool
-	// OnlyMessages says that the reader needs nothing but durable messages.
+	// OnlyMessages specifies that the reader needs only durable messages, so deletions that can't
+	// include any don't wait for it.
 	OnlyMessages bool
-	// Await returns nil when the reader has handled the events of id up to seq.
+	// Await blocks until the reader has handled the events of id up to seq, and then returns nil.
 	Await func(ctx context.Context, id string, seq uint64) error
 }
 
-// Deletion removes the events of a persistence id up to a sequence number.
+// Deletion is a request to delete the events of a persistence id up to a sequence number.
 type Deletion struct {
 	ID string
 	To uint64
-	// Erases tells the erasure of an entity from the retention of its recent events.
+	// Erases is true for the erasure of an entity, and false for the routine deletion of its old
+	// events.
 	Erases bool
-	// HasSent says that the id may have durable messages among the events.
+	// HasSent specifies that the events to delete may include durable messages.
 	HasSent bool
 	// Run carries out a postponed deletion. It is repeated until it returns nil.
 	Run func() error
 }
 
-// Ledger keeps the postponed erasures of one kind of entities beyond the life of their node.
+// Ledger stores the postponed erasures of one entity type, so that they survive the loss of their
+// node.
 type Ledger interface {
 	// Record stores that the events of id are to be erased up to a sequence number.
 	Record(ctx context.Context, id string, to uint64) error
-	// Owed returns the sequence number of an erasure that is known to be incomplete, or 0. It doesn't block.
+	// Owed returns the sequence number up to which id's events are known to still need erasing, or
+	// 0. It doesn't block.
 	Owed(id string) uint64
 }
 
@@ -57,23 +63,29 @@ type key struct {
 	erases bool
 }
 
-// queue has the postponed deletions that wait for one reader. The gate's lock guards the fields after Reader.
+// queue holds the postponed deletions that wait for one reader. Gate.mu guards all fields except
+// Reader.
 type queue struct {
 	Reader
-	order []key     // a goroutine runs while there are any
-	cause error     // why the last deletion had to wait; nil once one has passed, and so also while order is empty
-	since time.Time // of cause
+	// order lists the waiting deletions in the order in which they are tried. A worker goroutine
+	// runs as long as it isn't empty.
+	order []key
+	// cause is the reason why the latest deletion had to wait. It is reset to nil when a deletion
+	// gets past this reader, so it is nil while the queue is empty.
+	cause error
+	since time.Time // time since which the queue's deletions have been blocked
 }
 
-// Gate has the readers and the postponed deletions of a system. It is safe for concurrent use.
+// Gate holds back a system's deletions of events until the registered readers have handled those
+// events. It is safe for concurrent use.
 type Gate struct {
 	sys  *actor.System
-	life *ending.Context // ends with the system
+	life *ending.Context // context that is cancelled when the system stops
 
 	mu        sync.Mutex
 	queues    []*queue
-	ledgers   map[string]Ledger // by the part of the persistence id before the first slash
-	postponed map[key]*Deletion // each is in exactly one queue
+	ledgers   map[string]Ledger // store of postponed erasures for each entity type
+	postponed map[key]*Deletion // all postponed deletions; each is in exactly one reader's queue
 }
 
 // Of returns the gate of a system.
@@ -85,7 +97,7 @@ func Of(sys *actor.System) (*Gate, error) {
 	})
 }
 
-// Add makes later deletions wait for a reader.
+// Add registers r, so that later deletions wait until r has handled their events.
 func (g *Gate) Add(r Reader) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -112,7 +124,8 @@ func (g *Gate) queuesOf(d *Deletion) (found []*queue) {
 	return found
 }
 
-// AddLedger records the postponed erasures of the persistence ids that begin with kind and a slash.
+// AddLedger registers l as the store of postponed erasures for the persistence ids that begin with
+// kind and a slash.
 func (g *Gate) AddLedger(kind string, l Ledger) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -126,7 +139,8 @@ func (g *Gate) ledgerOf(id string) Ledger {
 	return g.ledgers[kind]
 }
 
-// Owed returns the result of [Ledger.Owed], or 0 for an id without a ledger.
+// Owed returns the sequence number up to which id's events are known to still need erasing. It
+// returns 0 if there are none, or if id has no [Ledger].
 func (g *Gate) Owed(id string) uint64 {
 	if l := g.ledgerOf(id); l != nil {
 		return l.Owed(id)
@@ -134,10 +148,11 @@ func (g *Gate) Owed(id string) uint64 {
 	return 0
 }
 
-// Admit reports whether the caller may delete now, after waiting for the readers for at most limit. Otherwise the gate runs
-// the deletion later. Admit returns an error for an erasure that it can neither admit nor postpone.
+// Admit waits at most limit for the readers of d's events, and reports whether the caller may
+// perform the deletion now. If not, the gate calls d.Run later. Admit returns an error for an
+// erasure that can neither run now nor be postponed.
 func (g *Gate) Admit(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
-	behind, cause := g.awaitUnlessStuck(g.queuesOf(&d), d, min(limit, patience))
+	behind, cause := g.awaitUnlessStuck(g.queuesOf(&d), d, min(limit, catchUpWait))
 	if behind == nil {
 		return true, nil
 	}
@@ -146,13 +161,15 @@ func (g *Gate) Admit(ctx context.Context, d Deletion, limit time.Duration) (bool
 			return false, err
 		}
 	}
-	if !g.postpone(behind, d, cause) && d.Erases { // the next snapshot repeats a retention
+	// A routine deletion may be dropped, as the next snapshot repeats it.
+	if !g.postpone(behind, d, cause) && d.Erases {
 		return false, fmt.Errorf("%d deletions already wait, because %w", maxPostponed, cause)
 	}
 	return false, nil
 }
 
-// awaitUnlessStuck is await, but doesn't wait during the outage of a reader.
+// awaitUnlessStuck is like [Gate.await], but fails at once if one of the readers is already known
+// to be blocking deletions.
 func (g *Gate) awaitUnlessStuck(queues []*queue, d Deletion, limit time.Duration) (*queue, error) {
 	for _, q := range queues {
 		g.mu.Lock()
@@ -165,7 +182,8 @@ func (g *Gate) awaitUnlessStuck(queues []*queue, d Deletion, limit time.Duration
 	return g.await(queues, d, limit)
 }
 
-// await returns the queue of the first reader that hasn't handled the events of a deletion in time, and the cause.
+// await waits at most limit until the readers of queues have handled the events of d. It returns
+// the queue of the first reader that hasn't, with the cause, or nil if all have.
 func (g *Gate) await(queues []*queue, d Deletion, limit time.Duration) (*queue, error) {
 	if len(queues) == 0 {
 		return nil, nil
@@ -181,7 +199,8 @@ func (g *Gate) await(queues []*queue, d Deletion, limit time.Duration) (*queue, 
 	return nil, nil
 }
 
-// postpone queues a deletion, or replaces the waiting deletion with its key. It reports whether there was room.
+// postpone adds d to q, or updates a deletion of the same id and kind that is already waiting. It
+// returns false if q is full.
 func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -199,7 +218,8 @@ func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 	return true
 }
 
-// enqueue appends a key to a queue, and reports whether there was room. The caller holds the lock.
+// enqueue appends the deletion k to q, and starts q's worker goroutine if necessary. It returns
+// false if q is full. The caller must hold g.mu.
 func (g *Gate) enqueue(q *queue, k key, cause error) bool {
 	if len(q.order) == maxPostponed {
 		return false
@@ -208,12 +228,13 @@ func (g *Gate) enqueue(q *queue, k key, cause error) bool {
 	if len(q.order) == 1 {
 		g.sys.Executor().Go(func() { g.work(q) })
 	}
-	g.blame(q, cause)
+	g.setCause(q, cause)
 	return true
 }
 
-// blame records why the deletions of a queue wait. The caller holds the lock.
-func (g *Gate) blame(q *queue, cause error) {
+// setCause records why the deletions in q are blocked; a nil cause clears that. The caller must
+// hold g.mu.
+func (g *Gate) setCause(q *queue, cause error) {
 	if q.cause == nil {
 		q.since = g.sys.Clock().Now()
 	}
@@ -226,10 +247,10 @@ func (g *Gate) work(q *queue) {
 		g.mu.Lock()
 		d := g.postponed[q.order[0]]
 		g.mu.Unlock()
-		behind, err := g.await([]*queue{q}, *d, patience)
+		behind, err := g.await([]*queue{q}, *d, catchUpWait)
 		if err == nil {
 			others := slices.DeleteFunc(g.queuesOf(d), func(other *queue) bool { return other == q })
-			behind, err = g.awaitUnlessStuck(others, *d, patience)
+			behind, err = g.awaitUnlessStuck(others, *d, catchUpWait)
 		}
 		if err == nil {
 			behind, err = q, d.Run()
@@ -239,19 +260,21 @@ func (g *Gate) work(q *queue) {
 			return
 		}
 		if stuck {
-			_ = await.Sleep(g.life, g.sys, patience) // the loop looks at life
+			_ = await.Sleep(g.life, g.sys, catchUpWait) // the loop condition checks for cancellation
 		}
 	}
 }
 
-// settle removes the first deletion of q if it is done, or else moves it to the end of the queue behind. It reports whether q
-// has deletions left, and whether q has to pause.
+// settle records the result err of trying d, the first deletion in q. A completed deletion is
+// removed. Any other moves to the end of behind, the queue of the reader that blocks it. left
+// reports whether q still has deletions, and stuck whether its worker should pause.
 func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, stuck bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k := q.order[0]
 	q.order = q.order[1:]
 	switch {
+	// If a newer deletion has replaced d while d was running, the key has to stay queued.
 	case err == nil && g.postponed[k] == d:
 		delete(g.postponed, k)
 	case behind != q && g.enqueue(behind, k, err):
@@ -259,7 +282,7 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 	default:
 		q.order = append(q.order, k)
 	}
-	g.blame(q, err)
+	g.setCause(q, err)
 	if len(q.order) == 0 {
 		q.order = nil
 	}
@@ -269,7 +292,8 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 	return len(q.order) > 0, err != nil
 }
 
-// ErasingTo returns the last event of the postponed erasure of a persistence id, or 0 if there is none.
+// ErasingTo returns the sequence number up to which a postponed erasure will delete the events of
+// id, or 0 if no erasure is postponed.
 func (g *Gate) ErasingTo(id string) uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -279,7 +303,8 @@ func (g *Gate) ErasingTo(id string) uint64 {
 	return 0
 }
 
-// Err says why deletions have been waiting for some time, or returns nil.
+// Err returns an error with the cause if deletions have been blocked for reportAfter or longer, and
+// otherwise nil.
 func (g *Gate) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -8,21 +8,23 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Load describes a host.
+// Load holds the values by which hosts are compared when singletons are balanced across them.
 type Load struct {
-	// Instances counts the instances that the host runs or expects.
+	// Instances is the number of balanced singletons that the host runs or has agreed to accept.
 	Instances uint64
-	// WasReady says that the host has been ready.
+	// WasReady reports whether the host has been ready at least once.
 	WasReady bool
 }
 
-// Relieves reports whether an instance should move from another host to this host.
+// Relieves reports whether a singleton should move from a host with the load from to a host with
+// the load l.
 func (l Load) Relieves(from Load) bool {
 	l.Instances++
 	return l.IsBetter(from)
 }
 
-// IsBetter reports whether this host is preferred to another host.
+// IsBetter reports whether a host with the load l is a better place for a singleton than one with
+// the load other.
 func (l Load) IsBetter(other Load) bool {
 	if l.WasReady != other.WasReady {
 		return l.WasReady
@@ -30,22 +32,25 @@ func (l Load) IsBetter(other Load) bool {
 	return l.Instances < other.Instances
 }
 
-// Tally has the spread singletons of a system, by name. It is safe for concurrent use.
+// Tally tracks which singletons are balanced across hosts, and which of them run on this node. It
+// is safe for concurrent use.
 type Tally struct {
-	mu       sync.Mutex
-	spread   map[string]bool
-	running  map[string]bool
-	expected map[string]time.Time // until when
-	moving   map[actor.PID]bool   // by manager
+	mu      sync.Mutex
+	spread  map[string]bool
+	running map[string]bool
+	// expected holds the singletons that this node has agreed to accept, each with the time at
+	// which that agreement expires.
+	expected map[string]time.Time
+	moving   map[actor.PID]bool // whether each singleton manager's instance is moving away
 
-	giver      string // the singleton whose turn it is to look for a host
+	giver      string // the one singleton that may now look for another host
 	giverUntil time.Time
 }
 
 // Of returns the tally of a system.
 func Of(sys *actor.System) *Tally {
 	t, err := actor.Extension(sys, func(*actor.System) (*Tally, error) { return newTally(), nil })
-	if err != nil { // the system has ended
+	if err != nil { // the system has stopped
 		return newTally()
 	}
 	return t
@@ -55,14 +60,15 @@ func newTally() *Tally {
 	return &Tally{spread: map[string]bool{}, running: map[string]bool{}, expected: map[string]time.Time{}, moving: map[actor.PID]bool{}}
 }
 
-// Add makes a singleton spread. Call it before the singleton starts.
+// Add marks the named singleton as one that is balanced across hosts. Call it before the singleton
+// starts.
 func (t *Tally) Add(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.spread[name] = true
 }
 
-// Has reports whether a singleton is spread.
+// Has reports whether the named singleton is balanced across hosts.
 func (t *Tally) Has(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -80,7 +86,7 @@ func (t *Tally) SetRunning(name string, runs bool) {
 	}
 }
 
-// Instances returns how many instances this node runs or expects.
+// Instances returns the number of balanced singletons that this node runs or has agreed to accept.
 func (t *Tally) Instances(now time.Time) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,10 +98,13 @@ func (t *Tally) instances(now time.Time) uint64 {
 	return uint64(len(t.running) + len(t.expected))
 }
 
-// expectFor is how long a node counts an instance that hasn't arrived. It exceeds the time that an instance has to stop.
+// expectFor is how long a node counts a singleton that it has agreed to accept but that hasn't
+// arrived. It exceeds the time that the old instance is given to stop.
 const expectFor = 20 * time.Second
 
-// Expect agrees to take an instance, if that relieves its host.
+// Expect decides whether this node accepts the named singleton from a host with the load from. It
+// agrees if the move improves the balance, and then counts the singleton at once. wasReady
+// specifies whether this node has been ready.
 func (t *Tally) Expect(now time.Time, name string, wasReady bool, from Load) (agreed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -107,7 +116,8 @@ func (t *Tally) Expect(now time.Time, name string, wasReady bool, from Load) (ag
 	return agreed
 }
 
-// TakeTurn lets a singleton look for another host for a limited time, unless another singleton does so.
+// TakeTurn gives the named singleton the exclusive right on this node to look for another host, for
+// at most limit. It returns false if a singleton already has that right.
 func (t *Tally) TakeTurn(now time.Time, name string, limit time.Duration) (taken bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -118,7 +128,8 @@ func (t *Tally) TakeTurn(now time.Time, name string, limit time.Duration) (taken
 	return true
 }
 
-// EndTurn ends the turn of a singleton.
+// EndTurn gives up the right to look for another host that [Tally.TakeTurn] has granted to the
+// named singleton.
 func (t *Tally) EndTurn(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -127,15 +138,16 @@ func (t *Tally) EndTurn(name string) {
 	}
 }
 
-// SetMoving records whether the instance of a manager stops in order to move.
+// SetMoving records whether the singleton instance under manager is stopping in order to move to
+// another host.
 func (t *Tally) SetMoving(manager actor.PID, moves bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.moving[manager] = moves
 }
 
-// IsMoving reports whether an actor is the manager of an instance that stops in order to move. The manager passes
-// messages on to the next instance.
+// IsMoving reports whether manager supervises a singleton instance that is stopping in order to
+// move to another host. Such a manager forwards messages to the next instance.
 func (t *Tally) IsMoving(manager actor.PID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,4 +1,5 @@
-// Package started lists the components that were started on a system, by name: entity types,
-// singletons, distributed data, leases, projections. A system has one [Registry] for each Go type
-// of component. Management reads the registries, and a second start of a name finds the first.
+// Package started records the components that were started on a system, by name: entity types,
+// singletons, distributed data, leases and projections. A system has one [Registry] for each Go
+// type of component. Package management reads the registries, and starting a name a second time
+// returns the existing component.
 package started

@@ -2,7 +2,7 @@ package started
 
 import "github.com/troupe-go/troupe/actor"
 
-// ExitHold is registered by a component that must still be a member of the cluster for its task in
-// [actor.PhaseClusterExitingDone]. The node asks for its removal when Over is open, which must be well
-// before the end of the phase.
+// ExitHold delays a leaving node's removal from the cluster. A component registers one if its task
+// in [actor.PhaseClusterExitingDone] requires the node to be a member still. The node asks for its
+// removal once Over has opened, which must happen well before the end of that phase.
 type ExitHold struct{ Over *actor.Latch }

@@ -14,7 +14,7 @@ import (
 // readers don't wait for a start that is in progress.
 type Registry[T any] struct {
 	starting sync.Mutex
-	entries  sync.Map // name → entry[T]
+	entries  sync.Map // entry[T] of each component, by name
 }
 
 type entry[T any] struct {
@@ -22,10 +22,11 @@ type entry[T any] struct {
 	settings  Settings
 }
 
-// Settings are what two starts of the same name must agree on.
+// Settings holds the configuration that must match if a component is started twice under the same
+// name.
 type Settings struct {
 	Messages reflect.Type // the type of the component's messages
-	Config   string       // the rest of its configuration, as text
+	Config   string       // the component's other settings, as text
 }
 
 // On returns the system's registry for T.
@@ -67,7 +68,7 @@ func Remove[T any](sys *actor.System, name string) {
 	}
 }
 
-// Get returns the component with a name.
+// Get returns the component that is registered under name, and whether there is one.
 func (r *Registry[T]) Get(name string) (component T, ok bool) {
 	e, ok := r.entries.Load(name)
 	if !ok {
@@ -76,8 +77,9 @@ func (r *Registry[T]) Get(name string) (component T, ok bool) {
 	return e.(entry[T]).component, true
 }
 
-// Start returns the component with a name, and calls start if there is none. It fails if the
-// component was started with other settings. A start that fails leaves the name free.
+// Start returns the component that is registered under name, and calls start to create it if there
+// is none. It fails if the existing component has settings other than s. If start fails, the name
+// remains free.
 func (r *Registry[T]) Start(name string, s Settings, start func() (T, error)) (T, error) {
 	var none T
 	r.starting.Lock()

@@ -1,3 +1,3 @@
-// Package unregistered warns once per type of messages that clients, gateways and producers can't encode,
-// because the type isn't registered.
+// Package unregistered logs a warning when a client, gateway or producer can't encode a message
+// because its type isn't registered. It warns once for each type.
 package unregistered

@@ -15,5 +15,5 @@ var rules = []errclass.Rule{
 	{Class: errclass.NotDone, Targets: askoutcome.LeaseRefusals},
 }
 
-// Of returns the class of an error.
+// Of is like errclass.Of, but also classifies the errors of the cluster and of leases.
 func Of(err error) errclass.Class { return errclass.Of(err, rules...) }

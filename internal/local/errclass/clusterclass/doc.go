@@ -1,3 +1,3 @@
-// Package clusterclass completes package errclass with the errors of the cluster and its leases. Components above the
-// cluster use this package.
+// Package clusterclass extends package errclass with the errors of the cluster and its leases.
+// Components that depend on the cluster use this package instead.
 package clusterclass
