@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/courier"
 	"github.com/troupe-go/troupe/internal/local/outbox"
 	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -142,13 +143,14 @@ func (n *Node) startCourier(name string, outboxes []declaredOutbox) (err error) 
 		}
 	}
 	spread.Of(n.System()).Add(courier.Name(name))
-	started, err := courier.Start(n.System(), cfg, func(newInstance func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error) {
+	started.MarkBuiltIn(n.System(), courier.Name(name))
+	running, err := courier.Start(n.System(), cfg, func(newInstance func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error) {
 		return singleton.Start(n.cluster, singleton.Config[any]{Name: courier.Name(name), Role: role, NewWithEpoch: newInstance})
 	})
 	if err != nil {
 		return err
 	}
-	declaration.Admit, declaration.CanDecrypt = started.Admit, started.CanDecrypt
+	declaration.Admit, declaration.CanDecrypt = running.Admit, running.CanDecrypt
 	return outbox.Declare(n.System(), name, declaration)
 }
 

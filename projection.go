@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -87,6 +88,7 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 	}
 	singletonName := "projection-" + name
 	spread.Of(n.System()).Add(singletonName)
+	started.MarkBuiltIn(n.System(), singletonName)
 	ref, err := singleton.Start(n.cluster, singleton.Config[projection.Command]{
 		Name: singletonName, Role: cfg.Role,
 		NewWithEpoch: func(epoch actor.Epoch) actor.Receiver[projection.Command] {

@@ -96,7 +96,7 @@ func protection(secure, secret bool) string {
 	case secret:
 		return " with a shared secret; traffic is not encrypted, keep the port away from networks you don't trust"
 	}
-	return "; everybody who reaches the port is let in and traffic is not encrypted, keep it to this machine"
+	return "; connections are not authenticated and traffic is not encrypted, so don't expose this port to other machines"
 }
 
 func newEndpoint(sys *actor.System, cfg Config) *endpoint {

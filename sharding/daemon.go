@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -97,7 +98,9 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	if err != nil {
 		return fail(err)
 	}
-	keeper, err := singleton.Start(cl, singleton.Config[any]{Name: "daemon-" + cfg.Name, Role: cfg.Role, New: func() actor.Receiver[any] {
+	keeperName := "daemon-" + cfg.Name
+	started.MarkBuiltIn(cl.System(), keeperName)
+	keeper, err := singleton.Start(cl, singleton.Config[any]{Name: keeperName, Role: cfg.Role, New: func() actor.Receiver[any] {
 		return &keeper{engine: e, configured: cfg.Count, every: cfg.KeepAliveEvery}
 	}})
 	if err != nil {

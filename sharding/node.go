@@ -51,11 +51,14 @@ func (n *node) send(ctx *actor.Context, to membership.Node, msg any) {
 }
 
 func (n *node) log(ctx *actor.Context, note core.Note) {
-	ev := ctx.Log().Info()
-	if note.Warn {
-		ev = ctx.Log().Warn()
+	logLine := ctx.Log().Info
+	switch {
+	case note.Warn:
+		logLine = ctx.Log().Warn
+	case note.Routine:
+		logLine = ctx.Log().Debug
 	}
-	ev = ev.Str("sharding", n.name).Stringer("node", note.Node)
+	ev := logLine().Str("sharding", n.name).Stringer("node", note.Node)
 	if note.Shard >= 0 {
 		ev = ev.Int("shard", note.Shard)
 	}

@@ -117,6 +117,7 @@ func (e *engine) start(declaration cluster.Declaration) error {
 	}
 	region, err := e.sys.Internal().Spawn(actorName(e.name), func() actor.Actor { return r })
 	if err == nil {
+		started.MarkBuiltIn(e.sys, actorName(e.name))
 		// Proxies start the coordinator's singleton too, because a proxy may have the role and be
 		// the oldest node.
 		_, err = singleton.Start(e.cluster, singleton.Config[any]{

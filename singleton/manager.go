@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/ended"
+	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -83,6 +84,9 @@ type manager struct {
 	// next host when all proxies have paused.
 	postponed succession
 	forced    bool // the instance was stopped before it had finished its work
+	// takesOver is set once an instance has run on this node, or another node has been the oldest
+	// host. From then on, starting an instance here is a restart, a move or a failover.
+	takesOver bool
 
 	transfer
 
@@ -284,6 +288,9 @@ func (m *manager) members(ctx *actor.Context, v membership.View) {
 	// Check again as soon as the removal margin has passed for the hosts that this change removed.
 	ctx.After(m.core.Margin, tick{})
 	roster := m.core.Roster
+	if oldest, ok := roster.Oldest(); ok && oldest.Node != roster.Self().Node {
+		m.takesOver = true
+	}
 	m.proxy.hostLeaves = slices.ContainsFunc(roster.Hosts(), func(h membership.Member) bool {
 		return h.Status == membership.Leaving || h.Status == membership.Exiting
 	})
@@ -453,7 +460,14 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 		m.core.Stopped(ctx.Now())
 		return
 	}
-	ctx.Log().Info().Str("singleton", m.name).Stringer("epoch", epoch).Msg("singleton starts here")
+	// A service has many built-in singletons, whose first starts would bury the rest of the log.
+	// Operators do want to see the later ones.
+	logLine := ctx.Log().Info
+	if !m.takesOver && started.IsBuiltIn(ctx.System(), m.name) {
+		logLine = ctx.Log().Debug
+	}
+	logLine().Str("singleton", m.name).Stringer("epoch", epoch).Msg("singleton starts here")
+	m.takesOver = true
 	l.pid, m.proxy.life = pid, l
 	m.epoch.Store(&epoch)
 	ctx.Watch(pid)

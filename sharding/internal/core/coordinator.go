@@ -162,8 +162,8 @@ func (c *Coordinator) Take() []Effect {
 
 func (c *Coordinator) do(e Effect) { c.effects = append(c.effects, e) }
 
-func (c *Coordinator) note(warn bool, n Node, shard int, format string, args ...any) {
-	c.do(Note{Warn: warn, Node: n, Shard: shard, Text: fmt.Sprintf(format, args...)})
+func (c *Coordinator) warn(n Node, shard int, format string, args ...any) {
+	c.do(Note{Warn: true, Node: n, Shard: shard, Text: fmt.Sprintf(format, args...)})
 }
 
 func (c *Coordinator) head() Head {
@@ -247,7 +247,7 @@ func (c *Coordinator) Absent(now time.Time, n Node) {
 func (c *Coordinator) setAbsent(n Node, why string) {
 	if c.absent[n] != why {
 		c.absent[n] = why
-		c.note(true, n, -1, "the node takes no part in hosting: %s", why)
+		c.warn(n, -1, "the node takes no part in hosting: %s", why)
 	}
 }
 
@@ -308,7 +308,8 @@ func (c *Coordinator) recover(now time.Time) {
 		c.active, c.activeAt, c.queryAt = true, now, now
 		c.coldStart, c.hostsStale = c.owned == 0, true
 		c.rebalanceAt = now.Add(min(c.RebalanceEvery, c.Retry))
-		c.note(false, c.Self, -1, "shard coordinator %v is active: %d shards at %d regions", c.Term, c.owned, len(c.peers))
+		text := fmt.Sprintf("shard coordinator %v is active: %d shards at %d regions", c.Term, c.owned, len(c.peers))
+		c.do(Note{Routine: c.coldStart, Node: c.Self, Shard: -1, Text: text})
 		c.adopt(now)
 		return
 	}
@@ -322,7 +323,7 @@ func (c *Coordinator) recover(now time.Time) {
 		if c.owners[missing[0]] && dead(c.roster.Status(missing[0])) {
 			until = "it isn't a member, but has a lease: that ends one TTL after the process; if the process lives, it belongs to another cluster with the same store"
 		}
-		c.note(true, missing[0], -1, "shard coordinator waits for %d regions before it grants anything, first for this one; %s", len(missing), until)
+		c.warn(missing[0], -1, "shard coordinator waits for %d regions before it grants anything, first for this one; %s", len(missing), until)
 	}
 }
 
@@ -406,7 +407,7 @@ func (c *Coordinator) Receive(now time.Time, msg any) {
 	switch order := h.Term.Compare(c.Term); {
 	case order > 0:
 		c.retired = true
-		c.note(true, h.From, -1, "shard coordinator %v was replaced by %v", c.Term, h.Term)
+		c.warn(h.From, -1, "shard coordinator %v was replaced by %v", c.Term, h.Term)
 		return
 	case order < 0: // the region doesn't know this coordinator yet
 		if !dead(c.roster.Status(h.From)) {

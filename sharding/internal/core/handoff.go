@@ -176,7 +176,7 @@ func (c *Coordinator) kept(now time.Time, p *peer, g Grant) {
 	}
 	if s.handOff != nil || s.stopping {
 		c.stuck[g.Shard] = c.stuck[g.Shard].again(now)
-		c.note(true, p.node, int(g.Shard), "the shard stays where it is, since an entity in it doesn't stop")
+		c.warn(p.node, int(g.Shard), "the shard stays where it is, since an entity in it doesn't stop")
 		s.stopping = false
 		c.endHandOff(g.Shard)
 	}

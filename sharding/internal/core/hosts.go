@@ -95,7 +95,7 @@ func (c *Coordinator) compareJournals() {
 	for _, p := range reporting {
 		differs := p.journal != reference.journal
 		if differs && !p.otherJournal {
-			c.note(true, p.node, -1, "the region gets no shards: its entities have the journal %s, and those on %v have %s; give all nodes the same journal",
+			c.warn(p.node, -1, "the region gets no shards: its entities have the journal %s, and those on %v have %s; give all nodes the same journal",
 				p.journal, reference.node, reference.journal)
 		}
 		p.otherJournal = differs

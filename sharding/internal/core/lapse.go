@@ -95,7 +95,7 @@ func (c *Coordinator) endLapsed(now time.Time) {
 		if len(p.shards) == 0 && len(p.lingerGroups) == 0 {
 			continue
 		}
-		c.note(true, p.node, -1, "the lease of the region has run out, so its %d shards get new homes", len(p.shards))
+		c.warn(p.node, -1, "the lease of the region has run out, so its %d shards get new homes", len(p.shards))
 		c.retellUntil = now.Add(retellFor)
 		for _, id := range p.shards {
 			// Send the new home to all regions at once. Their messages are waiting, but they

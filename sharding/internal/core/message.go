@@ -276,8 +276,10 @@ type (
 	// Note is an event for the log.
 	Note struct {
 		Warn bool
-		Text string
-		Node Node
+		// Routine marks an event of every normal start, which is logged only at debug level.
+		Routine bool
+		Text    string
+		Node    Node
 		// Shard is -1 if the note isn't about a shard.
 		Shard int
 	}

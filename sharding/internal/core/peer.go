@@ -155,12 +155,12 @@ func (c *Coordinator) acceptsShardCount(m Register) bool {
 		c.setAbsent(m.From, "it has another number of Shards than those that host some; give all nodes the same")
 		return false
 	case c.owned > 0 || c.active && !vacant:
-		c.note(true, m.From, -1, "the region hosts shards of %d where others have %d; stop the nodes that have the wrong number of Shards", m.Shards, c.Shards)
+		c.warn(m.From, -1, "the region hosts shards of %d where others have %d; stop the nodes that have the wrong number of Shards", m.Shards, c.Shards)
 		return false
 	case empty:
-		c.note(true, m.From, -1, "no region with %d Shards is left, and this one has %d", c.Shards, m.Shards)
+		c.warn(m.From, -1, "no region with %d Shards is left, and this one has %d", c.Shards, m.Shards)
 	default:
-		c.note(true, m.From, -1, "the regions that host entities have %d Shards where this node has %d", m.Shards, c.Shards)
+		c.warn(m.From, -1, "the regions that host entities have %d Shards where this node has %d", m.Shards, c.Shards)
 	}
 	c.renumber(m.Shards)
 	return true
@@ -221,13 +221,13 @@ func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 		c.addStaleClaim(now, p.node, hosted.Grant)
 	case s.epoch.Older(e):
 		// Of two claims, the one with the newer grant wins.
-		c.note(true, s.owner.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", p.node, e)
+		c.warn(s.owner.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", p.node, e)
 		if s.owner != p {
 			c.addStaleClaim(now, s.owner.node, Grant{Shard: id, Epoch: s.epoch})
 		}
 		take()
 	default:
-		c.note(true, p.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", s.owner.node, s.epoch)
+		c.warn(p.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", s.owner.node, s.epoch)
 		c.addStaleClaim(now, p.node, hosted.Grant)
 	}
 }

@@ -1,0 +1,24 @@
+package started
+
+import "github.com/troupe-go/troupe/actor"
+
+// builtInSingleton is the registry entry of a singleton that belongs to Troupe itself.
+type builtInSingleton struct{}
+
+// MarkBuiltIn records that Troupe runs the named singleton for its own purposes, as it does a shard
+// coordinator. The routine start of such a singleton is logged only at debug level. Call
+// MarkBuiltIn before starting the singleton.
+func MarkBuiltIn(sys *actor.System, singleton string) {
+	// Put fails only if the system has stopped, and then the singleton can't start either.
+	_ = Put(sys, singleton, builtInSingleton{})
+}
+
+// IsBuiltIn reports whether [MarkBuiltIn] was called for the named singleton.
+func IsBuiltIn(sys *actor.System, singleton string) bool {
+	registry, err := On[builtInSingleton](sys)
+	if err != nil {
+		return false
+	}
+	_, marked := registry.Get(singleton)
+	return marked
+}
