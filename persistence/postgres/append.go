@@ -12,37 +12,41 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Most writes append to a head that the same writer has written to before, and that nobody else has
-// touched since. A function in the database appends them in one round trip, and looks at no head. For
-// all others, a transaction with two round trips reads the heads and decides each write by the rules of
-// the journal. From then on the writer has a claim to these heads.
+// appendSQL is the fast path for appends. It calls a database function that inserts events in one
+// round trip, without reading their heads. A writer may use it for the ids in its [headCache]: it
+// has written their heads, and no other writer has touched them since. All other writes need a
+// transaction with two round trips, which reads and checks the heads and then adds them to the
+// cache.
 //
-// Each writer has a row in the database that the function locks and looks for. Before a transaction
-// decides anything, the rows of all other writers with claims to its heads are deleted. That waits for
-// their calls, and their next ones append nothing.
+// The function appends only if it can lock the calling writer's row in the writer table. Before a
+// transaction relies on a head that another writer has cached, that writer's row is deleted. The
+// deletion waits for a call in progress, and makes later calls append nothing.
 //
-// A writer whose call has failed gives up its row and with it all claims. If the call has got no answer,
-// it may not even have begun. But the transaction that finds out what was stored has a new row, and
-// so deletes the former one first.
+// After a failed call, the writer abandons its row and clears its cache. An unanswered call might
+// still execute later. That is safe, because the transaction that checks what was stored runs under
+// a new row, and therefore deletes the old row first.
 const appendSQL = `SELECT @append($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11), ` + warningsSQL
 
-// listSQL follows the first append to a head, because every release lists an id only if its head says that it has events.
+// listSQL marks the heads of the ids in $1 as having events. It runs after an id's first append on
+// the fast path, which doesn't update heads, because Store.IDs of every release lists only ids with
+// known_to > 0.
 const listSQL = `UPDATE @head h SET known_to = 1 FROM unnest($1::text[]) AS new(id)
 	WHERE h.id = new.id AND known_to = 0 AND EXISTS (SELECT FROM @event e WHERE e.id = new.id AND seq = 1 OFFSET 0)`
 
 // isFirst reports whether a request appends the first event of its id.
 func isFirst(r *request) bool { return len(r.Write.events) > 0 && r.Write.events[0].Seq == 1 }
 
-// split returns the requests of a batch that append events to heads with a claim, one for each
-// persistence id, and the others. No write overtakes an earlier one for its id, if the appends come
-// first.
+// split divides batch into the appends that can use the fast path (see appendSQL), at most one for
+// each persistence id, and the other requests. The caller must write the appends first, to keep the
+// writes of each id in order.
 func (w *writer) split(batch []*request) (appends, others []*request) {
-	w.claims.beginBatch()
+	w.cache.beginBatch()
 	appends = make([]*request, 0, len(batch))
-	// First appends share a transaction that is needed anyway, instead of waiting for a commit of their own.
+	// If the batch needs a general transaction anyway, the first appends of new ids join it instead
+	// of waiting for a separate commit.
 	transacts := slices.ContainsFunc(batch, func(r *request) bool { return len(r.Write.events) == 0 })
 	for _, r := range batch {
-		if w.claims.covers(r.Write) && !(transacts && isFirst(r)) {
+		if w.cache.covers(r.Write) && !(transacts && isFirst(r)) {
 			appends = append(appends, r)
 		} else {
 			others = append(others, r)
@@ -51,8 +55,8 @@ func (w *writer) split(batch []*request) (appends, others []*request) {
 	return appends, others
 }
 
-// append carries out the appends of a batch to heads with a claim, in one round trip. It returns the
-// requests that need a transaction.
+// append writes, in one round trip, the requests of batch that can use the fast path (see
+// appendSQL). It returns the remaining requests, which need a general transaction.
 func (w *writer) append(batch []*request, deadline time.Time) (left []*request) {
 	appends, others := w.split(batch)
 	if len(appends) == 0 {
@@ -62,20 +66,22 @@ func (w *writer) append(batch []*request, deadline time.Time) (left []*request) 
 	defer cancel()
 	conn, err := acquire(ctx, w.pool, w.cfg)
 	if err != nil {
-		return batch // the transaction finds out why
+		return batch // the general transaction retries, and reports the error
 	}
 	appends = slices.DeleteFunc(appends, func(r *request) bool { return !r.Take() })
 	stored, err := w.call(ctx, conn.Conn(), appends)
 	conn.Release()
 	if stored {
 		for _, r := range appends {
-			w.claims.appended(r.Write)
+			w.cache.appended(r.Write)
 			r.Answer(nil)
 		}
 		w.committed.Tell()
 		return others
 	}
-	w.releaseClaims()
+	w.resetHeadCache()
+	// The call may have committed. Simply repeating it would then report a conflict for events that
+	// are stored.
 	if unanswered(err) && !pgconn.SafeToRetry(err) {
 		w.resolve(appends, true, err, deadline)
 		return others
@@ -86,16 +92,18 @@ func (w *writer) append(batch []*request, deadline time.Time) (left []*request) 
 	return batch
 }
 
-// call has the parameters of a call of the function. A writer uses one again and again.
+// call holds the parameters for appendSQL. Each writer reuses one call to avoid allocations.
 type call struct {
 	events eventColumns
 	params [11][]byte
 }
 
-// maxReuse is the size of a call, in bytes, above which its memory isn't kept for the next one.
+// maxReuse is the size in bytes of the largest fast-path append whose buffers a writer keeps for
+// reuse.
 const maxReuse = 1 << 20
 
-// call calls the function in the database.
+// call executes appendSQL for appends, and reports whether the events were stored. It returns false
+// without an error if the writer's row in the writer table is no longer valid.
 func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
 	if slices.ContainsFunc(appends, isFirst) {
 		return w.callAndList(ctx, conn, appends)
@@ -120,14 +128,15 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 		*c, w.scratch = call{}, scratchBuffer{}
 	}
 	c.events.reset()
-	if err != nil { // perhaps of the commit, which comes after the row
+	if err != nil { // the commit can fail after the result row has arrived
 		return false, err
 	}
 	answer := result.Rows[0][0]
 	return len(answer) == 1 && answer[0] == 1, nil
 }
 
-// callAndList is call for appends of which some are the first of their ids. The statements of a batch are one transaction.
+// callAndList is like [writer.call], for appends that include the first event of an id. It also
+// runs listSQL, in the same implicit transaction, so that Store.IDs lists the new ids.
 func (w *writer) callAndList(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
 	events, ids := newEventColumns(len(appends)), make([]string, 0, len(appends))
 	for _, r := range appends {
@@ -145,13 +154,14 @@ func (w *writer) callAndList(ctx context.Context, conn *pgx.Conn, appends []*req
 	return stored && err == nil, err
 }
 
-// execute executes the call. The server parses the statement once for each connection. Behind a
-// proxy that pools transactions, the next call may reach a connection of the server that doesn't
-// know the statement. The server then refuses the call before it begins, and from then on the
-// connection sends the text each time, as in [send].
+// execute runs sql as a prepared statement, which it prepares once for each connection. size
+// estimates the bytes to be sent. Behind a pooler, the call may reach a server connection that
+// doesn't know the statement, and is then rejected without any effect. From then on, execute sends
+// the SQL text with each call on conn, as [send] does.
 func (w *writer) execute(ctx context.Context, conn *pgconn.PgConn, sql string, params [][]byte, size int) *pgconn.Result {
 	if conn.CustomData()[unpreparedKey] == nil {
-		// The name depends on the text, so that all programs behind a proxy mean the same by it.
+		// Derive the name from the text, so that programs that share a pooler's connections never
+		// use one name for different statements.
 		text := fnv.New64a()
 		_, _ = text.Write([]byte(sql))
 		name := fmt.Sprintf("troupe_%016x", text.Sum64())
@@ -175,7 +185,8 @@ func (w *writer) execute(ctx context.Context, conn *pgconn.PgConn, sql string, p
 	return result
 }
 
-// encode returns the parameters. They are valid until the next call.
+// encode returns the parameters of appendSQL in the binary format. They are valid until encode is
+// called again.
 func (c *call) encode(writer pgtype.UUID) [][]byte {
 	e, p := &c.events, &c.params
 	p[0] = writer.Bytes[:]
@@ -192,8 +203,9 @@ func (c *call) encode(writer pgtype.UUID) [][]byte {
 	return p[:]
 }
 
-// releaseClaims gives up the writer's row, and with it all claims.
-func (w *writer) releaseClaims() {
+// resetHeadCache clears the writer's cached heads and abandons its row in the writer table. The
+// next transaction inserts a new row.
+func (w *writer) resetHeadCache() {
 	w.rowID = pgtype.UUID{}
-	w.claims.forgetAll()
+	w.cache.forgetAll()
 }

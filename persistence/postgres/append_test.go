@@ -240,7 +240,7 @@ func TestAnAppendThatArrivesLate(t *testing.T) {
 	}
 	begin()
 	writer := w.rowID
-	w.releaseClaims()
+	w.resetHeadCache()
 	begin()
 	require.NotEqual(t, writer, w.rowID)
 	require.False(t, called(t, conn, s, writer, appendingOne(t, "x", 1)))
@@ -338,17 +338,17 @@ func TestUpgrade(t *testing.T) {
 }
 
 func TestClaimsAreBoundedAndKeepWhatIsInUse(t *testing.T) {
-	var c claims
-	c.put("busy", claim{fence: epoch, highest: 1})
-	c.put("idle", claim{fence: epoch, highest: 1})
-	for i := range uint64(3 * maxClaims) {
+	var c headCache
+	c.put("busy", cachedHead{fence: epoch, highest: 1})
+	c.put("idle", cachedHead{fence: epoch, highest: 1})
+	for i := range uint64(3 * maxCachedHeads) {
 		next := &write{id: "busy", epoch: epoch, events: []persistence.Event{{Seq: i + 2}}}
 		c.beginBatch()
 		require.True(t, c.covers(next))
 		require.False(t, c.covers(next), "a batch has one append for each head")
 		c.appended(next)
-		c.put(fmt.Sprint(i), claim{fence: epoch, highest: 1})
+		c.put(fmt.Sprint(i), cachedHead{fence: epoch, highest: 1})
 	}
-	require.Less(t, len(c.recent.all)+len(c.older.all), 2*maxClaims)
+	require.Less(t, len(c.recent.all)+len(c.older.all), 2*maxCachedHeads)
 	require.False(t, c.covers(appendingOne(t, "idle", 2).Write))
 }

@@ -20,7 +20,8 @@ func useArrayCodecs(types *pgtype.Map) {
 	}
 }
 
-// arrayCodec leaves decoding, the text format and other Go types to the driver's codec.
+// arrayCodec encodes the store's slice types as binary arrays. It delegates decoding, the text
+// format and other Go types to pgx's codec.
 type arrayCodec struct{ *pgtype.ArrayCodec }
 
 func (c arrayCodec) PlanEncode(types *pgtype.Map, oid uint32, format int16, value any) pgtype.EncodePlan {
@@ -30,7 +31,8 @@ func (c arrayCodec) PlanEncode(types *pgtype.Map, oid uint32, format int16, valu
 	return c.ArrayCodec.PlanEncode(types, oid, format, value)
 }
 
-// arrayPlanOf returns the plan for the type of value, or nil, and the OID of the elements that the plan writes.
+// arrayPlanOf returns an encoder for the slice type of value, and the OID of its element type. plan
+// is nil for an unsupported type.
 func arrayPlanOf(value any) (plan pgtype.EncodePlan, element uint32) {
 	switch value.(type) {
 	case []string:
@@ -49,7 +51,7 @@ func arrayPlanOf(value any) (plan pgtype.EncodePlan, element uint32) {
 	return nil, 0
 }
 
-// arrayPlan encodes a []T.
+// arrayPlan encodes a []T as a PostgreSQL array in the binary format.
 type arrayPlan[T any] struct {
 	oid     uint32
 	element func(b []byte, v T) []byte
@@ -59,7 +61,8 @@ func newArrayPlan[T any](oid uint32, element func(b []byte, v T) []byte) (pgtype
 	return arrayPlan[T]{oid, element}, oid
 }
 
-// elementBytesTypical is the room that an element gets before it is encoded.
+// elementBytesTypical is the estimated size of an encoded array element, used to preallocate the
+// buffer.
 const elementBytesTypical = 24
 
 func (p arrayPlan[T]) Encode(value any, b []byte) ([]byte, error) {

@@ -9,25 +9,25 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// The calls that entities wait for, appends and recoveries, exchange values with the server in
-// its binary format directly. The driver would look up a codec for each value and allocate
-// memory for it, which takes longer than the rest of the call.
+// inBinary selects PostgreSQL's binary format for all parameters or result columns. Appends and
+// recoveries, which entities wait for, encode and decode that format directly. pgx would look up a
+// codec and allocate memory for each value, which takes longer than the rest of the call.
 
 var inBinary = []int16{pgtype.BinaryFormatCode}
 
-// scratchBuffer is memory that a writer lends the driver for the messages of a call. By itself, the driver
-// would make some for each call, and enlarge it with each parameter.
+// scratchBuffer is a reusable buffer that a writer lends to pgx for outgoing protocol messages.
+// Without it, pgx would allocate a buffer for each call, and grow it with each parameter.
 type scratchBuffer struct{ memory []byte }
 
-// attach makes the driver write its next messages, of that size in bytes, to the memory.
+// attach grows the buffer to at least size bytes, and makes f encode its next messages into it.
 func (l *scratchBuffer) attach(f *pgproto3.Frontend, size int) {
 	l.memory = slices.Grow(l.memory[:0], size)
 	f.Send(buffer(func(b []byte) []byte { return append(l.memory, b...) }))
 }
 
-// detach takes the memory back after a call with the result err. If the driver still uses it, the
-// driver keeps it. After an error, that can't be found out: the driver may be closing the connection
-// on another goroutine.
+// detach reclaims the buffer from f after a call that returned err. If f still uses the buffer,
+// detach abandons it. It also abandons the buffer after an error, when f can't be inspected safely:
+// pgx may be closing the connection on another goroutine.
 func (l *scratchBuffer) detach(f *pgproto3.Frontend, err error) {
 	memory := l.memory
 	l.memory = nil
@@ -42,8 +42,8 @@ func (l *scratchBuffer) detach(f *pgproto3.Frontend, err error) {
 	}))
 }
 
-// buffer is a message that sends nothing. It gets the buffer of the messages that the driver hasn't
-// sent yet, and returns the one to go on with.
+// buffer is a dummy protocol message that gives access to pgx's write buffer. The function receives
+// the buffer of unsent messages, and returns the buffer that pgx should use from then on.
 type buffer func(b []byte) []byte
 
 var _ pgproto3.FrontendMessage = buffer(nil)
@@ -52,7 +52,8 @@ func (f buffer) Encode(b []byte) ([]byte, error) { return f(b), nil }
 func (buffer) Decode([]byte) error               { return errors.New("a buffer is never sent") }
 func (buffer) Frontend()                         {}
 
-// appendArray appends an array with one dimension. element appends one element with its length.
+// appendArray appends all to b as a one-dimensional PostgreSQL array in the binary format. oid is
+// the element type, and element appends one value with its length prefix.
 func appendArray[T any](b []byte, oid uint32, all []T, element func(b []byte, v T) []byte) []byte {
 	const dimensions, mayHaveNulls, firstIndex = 1, 1, 1
 	for _, v := range [...]uint32{dimensions, mayHaveNulls, oid, uint32(len(all)), firstIndex} {
@@ -99,7 +100,7 @@ func appendSmallint(b []byte, v int16) []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(b, 2), uint16(v))
 }
 
-// bigint returns a parameter.
+// bigint encodes v as a query parameter in the binary format.
 func bigint(v int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(v)) }
 
 // number returns the value of a bigint or integer column; 0 for NULL.

@@ -7,21 +7,24 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// shares are the most connections of each use. No use borrows from another, so the application's queries can't
-// delay the journal or the leases, which use the connections of the writers.
+// shares holds a node's maximum number of connections for each purpose. The limits are separate, so
+// the application's queries can't use up the connections of the journal. Leases use the writers'
+// connections.
 type shares struct {
 	writers, readers int
-	listener         int // see hints
-	runtime          int // reminders and offsets
+	listener         int // connections that LISTEN for other processes' commits
+	runtime          int // connections for reminders and projection offsets
 	application      int
 }
 
 var defaultShares = shares{writers: 4, readers: 4, listener: 1, runtime: 4, application: 8}
 
-// minBudget gives each use one connection, except the listener.
+// minBudget is the smallest valid ConnectionsMax: one connection each for writers, readers, the
+// runtime and the application, and none for the listener.
 const minBudget = 4
 
-// shares returns the limits that are in force.
+// shares returns the effective connection limits: those that a Driver has set, or else the defaults
+// adjusted by Writers and Readers.
 func (c Config) shares() shares {
 	if c.limits != nil {
 		return *c.limits
@@ -39,7 +42,9 @@ func checkBudget(budget int) error {
 	return nil
 }
 
-// within divides a budget of at least minBudget connections among the uses, in turns. No use gets more than it has in s.
+// within distributes budget connections round-robin among the purposes, without exceeding the
+// limits in s. The first round skips the listener, which is optional. budget must be at least
+// minBudget.
 func (s shares) within(budget int) shares {
 	var got shares
 	type use struct {

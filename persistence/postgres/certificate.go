@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// ClientTLS returns a config whose GetClientCertificate reads the chain that sslcert or PGSSLCERT names, without
-// its key; or nil if there is none. With it, the doctor reports a client certificate that expires.
+// ClientTLS exposes the store's client certificate, so that the doctor can warn before it expires.
+// The GetClientCertificate function of the returned config reads the chain, without the private
+// key, from the file named by sslcert or PGSSLCERT. ClientTLS returns nil if neither is set.
 func (s *Store) ClientTLS() *tls.Config {
 	file := certificateFile(s.writing.Config().ConnString())
 	if file == "" {
@@ -30,7 +31,8 @@ func (s *Store) ClientTLS() *tls.Config {
 
 var certificateKeyword = regexp.MustCompile(`(?:^|\s)sslcert\s*=\s*('[^']*'|\S+)`)
 
-// certificateFile returns the setting sslcert, which the driver doesn't expose.
+// certificateFile returns the path of the client certificate, from sslcert in the connection string
+// or else from PGSSLCERT. pgx doesn't expose this setting.
 func certificateFile(connection string) string {
 	if u, err := url.Parse(connection); err == nil && u.Query().Has("sslcert") {
 		return u.Query().Get("sslcert")

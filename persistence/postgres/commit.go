@@ -11,14 +11,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// If the wait for a synchronous standby is cancelled, the server reports a successful commit and adds a
-// warning. The writes are then visible, but a failover loses them. They are durable once a later commit
-// that has written to the WAL ends without that warning.
+// errUnconfirmed is the error for a commit whose wait for a synchronous standby was cancelled. The
+// server reports such a commit as successful, with a warning. The writes are visible, but a
+// failover may lose them. They are durable once a later transaction that writes to the WAL commits
+// without the warning.
 var errUnconfirmed = errors.New("the wait for the synchronous standby was cancelled, so a failover may lose the write; look at pg_stat_replication")
 
 const unconfirmedKey = "troupe.unconfirmed"
 
-// noteUnconfirmed recognizes the warning by its source: the text is translated, and the code is generic.
+// noteUnconfirmed marks conn if notice is the server's warning that the wait for a synchronous
+// standby was cancelled. It checks which server routine raised the notice, because the text may be
+// translated and the code is generic.
 func noteUnconfirmed(conn *pgconn.PgConn, notice *pgconn.Notice) {
 	if notice.Routine == "SyncRepWaitForLSN" {
 		conn.CustomData()[unconfirmedKey] = true
@@ -38,12 +41,14 @@ func confirmed(conn *pgconn.PgConn, commit func() error) error {
 const (
 	// Each statement has to see the latest commits, whatever the database's default is.
 	beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED`
-	// warningsSQL makes sure that the server sends the warning.
+	// warningsSQL enables warnings for the transaction, so that the store learns of a cancelled
+	// wait for a synchronous standby.
 	warningsSQL = `set_config('client_min_messages', 'warning', true)`
 	limitsSQL   = `SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', $1, true),
 		set_config('idle_in_transaction_session_timeout', $1, true), ` + warningsSQL + `,
 		CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
-	// asynchronousSQL is for writes that mean nothing after a restart of the server or a failover.
+	// asynchronousSQL lets the transaction commit without waiting for the disk or for standbys. It
+	// is for writes that are irrelevant after a server restart or a failover.
 	asynchronousSQL = `SELECT set_config('synchronous_commit', 'off', true)`
 )
 
@@ -72,14 +77,15 @@ func commitBatch(ctx context.Context, pool *connPool, cfg Config, queue func(b *
 	return err
 }
 
-// commitFunc runs work as one transaction, for work that takes several round trips.
+// commitFunc runs work in a transaction and commits durably. Unlike commitBatch, it allows several
+// round trips.
 func commitFunc(ctx context.Context, conn *pgx.Conn, cfg Config, work func(tx pgx.Tx) error) error {
 	return confirmed(conn.PgConn(), func() error {
 		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginWithLimits(cfg)}, work)
 	})
 }
 
-// beginWithLimits is [queueBegin] as one text.
+// beginWithLimits returns the statements of [queueBegin] as one SQL string without parameters.
 func beginWithLimits(cfg Config) string {
 	return beginSQL + "; " + strings.ReplaceAll(limitsSQL, "$1", "'"+strconv.FormatInt(cfg.timeout().Milliseconds(), 10)+"'")
 }

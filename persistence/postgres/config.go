@@ -13,83 +13,94 @@ import (
 
 // Config configures a [Store]. The zero value is fit for production.
 type Config struct {
-	// Schema is the schema of the tables. Default "troupe". Clusters that share a database
-	// need a schema each.
+	// Schema is the PostgreSQL schema that contains the store's tables. Default "troupe". Clusters
+	// that share a database need a schema each.
 	Schema string
-	// ManualMigration forbids [Open] to create or alter tables. If they don't match this
-	// program, Open fails with a [*SchemaError], and an operator must run the SQL that
-	// [Migrations] returns; [Finalization] takes the place of [Store.Finalize]. Default false: Open
-	// creates and expands them.
+	// ManualMigration prevents [Open] from creating or altering tables. If the tables don't match
+	// this program, Open fails with a [*SchemaError], and an operator must run the SQL that
+	// [Migrations] returns. Likewise, the SQL of [Finalization] replaces [Store.Finalize]. Default
+	// false: Open creates and expands them.
 	ManualMigration bool
-	// Timeout limits each round trip to the server, and how long a write waits for a
-	// persistence id that another process is writing to. Default 10 s. A higher value makes
-	// callers wait longer for a server that doesn't answer; with a lower one, a burst of
-	// writes can fail with persistence.ErrUnavailable. The context of a call can end its
-	// wait sooner. Timeout also limits connecting, shared equally among the hosts of a URL
-	// without connect_timeout, and how long a process that has vanished keeps its locks.
+	// Timeout limits each round trip to the server, and how long a write waits for a persistence id
+	// that another process is writing to. Default 10 s. A higher value makes callers wait longer
+	// for a server that doesn't answer; with a lower one, a burst of writes can fail with
+	// persistence.ErrUnavailable. A call returns sooner if its context is done.
+	//
+	// Timeout also limits how long a vanished process keeps its locks, and how long connecting may
+	// take. If the URL lists several hosts and has no connect_timeout, each host is allowed an
+	// equal part of that time.
 	Timeout time.Duration
-	// CheckEvery is how often a store without writes tests its database, while somebody calls Store.Err, as
-	// a node's health checks do. Default 5 s. A higher value notices an outage later. Negative means never, and also ends the
-	// other queries of an idle store, which lets a serverless database sleep. Repair then can't see an idle node behind a pooler.
-	// Projections, reminders, sagas and leases query the database regardless.
+	// CheckEvery is how often an idle store checks that its database accepts writes. Default 5 s.
+	// With a higher value, an outage is noticed later. The check runs only while Store.Err is being
+	// polled, as it is by a node's health checks.
+	//
+	// A negative value disables the check and all other background queries of an idle store, so
+	// that a serverless database can sleep. A store opened with Repair then can't detect an idle
+	// node behind a pooler. Projections, reminders, sagas and leases query the database regardless.
 	CheckEvery time.Duration
-	// Writers is the number of connections that write. Each writes and commits for its share of the
-	// persistence ids. With more, more commits overlap; with fewer, more writes share a commit.
-	// Default 0: one connection, and 4 while writes wait for commits that are slow, stalled or nearly full.
-	// The store switches to 4 if a write waits 250 ms, or if writes queue for 500 ms behind commits that are
-	// near BatchMax or take 2 ms or more.
+	// Writers is the number of connections used for writing. Each serves its own share of the
+	// persistence ids. With more writers, more commits run in parallel; with fewer, more writes
+	// share a commit. Default 0: one connection, and 4 while writes wait for commits that are slow,
+	// stalled or nearly full. The store switches to 4 if a write waits 250 ms, or if writes queue
+	// for 500 ms behind commits that are near BatchMax or take 2 ms or more.
 	Writers int
 	// Readers is the number of connections that read. Default 4. With more, more recoveries
 	// run in parallel; with fewer, they queue.
 	Readers int
-	// QueueMax is how many writes may wait for each writer. Default 4096. When the queue is
-	// full, callers block until there is room or their context ends.
+	// QueueMax is how many writes may wait for each writer. Default 4096. When the queue is full,
+	// callers block until it has free capacity or their context is done.
 	QueueMax int
 	// BatchMax is the largest number of writes in one transaction. Default 512. A higher
 	// value raises throughput a little, and also how long a transaction holds its locks.
 	BatchMax int
-	// Owner identifies the cluster that the journal belongs to: a text that stays the same
-	// for the life of a cluster, through all its restarts, and that no other cluster has,
-	// such as its name with the address of its first seed. The first owner to open the
-	// journal gets it; from then on no other owner can open it or write to it. Default
-	// empty: the caller names no owner, may read every journal and may write to journals
-	// without an owner.
+	// Owner identifies the cluster that the journal belongs to. Choose a string that is unique to
+	// the cluster and stays the same across restarts, such as the cluster's name plus the address
+	// of its first seed node. The journal records the first owner that opens it; from then on, no
+	// other owner can open it or write to it. Default empty: the caller names no owner, may read
+	// every journal and may write to journals without an owner.
 	Owner string
-	// TakeOverFrom is the owner from which Owner takes the journal over. Default empty:
-	// none. Processes of the former owner that still run fail at their next write.
-	// TakeOverFrom has no effect on a journal that belongs to a third owner, or to Owner
-	// already, so it can stay set.
+	// TakeOverFrom names the journal's previous owner, and permits Open to transfer the journal to
+	// Owner. Default empty: none. Running processes of the previous owner fail at their next write.
+	// The setting has no effect if the journal already belongs to Owner or to a third owner, so it
+	// can stay set.
 	TakeOverFrom string
-	// Repair opens the journal for repairs (package persistence/repair). Open fails if another
-	// process has the journal open, directly or through a pooler, or is connected to the database with the same
-	// application_name, which is "troupe" unless the URL has another one. It can't see nodes that have lost all their
-	// connections, as after half an hour without use; if such a node writes to an id that was repaired, it is refused
-	// and reads the id again. An empty Owner stands for the one that the journal has.
-	// Default false: anyone may, and Store.SetHead is refused.
+	// Repair opens the journal for repairs (package persistence/repair). Open then fails if another
+	// process has the journal open, directly or through a pooler, or is connected to the database
+	// with the same application_name ("troupe" unless the URL sets another). Open can't detect a
+	// node that has no connection left, for example after half an hour without use. If that node
+	// later writes to a repaired id, the write is refused and the node reads the id again. An empty
+	// Owner means the journal's current owner. Default false: other processes may use the journal,
+	// and Store.SetHead is refused.
 	Repair bool
 	// OnChange is called with the error when writes begin to fail, and with nil when they
 	// work again, at most twice a second. It may be nil. It must be quick and must not use
 	// the store.
 	OnChange func(err error)
 
-	custom *pgxpool.Config // the program's own, which replaces the URL; nil: none
-	limits *shares         // nil: those of Writers and Readers
+	custom *pgxpool.Config // user-supplied pgx configuration that replaces the URL, or nil
+	// limits holds the connection limits that a Driver has computed. If it is nil, the limits
+	// follow from Writers and Readers.
+	limits *shares
 }
 
 const (
 	maxOwner = 1024
-	// maxBatchBytes limits the events and snapshots of one transaction. A single write may exceed it.
+	// maxBatchBytes limits the total size of the events and snapshots in one transaction. A single
+	// write may exceed it.
 	maxBatchBytes = 8 << 20
 )
 
 func (c Config) schema() string            { return cmp.Or(c.Schema, "troupe") }
 func (c Config) timeout() time.Duration    { return cmp.Or(c.Timeout, 10*time.Second) }
 func (c Config) checkEvery() time.Duration { return cmp.Or(c.CheckEvery, 5*time.Second) }
-func (c Config) letsSleep() bool           { return c.CheckEvery < 0 }
-func (c Config) writers() int              { return c.shares().writers }
-func (c Config) readers() int              { return c.shares().readers }
-func (c Config) queueMax() int             { return cmp.Or(c.QueueMax, 4096) }
-func (c Config) batchMax() int             { return cmp.Or(c.BatchMax, 512) }
+
+// letsSleep reports whether an idle store must send no queries, so that a serverless database can
+// sleep.
+func (c Config) letsSleep() bool { return c.CheckEvery < 0 }
+func (c Config) writers() int    { return c.shares().writers }
+func (c Config) readers() int    { return c.shares().readers }
+func (c Config) queueMax() int   { return cmp.Or(c.QueueMax, 4096) }
+func (c Config) batchMax() int   { return cmp.Or(c.BatchMax, 512) }
 
 var schemaName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 

@@ -17,7 +17,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// poolConfig adds the store's hooks to those of the program's own configuration, or of the URL.
+// poolConfig returns the configuration for a pool of up to most connections. It starts from
+// cfg.custom, or else from url, and adds the store's hooks to any existing ones.
 func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
 	base := cfg.custom
 	if base == nil {
@@ -61,18 +62,21 @@ func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
 	return c, nil
 }
 
-// parseURL returns the configuration of a URL, which rereads the credentials for each connection.
+// parseURL parses url into a pool configuration that rereads the password and certificate files for
+// each new connection.
 func parseURL(url string) (*pgxpool.Config, error) {
 	c, err := pgxpool.ParseConfig(url)
 	if err != nil {
 		return nil, malformed(err)
 	}
-	if host := c.ConnConfig.Host; strings.ContainsAny(host, "@=") && !strings.HasPrefix(host, "/") { // a part of the password must not reach the DNS
+	// The host may contain part of the password; keep it out of DNS.
+	if host := c.ConnConfig.Host; strings.ContainsAny(host, "@=") && !strings.HasPrefix(host, "/") {
 		return nil, fmt.Errorf("%w: connection string: the host has an @ or a =; %s", persistence.ErrInvalid, quotingAdvice)
 	}
 	variables := driverVariables()
 	c.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
-		if !slices.Equal(variables, driverVariables()) { // the URL means something else now, perhaps without TLS
+		// Reparsing could yield different settings, even disable TLS.
+		if !slices.Equal(variables, driverVariables()) {
 			return nil
 		}
 		return rereadCredentials(url, conn)
@@ -83,7 +87,8 @@ func parseURL(url string) (*pgxpool.Config, error) {
 // descriptionsDefault is the driver's default for DescriptionCacheCapacity.
 const descriptionsDefault = 512
 
-// adapt gives the configuration of one connection what the store relies on, and keeps the handlers that it has.
+// adapt applies the settings and handlers that the store requires to the configuration of one
+// connection. Handlers that the user has set keep working.
 func adapt(conn *pgx.ConnConfig, cfg Config) {
 	// Prepared statements on the server don't survive a proxy that pools transactions. This mode
 	// caches only their types, on the client, and returns rows in the binary format.
@@ -95,7 +100,7 @@ func adapt(conn *pgx.ConnConfig, cfg Config) {
 		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
 	limitConnecting(conn, cfg)
-	if conn.OnNotification == nil { // behind a proxy that pools transactions, any connection may get hints; see hints
+	if conn.OnNotification == nil { // discard notifications, which a pooler may deliver to any client
 		conn.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
 	}
 	onNotice := conn.OnNotice
@@ -108,12 +113,14 @@ func adapt(conn *pgx.ConnConfig, cfg Config) {
 	conn.Tracer = withBatches(conn.Tracer)
 	conn.BuildFrontend = markingFrontend(conn.BuildFrontend)
 	params := map[string]string{}
-	maps.Copy(params, conn.RuntimeParams) // a hook may have put a shared map there
+	maps.Copy(params, conn.RuntimeParams) // copy the map, because a user's hook may have set a shared one
 	params["application_name"] = cmp.Or(params["application_name"], "troupe")
 	conn.RuntimeParams = params
 }
 
-// limitConnecting sets the timeout, which applies to each host. A host that is silent must leave time for the others.
+// limitConnecting sets conn.ConnectTimeout, which applies to each host, to at most Config.Timeout.
+// By default it divides Config.Timeout among the hosts, so that an unresponsive host leaves time to
+// try the others.
 func limitConnecting(conn *pgx.ConnConfig, cfg Config) {
 	conn.ConnectTimeout = min(cmp.Or(conn.ConnectTimeout, cfg.timeout()/time.Duration(countHosts(conn))), cfg.timeout())
 }
@@ -131,13 +138,14 @@ func countHosts(conn *pgx.ConnConfig) int {
 	return len(hosts)
 }
 
-// driverVariables returns the environment variables that complete a URL.
+// driverVariables returns the PG* environment variables, from which pgx takes the settings that a
+// URL omits.
 func driverVariables() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool { return !strings.HasPrefix(v, "PG") })
 }
 
-// rereadCredentials gives conn what the password file and the certificate files contain now. The driver
-// reads passwords and root certificates only when it parses a URL.
+// rereadCredentials updates conn with the current contents of the password and certificate files.
+// It parses url again, because pgx reads passwords and root certificates only while parsing.
 func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 	now, err := pgconn.ParseConfig(url)
 	if err != nil {
@@ -150,7 +158,8 @@ func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 	return nil
 }
 
-// connectLike opens a connection outside of a pool, in the way of that pool. adjust changes its settings.
+// connectLike opens a standalone connection with the settings and hooks of pool. adjust may change
+// the settings before the connection is opened.
 func connectLike(ctx context.Context, pool *pgxpool.Config, adjust func(*pgx.ConnConfig)) (*pgx.Conn, error) {
 	c := pool.Copy()
 	if err := c.BeforeConnect(ctx, c.ConnConfig); err != nil {
@@ -168,7 +177,7 @@ func connectLike(ctx context.Context, pool *pgxpool.Config, adjust func(*pgx.Con
 	return conn, nil
 }
 
-// closeLike closes a connection outside of a pool, in the way of that pool.
+// closeLike closes a standalone connection, after calling the BeforeClose hook of pool.
 func closeLike(ctx context.Context, pool *pgxpool.Config, conn *pgx.Conn) {
 	if pool.BeforeClose != nil {
 		pool.BeforeClose(conn)
@@ -176,11 +185,13 @@ func closeLike(ctx context.Context, pool *pgxpool.Config, conn *pgx.Conn) {
 	_ = conn.Close(ctx)
 }
 
-// session is what is known about a connection.
+// session holds the properties of a connection that inspect determined when it was opened.
 type session struct {
-	pooled   bool            // a proxy is in between, and may run each transaction on another connection of the server
-	writable bool            // when it was opened
-	tracer   pgx.QueryTracer // nil: none
+	// pooled is true if the connection leads to a pooler, which may run each transaction on a
+	// different server connection.
+	pooled   bool
+	writable bool            // the server accepted writes when the connection was opened
+	tracer   pgx.QueryTracer // the connection's query tracer, or nil
 }
 
 const sessionKey = "troupe.session"
@@ -190,16 +201,20 @@ func sessionOf(conn *pgx.Conn) session {
 	return s
 }
 
-// A pooler makes up the process ID that it tells its clients. A direct connection takes a shared lock
-// for its lifetime, which identifies it whatever its application_name is; see holdsSessionLockSQL.
+// inspectSQL returns true if the connection leads to a pooler. It relies on poolers announcing an
+// invented process id ($1) to their clients. On a direct connection, it also acquires a shared
+// advisory lock for the session. That lock identifies the connection as a user of the schema $2,
+// whatever its application_name is; see holdsSessionLockSQL.
 const inspectSQL = `SELECT CASE WHEN pg_backend_pid() = $1::bigint
 	THEN pg_advisory_lock_shared(hashtext('troupe'), hashtext($2)) IS NULL ELSE true END`
 
-// holdsSessionLockSQL is true for a row a of pg_stat_activity that has the lock of inspectSQL for the schema $2.
+// holdsSessionLockSQL is a condition on pg_stat_activity, aliased as "a". It is true for sessions
+// that hold the advisory lock of inspectSQL, and so are Troupe's connections for the schema $2.
 const holdsSessionLockSQL = `a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 2
 	AND classid = hashtext('troupe')::oid AND objid = hashtext($2)::oid)`
 
-// inspect examines a new connection.
+// inspect determines whether a new connection is writable and whether it leads to a pooler, and
+// stores the result for [sessionOf].
 func inspect(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()
@@ -211,7 +226,8 @@ func inspect(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	return nil
 }
 
-// reportsReadOnly costs no round trip: since version 14, the server announces each change of the setting.
+// reportsReadOnly reports whether default_transaction_read_only is on for conn. It needs no round
+// trip, because PostgreSQL 14 and later announce each change of the setting.
 func reportsReadOnly(conn *pgx.Conn) bool {
 	return conn.PgConn().ParameterStatus("default_transaction_read_only") == "on"
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// checkCustom returns an error for a configuration with which the driver would panic on a goroutine of its own.
+// checkCustom validates a user-supplied pool configuration. It rejects configurations that would
+// make pgx panic on a background goroutine.
 func checkCustom(c *pgxpool.Config) error {
 	switch {
 	case c == nil || c.ConnConfig == nil || !parsed(c) || !parsed(c.ConnConfig) || !parsed(&c.ConnConfig.Config):
@@ -24,17 +25,19 @@ func checkCustom(c *pgxpool.Config) error {
 	return nil
 }
 
-// parsed reads the mark that the driver's parsers leave in a configuration, and that the driver doesn't export.
+// parsed reports whether config was created by one of pgx's ParseConfig functions. It reads an
+// unexported field by reflection, and returns true if pgx has no such field.
 func parsed(config any) bool {
 	mark := reflect.ValueOf(config).Elem().FieldByName("createdByParseConfig")
 	return mark.Kind() != reflect.Bool || mark.Bool()
 }
 
-// prepareAsConfigured calls the hook of c that precedes the use of a connection.
+// prepareAsConfigured calls the user's PrepareConn or BeforeAcquire hook in c, if there is one, and
+// reports whether conn may be used.
 func prepareAsConfigured(ctx context.Context, c *pgxpool.Config, conn *pgx.Conn) (bool, error) {
 	beforeAcquire := c.BeforeAcquire //lint:ignore SA1019 programs still set it, and the pool ignores it beside the store's PrepareConn
 	switch {
-	case ctx.Value(housekeeping{}) != nil: // no use
+	case ctx.Value(housekeeping{}) != nil: // pool housekeeping doesn't count as a use
 		return true, nil
 	case c.PrepareConn != nil:
 		return c.PrepareConn(ctx, conn)
@@ -50,8 +53,9 @@ func hasReuseHooks(c *pgxpool.Config) bool {
 	return c.AfterRelease != nil || c.PrepareConn != nil || beforeAcquire != nil
 }
 
-// traceQuery reports a statement to the connection's tracer. The driver doesn't trace statements that are sent with package pgconn.
-// The arguments are left out, because they are in the wire format.
+// traceQuery reports the start of sql to the connection's tracer, and returns a function that
+// reports its completion. It is needed for statements sent with package pgconn, which pgx doesn't
+// trace. The arguments are omitted, because they are already in the wire format.
 func traceQuery(ctx context.Context, conn *pgx.Conn, sql string) (traced context.Context, end func(commandTag, error)) {
 	tracer := sessionOf(conn).tracer
 	if tracer == nil {
@@ -63,8 +67,9 @@ func traceQuery(ctx context.Context, conn *pgx.Conn, sql string) (traced context
 	}
 }
 
-// withBatches makes a tracer that knows no batches see each batch as one query. For the queries of a batch, the driver
-// would call TraceQueryEnd of such a tracer without TraceQueryStart.
+// withBatches wraps a tracer that doesn't implement pgx.BatchTracer, so that it sees each batch as
+// one query. Otherwise pgx would call its TraceQueryEnd for the queries of a batch without calling
+// TraceQueryStart.
 func withBatches(tracer pgx.QueryTracer) pgx.QueryTracer {
 	if _, knows := tracer.(pgx.BatchTracer); knows || tracer == nil {
 		return tracer

@@ -14,21 +14,26 @@ import (
 )
 
 const (
-	// unpurgedSQL is true if the deletion in the head h is unfinished, and otherwise NULL. With EXISTS, the
-	// planner might read all events.
+	// unpurgedSQL is an expression that is true if the head h counts events as deleted whose rows
+	// still exist, and NULL otherwise. It avoids EXISTS, for which the planner might read all
+	// events.
 	unpurgedSQL   = `CASE WHEN h.deleted_to > 0 THEN (SELECT true FROM @event e WHERE e.id = h.id AND e.seq = h.deleted_to) END`
 	unfinishedSQL = `SELECT coalesce(array_agg(id) FILTER (WHERE ` + unpurgedSQL + `), '{}'), CASE WHEN count(*) = $2 THEN max(id) ELSE '' END
 		FROM (SELECT id, deleted_to FROM @head WHERE id > $1 ORDER BY id LIMIT $2::bigint) h`
 	markersSQL = `SELECT coalesce(array_agg(id), '{}'), CASE WHEN count(*) = $2 THEN max(id) ELSE '' END
 		FROM (SELECT substr(m.id, length('` + purge.MarkerPrefix + `') + 1) AS id FROM @head m
 			WHERE m.id > '` + purge.MarkerPrefix + `' || $1 AND m.id < '` + purge.MarkersEnd + `' ORDER BY m.id LIMIT $2::bigint) marked`
-	// A marker has the end of its deletion, so that the last step of an earlier deletion doesn't remove the marker.
+	// markSQL inserts or updates a marker, a special head that flags an unfinished deletion. The
+	// marker records the last sequence number to delete, so that the final step of an earlier,
+	// smaller deletion doesn't remove it.
 	markSQL = `INSERT INTO @head (id, known_to, deleted_to, fence) VALUES ($1, 0, $2, $3)
 		ON CONFLICT (id) DO UPDATE SET deleted_to = excluded.deleted_to`
 	unmarkSQL = `DELETE FROM @head m WHERE id = $2 AND known_to = 0 AND deleted_to <= coalesce(
 		(SELECT CASE WHEN ` + unpurgedSQL + ` THEN -1 ELSE h.deleted_to END FROM @head h WHERE h.id = $1), m.deleted_to)`
 	mayRemoveHeadsSQL = `SELECT has_table_privilege('@head'::regclass, 'DELETE')`
-	// purgeSQL needs no lock on the head, because nobody writes to deleted events. octet_length doesn't read the payload.
+	// purgeSQL removes the next rows of deleted events of the id $1 after sequence number $2, up to
+	// $3 rows or about $4 bytes. It needs no lock on the head, because nobody writes to deleted
+	// events. octet_length doesn't read the payload.
 	purgeSQL = `WITH bounds AS MATERIALIZED (
 			SELECT (SELECT seq FROM @event WHERE id = $1 AND seq > $2 ORDER BY seq LIMIT 1) AS first, deleted_to FROM @head WHERE id = $1),
 		step AS MATERIALIZED (
@@ -39,9 +44,10 @@ const (
 		SELECT coalesce(last, 0), coalesce(last < (SELECT deleted_to FROM bounds), false) FROM step`
 )
 
-// DeleteTo implements [persistence.EventWriter]. The rows of a large deletion are removed in short
-// transactions of their own. If that is interrupted, the store finishes it in the background.
-// A recovery sees the deletion at once, but projections can read the rows until they are removed.
+// DeleteTo implements [persistence.EventWriter]. A large deletion removes its rows in several short
+// transactions; if the call is interrupted, the store removes the rest in the background. A
+// recovery sees the deletion at once, but projections can read the events until their rows are
+// removed.
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	w := &write{id: id, deleteTo: seq, superseded: scan.IsSuperseded(ctx), decide: func(h persistence.Head) (persistence.Head, error) {
 		return h.Delete(id, epoch, seq)
@@ -77,10 +83,12 @@ func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int
 	return last, more, explain(mapDeadline(err))
 }
 
-// finder returns the search that a query carries out.
+// finder returns a [purge.Finder] that runs query to find persistence ids with unfinished
+// deletions.
 func (s *Store) finder(query string) purge.Finder {
 	return func(ctx context.Context, after string, most int) (ids []string, next string, err error) {
-		if s.metadata.check(s.metadata.id, s.cfg) != nil { // the store may only read
+		// The journal has another owner, so this store can't delete.
+		if s.metadata.check(s.metadata.id, s.cfg) != nil {
 			return nil, "", nil
 		}
 		err = s.read(ctx, func(ctx context.Context) error {
@@ -90,9 +98,10 @@ func (s *Store) finder(query string) purge.Finder {
 	}
 }
 
-// removeHead is a [purge.RemoveFunc].
+// removeHead deletes the head of id if unused returns true for it. It implements
+// [purge.RemoveFunc].
 func (s *Store) removeHead(ctx context.Context, id string, unused func(persistence.Head) bool) error {
-	if err := s.health.err(); err != nil { // Close would wait for a server that is known to fail
+	if err := s.health.err(); err != nil { // don't make Close wait for a server that is known to be failing
 		return err
 	}
 	return s.write(ctx, 0, &write{id: id, decide: func(h persistence.Head) (persistence.Head, error) {

@@ -21,20 +21,22 @@ import (
 type Driver struct {
 	// Config configures the stores that the driver opens.
 	Config Config
-	// Connections is the most connections of the *sql.DB. Default 8. With more, more queries run
-	// in parallel; with fewer, they queue.
+	// Connections is the maximum number of connections of the application's *sql.DB. Default 8.
+	// With more, more queries run in parallel; with fewer, they queue.
 	Connections int
-	// ConnectionsMax is the most connections of a node: those of its store and of both *sql.DB together. It is at least 4.
-	// Each use gets a fixed share, which doesn't exceed Connections, Config.Writers or Config.Readers. Default 0: only those
-	// limits apply, which permit 21 connections, and the node yields connections to other clients while the server is full.
+	// ConnectionsMax limits the total number of connections of a node: those of its store and of
+	// both *sql.DB pools. It must be 0 or at least 4. Each pool is assigned a fixed share, which
+	// doesn't exceed the pool's own limit (Connections, Config.Writers or Config.Readers). Default
+	// 0: only those limits apply, which permit 21 connections.
 	ConnectionsMax int
-	// PoolConfig is the program's own pgx configuration, with its tracer and its hooks. It takes the place of a URL. All
-	// connections are opened from it, as by [OpenConfig]. Default nil: none.
+	// PoolConfig is a pgx configuration to use instead of a URL, for example to add a tracer or
+	// hooks. All connections are opened from it, as by [OpenConfig]. Default nil: none.
 	PoolConfig *pgxpool.Config
-	// Pool is the program's own pool. It takes the place of a URL. The *sql.DB of [Driver.OpenDB] uses this pool, whose size
-	// isn't part of ConnectionsMax. All other connections are opened from the pool's configuration, so that the application's queries
-	// can't take them. The driver never closes the pool, but closes unused connections of the pool while the server is full.
-	// Default nil: none.
+	// Pool is an existing pgx pool to use instead of a URL. The *sql.DB of [Driver.OpenDB] uses
+	// this pool, which doesn't count towards ConnectionsMax. Troupe opens its other connections
+	// separately, from the pool's configuration, so that the application's queries can't use them
+	// up. The driver never closes the pool, but may close its idle connections while the server is
+	// at its connection limit. Default nil: none.
 	Pool *pgxpool.Pool
 }
 
@@ -46,20 +48,20 @@ func (Driver) Accepts(url string) bool {
 	return strings.Contains(url, "host=") || strings.Contains(url, "dbname=")
 }
 
-// DefaultURL returns a URL without credentials that stands for PoolConfig or Pool, or "" if neither is set.
-// A node without a URL uses it.
+// DefaultURL returns the URL, without credentials, of the database that PoolConfig or Pool connects
+// to, or "" if neither is set. A node uses it if no database URL is configured.
 func (d Driver) DefaultURL() string {
 	c := d.custom()
 	switch {
 	case c == nil:
 		return ""
 	case c.ConnConfig == nil:
-		return "postgres://" // opening it reports the mistake
+		return "postgres://" // the configuration is invalid, which check reports later
 	}
 	return "postgres://" + net.JoinHostPort(c.ConnConfig.Host, strconv.Itoa(int(c.ConnConfig.Port))) + "/" + c.ConnConfig.Database
 }
 
-// custom returns the program's own configuration, or nil.
+// custom returns the user-supplied pgx configuration from Pool or PoolConfig, or nil.
 func (d Driver) custom() *pgxpool.Config {
 	if d.Pool != nil {
 		return d.Pool.Config()
@@ -67,7 +69,7 @@ func (d Driver) custom() *pgxpool.Config {
 	return d.PoolConfig
 }
 
-// check returns an error if the driver can't open a location.
+// check returns an error if the driver's fields are invalid or conflict with at.URL.
 func (d Driver) check(at persistence.Location) error {
 	if d.Connections < 0 || d.Connections > 1024 {
 		return fmt.Errorf("%w: Connections is %d; choose 1 to 1024, or 0 for the default", persistence.ErrInvalid, d.Connections)
@@ -89,7 +91,8 @@ func (d Driver) check(at persistence.Location) error {
 	return nil
 }
 
-// config returns the configuration for a location.
+// config returns d.Config with the overrides from the location applied, and with the connection
+// limits computed.
 func (d Driver) config(at persistence.Location) (Config, error) {
 	budget := cmp.Or(at.ConnectionsMax, d.ConnectionsMax)
 	if err := cmp.Or(d.check(at), checkBudget(budget)); err != nil {

@@ -29,8 +29,8 @@ const (
 	unknownPrepared       = "26000"
 )
 
-// advice says what to do about an error of the server. Keys of two letters are error
-// classes.
+// advice maps a SQLSTATE code, or a two-character error class, to the remedy that is appended to
+// the error message.
 var advice = map[string]string{
 	readOnlyTransaction:   "the server is read-only; name all servers in the URL, so that the one that takes writes is found",
 	"28":                  "check user and password in the URL, and pg_hba.conf on the server",
@@ -50,7 +50,7 @@ var advice = map[string]string{
 	deadlockDetected:      "another transaction was in the way; the call can be repeated",
 }
 
-// code returns the server's code of err, or an empty text if err isn't from the server.
+// code returns the SQLSTATE code of err, or "" if err isn't from the server.
 func code(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
@@ -60,8 +60,9 @@ func code(err error) string {
 
 var errCapped = errors.New("the server is full, so the pool has yielded connections to other pools")
 
-// PgBouncer gives all of its errors the code protocolViolation, so only their text says that a limit is reached. Older
-// versions also replace the code of the server's refusal.
+// These message fragments identify a connection limit of PgBouncer or of the server behind it. The
+// text must be matched because PgBouncer reports all of its errors as protocolViolation. Older
+// versions do that even for the server's refusal.
 var (
 	poolerFullTexts = []string{"max_client_conn", "max_db_client_connections", "max_user_client_connections"}
 	serverFullTexts = []string{"too many clients", "too many connections", "remaining connection slots"}
@@ -69,7 +70,8 @@ var (
 
 const poolerFullAdvice = "the pooler has no connection left: raise the limit that it names, or lower ConnectionsMax"
 
-// isFull reports whether err says that the server or a pooler has no connection left.
+// isFull reports whether err means that a connection limit was reached: that of the server or a
+// pooler, or a pool's temporary cap.
 func isFull(err error) bool {
 	if err == nil {
 		return false
@@ -82,7 +84,7 @@ func poolerSays(err error, texts []string) bool {
 	return ok && e.Code == protocolViolation && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(e.Message, text) })
 }
 
-// adviceFor says what to do about err, or returns an empty text.
+// adviceFor returns a suggested remedy for err, or "" if there is none.
 func adviceFor(err error) string {
 	c := code(err)
 	switch {
@@ -96,14 +98,14 @@ func adviceFor(err error) string {
 	return advice[c]
 }
 
-// refused reports whether err is a refusal by the rules of the journal, as opposed to a
-// failure of the store.
+// refused reports whether the journal rejected a call as conflicting, fenced or invalid, as opposed
+// to the store having failed.
 func refused(err error) bool {
 	return errors.Is(err, persistence.ErrConflict) || errors.Is(err, persistence.ErrFenced) || errors.Is(err, persistence.ErrInvalid)
 }
 
-// explained reports whether err already wraps one of persistence's errors, or the error of
-// an ended context.
+// explained reports whether err already wraps a sentinel error of package persistence or a context
+// error.
 func explained(err error) bool {
 	for _, known := range []error{
 		persistence.ErrCorrupt, persistence.ErrClosed, persistence.ErrUnavailable, persistence.ErrInDoubt,
@@ -116,8 +118,8 @@ func explained(err error) bool {
 	return refused(err)
 }
 
-// explain turns a failure into one of persistence's errors and adds what to do about it.
-// Other errors pass unchanged.
+// explain wraps a database error in persistence.ErrUnavailable, and appends a remedy if one is
+// known. It returns nil, context errors and the errors of package persistence unchanged.
 func explain(err error) error {
 	if err == nil || explained(err) {
 		return err
@@ -136,8 +138,8 @@ func unanswered(err error) bool {
 	return err != nil && (!errors.As(err, &e) || e.SeverityUnlocalized != "ERROR")
 }
 
-// mapDeadline turns a missed deadline into persistence.ErrUnavailable. The deadline is always
-// Config.Timeout: the contexts of callers aren't used here.
+// mapDeadline converts context.DeadlineExceeded into persistence.ErrUnavailable. It assumes that
+// the expired deadline was Config.Timeout, and not that of a caller's context.
 func mapDeadline(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: the server doesn't answer within Timeout (%s)", persistence.ErrUnavailable, err.Error())
@@ -151,5 +153,5 @@ func isTransient(err error) bool {
 	case serializationFailure, deadlockDetected, uniqueViolation:
 		return true // uniqueViolation: another process created the head at the same moment
 	}
-	return forgotten(err)
+	return isPreparedMismatch(err)
 }

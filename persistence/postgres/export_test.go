@@ -34,7 +34,7 @@ func MustOpen(t testing.TB, url string, cfg Config) (s *Store) {
 	}
 	limit := cfg.timeout()
 	if cfg.Repair {
-		limit = min(limit, leaveLimit) // the backends of a closed store may take longer to exit
+		limit = min(limit, disconnectWait) // the backends of a closed store may take longer to exit
 	}
 	require.NoError(t, RetryTimeouts(limit, func() (err error) {
 		s, err = Open(context.Background(), url, cfg)

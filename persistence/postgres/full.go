@@ -9,12 +9,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// borrowedPause is longer than fullPause, because each attempt asks the server: blockSlot needs the store's hooks.
+// borrowedPause is the pause between attempts to connect a user-supplied pool to a server that is
+// at its connection limit. It is longer than fullPause because every attempt reaches the server:
+// that pool lacks the hooks that blockSlot relies on.
 const borrowedPause = 100 * time.Millisecond
 
-// whileFull calls use, which takes a connection of a pool. If the server or the user has no connection left, whileFull waits for
-// those that the pool has, as if the pool were smaller, or until the server has room; for at most Config.Timeout.
-// Then it returns the refusal.
+// whileFull calls use, which must acquire a connection from pool, and retries while it fails
+// because of a connection limit. A retry succeeds once one of the pool's connections is free or the
+// server accepts a new one. After Config.Timeout, whileFull returns the first error.
 func whileFull(ctx context.Context, pool *connPool, cfg Config, use func(ctx context.Context) error) error {
 	refusal := use(ctx)
 	if !isFull(refusal) {
@@ -34,7 +36,8 @@ func whileFull(ctx context.Context, pool *connPool, cfg Config, use func(ctx con
 	return refusal
 }
 
-// reportRefusal tells the group of a pool if err comes from a full server.
+// reportRefusal notifies the pool's group if err means that the server is at its connection limit,
+// so that the group can free a connection.
 func reportRefusal(pool *connPool, err error) {
 	if isFull(err) && !errors.Is(err, errCapped) {
 		pool.group.refused(pool)
@@ -50,7 +53,8 @@ func backOff(ctx context.Context, pool *connPool) {
 	sleep(ctx, fullPause)
 }
 
-// acquire takes a connection of a pool; see whileFull.
+// acquire returns a connection from pool. It retries while the server is at its connection limit;
+// see whileFull.
 func acquire(ctx context.Context, pool *connPool, cfg Config) (conn *pgxpool.Conn, err error) {
 	err = whileFull(ctx, pool, cfg, func(ctx context.Context) (err error) {
 		conn, err = pool.Acquire(ctx)
@@ -59,7 +63,8 @@ func acquire(ctx context.Context, pool *connPool, cfg Config) (conn *pgxpool.Con
 	return conn, err
 }
 
-// withConnection calls use with a connection of a pool; see whileFull.
+// withConnection acquires a connection from pool with [acquire], calls use, and releases the
+// connection.
 func withConnection(ctx context.Context, pool *connPool, cfg Config, use func(conn *pgxpool.Conn) error) error {
 	conn, err := acquire(ctx, pool, cfg)
 	if err != nil {
@@ -69,9 +74,10 @@ func withConnection(ctx context.Context, pool *connPool, cfg Config, use func(co
 	return use(conn)
 }
 
-// usageSQL compares the open connections with the limits of the server, the database and the user, and returns the pair with
-// the least room. Parallel workers count towards none of these limits. Without pg_read_all_stats, the backend_type of other users'
-// processes is null; of those, only background processes can be recognized, because they lack a database or a user.
+// usageSQL returns the number of open connections and the limit for the server, the database or the
+// user, whichever has the fewest connections left. Parallel workers count towards none of these
+// limits. Without pg_read_all_stats, backend_type is null for other users' processes; the query
+// then counts every process that has both a database and a user.
 const usageSQL = `WITH clients AS (SELECT datname, usename FROM pg_stat_activity
 		WHERE coalesce(backend_type = 'client backend', datid IS NOT NULL AND usesysid IS NOT NULL))
 	SELECT open, most FROM (
@@ -83,9 +89,10 @@ const usageSQL = `WITH clients AS (SELECT datname, usename FROM pg_stat_activity
 			FROM pg_roles WHERE rolname = session_user AND NOT rolsuper
 	) AS limits(open, most) WHERE most >= 0 ORDER BY most - open LIMIT 1`
 
-// ServerConnections returns how many connections all clients have open, and how many the server permits. Of the limits of the
-// server, the database and the user, it reports the one with the least room. With it, the doctor warns before the server is full.
-// With a negative [Config.CheckEvery] it doesn't ask the server, and returns zeros.
+// ServerConnections returns the number of open connections of all clients, and their limit, so that
+// the doctor can warn before the limit is reached. The figures are for the server, the database or
+// the user, whichever has the fewest connections left. If [Config.CheckEvery] is negative, it
+// returns zeros without querying the server.
 func (s *Store) ServerConnections(ctx context.Context) (open, limit int, err error) {
 	if s.cfg.letsSleep() {
 		return 0, 0, nil

@@ -9,19 +9,21 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// probeEvery is how often a store that has failed retries a write. It also limits how often
-// the store's health changes: if some writes fail, one that succeeds proves nothing.
+// probeEvery is how often a failing store attempts a test write. Only a successful test write makes
+// the store healthy again, so its health doesn't flap faster than this when only some writes fail.
 const probeEvery = time.Second
 
 // health records whether writes work, judging by the latest attempts.
 type health struct {
-	onChange func(err error) // may be nil
+	onChange func(err error) // Config.OnChange callback; may be nil
 	probe    func(ctx context.Context) error
 
-	unconfirmed atomic.Bool // err has returned nil since the last test of an idle store
+	// unconfirmed is true if the store has reported itself healthy since the last idle check.
+	// checkIdle queries the database only in that case.
+	unconfirmed atomic.Bool
 
 	mu        sync.Mutex
-	lastError error // nil: none
+	lastError error // most recent write failure; nil while the store is healthy
 	ctx       context.Context
 	stop      context.CancelFunc
 	probing   sync.WaitGroup

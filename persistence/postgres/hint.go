@@ -14,21 +14,21 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/notify"
 )
 
-// hints tells the stores of other processes about commits, and listens to theirs, so that
-// readers don't have to wait for their next poll. Hints may get lost: proxies that pool
-// transactions don't pass them on, and nothing is repeated after an error.
+// hints announces commits to other processes with NOTIFY, and receives their announcements with
+// LISTEN, so that readers don't have to wait for their next poll. Delivery is best effort: poolers
+// in transaction mode don't forward notifications, and a failed one isn't resent.
 type hints struct {
 	cfg       Config
 	pool      *connPool
-	preempted *notify.List // called when a pool needs the listener's connection
-	sender    string       // sent along, because the server also returns the store's own hints
-	received  notify.List  // called for the hints of others
+	preempted *notify.List // fires when the LISTEN connection must close so a pool can connect
+	sender    string       // random id by which the store ignores its own notifications
+	received  notify.List  // callbacks to run when another store announces a commit
 
 	listening atomic.Bool
 
-	due    chan struct{} // a commit hasn't been announced yet
+	due    chan struct{} // holds a token while a commit is waiting to be announced
 	once   sync.Once
-	wanted chan struct{} // closed by the first reader that wants hints
+	wanted chan struct{} // closed at the first subscription, to start listening
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -36,13 +36,16 @@ type hints struct {
 }
 
 const (
-	// announceEvery limits how often commits are announced. A transaction with a NOTIFY
-	// holds a lock that exists once per server until it has committed. So the transactions
-	// that write events have none, and all writers of a store share one of its own.
+	// announceEvery is the minimum interval between two notifications of commits. A transaction
+	// with a NOTIFY holds a server-wide lock until it has committed. Therefore the transactions
+	// that write events don't notify, and one separate transaction does so for all writers of the
+	// store.
 	announceEvery = 20 * time.Millisecond
-	// maxSilence is how long nothing may be heard before the connection is checked.
+	// maxSilence is how long the listener waits without a notification before it checks its
+	// connection.
 	maxSilence = 30 * time.Second
-	// announceSQL doesn't wait for the disk, because the hint isn't stored.
+	// announceSQL sends a notification. It commits without waiting for the disk, because it stores
+	// nothing.
 	announceSQL = "SELECT set_config('synchronous_commit', 'off', true), pg_notify($1, $2)"
 )
 
@@ -62,7 +65,8 @@ func (h *hints) close() {
 	h.running.Wait()
 }
 
-// committed has a commit announced. It never blocks.
+// committed schedules a notification to other processes that events were committed. It never
+// blocks.
 func (h *hints) committed() {
 	select {
 	case h.due <- struct{}{}:
@@ -70,8 +74,8 @@ func (h *hints) committed() {
 	}
 }
 
-// announce announces commits. The channel has the name of the schema, so that journals in
-// one database don't wake each other's readers.
+// announce sends the scheduled notifications until h is closed. The NOTIFY channel is named after
+// the schema, so that journals in one database don't wake each other's readers.
 func (h *hints) announce() {
 	for {
 		select {
@@ -80,13 +84,15 @@ func (h *hints) announce() {
 			return
 		}
 		ctx, cancel := context.WithTimeout(h.ctx, h.cfg.timeout())
-		_, _ = h.pool.Exec(ctx, announceSQL, h.cfg.schema(), h.sender) // readers poll as well
+		// A lost hint is harmless, because readers also poll.
+		_, _ = h.pool.Exec(ctx, announceSQL, h.cfg.schema(), h.sender)
 		cancel()
 		sleep(h.ctx, announceEvery)
 	}
 }
 
-// startListening makes the store listen. Stores without readers need no connection for that.
+// startListening starts to listen for the commits of other processes, if the connection limits
+// allow it. Listening starts on demand, so that a store without subscribers saves a connection.
 func (h *hints) startListening() {
 	if h.cfg.shares().listener > 0 { // otherwise readers poll
 		h.once.Do(func() { close(h.wanted) })
@@ -111,10 +117,12 @@ func (h *hints) listen() {
 	}
 }
 
-// receive listens on a connection of its own until that breaks. It reports whether it has listened, and whether
-// a pooler has prevented that.
+// receive opens a dedicated connection, and forwards its notifications until the connection fails
+// or must be closed. connected reports whether LISTEN succeeded. pooled reports that receive didn't
+// listen because the connection leads to a pooler.
 func (h *hints) receive() (connected, pooled bool) {
-	conn, err := connectLike(h.ctx, h.pool.uncapped, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil }) // keep them for WaitForNotification
+	// Without a handler, pgx queues for WaitForNotification.
+	conn, err := connectLike(h.ctx, h.pool.uncapped, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil })
 	if err != nil {
 		return false, false
 	}

@@ -9,8 +9,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// openHistory is checkOwner for Open. It begins an era only in a new journal, and otherwise leaves that to the first
-// write: the journal may be a copy that still receives the events of its original.
+// openHistory checks the journal's owner during Open, and returns the journal's metadata. If a new
+// range of event positions is needed (see beginEra), openHistory starts it only in a new journal.
+// Otherwise it leaves that to the first write, because the journal may be a replica that is still
+// receiving events from the original.
 func openHistory(ctx context.Context, conn *pgx.Conn, cfg Config) (metadata, error) {
 	s, err := checkOwner(ctx, conn, cfg)
 	if err != nil {
@@ -28,10 +30,12 @@ func openHistory(ctx context.Context, conn *pgx.Conn, cfg Config) (metadata, err
 	return s, nil
 }
 
-// beginEra makes sure that the positions of new events follow all that the journal has ever issued, even
-// in a part of its history that a restore or a failover has lost; see migration 6. On a read-only server
-// it does nothing. The transaction is a single round trip, so a process that freezes holds no lock. An era
-// needs no confirmation by a standby: a promoted standby begins its own.
+// beginEra starts a new era, a fresh range of event positions, if the server may have been
+// restarted, replaced or restored. The new positions exceed all earlier ones, including those of
+// events lost in a restore or failover; see migration 6. On a read-only server it does nothing.
+//
+// The transaction is a single round trip, so a process that freezes holds no lock. No standby needs
+// to confirm it, because a promoted standby begins its own era.
 func beginEra(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	b := &pgx.Batch{}
 	queueBegin(b, cfg)
@@ -40,12 +44,15 @@ func beginEra(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	return conn.SendBatch(ctx, b).Close() // the pool discards a connection that is left in a transaction
 }
 
-// lostSQL finds a transaction without events. A later deletion in the slice of its event may explain that.
+// lostSQL returns the lowest of the transaction positions in $1 whose events have disappeared, or
+// 0. It ignores a position if a recorded deletion in the corresponding slice ($2) may have removed
+// the events deliberately.
 const lostSQL = `SELECT coalesce(min(w.tx), 0) FROM unnest($1::bigint[], $2::int[]) AS w(tx, slice)
 	WHERE CASE WHEN EXISTS (SELECT FROM @event e WHERE e.tx = w.tx OFFSET 0) THEN false
 		ELSE NOT EXISTS (SELECT FROM @deletion d WHERE d.tx >= w.tx AND d.slice = w.slice OFFSET 0) END`
 
-// lost is paging.Source.Lost.
+// lost implements paging.Source.Lost. witnesses are events that a reader has already handled. lost
+// returns the position of the first one that the journal has lost, for example in a failover, or 0.
 func (s *Store) lost(ctx context.Context, witnesses []scan.Witness) (commit uint64, err error) {
 	commits, slices := make([]int64, len(witnesses)), make([]int, len(witnesses))
 	for i, w := range witnesses {
@@ -62,7 +69,9 @@ func (s *Store) lost(ctx context.Context, witnesses []scan.Witness) (commit uint
 	return commit, err
 }
 
-// queueSuperseded tells the trigger that records deletions which ids have a durable state.
+// queueSuperseded adds a statement to b that lists the ids for which writes delete only old
+// versions of a durable state. The trigger that records deletions flags them, so that they aren't
+// reported to readers as missed events.
 func queueSuperseded(b *pgx.Batch, writes []*write) {
 	var ids []string
 	for _, w := range writes {

@@ -10,9 +10,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 )
 
-// Import appends events of any persistence ids in one transaction, so that readers get them in the
-// given order. Each event has its PersistenceID and Epoch, and is checked as by [Store.Append], whose
-// errors Import returns. All events are stored, or none. Package persistence/repair copies journals with it.
+// Import atomically appends events that may belong to different persistence ids. Readers of the
+// journal see them in the given order. Each event must have its PersistenceID and Epoch set. Import
+// makes the same checks and returns the same errors as [Store.Append]. Package persistence/repair
+// uses it to copy journals.
 func (s *Store) Import(ctx context.Context, events []persistence.Event) error {
 	if err := s.importEvents(ctx, events); err != nil {
 		return fmt.Errorf("import: %w", err)
@@ -39,8 +40,8 @@ func (s *Store) importEvents(ctx context.Context, events []persistence.Event) er
 	// As for other writes, the caller's context doesn't interrupt a transaction.
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.timeout())
 	defer cancel()
-	// The store's writers would reorder the events. This one exists for one transaction and needs no claims, so
-	// its id has no row in the database.
+	// The store's writers would reorder the events, so use a temporary writer. It caches no heads,
+	// and therefore needs no row in the writer table.
 	w := &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, rowID: pgtype.UUID{Valid: true}}
 	tx, release, err := w.begin(limited, batch)
 	if err != nil {

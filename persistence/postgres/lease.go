@@ -33,8 +33,9 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	return r, err
 }
 
-// A grant that a failover loses would be granted again, with the same fencing token. So a grant waits for
-// synchronous standbys even if other commits don't.
+// replicateSQL makes a lease update wait for synchronous standbys even if synchronous_commit is
+// "local". If a failover lost the update, the lease could be acquired a second time with the same
+// fencing token.
 const replicateSQL = `SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'local'`
 
 // Swap implements [lease.Store]. It takes one round trip. Of several callers that have

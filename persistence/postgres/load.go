@@ -3,21 +3,25 @@ package postgres
 import "time"
 
 const (
-	// A change of the mode costs each active id a transaction with two round trips, so changes are rare.
+	// splitAfter and mergeAfter are how long the scheduler observes the load before it may switch
+	// to several writers, or back to one. Switches should be rare, because each costs every active
+	// id a transaction with two round trips.
 	splitAfter, mergeAfter = 500 * time.Millisecond, 10 * time.Second
 	// stallAfter is how long a write waits for the shared writer before the dedicated writers take over.
 	stallAfter = 250 * time.Millisecond
-	// If even the fastest commit takes slowCommit, the writer waits for the disk or the network, and commits should overlap.
+	// slowCommit is the commit latency from which parallel writers help. If even the fastest commit
+	// takes this long, the writer is waiting for the disk or the network.
 	slowCommit = 2 * time.Millisecond
-	// minCommits is how many commits it takes to judge a load.
+	// minCommits is the number of commits that the scheduler observes before it evaluates the load.
 	minCommits = 8
 )
 
-// load describes the recent commits.
+// load holds statistics about recent commits, from which the scheduler chooses between one writer
+// and several.
 type load struct {
 	since           time.Time
 	commits, writes int
-	delaying        int           // commits at whose end other writes were waiting
+	delaying        int           // number of commits that finished while other writes were queued
 	busy            time.Duration // sum of the commits' durations
 }
 
@@ -28,8 +32,9 @@ func (l *load) add(writes int, took time.Duration, delaying bool) {
 	}
 }
 
-// sufficient reports whether the load has enough commits to be judged. Before a split only busy time counts, because the
-// first commits of a new connection are slow on any server.
+// sufficient reports whether l covers enough commits and time to choose the number of writers.
+// split is true if several writers are in use. With one writer, only the time spent committing
+// counts, because the first commits of a new connection are slow on any server.
 func (l load) sufficient(split bool, now time.Time) bool {
 	if split {
 		return l.commits >= minCommits && now.Sub(l.since) >= mergeAfter
@@ -37,7 +42,9 @@ func (l load) sufficient(split bool, now time.Time) bool {
 	return l.commits >= minCommits && l.busy >= splitAfter
 }
 
-// needsSplit reports whether a load is for several writers, given whether several have carried it.
+// needsSplit reports whether the load calls for several writers. fastest is the duration of the
+// fastest recent commit. split is true if several writers are already in use, in which case lower
+// thresholds apply.
 func (l load) needsSplit(split bool, fastest time.Duration, batchMax int) bool {
 	if split {
 		return fastest >= slowCommit/2 || l.writes >= l.commits*batchMax/16
@@ -46,7 +53,7 @@ func (l load) needsSplit(split bool, fastest time.Duration, batchMax int) bool {
 	return 2*l.delaying >= l.commits && (full || fastest >= slowCommit)
 }
 
-// minWindowed is the shortest duration of the last minute or two.
+// minWindowed tracks the minimum of the durations that were added in the last one to two minutes.
 type minWindowed struct {
 	since           time.Time
 	recent, earlier time.Duration

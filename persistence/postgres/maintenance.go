@@ -11,21 +11,24 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// The server's idle timeout runs only between round trips. A node that vanishes while it sends the
-// statements of one round trip would keep its locks, and hold back all projections, until TCP gives
-// up. So the other nodes end its session. A user may end the sessions of the same user.
+// endStalledSQL terminates Troupe sessions that hold a write lock on the event table and have been
+// waiting for their client for longer than $1. The server's idle timeout applies only between round
+// trips. A node that vanishes in the middle of one would otherwise keep its locks, and hold back
+// all projections, until TCP times out. A database user needs no privilege to terminate its own
+// sessions.
 const endStalledSQL = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity a
 	WHERE datname = current_database() AND usename = current_user
 	AND (application_name = current_setting('application_name') OR ` + holdsSessionLockSQL + `)
 	AND state = 'active' AND wait_event IN ('ClientRead', 'ClientWrite') AND state_change < now() - $1::interval
 	AND EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND relation = '@event'::regclass AND mode = 'RowExclusiveLock')`
 
-// The server can't see the clients of a pooler. So a store behind one shows that it is open with a
-// heartbeat: a row in the table writer that no server's start time matches, and that permits no append.
-// So does a store that may lose its session locks; see mayLoseSessionLocks.
+// Heartbeats let a repair detect open stores that it can't recognise by their connections: stores
+// behind a pooler, and those for which mayLoseSessionLocks is true. A heartbeat is a periodically
+// updated row in the writer table. Its server column is '-infinity', which matches no server's
+// start time, so the row permits no appends.
 const (
-	heartbeatSQL = `INSERT INTO @writer (id, server) VALUES ($1, '-infinity') ON CONFLICT (id) DO UPDATE SET since = now()`
-	farewellSQL  = `DELETE FROM @writer WHERE id = $1`
+	heartbeatSQL       = `INSERT INTO @writer (id, server) VALUES ($1, '-infinity') ON CONFLICT (id) DO UPDATE SET since = now()`
+	removeHeartbeatSQL = `DELETE FROM @writer WHERE id = $1`
 	// heartbeatsSQL counts the stores whose last heartbeat is younger than $1.
 	heartbeatsSQL = `SELECT count(*) FROM @writer WHERE server = '-infinity' AND since > now() - $1::interval`
 
@@ -33,20 +36,25 @@ const (
 	heartbeatMaxAge = 3 * heartbeatEvery
 )
 
-// maintenance does the periodic work of a store. It ignores errors: the next period is the retry.
+// maintenance runs a store's periodic background tasks, such as heartbeats. It ignores errors,
+// because each task runs again in the next period.
 type maintenance struct {
 	cfg              Config
 	readers, writing *connPool
-	heartbeat        pgtype.UUID // null: the store writes none
+	heartbeat        pgtype.UUID // id of the store's heartbeat row; null if it writes no heartbeats
 
-	working sync.Mutex // held during a statement, so that own is exact
-	own     int64      // how many connections the maintenance has acquired
+	// working is held during each maintenance statement, so that the count of maintenance's own
+	// connection uses stays consistent with the pools' counters.
+	working sync.Mutex
+	own     int64 // number of times that maintenance tasks acquired a connection
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
 
-// startMaintenance starts the periodic work. ctx limits the first heartbeat, for which it waits.
+// startMaintenance starts the store's periodic tasks. pooled specifies whether the store connects
+// through a pooler. If heartbeats are needed, it writes the first one before it returns; ctx
+// applies only to that write.
 func startMaintenance(ctx context.Context, cfg Config, readers, writing *connPool, pooled bool) *maintenance {
 	u := &maintenance{cfg: cfg, readers: readers, writing: writing}
 	running, stop := context.WithCancel(context.Background())
@@ -73,8 +81,9 @@ func startMaintenance(ctx context.Context, cfg Config, readers, writing *connPoo
 // idleTimeDefault is the driver's default for MaxConnIdleTime.
 const idleTimeDefault = 30 * time.Minute
 
-// mayLoseSessionLocks reports whether an open store may be without the locks of inspectSQL: its pool closes connections early,
-// or the program has hooks that can close a connection or reset it, as with DISCARD ALL.
+// mayLoseSessionLocks reports whether a store could lose the advisory locks that show other
+// processes that it is open (see inspectSQL). That can happen if its pool closes connections early,
+// or if the user's hooks close or reset connections, for example with DISCARD ALL.
 func mayLoseSessionLocks(cfg Config, pool *pgxpool.Config) bool {
 	closesEarly := pool.MaxConnIdleTime < idleTimeDefault || pool.MaxConnLifetime > 0 && pool.MaxConnLifetime < idleTimeDefault
 	return closesEarly || cfg.custom != nil && hasReuseHooks(cfg.custom)
@@ -99,7 +108,9 @@ func (u *maintenance) uses() int64 {
 	return u.readers.Stat().AcquireCount() + u.writing.Stat().AcquireCount() - u.own
 }
 
-// run calls a statement, which acquires one connection. A failure may count as a use, and so causes a retry.
+// run calls statement, which must acquire exactly one connection, and excludes that from the
+// activity that [maintenance.uses] counts. A failed statement isn't excluded, so it may be retried
+// even if the store is idle.
 func (u *maintenance) run(statement func() error) {
 	u.working.Lock()
 	defer u.working.Unlock()
@@ -108,7 +119,8 @@ func (u *maintenance) run(statement func() error) {
 	}
 }
 
-// every calls f periodically until ctx ends, each time with the limit Config.Timeout.
+// every starts a goroutine that calls f once per period until ctx is done. Each call's context
+// expires after Config.Timeout.
 func (u *maintenance) every(ctx context.Context, period time.Duration, f func(ctx context.Context)) {
 	u.running.Go(func() {
 		ticks := time.NewTicker(period)
@@ -126,7 +138,7 @@ func (u *maintenance) every(ctx context.Context, period time.Duration, f func(ct
 	})
 }
 
-// write runs a statement on the row of the heartbeat.
+// write executes sql with the id of the store's heartbeat row as its parameter.
 func (u *maintenance) write(ctx context.Context, sql string) {
 	u.run(func() error {
 		return commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
@@ -142,6 +154,6 @@ func (u *maintenance) close() {
 	if u.heartbeat.Valid {
 		ctx, cancel := context.WithTimeout(context.Background(), u.cfg.timeout())
 		defer cancel()
-		u.write(ctx, farewellSQL)
+		u.write(ctx, removeHeartbeatSQL)
 	}
 }

@@ -16,16 +16,16 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
 
-// SchemaError says that the version of the tables isn't the one that this program needs.
+// SchemaError is returned if the version of the database tables doesn't match this program.
 type SchemaError struct {
-	// Schema is the schema of the tables.
+	// Schema is the name of the PostgreSQL schema that contains the tables.
 	Schema string
 	// Have is the version of the tables, 0 if there are none; Want is the version that this
 	// program needs. They are equal if the tables only need a repair.
 	Have, Want int
 }
 
-// Error also says what to do.
+// Error describes the mismatch and how to resolve it.
 func (e *SchemaError) Error() string {
 	if e.Have > e.Want {
 		return fmt.Sprintf("the tables of schema %s have version %d, this program knows versions up to %d: start a program that is at least as new as the one that finalized them",
@@ -52,10 +52,11 @@ func (s *Store) PendingContractions(ctx context.Context) (names []string, err er
 	return names, nil
 }
 
-// Finalize applies the pending contract migrations, which remove what only earlier releases need. Call it
-// once every process runs this release and no rollback is planned: processes of earlier releases that still
-// run then fail, and can't open the journal again. Finalize is idempotent. It blocks for [Config.Timeout] at
-// most. With [Config.ManualMigration], run the SQL of [Finalization] instead.
+// Finalize applies the pending contract migrations, which remove the parts of the schema that only
+// earlier releases need. Call it once every process runs this release and no rollback is planned:
+// afterwards, running processes of earlier releases fail, and can't open the journal again.
+// Finalize is idempotent, and blocks for at most [Config.Timeout]. With [Config.ManualMigration],
+// run the SQL of [Finalization] instead.
 func (s *Store) Finalize(ctx context.Context) error {
 	if err := s.onSchema(ctx, s.migrator.finalize); err != nil {
 		return fmt.Errorf("finalize schema %s: %w", s.cfg.schema(), err)
@@ -63,7 +64,8 @@ func (s *Store) Finalize(ctx context.Context) error {
 	return nil
 }
 
-// onSchema runs f on a connection of its own, so that waiting for a lock takes no connection from the pools.
+// onSchema runs the schema operation f on a separate connection, so that it doesn't occupy a
+// reader's or writer's connection while it waits for a lock.
 func (s *Store) onSchema(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
@@ -91,9 +93,10 @@ func explainMigration(err error) error {
 	return explain(err)
 }
 
-// While a migration waits for the lock of a table, all later statements on that table wait behind it. So
-// the first attempt gives up before an append does. The last ones outlast the server's default
-// deadlock_timeout, after which the server cancels an autovacuum that is in the way.
+// These constants bound how long one attempt of a migration waits for a table lock; the wait
+// doubles with each attempt. All later statements on the table queue behind the migration, so
+// minLockWait is shorter than an append's lock timeout. maxLockWait exceeds the server's default
+// deadlock_timeout, after which the server cancels an autovacuum that holds the lock.
 const (
 	minLockWait = 50 * time.Millisecond
 	maxLockWait = 1500 * time.Millisecond
@@ -112,7 +115,8 @@ func newMigrator(cfg Config, files fs.FS) (migrator, error) {
 	return migrator{cfg, scripts}, err
 }
 
-// schemaState is what a schema has recorded, and the names of the repairs that it needs.
+// schemaState holds the migrations that a schema records as applied, and the names of the repairs
+// that it needs.
 type schemaState struct {
 	migration.State
 	repairs []string
@@ -152,7 +156,8 @@ func (m migrator) state(ctx context.Context, conn *pgx.Conn) (st schemaState, er
 	return st, nil
 }
 
-// mismatch returns what keeps this program from using the schema as it is, or nil.
+// mismatch returns a [*SchemaError], possibly wrapped, if the schema described by st needs a
+// migration or a repair before this program can use it.
 func (m migrator) mismatch(st schemaState) error {
 	e := &SchemaError{Schema: m.cfg.schema()}
 	missing := false
@@ -175,7 +180,8 @@ func (m migrator) mismatch(st schemaState) error {
 	return nil
 }
 
-// migrate creates, repairs or expands the tables, or only checks them.
+// migrate creates, repairs or expands the tables as needed. With ManualMigration, or if the user
+// lacks the privileges, it only checks that they are usable.
 func (m migrator) migrate(ctx context.Context, conn *pgx.Conn) error {
 	st, err := m.state(ctx, conn)
 	if err != nil {
@@ -197,8 +203,8 @@ func (m migrator) migrate(ctx context.Context, conn *pgx.Conn) error {
 	return permanentError{mismatch}
 }
 
-// upgrade applies what the schema lacks. Each expansion has its own transaction, so that few tables are
-// locked at a time.
+// upgrade applies the pending base migrations, repairs and expand migrations. Each expand migration
+// has its own transaction, so that few tables are locked at a time.
 func (m migrator) upgrade(ctx context.Context, conn *pgx.Conn, st schemaState) error {
 	if m.breaksOlder(st) {
 		if err := m.awaitOlder(ctx, conn); err != nil {
@@ -233,7 +239,8 @@ func (m migrator) finalize(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// apply applies scripts, and verifies the result: another build may have been faster.
+// apply runs each script in its own transaction. It then verifies the schema again, because a
+// different build of the program may have migrated it first.
 func (m migrator) apply(ctx context.Context, conn *pgx.Conn, scripts []migration.Script) error {
 	for _, s := range scripts {
 		if err := m.run(ctx, conn, "migration "+s.Name, scriptStep(s)); err != nil {
@@ -283,7 +290,7 @@ func (m migrator) timeLeft(ctx context.Context) time.Duration {
 	return m.cfg.timeout()
 }
 
-// sleep reports whether d has passed before ctx ended.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -12,21 +12,25 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// breakingVersion is the base migration after which running processes of earlier releases can neither read
-// nor write. They can't be kept working, because their appends ignore the claims of writers.
+// breakingVersion is the number of the base migration after which running processes of earlier
+// releases can neither read nor write. They must be locked out, because their appends wouldn't
+// invalidate the heads that newer writers have cached.
 const breakingVersion = 5
 
-// olderWait is how long Open waits for the connections of other processes to close.
+// olderWait is how long Open waits for other processes to disconnect before it gives up on a
+// migration that would break them.
 const olderWait = 2 * time.Second
 
-// breaksOlder reports whether an upgrade of the schema makes the processes fail that use it now.
+// breaksOlder reports whether upgrading the schema from st would break running processes of an
+// earlier release.
 func (m migrator) breaksOlder(st schemaState) bool {
 	return st.Version > 0 && st.Version < breakingVersion || slices.Contains(st.repairs, eventOrderRepair)
 }
 
-// awaitOlder holds a breaking upgrade back. It returns nil once no other process is connected under the
-// same application_name, or another process has upgraded the schema. Processes that wait here have another
-// application_name meanwhile, so that they don't hold each other back.
+// awaitOlder delays an upgrade that would break running processes of an earlier release. It returns
+// nil once no other process is connected with the same application_name, or another process has
+// upgraded the schema. It normally fails after olderWait. While it waits, it changes its own
+// application_name, so that waiting processes don't count each other.
 func (m migrator) awaitOlder(ctx context.Context, conn *pgx.Conn) (err error) {
 	const renameSQL = "SELECT set_config('application_name', $1, false)"
 	name := conn.PgConn().ParameterStatus("application_name")

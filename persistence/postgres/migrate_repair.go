@@ -1,7 +1,7 @@
 package postgres
 
-// schemaRepairs returns the steps for schemas that differ from what their version says. Each step
-// inspects the catalog, because such schemas have no checksums that would show the difference.
+// schemaRepairs returns the steps that fix schemas whose contents don't match their recorded
+// version. Each step detects its defect in the system catalog, because no checksum reveals it.
 func schemaRepairs() []step {
 	return []step{
 		{eventOrderRepair, lacksEventOrderSQL, addEventOrderSQL},
@@ -10,8 +10,9 @@ func schemaRepairs() []step {
 	}
 }
 
-// The first text of migration 1 had no order of events across persistence ids. The repair puts all
-// stored events into transaction 1, ordered by time, and within a persistence id by sequence number.
+// This repair is for schemas created by an early revision of migration 1, which didn't order events
+// across persistence ids. It assigns all stored events to transaction 1, ordered by time, and
+// within a persistence id by sequence number.
 const (
 	eventOrderRepair   = "repair: the events have no order"
 	lacksEventOrderSQL = `EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('@event_slice'))
@@ -28,7 +29,8 @@ ALTER TABLE @journal ADD COLUMN shift bigint NOT NULL DEFAULT 0;
 `
 )
 
-// The first text of migration 5 lacked the function dismiss.
+// This repair adds the database function dismiss, which an early revision of migration 5 didn't
+// create.
 const (
 	lacksDismissSQL = `(SELECT max(version) FROM @migration) = 5 AND to_regprocedure('@dismiss(uuid[])') IS NULL`
 	addDismissSQL   = `CREATE FUNCTION @dismiss(former uuid[]) RETURNS void LANGUAGE sql SET lock_timeout = '100ms'
@@ -38,8 +40,9 @@ $$;
 `
 )
 
-// ALTER SCHEMA RENAME leaves the former name in the bodies of functions. The function append shows which
-// name that was. The name is replaced only before tables and functions: settings begin with "troupe." too.
+// This repair is for renamed schemas: ALTER SCHEMA RENAME leaves the old name in function bodies.
+// It finds the old name in the body of the function append. It replaces that name only where it
+// qualifies a table or function, because the names of settings also begin with "troupe.".
 const (
 	formerNameSQL = `SELECT former, n.oid, nspname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace,
 		substring(prosrc FROM 'LOCK TABLE "?(\w+)"?\.event ') AS former

@@ -9,19 +9,20 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
 
-// migrations has the scripts. In them, @ before the name of a table or function stands for the schema.
-// Never edit one; CONTRIBUTING.md says how to add one.
+// migrations holds the migration scripts. In a script, @ before the name of a table or function is
+// a placeholder for the schema. Never edit a script; CONTRIBUTING.md explains how to add one.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
 
-// Migrations returns the SQL that upgrades the tables of a schema from a version to the one
-// of this program, in one transaction; version 0 is a schema without tables. [Open] runs
-// the same steps unless [Config.ManualMigration] is set.
+// Migrations returns SQL that upgrades the tables in schema to this program's version, in one
+// transaction. from is their current version, or 0 if there are no tables. [Open] runs the same
+// steps unless [Config.ManualMigration] is set.
 //
-// The SQL is idempotent: it skips what the schema has had, so version 0 suits every schema. From
-// version 5 on, processes of earlier releases keep working; see [Finalization]. The SQL fails, and
-// changes nothing, if it has to wait 1.5 s for the lock of a table. Run it again then.
+// The SQL skips migrations that are already applied, so it is idempotent, and it is always safe to
+// pass 0. If the schema has version 5 or later, processes of earlier releases keep working; see
+// [Finalization]. If the SQL has to wait 1.5 s for a table lock, it fails without changing
+// anything, and you should run it again.
 func Migrations(schema string, from int) (string, error) {
 	m, err := newMigrator(Config{Schema: schema}, migrations)
 	if err != nil {
@@ -40,11 +41,12 @@ func Finalization(schema string) (string, error) {
 	return m.finalizeSQL(), nil
 }
 
-// qualify adds the schema to the names of tables.
+// qualify replaces each @ in sql with the name of schema and a dot.
 func qualify(sql, schema string) string { return strings.ReplaceAll(sql, "@", identifier(schema)+".") }
 
-// identifier quotes the name of a schema, which may be a reserved word such as "order". The name has
-// nothing to escape, see [Config.Validate].
+// identifier returns schema as an SQL identifier. It quotes every name except the default, because
+// the name may be a reserved word such as "order". [Config.Validate] ensures that no character
+// needs escaping.
 func identifier(schema string) string {
 	if schema == (Config{}).schema() {
 		return schema
@@ -56,11 +58,11 @@ func identifier(schema string) string {
 // migration lock, so that a step can be sent any number of times.
 type step struct {
 	name   string
-	needed string // a boolean expression
+	needed string // SQL condition that is true if the step still has to run
 	sql    string
 }
 
-// scriptStep applies a script and records it.
+// scriptStep returns a step that runs the migration s and records it as applied.
 func scriptStep(s migration.Script) step {
 	sql := s.SQL + "\n" + recordSQL(s)
 	if s.Kind != migration.Expand {
@@ -69,7 +71,8 @@ func scriptStep(s migration.Script) step {
 	return step{s.Name, "NOT " + appliedSQL(s), sql}
 }
 
-// appliedSQL is [migration.State.Applied] as an expression.
+// appliedSQL returns an SQL condition that is true if s has been applied. It mirrors
+// [migration.State.Applied].
 func appliedSQL(s migration.Script) string {
 	if s.Kind == migration.Expand {
 		return fmt.Sprintf("EXISTS (SELECT FROM @migration_checksum WHERE version = %d)", s.Version)
@@ -90,7 +93,8 @@ CREATE TABLE @migration_checksum (version integer PRIMARY KEY, name text NOT NUL
 GRANT SELECT ON @migration_checksum TO PUBLIC;
 `
 
-// baseSteps bring a schema from a version to the state that the last base script leaves, with checksums.
+// baseSteps returns the steps that create the schema if necessary, apply the base migrations with
+// versions above from, run the repairs, and record missing checksums.
 func (m migrator) baseSteps(from int) []step {
 	schema := m.cfg.schema()
 	steps := []step{
@@ -115,7 +119,8 @@ func (m migrator) baseSteps(from int) []step {
 		fmt.Sprintf("(SELECT count(*) FROM @migration_checksum WHERE version <= %d) < %[1]d", base), records})
 }
 
-// requireSteps fail unless the schema has had the scripts up to a version, contractions aside.
+// requireSteps returns a step that aborts the transaction unless all migrations up to version have
+// been applied, not counting contract migrations. It returns nil for version 0.
 func (m migrator) requireSteps(version int) []step {
 	var applied []string
 	for _, s := range m.scripts[:version] {
@@ -131,7 +136,8 @@ func (m migrator) requireSteps(version int) []step {
 		m.cfg.schema(), version)}}
 }
 
-// scriptSteps returns the steps of the scripts of a kind after a version.
+// scriptSteps returns a step for each migration of the given kind whose version is greater than
+// from.
 func (m migrator) scriptSteps(kind migration.Kind, from int) []step {
 	var steps []step
 	for _, s := range m.scripts[from:] {
@@ -153,8 +159,8 @@ func (m migrator) finalizeSQL() string {
 	return m.transactionSQL(append(m.baseSteps(len(m.scripts)), m.scriptSteps(migration.Contract, 0)...), maxLockWait, 0)
 }
 
-// transactionSQL returns a transaction of steps. A statement waits for the lock of a table for lockWait,
-// and runs for limit, where 0 leaves the server's limit.
+// transactionSQL returns SQL that runs steps in one transaction. lockWait is the timeout for table
+// locks, and limit the statement timeout. A limit of 0 keeps the server's setting.
 func (m migrator) transactionSQL(steps []step, lockWait, limit time.Duration) string {
 	var b strings.Builder
 	b.WriteString("BEGIN;\nSET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n") // each step has to see the latest commits

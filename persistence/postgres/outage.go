@@ -10,24 +10,27 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// connectionError is the failure of a connection to the database. pgx reports a connection that was cut as a bare
-// io.ErrUnexpectedEOF, which also stands for input that is too short, so only the connection can tell the two apart.
+// connectionError marks an error as the failure of a database connection. pgx reports a broken
+// connection as a bare io.ErrUnexpectedEOF, which callers couldn't distinguish from truncated
+// input, so the error is marked where the connection is read or written.
 type connectionError struct{ error }
 
 func (e connectionError) Unwrap() error { return e.error }
 
-// DatabaseUnavailable makes feeds, projections, sagas and troupe.Statuses take the error for an outage.
+// DatabaseUnavailable is a marker method. It makes feeds, projections, sagas and troupe.Statuses
+// treat the error as a database outage.
 func (connectionError) DatabaseUnavailable() {}
 
-// ofConnecting marks a failure to connect, unless ctx has ended.
-func ofConnecting(ctx context.Context, err error) error {
+// markConnectError wraps a failure to connect in a connectionError, unless ctx is done.
+func markConnectError(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil {
 		return connectionError{err}
 	}
 	return err
 }
 
-// markingFrontend makes a frontend mark the failures of an open connection. It sees the bytes after TLS has decrypted them.
+// markingFrontend wraps build so that the read and write errors of a connection become
+// connectionErrors. The wrapper sits above the TLS layer.
 func markingFrontend(build pgconn.BuildFrontendFunc) pgconn.BuildFrontendFunc {
 	if build == nil {
 		build = pgproto3.NewFrontend
@@ -45,20 +48,21 @@ type markingStream struct {
 
 func (s markingStream) Read(b []byte) (int, error) {
 	n, err := s.r.Read(b)
-	return n, ofConnection(err)
+	return n, markIOError(err)
 }
 
 func (s markingStream) Write(b []byte) (int, error) {
 	n, err := s.w.Write(b)
-	return n, ofConnection(err)
+	return n, markIOError(err)
 }
 
-// ofConnection marks the error of a read or a write, unless it is a timeout, with which pgx ends a call whose context has ended.
-func ofConnection(err error) error {
+// markIOError wraps a read or write error in a connectionError. It leaves timeouts unchanged,
+// because pgx uses them to interrupt a call whose context is done.
+func markIOError(err error) error {
 	if network, ok := errors.AsType[net.Error](err); err == nil || ok && network.Timeout() {
 		return err
 	}
-	if err == io.EOF { // as pgx reports it
+	if err == io.EOF { // pgx makes the same conversion for unwrapped errors
 		err = io.ErrUnexpectedEOF
 	}
 	return connectionError{err}

@@ -14,13 +14,14 @@ import (
 
 type commandTag = pgconn.CommandTag
 
-// metadata is the journal's record about itself.
+// metadata holds the single row of the journal table, and the server's start time.
 type metadata struct {
 	id, owner string
-	// shift is added to the server's transaction numbers. Each era has its own, see beginEra.
+	// shift is added to a PostgreSQL transaction id to form the position of the transaction's
+	// events. beginEra changes it after a restart, failover or restore.
 	shift int64
-	// started is when the server started. Since then its transaction numbers have only
-	// grown. Zero: the first write must begin an era.
+	// started is the server's start time. While it stays the same, transaction ids can't have gone
+	// backwards. The zero value forces the first write to call beginEra.
 	started time.Time
 }
 
@@ -31,8 +32,8 @@ func scanMetadata(row pgx.Row) (s metadata, err error) {
 	return s, err
 }
 
-// check returns an error unless the caller may write to the journal, which had this id when
-// it was opened.
+// check returns an error unless cfg.Owner may write to the journal, and the journal hasn't been
+// replaced. id is the journal's id at the time of Open.
 func (s metadata) check(id string, cfg Config) error {
 	if s.id != id {
 		return fmt.Errorf("%w: another journal is in its place; stop all processes that use it and start them again", persistence.ErrUnavailable)
@@ -40,7 +41,9 @@ func (s metadata) check(id string, cfg Config) error {
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// checkOwner makes cfg.Owner the owner, if that is allowed. It returns the journal's record about itself.
+// checkOwner returns the journal's metadata. If cfg.Owner is set, checkOwner records it as the
+// owner of a journal that has none or belongs to cfg.TakeOverFrom, and fails if the journal belongs
+// to someone else.
 func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, err error) {
 	look := func(tx pgx.Tx) (ready bool, err error) {
 		s, err = scanMetadata(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
@@ -50,9 +53,9 @@ func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, er
 		if ready, err := look(tx); ready || err != nil {
 			return err
 		}
-		// Every transaction that writes locks heads or the row of its writer before it reads the
-		// journal's record. So this waits for those that have begun, and later ones see the changes
-		// made here.
+		// Every writing transaction locks heads or its writer's row before it reads the metadata.
+		// The next two statements therefore wait for the writes in progress, and later writes see
+		// the new owner.
 		if _, err := tx.Exec(ctx, qualify("LOCK TABLE @head IN EXCLUSIVE MODE", cfg.schema())); err != nil {
 			return err
 		}

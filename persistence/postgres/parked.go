@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 )
 
-// parked is a request that waits for a lock.
+// parked is a write request that is set aside because its persistence id is busy in another
+// transaction or writer. It is retried up to the deadline until.
 type parked struct {
 	*request
 	until time.Time
@@ -21,7 +22,8 @@ const lockRetry = 20 * time.Millisecond
 
 var errLocked = fmt.Errorf("%w: %s", persistence.ErrUnavailable, advice[lockNotAvailable])
 
-// park gives back requests that were taken, of which nothing is stored, and retries them later.
+// park sets the requests in live aside, to be retried until deadline. The writer must have taken
+// them, and stored nothing for them. Their callers can cancel them again while they are parked.
 func (w *writer) park(live []*request, deadline time.Time) {
 	for _, r := range live {
 		r.Release()
@@ -29,7 +31,8 @@ func (w *writer) park(live []*request, deadline time.Time) {
 	}
 }
 
-// parkBlocked parks the requests for some ids, and returns the rest of the batch.
+// parkBlocked sets aside the requests whose persistence ids are in blocked, and returns the rest of
+// batch.
 func (w *writer) parkBlocked(batch []*request, blocked map[string]bool) []*request {
 	return slices.DeleteFunc(batch, func(r *request) bool {
 		if blocked[r.Write.id] {
@@ -39,7 +42,7 @@ func (w *writer) parkBlocked(batch []*request, blocked map[string]bool) []*reque
 	})
 }
 
-// drainParked returns when no request is parked any more.
+// drainParked retries the parked requests until each has completed, timed out or been cancelled.
 func (w *writer) drainParked() {
 	for w.unpark(nil); len(w.parked) > 0; w.unpark(nil) {
 		time.Sleep(lockRetry)
@@ -56,7 +59,7 @@ func (w *writer) unpark(blocked map[string]bool) {
 	for _, p := range was {
 		switch {
 		case !p.Wanted():
-			p.Take() // answers a caller that is to be called back
+			p.Take() // reports the cancellation to the callback of a Submit
 		case now.After(p.until):
 			if p.Take() {
 				p.Answer(errLocked)
@@ -83,5 +86,5 @@ func (w *writer) unpark(blocked map[string]bool) {
 	}
 }
 
-// blocked reports whether err says that another transaction keeps a row locked.
+// blocked reports whether err means that another transaction holds a lock that the write needs.
 func blocked(err error) bool { return code(err) == lockNotAvailable || errors.Is(err, errLocked) }

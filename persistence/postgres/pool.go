@@ -11,34 +11,40 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// priority decides which pool of a node gets the last connections of a full server.
+// priority ranks the pools of a node. When the server is at its connection limit, pools of lower
+// priority give up connections to those of higher priority.
 type priority int
 
 const (
-	unusedPriority priority = iota // of a runtime pool before its first use
+	unusedPriority priority = iota // priority of a runtime pool that hasn't been used yet
 	applicationPriority
 	runtimePriority
 	journalPriority
 )
 
-// capFor is how long a cap lasts. It exceeds blockFor, so that a starving pool retries before the other pools grow again.
+// capFor is how long a temporary limit on a pool's size lasts. It exceeds blockFor, so that a pool
+// without connections retries before the other pools can grow again.
 const capFor = 1500 * time.Millisecond
 
-// coordinator is what a pool needs of its group.
-type coordinator interface {
-	// reserve precedes each new connection of the application.
+// poolArbiter is the interface through which a pool calls its [poolGroup].
+type poolArbiter interface {
+	// reserve is called before the application's pool opens a connection, to let Troupe's pools
+	// connect first.
 	reserve(ctx context.Context)
-	// refused follows each connection that a full server has refused.
+	// refused is called each time that the server rejects a connection of p because of a connection
+	// limit.
 	refused(p *connPool)
 }
 
 // connPool is a pool whose size can be capped temporarily. A connection above the cap is closed between two uses.
 type connPool struct {
 	*pgxpool.Pool
-	group    coordinator
+	group    poolArbiter
 	purpose  priority
-	borrowed bool            // the program's own pool, which lacks the hooks
-	uncapped *pgxpool.Config // for connections outside of the pool; nil if borrowed
+	borrowed bool // the user supplied the pool, so it lacks the store's hooks
+	// uncapped is the pool's configuration without the hooks that limit its size, for opening
+	// separate connections. It is nil for a user-supplied pool.
+	uncapped *pgxpool.Config
 
 	used       atomic.Bool
 	suspending atomic.Bool
@@ -47,12 +53,13 @@ type connPool struct {
 	conns       map[*pgx.Conn]bool
 	ceiling     int
 	cappedUntil time.Time
-	// The refusals since the pool has lost its last connection.
+	// firstRefusal and lastRefusal delimit the current series of refused connection attempts,
+	// during which the pool has had no connection.
 	firstRefusal, lastRefusal time.Time
 }
 
-// newPool returns a pool that doesn't connect yet. base comes from poolConfig.
-func newPool(base *pgxpool.Config, group coordinator, purpose priority) (p *connPool, err error) {
+// newPool creates a pool without opening any connection. base must be a result of poolConfig.
+func newPool(base *pgxpool.Config, group poolArbiter, purpose priority) (p *connPool, err error) {
 	p = &connPool{group: group, purpose: purpose, uncapped: base, conns: map[*pgx.Conn]bool{}}
 	c := base.Copy()
 	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
@@ -115,7 +122,8 @@ func (p *connPool) size() int {
 	return len(p.conns)
 }
 
-// noteRefusal returns for how long the pool has been trying to get a first connection.
+// noteRefusal records that the server refused a connection. It returns how long the pool has been
+// trying to connect without having any connection, or 0 if it has one.
 func (p *connPool) noteRefusal() (starved time.Duration) {
 	if p.size() > 0 {
 		return 0
@@ -144,7 +152,8 @@ func (p *connPool) admit(ctx context.Context) error {
 	return nil
 }
 
-// admitBorrowed precedes each use of a borrowed pool, and takes the place of the hook that calls admit.
+// admitBorrowed returns nil if a connection may be acquired from a user-supplied pool. It must be
+// called before each use, because that pool has no BeforeConnect hook that calls admit.
 func (p *connPool) admitBorrowed(ctx context.Context) error {
 	stat := p.Stat()
 	if p.exceedsCap(int(stat.AcquiredConns()+stat.ConstructingConns()) + 1) {
@@ -162,7 +171,9 @@ func (p *connPool) exceedsCap(size int) bool {
 	return size > p.ceiling && time.Now().Before(p.cappedUntil)
 }
 
-// evict reports whether conn is above the cap. The pool then stops counting conn, and leaves its place free for capFor.
+// evict reports whether conn must be closed because the pool exceeds its temporary size limit. If
+// so, it stops counting conn and renews the limit for capFor, so that another pool has time to
+// connect.
 func (p *connPool) evict(conn *pgx.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -174,7 +185,8 @@ func (p *connPool) evict(conn *pgx.Conn) bool {
 	return true
 }
 
-// capAt caps the pool, unless a lower cap is in force, and closes the idle connections above the cap.
+// capAt limits the pool to ceiling connections for the duration capFor, unless a lower limit is in
+// force. It closes the idle connections above the limit.
 func (p *connPool) capAt(ctx context.Context, ceiling int) {
 	p.mu.Lock()
 	if now := time.Now(); ceiling <= p.ceiling || now.After(p.cappedUntil) {
@@ -193,8 +205,10 @@ func (p *connPool) capAt(ctx context.Context, ceiling int) {
 	}
 }
 
-// suspend enforces a cap of zero on a borrowed pool, which the program may use directly. It closes each connection that
-// it can acquire, and keeps the slot until the cap ends, so that the program's callers wait instead of reconnecting.
+// suspend keeps a user-supplied pool without connections while its size is limited to zero. The
+// program may use that pool directly, bypassing the limit. So suspend acquires and closes each
+// connection, and doesn't release it until the limit expires; the program's callers then wait
+// instead of reconnecting.
 func (p *connPool) suspend(ctx context.Context) {
 	if p.suspending.Swap(true) {
 		return
@@ -213,7 +227,8 @@ func (p *connPool) suspend(ctx context.Context) {
 	}
 }
 
-// ensureConnected gives the pool a working connection, unless all of its connections are in use.
+// ensureConnected verifies that the pool has a working connection, and opens one if necessary. It
+// does nothing if the pool has connections and all are in use.
 func (p *connPool) ensureConnected(ctx context.Context) error {
 	if p.size() > 0 && p.Stat().IdleConns() == 0 {
 		return nil
@@ -227,20 +242,23 @@ func (p *connPool) ensureConnected(ctx context.Context) error {
 }
 
 const (
-	// blockFor is how long a pool is smaller by one connection after the server has refused that connection.
+	// blockFor is how long a pool leaves a slot unused after the server has refused a connection.
 	blockFor = time.Second
-	// blockStarvedFor is blockFor for a pool without connections, which must be the first to find a free place.
+	// blockStarvedFor replaces blockFor for a pool that has no connections. It is shorter, so that
+	// this pool is the first to connect when the server has free capacity.
 	blockStarvedFor = 250 * time.Millisecond
 	fullPause       = 20 * time.Millisecond
 )
 
-// blocking marks the context with which blockSlot acquires a connection.
+// blocking is a context key. It marks an Acquire by blockSlot, which should occupy a slot of the
+// pool without connecting.
 type blocking struct{}
 
 var errBlocked = errors.New("the pool doesn't grow at present")
 
-// blockSlot occupies the room for one new connection, so that callers queue in order instead of asking the server again.
-// It returns when the pool is closed.
+// blockSlot occupies one free slot of the pool for up to blockFor, without connecting. Callers then
+// queue for the existing connections instead of trying the full server again. It returns early if
+// the pool is closed.
 func (p *connPool) blockSlot() {
 	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), blocking{}, true), 2*blockFor)
 	defer cancel()
@@ -249,7 +267,8 @@ func (p *connPool) blockSlot() {
 	}
 }
 
-// holdSlot takes the place of connecting for blockSlot.
+// holdSlot runs instead of a connection attempt when blockSlot acquires a slot. It sleeps to keep
+// the slot occupied, and then returns errBlocked.
 func (p *connPool) holdSlot(ctx context.Context) error {
 	sleep(ctx, blockStarvedFor)
 	if p.size() > 0 {

@@ -12,34 +12,42 @@ import (
 )
 
 const (
-	// reclaimAfter is how long a pool starves before the others shrink to one connection. An earlier refusal may be due to
-	// the pool's own attempts, which run in parallel.
+	// reclaimAfter is how long a pool must fail to open its first connection before the node's
+	// other pools shrink to one connection each. An earlier refusal may be caused by the pool's own
+	// parallel attempts.
 	reclaimAfter = 100 * time.Millisecond
-	// preemptAfter is how long a pool starves before the listener and the pools of lower priority lose their last connection.
+	// preemptAfter is how long a pool must fail to open its first connection before the LISTEN
+	// connection and all connections of lower-priority pools are closed.
 	preemptAfter = 700 * time.Millisecond
-	// surplusAfter is how long a connection of Troupe's pools is unused before a refusal of another pool closes it.
+	// surplusAfter is how long a spare connection of Troupe's pools must have been idle to be
+	// closed when the server refuses a connection of another pool.
 	surplusAfter = time.Second
-	// maxReserveWait is how long a new connection of the application waits for those of Troupe's pools.
+	// maxReserveWait is the longest time that the application's pool delays a new connection to let
+	// Troupe's pools connect first.
 	maxReserveWait = time.Second
 )
 
-// poolGroup has the pools of one node, and shares the connections of a full server among them:
+// poolGroup coordinates the pools of one node when the server is at its connection limit:
 //
-//   - Troupe's pools connect before the application's pool does, because a connection in use can't be taken back; see reserve.
-//   - A pool that starves, which means that it can't get a first connection, takes one from the others; see refused.
+//   - Troupe's pools connect before the application's pool does, because a connection that is in
+//     use can't be reclaimed; see reserve.
+//   - If a pool can't open even one connection, the other pools close some of theirs; see refused.
 //
-// The group yields nothing to other nodes or programs, because they might keep connections that this node's requests need.
+// The group never closes connections for the benefit of other nodes or programs, because those
+// might then keep capacity that this node's requests need.
 type poolGroup struct {
 	cfg       Config
-	preempted notify.List // tells the listener to disconnect
+	preempted notify.List // signals that the LISTEN connection must be closed
 
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	mu          sync.Mutex
-	pools       []*connPool
-	reservation <-chan struct{} // closed when the application may connect; nil: no reservation is under way
+	mu    sync.Mutex
+	pools []*connPool
+	// reservation is non-nil while Troupe's pools are connecting ahead of the application's pool.
+	// It is closed when the application may connect.
+	reservation <-chan struct{}
 }
 
 func newPoolGroup(cfg Config) *poolGroup {
@@ -48,7 +56,7 @@ func newPoolGroup(cfg Config) *poolGroup {
 	return g
 }
 
-// close ends the group's background work, and leaves the pools open.
+// close stops the group's background work, and leaves the pools open.
 func (g *poolGroup) close() {
 	g.mu.Lock() // so that no work starts during the wait
 	g.stop()
@@ -56,7 +64,7 @@ func (g *poolGroup) close() {
 	g.running.Wait()
 }
 
-// open adds a new pool, which doesn't connect yet.
+// open creates a pool of up to most connections and adds it to the group. It doesn't connect.
 func (g *poolGroup) open(url string, most int, purpose priority) (*connPool, error) {
 	c, err := poolConfig(url, g.cfg, most)
 	if err != nil {
@@ -74,7 +82,7 @@ func (g *poolGroup) openConfig(c *pgxpool.Config, purpose priority) (*connPool, 
 	return p, nil
 }
 
-// borrow adds the program's own pool.
+// borrow adds a user-supplied pool to the group, as the application's pool.
 func (g *poolGroup) borrow(pool *pgxpool.Pool) *connPool {
 	p := &connPool{Pool: pool, group: g, purpose: applicationPriority, borrowed: true}
 	g.add(p)
@@ -139,7 +147,9 @@ func (g *poolGroup) connectEssential() {
 	attempts.Wait()
 }
 
-// refused makes room for p. Unless p starves, no pool loses a connection that it needs.
+// refused frees connections after the server has refused one to p. At first it closes only spare
+// idle connections. If p stays without any connection, refused limits all pools to one connection,
+// and finally those of lower priority to none.
 func (g *poolGroup) refused(p *connPool) {
 	ctx, cancel := context.WithTimeout(g.ctx, g.cfg.timeout())
 	defer cancel()
@@ -161,7 +171,8 @@ func (g *poolGroup) refused(p *connPool) {
 	}
 }
 
-// trimFor trims Troupe's other pools early. Unlike the application's pool, each of them works with one connection.
+// trimFor closes spare idle connections of Troupe's pools other than p. It skips the application's
+// pool, which, unlike Troupe's, may need more than one connection to make progress.
 func (g *poolGroup) trimFor(ctx context.Context, p *connPool) {
 	for _, member := range g.members() {
 		if member != p && member.purpose != applicationPriority {
@@ -170,7 +181,7 @@ func (g *poolGroup) trimFor(ctx context.Context, p *connPool) {
 	}
 }
 
-// preempt takes all connections from a pool.
+// preempt temporarily limits p to zero connections. Connections in use aren't interrupted.
 func (g *poolGroup) preempt(ctx context.Context, p *connPool) {
 	p.capAt(ctx, 0)
 	g.mu.Lock()

@@ -11,13 +11,14 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
 )
 
-// The transaction that claims persistence ids also reads their newest snapshots and the events after them,
-// so a recovery with a short history needs no round trip of its own. The limits are low because other
-// writes wait for the transaction. A recovery reads what is missing in the ordinary way.
+// The transaction that claims persistence ids also prefetches their newest snapshots and the events
+// after them, so a recovery with a short history needs no further round trip. These limits are low
+// because other writes wait for that transaction. A recovery reads anything beyond them with
+// ordinary queries.
 const (
-	maxPrefetchIDs           = 64   // that have had events, in one transaction; the others return no rows
-	maxPrefetchRows          = 1024 // events in one transaction
-	maxPrefetchEvents        = 64   // of one id
+	maxPrefetchIDs           = 64   // ids per transaction, not counting those that never had events
+	maxPrefetchRows          = 1024 // prefetched events per transaction
+	maxPrefetchEvents        = 64   // prefetched events per persistence id
 	maxPrefetchEventBytes    = 2 << 10
 	maxPrefetchSnapshotBytes = 32 << 10
 
@@ -32,19 +33,20 @@ const (
 			AND octet_length(payload) <= $6 ORDER BY seq OFFSET 0) e LIMIT $7`
 )
 
-// prefetched is what a claim has read for the recovery that follows it.
+// prefetched holds the snapshot and events that Claim has read in advance for an entity's recovery.
 type prefetched struct {
 	store   *Store
 	id      string
 	request *prefetch.Request
 
-	snapshot *persistence.Snapshot // the newest one, with Seq 0 if there is none; nil if it wasn't read
-	tail     paging.Page           // the last events; some may be missing
+	snapshot *persistence.Snapshot // newest snapshot (Seq 0 if none exists); nil if not prefetched
+	tail     paging.Page           // the id's most recent events, possibly with gaps
 }
 
-// queuePrefetch queues the reads for the claims among writes. It must follow all writes of the transaction.
+// queuePrefetch adds queries to b that prefetch snapshots and events for the claims among writes.
+// Call it after queueing all changes of the transaction, so that the queries see them.
 func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
-	noSnapshot := &persistence.Snapshot{} // never changes
+	noSnapshot := &persistence.Snapshot{} // shared by all ids, and never modified
 	var snapshotIDs, eventIDs []string
 	var first, last []int64
 	var afterSnapshot []bool
@@ -88,7 +90,8 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 	}
 }
 
-// scanPrefetchedSnapshots leaves large and damaged snapshots to LoadSnapshot.
+// scanPrefetchedSnapshots stores the results of prefetchSnapshotsSQL. It skips large and damaged
+// snapshots, so that LoadSnapshot reads them from the database.
 func (tx *transaction) scanPrefetchedSnapshots(rows pgx.Rows) error {
 	for rows.Next() {
 		var id string
@@ -105,7 +108,8 @@ func (tx *transaction) scanPrefetchedSnapshots(rows pgx.Rows) error {
 	return nil
 }
 
-// scanPrefetchedEvents leaves damaged events to Replay, which reports them.
+// scanPrefetchedEvents stores the results of prefetchEventsSQL. It skips damaged events, so that
+// Replay reads them again and reports the error.
 func (tx *transaction) scanPrefetchedEvents(rows pgx.Rows) error {
 	events := eventReader{types: rows.Conn().TypeMap()}
 	for rows.Next() {
@@ -118,7 +122,8 @@ func (tx *transaction) scanPrefetchedEvents(rows pgx.Rows) error {
 	return nil
 }
 
-// prefetchedIn returns what this store's claim of id has read for the recovery that ctx belongs to, or nil.
+// prefetchedIn returns the data that this store's Claim prefetched for id and attached to ctx, the
+// context of a recovery. It returns nil if there is none.
 func (s *Store) prefetchedIn(ctx context.Context, id string) *prefetched {
 	if p, ok := prefetch.Result[*prefetched](ctx); ok && p.store == s && p.id == id && !s.closed.Load() && ctx.Err() == nil {
 		return p
@@ -126,7 +131,8 @@ func (s *Store) prefetchedIn(ctx context.Context, id string) *prefetched {
 	return nil
 }
 
-// covers reports whether the tail has exactly the events from one number to another, apart from deleted events.
+// covers reports whether the prefetched events are exactly the undeleted events with sequence
+// numbers in [from, to].
 func (p *prefetched) covers(from, to uint64) bool {
 	events := p.tail.Events
 	from = max(from, p.tail.DeletedTo+1)

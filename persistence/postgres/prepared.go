@@ -7,18 +7,20 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// unpreparedKey marks a connection whose server has forgotten a prepared statement.
+// unpreparedKey is a key in a connection's CustomData. It disables prepared statements after the
+// server has lost track of one, as happens behind a pooler.
 const unpreparedKey = "troupe.unprepared"
 
-// send sends a batch. On a direct connection the server parses each statement once. Behind a pooler, the
-// text is sent each time. If the error is [forgotten], the transaction is rolled back and can be repeated.
+// send executes b on conn. It uses prepared statements on a direct connection, and sends the SQL
+// text each time behind a pooler. If the error satisfies [isPreparedMismatch], send has rolled the
+// transaction back, and the caller can retry it.
 func send(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) error {
 	useArrayCodecs(conn.TypeMap())
 	err := prepare(ctx, conn, b)
 	if err == nil {
 		err = conn.SendBatch(ctx, b).Close()
 	}
-	if forgotten(err) { // a pooler that passes on the server's process ID looks like a direct connection
+	if isPreparedMismatch(err) { // a pooler that passes on the server's process ID looks like a direct connection
 		conn.PgConn().CustomData()[unpreparedKey] = true
 		if _, failed := conn.PgConn().Exec(ctx, "ROLLBACK").ReadAll(); failed != nil || conn.DeallocateAll(ctx) != nil {
 			_ = conn.Close(ctx)
@@ -40,16 +42,20 @@ func prepare(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) error {
 	return nil
 }
 
-// forgotten reports whether the server and the connection disagree about the prepared statements.
-func forgotten(err error) bool { return code(err) == unknownPrepared || code(err) == duplicatePrepared }
+// isPreparedMismatch reports whether err means that the server and the client disagree about which
+// statements are prepared.
+func isPreparedMismatch(err error) bool {
+	return code(err) == unknownPrepared || code(err) == duplicatePrepared
+}
 
-// sendPrepared sends the batch that queue builds, which must only read.
+// sendPrepared executes the batch that queue builds on a connection from pool. It retries once if
+// the server has lost track of a prepared statement. The batch must only read.
 func sendPrepared(ctx context.Context, pool *connPool, queue func(b *pgx.Batch)) error {
 	return pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) (err error) {
 		for range 2 {
 			b := &pgx.Batch{}
 			queue(b)
-			if err = send(ctx, conn.Conn(), b); !forgotten(err) {
+			if err = send(ctx, conn.Conn(), b); !isPreparedMismatch(err) {
 				break
 			}
 		}

@@ -15,16 +15,15 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// Transactions get their numbers when they begin to write, but may commit in a different
-// order. A reader may get an event only when no transaction with a smaller number can still
-// commit events. So every range ends at a horizon: the position of the oldest transaction that
-// might.
+// suspectsSQL lists the running transactions that may still commit events. Events are ordered by
+// transaction id, but transactions can commit out of that order. To miss nothing, a reader must
+// stop at the horizon: the position of the oldest transaction that may still commit events.
 //
-// Other programs' transactions may run for hours, so the horizon ignores them. pg_locks tells
-// which transactions write events: each locks the event table before it gets its number. It gets the
-// lock of the number a little later, so a number without one may belong to such a transaction, too.
-// suspectsSQL lists both kinds. A transaction that ends meanwhile has no lock either, so horizonSQL removes
-// those that a newer snapshot shows as ended. The range is found after that, in the same round trip.
+// Other programs' transactions may run for hours, so they must not hold the horizon back. A
+// transaction that writes events can be recognised in pg_locks, because it locks the event table
+// before it is assigned an id. The lock on the id itself appears slightly later, so suspectsSQL
+// also lists ids that have no lock. That includes transactions that have just finished, which
+// horizonSQL removes by checking a newer snapshot. rangeSQL then runs in the same round trip.
 const suspectsSQL = `WITH locks AS MATERIALIZED (
 		SELECT pid, transactionid AS number, relation AS events FROM pg_locks
 		WHERE granted AND (locktype = 'transactionid' AND mode = 'ExclusiveLock' OR relation = $1::regclass AND mode = 'RowExclusiveLock'))
@@ -41,15 +40,22 @@ const horizonSQL = `SELECT set_config('troupe.horizon', (shift + least(current_s
 
 const (
 	beginReadSQL = `BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY`
-	// Without statistics, as after a restore, the planner would read and sort all remaining events for each page.
+	// byIndexSQL forces index scans for the transaction. Without table statistics, as after a
+	// restore, the planner would read and sort all remaining events for each page.
 	byIndexSQL = `SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
 		set_config('enable_sort', 'off', true), set_config('jit', 'off', true), set_config('max_parallel_workers_per_gather', '0', true),
 		set_config('plan_cache_mode', $1, true)`
-	// Planning takes longer than reading a page, and only the filter on one id changes the best plan.
+	// These are values for plan_cache_mode. Planning takes longer than reading a page, so queries
+	// reuse a generic plan. Only a filter on one persistence id needs a custom plan.
 	genericPlan, customPlan = "force_generic_plan", "force_custom_plan"
 
-	// The position of a stored event belongs to the history, even if it arrived by logical replication after an era had
-	// begun. On another server, stored events may lie beyond the horizon; no write precedes them, because the first begins an era.
+	// historySQL validates a reader's position $1. Its first column is NULL if the journal issued
+	// that position, and otherwise the last valid position before it. The position of a stored
+	// event is always valid, even if the event arrived by logical replication after beginEra.
+	//
+	// After a move to another server, stored events may have positions beyond the read horizon (see
+	// suspectsSQL). historySQL then advances the horizon past them. That is safe, because the first
+	// write calls beginEra, and so uses higher positions.
 	historySQL = `SELECT CASE WHEN common IS NULL THEN NULL WHEN EXISTS (SELECT FROM @event WHERE tx = $1) THEN NULL
 			WHEN EXISTS (SELECT FROM @deletion WHERE tx = $1) THEN NULL ELSE common END, pg_is_in_recovery(),
 		CASE WHEN lasting THEN NULL WHEN issued >= (SELECT shift + pg_snapshot_xmax(pg_current_snapshot())::text::bigint FROM @journal WHERE one)
@@ -63,8 +69,10 @@ const (
 	horizon     = `current_setting('troupe.horizon')::bigint`
 	beforeSQL   = afterSQL + ` AND tx < ` + horizon
 
-	// rangeSQL returns the end of a window of $8 events; or else the last position before the horizon, with the time
-	// of the first selected event beyond. Of the events there, it inspects 4096 and then assumes a match.
+	// rangeSQL finds where the next readable range ends: after $8 events, or else at the last
+	// position before the read horizon (see suspectsSQL). In the second case, it also returns the
+	// time of the first matching event that the horizon holds back. It inspects up to 4096
+	// held-back events, and then assumes a match.
 	rangeSQL = `(SELECT tx, nr, true, NULL::bigint FROM @event WHERE $8::bigint > 0 AND ` + beforeSQL + ` ORDER BY tx, nr OFFSET greatest($8 - 1, 0) LIMIT 1)
 	UNION ALL
 	(SELECT tx, nr, false, (SELECT coalesce(at, (extract(epoch FROM stored_at) * 1e9)::bigint) FROM (
@@ -79,16 +87,20 @@ const (
 		(SELECT ARRAY[tx, nr] FROM @event ORDER BY tx DESC, nr DESC LIMIT 1), (SELECT ARRAY[tx, nr] FROM @deletion ORDER BY tx DESC, nr DESC LIMIT 1)), '{0,0}')`
 	newestSQL = `SELECT tx, nr FROM @event WHERE tx >= ` + horizon + ` ORDER BY tx DESC, nr DESC LIMIT 1`
 
-	// $8 and $9 are the end of the range, $10 to $12 the limits of the page.
+	// In the following statements, $8 and $9 are the last offset of the range. In queries for
+	// events, $10 is the earliest event time, and $11 and $12 limit the page's events and bytes.
 	withinSQL  = afterSQL + ` AND (tx, nr) <= ($8::bigint, $9::bigint)`
 	matchesSQL = `SELECT tx, nr, id, seq, epoch, name, payload, at, tags, crc FROM @event WHERE ` + selectedSQL + ` AND ($10::bigint IS NULL OR at >= $10)`
-	// The server sends all rows of a query, so the query applies the limit in bytes. octet_length doesn't read the payload.
+	// limitedSQL and limitedEndSQL enclose a query for events, and limit the total size of their
+	// payloads. The client can't do that, because the server sends all rows of a query.
+	// octet_length doesn't read the payload.
 	limitedSQL = `SELECT tx, nr, id, seq, epoch, name, payload, at, tags, crc FROM (
 		SELECT *, sum(octet_length(payload)) OVER (ROWS UNBOUNDED PRECEDING) - octet_length(payload) AS preceding FROM (`
 	limitedEndSQL  = ` LIMIT $11) matches) sized WHERE preceding < $12`
 	eventsOfAllSQL = limitedSQL + matchesSQL + ` AND ` + withinSQL + ` ORDER BY tx, nr` + limitedEndSQL
-	// The events of one id are found by the primary key, and the first of them by a binary search. The sum
-	// keeps the planner from using the index of all events.
+	// eventsOfOneSQL reads a page of one persistence id's events by the primary key. A binary
+	// search over the sequence numbers finds the first event after the offset. "tx + 0" keeps the
+	// planner from using the index of all events.
 	eventsOfOneSQL = `WITH RECURSIVE search(low, high) AS (
 			SELECT 0::bigint, coalesce((SELECT seq FROM @event WHERE id = $3 ORDER BY seq DESC LIMIT 1), 0)
 			UNION ALL SELECT CASE WHEN unread THEN low ELSE middle END, CASE WHEN unread THEN middle - 1 ELSE high END
@@ -110,7 +122,8 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 	}.Events(ctx, f, after)
 }
 
-// selection returns the parameters $1 to $7, followed by more.
+// selection returns the parameters of a query for events: the offset after as $1 and $2, the filter
+// f as $3 to $7, and then more.
 func selection(f persistence.Filter, after persistence.Offset, more ...any) []any {
 	first, last := f.Slices()
 	return append([]any{signed(after.Commit), signed(after.Index), f.ID, f.Kind, first, last, f.Tag}, more...)
@@ -118,7 +131,8 @@ func selection(f persistence.Filter, after persistence.Offset, more ...any) []an
 
 func signed(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
 
-// atEnd is paging.Source.AtEnd. The position of a stored or deleted event is always part of the history.
+// atEnd implements paging.Source.AtEnd. It reports whether after is the offset of the journal's
+// newest event, stored or deleted. Such an offset is always valid, so it needs no further check.
 func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (end bool, err error) {
 	err = s.read(ctx, func(ctx context.Context) error {
 		return s.readers.QueryRow(ctx, s.sql(atEndSQL), signed(after.Commit), signed(after.Index)).Scan(&end)
@@ -126,9 +140,11 @@ func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (end bool, 
 	return end && err == nil, err
 }
 
+// survey implements paging.Source.Survey. It returns the next range of offsets to which no open
+// transaction can add events.
 func (s *Store) survey(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (r paging.Range, err error) {
 	position := signed(after.Commit)
-	if after.Index == 0 && position > 0 { // before the first event of its transaction
+	if after.Index == 0 && position > 0 { // the offset precedes all events of its transaction
 		position--
 	}
 	var standby bool
@@ -171,17 +187,17 @@ func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end pers
 		query, plan = eventsOfOneSQL, customPlan
 	}
 	commit, index := signed(end.Commit), signed(end.Index)
-	standby := false // the connection may lead to another server than that of the survey
+	standby := false // this connection may reach a different server than survey did
 	queue := func(b *pgx.Batch) {
 		page.Reset()
 		b.Queue(beginReadSQL)
 		b.Queue(byIndexSQL+", pg_is_in_recovery()", plan).QueryRow(func(row pgx.Row) error { return row.Scan(nil, nil, nil, nil, nil, nil, &standby) })
 		b.Queue(s.sql(query), selection(f, after, commit, index, encodeTime(page.Since), page.Most, page.Bytes)...).Query(func(rows pgx.Rows) error {
 			events := eventReader{types: rows.Conn().TypeMap()}
-			for room := true; room && rows.Next(); {
+			for wantsMore := true; wantsMore && rows.Next(); {
 				at := eventAt(rows.RawValues())
 				e, err := events.event(at.ID, rows.RawValues()[3:])
-				room = page.Add(at, e, err)
+				wantsMore = page.Add(at, e, err)
 			}
 			return nil
 		})
@@ -227,9 +243,9 @@ func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistenc
 	return persistence.Offset{Commit: uint64(tx), Index: uint64(nr)}, nil
 }
 
-// Notify implements [persistence.Notifier]. It also reports commits of other processes,
-// unless a proxy that pools transactions is in between. For that the store keeps one more
-// connection open from the first call on, if [Driver].ConnectionsMax leaves room for it.
+// Notify implements [persistence.Notifier]. It also reports the commits of other processes, unless
+// the store connects through a pooler in transaction mode. To receive them, the first call opens an
+// additional connection, if [Driver].ConnectionsMax allows it.
 func (s *Store) Notify(f func()) (stop func()) {
 	s.hints.startListening()
 	own, others := s.committed.Add(f), s.hints.received.Add(f)

@@ -18,12 +18,14 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
 )
 
-// One statement, so that the head and the events are from the same instant. The left join
-// returns a head without events in the range as one row of NULLs. The range ends with the
-// page: otherwise the server might sort all events that follow, for each page. The rows come
-// in the order of the subquery: it depends on h, and h is one row, so the server can only
-// run it as a loop. Another ORDER BY would make it collect and sort the page first. Without OFFSET, it
-// would work out the highest number again for each event.
+// These queries read a page of events for a replay. Each reads the head and the events in one
+// statement, so that they are consistent. If the range has no events, the left join returns one row
+// whose event columns are NULL.
+//
+// Three details matter for speed. The range of sequence numbers is limited to one page, or the
+// server might sort all later events. There is no outer ORDER BY, which would collect and sort the
+// page; the lateral subquery can only run as a nested loop over the single head, which preserves
+// its order. OFFSET 0 keeps the server from recomputing the highest sequence number for each event.
 const (
 	pageHeadSQL = `SELECT h.highest, h.deleted_to, e.* FROM
 	(SELECT greatest(known_to, ` + lastSQL + `) AS highest, deleted_to FROM @head WHERE id = $1 OFFSET 0) h LEFT JOIN LATERAL (`
@@ -31,9 +33,10 @@ const (
 	AND seq BETWEEN greatest($2, h.deleted_to + 1) AND least($3, greatest($2, h.deleted_to + 1) + $4 - 1)
 	ORDER BY seq LIMIT $4`
 
-	// The server sends all rows of a query, so the query applies the limit in bytes, $5. A running sum would
-	// slow the common case, so pageSQL instead omits each payload that exceeds its share of the limit. From the
-	// first such event on, a replay uses largePageSQL. octet_length doesn't read the payload.
+	// pageSQL reads up to $4 events with up to $5 bytes of payload. The query must enforce the
+	// size, because the server sends all rows. A running sum would slow the common case, so pageSQL
+	// returns NULL for each payload larger than $5/$4. At the first such event, the replay switches
+	// to largePageSQL. octet_length doesn't read the payload.
 	pageSQL = pageHeadSQL + `SELECT seq, epoch, name, CASE WHEN octet_length(payload) * $4 <= $5 THEN payload END, at, tags, crc` +
 		pageRangeSQL + `) e ON true`
 	largePageSQL = pageHeadSQL + `SELECT seq, epoch, name, payload, at, tags, crc FROM (SELECT *,
@@ -41,7 +44,7 @@ const (
 		pageRangeSQL + `) sized WHERE earlier < $5) e ON true`
 )
 
-// lastSQL is the number of the last event of the id $1 that is stored.
+// lastSQL selects the sequence number of the last stored event of the persistence id $1.
 const lastSQL = `(SELECT seq FROM @event WHERE id = $1 ORDER BY seq DESC LIMIT 1)`
 
 var pageTypes = []uint32{pgtype.TextOID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID}
@@ -58,12 +61,12 @@ func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) it
 
 type replay struct {
 	store *Store
-	large bool // it has met an event that pageSQL omits
+	large bool // the replay met a large payload, and must use largePageSQL
 }
 
 func (r *replay) page(ctx context.Context, id string, from, to uint64, most int) (p paging.Page, err error) {
 	if known := r.store.prefetchedIn(ctx, id); known != nil && known.covers(from, to) {
-		prefetch.Discard(ctx) // the consumer owns the payloads
+		prefetch.Discard(ctx) // the caller will own the payloads, so hand them out only once
 		return known.tail, nil
 	}
 	if !r.large {
@@ -75,9 +78,10 @@ func (r *replay) page(ctx context.Context, id string, from, to uint64, most int)
 	return p, err
 }
 
-// page reads a page with a query. omitted reports whether the page ends before an event whose payload was omitted.
+// page reads up to most events of id with query, which is pageSQL or largePageSQL. omitted reports
+// that the page stops early because the next event is too large for pageSQL.
 func (s *Store) page(ctx context.Context, query, id string, from, to uint64, most int) (p paging.Page, omitted bool, err error) {
-	from = min(from, persistence.SeqMax-uint64(most)) // the end of the page must be a number, too
+	from = min(from, persistence.SeqMax-uint64(most)) // keep from + most from overflowing in the query
 	params := [][]byte{[]byte(id), bigint(bounded(from)), bigint(bounded(to)), bigint(int64(most)), bigint(paging.BytesMax)}
 	err = s.read(ctx, func(ctx context.Context) error {
 		conn, err := s.readers.Acquire(ctx)
@@ -99,7 +103,9 @@ func (s *Store) page(ctx context.Context, query, id string, from, to uint64, mos
 	return p, omitted, err
 }
 
-// readPage reads the events of a page that ends at to or earlier.
+// readPage decodes the rows of a replay query into a page. to and most are the query's bounds, used
+// to preallocate the page. omitted reports that decoding stopped at an event whose payload the
+// query left out because of its size.
 func readPage(rows *pgconn.ResultReader, events *eventReader, id string, to uint64, most int) (p paging.Page, omitted bool, err error) {
 	for rows.NextRow() {
 		row := rows.Values()
@@ -152,7 +158,7 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) (ids [
 	if err != nil {
 		return nil, fmt.Errorf("ids: %w", err)
 	}
-	// They are sorted, so those with the prefix stand at the beginning.
+	// The ids are sorted, so those with the prefix are first.
 	if end := slices.IndexFunc(ids, func(id string) bool { return !strings.HasPrefix(id, prefix) }); end >= 0 {
 		ids = ids[:end]
 	}
@@ -178,8 +184,8 @@ func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (snap
 	return snap, nil
 }
 
-// newestSnapshot reads one snapshot at a time: they are large, and the first one is nearly
-// always intact.
+// newestSnapshot returns the newest intact snapshot of id whose sequence number is at most to. It
+// reads one snapshot at a time, because snapshots are large and the first is nearly always intact.
 func (s *Store) newestSnapshot(ctx context.Context, id string, to int64) (persistence.Snapshot, error) {
 	for skipped := 0; ; skipped++ {
 		var row snapshotRow
@@ -199,14 +205,15 @@ func (s *Store) newestSnapshot(ctx context.Context, id string, to int64) (persis
 	}
 }
 
-// read runs f with the timeout of a read, and repeats it while connections turn out to be
-// dead: the server may have restarted since they were last used. It also repeats f after a serialization
-// failure, which a database whose default is SERIALIZABLE may report for a read.
+// read calls f, which queries the readers' pool, with a context that expires after Config.Timeout.
+// It retries if a connection is dead, as all may be after a server restart. It also retries after a
+// serialization failure, which even a read can cause if the database's default isolation level is
+// SERIALIZABLE.
 func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) error {
 	return s.readFrom(ctx, s.readers, f)
 }
 
-// readFrom is read for an f that uses the given pool.
+// readFrom is like [Store.read], for a function f that queries pool.
 func (s *Store) readFrom(ctx context.Context, pool *connPool, f func(ctx context.Context) error) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed

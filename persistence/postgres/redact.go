@@ -12,12 +12,15 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// The driver's errors quote the connection string, or parts of it. In a malformed string, any part may belong to the password.
+// quotingAdvice explains how to escape a password. It replaces the details of pgx's errors, which
+// quote the connection string: in a malformed string, any part may belong to the password.
 
 const quotingAdvice = "in a URL, write @ / ? % and a space in the password as %40 %2F %3F %25 and %20; " +
 	"in a list of keywords, put an empty value or a value with spaces in single quotes"
 
-// malformed returns the cause of an error of the driver's parser, without any text of the connection string.
+// malformed converts an error from parsing a connection string into one that wraps
+// persistence.ErrInvalid. It keeps the cause, but removes the quoted input, which may contain the
+// password.
 func malformed(err error) error {
 	cause := "failed to parse"
 	if parse, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
@@ -36,9 +39,10 @@ func malformed(err error) error {
 }
 
 var (
-	// passwordKeyword matches a value that has swallowed the password, as the user in "user= password=secret".
+	// passwordKeyword detects a password that was parsed as the value of another setting. For
+	// example, "user= password=secret" sets the user to "password=secret".
 	passwordKeyword = regexp.MustCompile(`(?i)(password|pwd)\s*=`)
-	// strayAt matches a URL with an @ that doesn't end the user's name and password.
+	// strayAt matches a URL whose password probably contains an unescaped @ or /.
 	strayAt = regexp.MustCompile(`(?s)^\w+://[^:@/]*:[^@/]*[@/].*@`)
 )
 
@@ -68,7 +72,7 @@ func withoutPassword(url string, err error) error {
 	return fmt.Errorf("%w: %s, and the details may show the password; check the connection string: %s", kindOf(err), cause, quotingAdvice)
 }
 
-// kindOf returns the exported error that stays when the details of a failure to connect are removed.
+// kindOf returns the sentinel error that the redacted form of the connection error err should wrap.
 func kindOf(err error) error {
 	if errors.Is(err, persistence.ErrUnavailable) {
 		return persistence.ErrUnavailable

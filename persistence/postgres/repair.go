@@ -12,12 +12,13 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// leaveLimit is how long a server may need to notice that a process has gone.
-const leaveLimit = time.Second
+// disconnectWait is how long checkExclusive waits for the server to notice that other processes
+// have exited.
+const disconnectWait = time.Second
 
 // checkExclusive returns an error if another process uses the journal.
 func checkExclusive(ctx context.Context, conn *pgx.Conn, cfg Config) error {
-	for until := time.Now().Add(leaveLimit); ; time.Sleep(lockRetry) {
+	for until := time.Now().Add(disconnectWait); ; time.Sleep(lockRetry) {
 		err := checkConnections(ctx, conn, cfg)
 		if err == nil {
 			err = checkHeartbeats(ctx, conn, cfg)
@@ -28,8 +29,10 @@ func checkExclusive(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	}
 }
 
-// connectedSQL finds the other connections to the journal. Releases before 0.3 take no session lock, so the same
-// application_name counts too, except through a pooler ($1), whose idle connections keep the name of their last client.
+// connectedSQL counts the other connections to the journal, and lists their hosts. It recognises
+// them by their advisory lock, or by the application_name, because releases before 0.3 take no such
+// lock. If $1 is true, the store is behind a pooler and the name is ignored, because a pooler's
+// idle connections keep the name of their last client.
 const connectedSQL = `SELECT count(*), coalesce(string_agg(DISTINCT host(client_addr), ', '), '') FROM pg_stat_activity a
 	WHERE datname = current_database() AND pid <> pg_backend_pid() AND leader_pid IS NULL
 	AND (NOT $1 AND application_name = current_setting('application_name') OR ` + holdsSessionLockSQL + `)`
@@ -127,9 +130,11 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 	return nil
 }
 
-// setHead makes h the head of id, and deletes what is outside of it.
+// setHead replaces the head of id with h. It deletes the events up to h.DeletedTo, and the events
+// and snapshots after h.Highest. A zero h removes the head.
 func (s *Store) setHead(ctx context.Context, tx pgx.Tx, id string, h persistence.Head) error {
-	// The locks are those of a takeover, see checkOwner.
+	// As in checkOwner, wait for the writes in progress, and invalidate the cached heads of all
+	// writers.
 	for _, sql := range []string{"SET LOCAL statement_timeout = 0", lockEventsSQL, "LOCK TABLE @head IN EXCLUSIVE MODE", revokeAllSQL} {
 		if _, err := tx.Exec(ctx, s.sql(sql)); err != nil {
 			return err

@@ -9,10 +9,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// resolve finishes requests whose transaction has failed. If doubt is true, they may be
-// stored, so resolve looks for each before it writes it again. If not, the cause was one of
-// the requests or another transaction: each request is retried alone and gets its own
-// result.
+// resolve retries the requests in live, whose transaction failed with err, until deadline. Each
+// request ends up answered or parked. If doubt is true, the transaction may have committed, so
+// resolve checks whether each request is stored before it writes it again. Otherwise it retries
+// each request separately, so that one bad request doesn't fail the others.
 func (w *writer) resolve(live []*request, doubt bool, err error, deadline time.Time) {
 	if !doubt && len(live) > 1 {
 		w.resolveEach(live, false, err, deadline)
@@ -58,8 +58,9 @@ func (w *writer) resolveEach(live []*request, doubt bool, err error, deadline ti
 	}
 }
 
-// retry retries requests, and returns those that remain and the reason. sent reports
-// whether the transaction had been sent when it failed.
+// retry makes one more attempt to write the requests in live. If doubt is true, it skips those that
+// are already stored. On failure, it returns the unanswered requests and the error; sent reports
+// whether the attempt got as far as sending its writes and commit.
 func (w *writer) retry(ctx context.Context, live []*request, doubt bool) (left []*request, sent bool, err error) {
 	tx, release, err := w.begin(ctx, live)
 	if refused(err) {
@@ -97,7 +98,8 @@ func (w *writer) retry(ctx context.Context, live []*request, doubt bool) (left [
 	if err := w.applyAndCommit(ctx, tx, missing); err != nil {
 		return live, true, err
 	}
-	// Only now: before this commit, the events were visible but perhaps not on the standbys.
+	// Acknowledge the events that were found only after this commit. Until then they were visible,
+	// but perhaps not on the standbys.
 	for _, r := range stored {
 		r.Answer(nil)
 	}

@@ -24,7 +24,7 @@ func appendEpoch(b []byte, e actor.Epoch) []byte {
 	return binary.BigEndian.AppendUint64(b, e.Count)
 }
 
-// epochBuffer is memory that many encoded epochs share.
+// epochBuffer holds many encoded epochs, to avoid an allocation for each.
 type epochBuffer []byte
 
 func (b *epochBuffer) encode(e actor.Epoch) []byte {
@@ -58,7 +58,7 @@ func decodeTime(nanos pgtype.Int8) time.Time {
 	return time.Unix(0, nanos.Int64).UTC()
 }
 
-// notNull returns p for a column that must not be NULL.
+// notNull returns p, or an empty slice if p is nil, because nil would be stored as NULL.
 func notNull(p []byte) []byte {
 	if p == nil {
 		return []byte{}
@@ -69,20 +69,22 @@ func notNull(p []byte) []byte {
 // bounded limits a sequence number to the range of the database's integers.
 func bounded(seq uint64) int64 { return int64(min(seq, persistence.SeqMax)) }
 
-// eventColumns has the columns of many events as arrays, so that one statement can insert
-// them all.
+// eventColumns holds many events as one array for each column, so that a single statement can
+// insert them all.
 type eventColumns struct {
 	ids, names, kinds []string
 	seqs, crcs        []int64
 	epochs, payloads  [][]byte
 	times             []pgtype.Int8
-	tags              []pgtype.Text // array literals: PostgreSQL has no arrays of arrays with different lengths
-	slices            []int16
+	// tags holds each event's tags as an array literal, because PostgreSQL has no nested arrays of
+	// different lengths.
+	tags   []pgtype.Text
+	slices []int16
 
-	encoded epochBuffer // for epochs
+	encoded epochBuffer // backing memory for the events' encoded epochs
 }
 
-// newEventColumns returns columns with room for n events.
+// newEventColumns returns empty columns with capacity for n events.
 func newEventColumns(n int) eventColumns {
 	return eventColumns{
 		ids: make([]string, 0, n), names: make([]string, 0, n), kinds: make([]string, 0, n),
@@ -162,18 +164,20 @@ var quoteTag = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 // in the binary format. One eventReader serves for all rows of a query.
 type eventReader struct {
 	types *pgtype.Map
-	name  string // of the last event: most events of a query have the same one
-	room  []byte // for payloads
+	name  string // previous event's name, reused to avoid an allocation
+	block []byte // current block of memory into which small payloads are copied
 }
 
-// Small payloads share memory, so that a page takes few allocations. An event that is kept
-// for long keeps no more than this alive.
+// Payloads of up to maxSharedPayload bytes are copied into shared blocks of payloadBlockBytes, so
+// that a page needs few allocations. The blocks are small, because a retained event keeps its whole
+// block alive.
 const (
-	roomBytes  = 4096
-	sharedMost = roomBytes / 8
+	payloadBlockBytes = 4096
+	maxSharedPayload  = payloadBlockBytes / 8
 )
 
-// event decodes an event of id and checks its checksum. It keeps nothing of row.
+// event decodes row as an event of id, and verifies its checksum. The result doesn't refer to row's
+// memory.
 func (r *eventReader) event(id string, row [][]byte) (persistence.Event, error) {
 	seq, at, crc := number(row[0]), row[4], number(row[6])
 	epoch, err := decodeEpoch(row[1])
@@ -200,15 +204,15 @@ func (r *eventReader) event(id string, row [][]byte) (persistence.Event, error) 
 }
 
 func (r *eventReader) keep(payload []byte) []byte {
-	if len(payload) > sharedMost {
+	if len(payload) > maxSharedPayload {
 		return bytes.Clone(payload)
 	}
-	if cap(r.room)-len(r.room) < len(payload) {
-		r.room = make([]byte, 0, roomBytes)
+	if cap(r.block)-len(r.block) < len(payload) {
+		r.block = make([]byte, 0, payloadBlockBytes)
 	}
-	from := len(r.room)
-	r.room = append(r.room, payload...)
-	return r.room[from:len(r.room):len(r.room)]
+	from := len(r.block)
+	r.block = append(r.block, payload...)
+	return r.block[from:len(r.block):len(r.block)]
 }
 
 // snapshotRow has the columns seq, epoch, name, payload, at and crc of a snapshot.

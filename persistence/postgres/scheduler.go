@@ -6,25 +6,30 @@ import (
 	"time"
 )
 
-// scheduler decides which writers work. Each share of the persistence ids has a queue, and a dedicated writer. In merged mode,
-// one shared writer serves all queues, so that more writes share a commit. In split mode, the dedicated writers work. Writers
-// take over each other's claims as those of different processes do.
+// scheduler chooses between one writer and several, depending on the load. The persistence ids are
+// divided among queues. In merged mode, one shared writer serves all queues, so that more writes
+// share a commit. In split mode, each queue is served by its own dedicated writer. After a switch,
+// the writers invalidate each other's cached heads just as writers of different processes do.
 //
-// The writes of an id stay in order. A merge waits until no dedicated writer has a request. A split can't wait, because the
-// shared writer may be stalled, so the dedicated writers park the requests for the ids that the shared writer still has.
+// The writes of each id stay in order. The switch to merged mode waits until no dedicated writer
+// has a request. The switch to split mode can't wait, because the shared writer may be stalled.
+// Instead, the dedicated writers park requests for ids that the shared writer is still working on.
 type scheduler struct {
 	dedicated []*writer
 	shared    *writer
-	wake      chan int      // asks the shared writer for a batch that begins with this queue
-	stopped   chan struct{} // closed when the shared writer has ended
+	wake      chan int      // wakes the shared writer; carries the index of the queue to serve first
+	stopped   chan struct{} // closed when the shared writer's goroutine has exited
 
 	mu      sync.Mutex
 	split   bool
-	fixed   bool       // the mode stays split
-	active  int        // dedicated writers that are writing or have parked requests
-	pending []*request // that the shared writer is writing or has parked
+	fixed   bool       // always use one writer per queue, whatever the load
+	active  int        // number of dedicated writers that are writing or have parked requests
+	pending []*request // requests that the shared writer is writing or has parked
 	load    load
-	fastest minWindowed // of commits; a burst slows all commits on a server with few processors, where further writers only add work
+	// fastest is the shortest recent commit duration. The scheduler uses the minimum because a
+	// burst slows all commits on a server with few processors, where more writers would only add
+	// work.
+	fastest minWindowed
 }
 
 // startScheduler starts the goroutines of the writers, which end when their queues are closed.
@@ -33,7 +38,7 @@ func startScheduler(cfg Config, shared *writer, dedicated []*writer) *scheduler 
 		dedicated: dedicated, shared: shared, wake: make(chan int), stopped: make(chan struct{}),
 		fixed: cfg.Writers > 0, split: cfg.Writers > 0, load: load{since: time.Now()},
 	}
-	shared.claims.most = len(dedicated) * maxClaims
+	shared.cache.most = len(dedicated) * maxCachedHeads
 	go s.runShared()
 	for own := range dedicated {
 		go s.runDedicated(own)
@@ -68,19 +73,21 @@ func (s *scheduler) runShared() {
 	}
 }
 
-// collectAll returns a batch from all queues, beginning with one. In split mode the batch is empty.
+// collectAll removes a batch of requests from the queues for the shared writer, starting with the
+// queue at index first. It returns an empty batch if the dedicated writers are in charge (split
+// mode).
 func (s *scheduler) collectAll(first int) []*request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	batch, most, room := s.shared.collected[:0], s.shared.cfg.batchMax(), maxBatchBytes
-	for i := 0; !s.split && i < len(s.dedicated) && len(batch) < most && room > 0; i++ {
+	batch, most, bytesLeft := s.shared.collected[:0], s.shared.cfg.batchMax(), maxBatchBytes
+	for i := 0; !s.split && i < len(s.dedicated) && len(batch) < most && bytesLeft > 0; i++ {
 		from := s.dedicated[(first+i)%len(s.dedicated)]
 		if from.queue.Len() == 0 {
 			continue
 		}
-		from.collected = from.queue.Collect(from.collected, most-len(batch), room)
+		from.collected = from.queue.Collect(from.collected, most-len(batch), bytesLeft)
 		for _, r := range from.collected {
-			batch, room = append(batch, r), room-r.Size
+			batch, bytesLeft = append(batch, r), bytesLeft-r.Size
 		}
 		clear(from.collected)
 	}
@@ -88,7 +95,8 @@ func (s *scheduler) collectAll(first int) []*request {
 	return batch
 }
 
-// updatePending records that the shared writer has only its parked requests left.
+// updatePending resets s.pending to the shared writer's parked requests after that writer has
+// finished a batch, and re-evaluates the number of writers.
 func (s *scheduler) updatePending() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +107,8 @@ func (s *scheduler) updatePending() {
 	s.adapt()
 }
 
-// runDedicated serves a queue until it is closed.
+// runDedicated serves the queue at index own until it is closed. In split mode it writes the
+// requests itself; in merged mode it wakes the shared writer.
 func (s *scheduler) runDedicated(own int) {
 	w := s.dedicated[own]
 	defer w.queue.Ended()
@@ -118,7 +127,9 @@ func (s *scheduler) runDedicated(own int) {
 			retry = nil
 			s.runIfSplit(w, w.unpark)
 		case <-w.queue.Quit():
-			// A request that arrives after this stays in the queue, and its caller sees that the writer has ended.
+			// Let the shared writer finish first, to keep each id's writes in order. A request that
+			// arrives after this loop stays in the queue, and its caller sees that the writer has
+			// stopped.
 			for <-s.stopped; w.queue.Len() > 0; {
 				commit(nil)
 			}
@@ -131,7 +142,8 @@ func (s *scheduler) runDedicated(own int) {
 	}
 }
 
-// wakeShared hands a queue to the shared writer. If the shared writer is stalled, the mode becomes split instead.
+// wakeShared asks the shared writer to serve the queue at index own. If that writer doesn't respond
+// within stallAfter, wakeShared switches to one writer per queue (split mode).
 func (s *scheduler) wakeShared(own int) {
 	select {
 	case s.wake <- own:
@@ -145,13 +157,16 @@ func (s *scheduler) wakeShared(own int) {
 	}
 }
 
-// runIfSplit lets a dedicated writer work if the mode is split. The work gets the ids that the shared writer still has.
+// runIfSplit calls work for the dedicated writer w if each queue is served by its own writer (split
+// mode), and reports whether it did. work must not write the ids in blocked, for which the shared
+// writer has unfinished requests.
 func (s *scheduler) runIfSplit(w *writer, work func(blocked map[string]bool)) bool {
 	s.mu.Lock()
 	if !s.split {
 		s.mu.Unlock()
 		return false
 	}
+	// A writer with parked requests is still counted as active from its previous call.
 	if len(w.parked) == 0 {
 		s.active++
 	}
@@ -170,7 +185,7 @@ func (s *scheduler) runIfSplit(w *writer, work func(blocked map[string]bool)) bo
 	return true
 }
 
-// commit writes a batch, and adds it to the load.
+// commit writes batch with w, and updates the load statistics.
 func (s *scheduler) commit(w *writer, batch []*request) {
 	if len(batch) == 0 {
 		return
@@ -186,7 +201,8 @@ func (s *scheduler) commit(w *writer, batch []*request) {
 	s.fastest.add(began, took)
 }
 
-// adapt changes the mode if the load calls for that. The caller holds the lock.
+// adapt switches between one writer and several if the recent load calls for it. The caller must
+// hold s.mu.
 func (s *scheduler) adapt() {
 	if s.fixed || !s.load.sufficient(s.split, time.Now()) || s.split && (s.active > 0 || len(s.pending) > 0) {
 		return

@@ -17,7 +17,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// groupAt returns the group of the location's journal, or else a new group, which the caller must close.
+// groupAt returns the pool group of at.Journal if that is a PostgreSQL store. Otherwise it creates
+// a group, which the caller must close, and sets isNew.
 func groupAt(at persistence.Location, cfg Config) (group *poolGroup, isNew bool) {
 	if store, ok := at.Journal.(interface{ pools() *poolGroup }); ok {
 		return store.pools(), false
@@ -25,7 +26,8 @@ func groupAt(at persistence.Location, cfg Config) (group *poolGroup, isNew bool)
 	return newPoolGroup(cfg), true
 }
 
-// openDB returns a *sql.DB with a pool of its own, which keeps some of its connections while it is idle.
+// openDB returns a *sql.DB backed by a new pool of up to most connections. When idle, the pool
+// shrinks to kept connections.
 func openDB(at persistence.Location, cfg Config, purpose priority, most, kept int) (*sql.DB, error) {
 	c, err := poolConfig(at.URL, cfg, most)
 	if err != nil {
@@ -47,20 +49,22 @@ func openDB(at persistence.Location, cfg Config, purpose priority, most, kept in
 	return withoutIdle(owner), nil
 }
 
-// borrowDB returns a *sql.DB on a pool of the program. Closing the DB leaves the pool open.
+// borrowDB returns a *sql.DB backed by a user-supplied pool. Closing the DB leaves the pool open.
 func borrowDB(at persistence.Location, cfg Config, pool *pgxpool.Pool) *sql.DB {
 	group, ownsGroup := groupAt(at, cfg)
 	return withoutIdle(poolConnector{stdlib.GetPoolConnector(pool), cfg, group.borrow(pool), group, ownsGroup})
 }
 
-// withoutIdle returns a DB whose idle connections go back to the pool, which checks them.
+// withoutIdle returns a *sql.DB that keeps no idle connections itself. They return to the
+// underlying pgx pool, which checks them before reuse.
 func withoutIdle(connector driver.Connector) *sql.DB {
 	db := sql.OpenDB(connector)
 	db.SetMaxIdleConns(0)
 	return db
 }
 
-// poolConnector waits while the server is full.
+// poolConnector supplies database/sql with connections from a connPool. It retries while the server
+// is at its connection limit.
 type poolConnector struct {
 	driver.Connector
 	cfg       Config
@@ -78,7 +82,7 @@ func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error
 		if err == nil {
 			conn, err = c.Connector.Connect(ctx)
 		}
-		return ofConnecting(ctx, err)
+		return markConnectError(ctx, err)
 	})
 	return conn, err
 }
@@ -99,7 +103,8 @@ type owningConnector struct {
 	stopTrimming func()
 }
 
-// Close waits for the connections in use for Config.Timeout. Then it disconnects them, so that the server ends their transactions.
+// Close closes the pool, waiting up to Config.Timeout for connections in use. It then closes their
+// sockets, so that the server rolls their transactions back, and returns an error.
 func (c *owningConnector) Close() error {
 	_ = c.poolConnector.Close() // never fails
 	c.stopTrimming()
@@ -119,7 +124,8 @@ func (c *owningConnector) Close() error {
 		inUse, c.cfg.timeout())
 }
 
-// sockets has the network connections of a pool. Unlike a pgx.Conn, they can be closed while another goroutine uses them.
+// sockets tracks the network connections of a pool. Unlike a pgx.Conn, a socket can be closed while
+// another goroutine uses it.
 type sockets struct {
 	mu   sync.Mutex
 	open []socket

@@ -35,7 +35,9 @@ type Store struct {
 	stopTrimming func()
 	purger       *purge.Purger
 	releaser     *purge.Releaser
-	removesHeads bool // the user has the privilege; otherwise unused heads and markers stay
+	// removesHeads is true if the database user may delete from the head table. Otherwise unused
+	// heads and deletion markers are left in place.
+	removesHeads bool
 	closed       atomic.Bool
 
 	committed notify.List
@@ -71,11 +73,14 @@ func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	return s, nil
 }
 
-// OpenConfig is [Open] for a program that configures pgx itself, for example with a tracer, or with a BeforeConnect that fetches
-// credentials. connection must come from [pgxpool.ParseConfig]; for a pool of the program, pass [pgxpool.Pool.Config].
+// OpenConfig is like [Open], but accepts a pgx configuration, for example with a tracer or with a
+// BeforeConnect hook that fetches credentials. connection must have been created by
+// [pgxpool.ParseConfig]. To use the settings of an existing pool, pass the result of
+// [pgxpool.Pool.Config].
 //
-// The store opens its own connections from a copy of connection, with all hooks. It replaces only the sizes of the pool and
-// DefaultQueryExecMode, limits ConnectTimeout by [Config.Timeout], and doesn't reread password files or certificates.
+// The store opens its own connections from a copy of connection, including its hooks. It overrides
+// only the pool sizes and DefaultQueryExecMode, and caps ConnectTimeout at [Config.Timeout]. It
+// doesn't reread password files or certificates.
 func OpenConfig(ctx context.Context, connection *pgxpool.Config, cfg Config) (*Store, error) {
 	if err := checkCustom(connection); err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
@@ -144,8 +149,8 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	return s, nil
 }
 
-// ID returns the random name that the journal got when its tables were created. No other
-// journal has the same one. Nodes that must share one journal can compare it.
+// ID returns the journal's unique identifier, which was generated at random when its tables were
+// created. Nodes can compare it to verify that they use the same journal.
 func (s *Store) ID() string { return s.metadata.id }
 
 // Stamp returns the largest [actor.Epoch.Cluster] that the journal has seen; 0 for none.
@@ -165,10 +170,10 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 	return newest.Cluster, err
 }
 
-// Err returns why the store can't be written to, or nil; use it in readiness checks. It
-// reflects the last write, or the last test of an idle store; see Config.CheckEvery.
-// A store that has failed retries every second. Err
-// doesn't block.
+// Err returns the error that currently prevents writes, or nil. It doesn't block, and is meant for
+// readiness checks. It reflects recent writes and the periodic check of an idle store; see
+// Config.CheckEvery. After a failure, the store attempts a test write every second until one
+// succeeds.
 func (s *Store) Err() error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
@@ -187,6 +192,7 @@ func (s *Store) probe(ctx context.Context) error {
 // connections. Closing a closed store does nothing. Close blocks until the queued writes
 // are done.
 func (s *Store) Close() error {
+	// The releaser writes through the store, so it must finish before the store refuses calls.
 	s.releaser.Close()
 	if s.closed.Swap(true) {
 		return nil
@@ -205,7 +211,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// pools is a method, so that a type that embeds the store has it too.
+// pools returns the store's pool group. groupAt looks for this method, so that it also finds the
+// group of a type that embeds a Store.
 func (s *Store) pools() *poolGroup { return s.group }
 
 func (s *Store) sql(text string) string { return qualify(text, s.cfg.schema()) }
@@ -221,7 +228,7 @@ func (s *Store) write(ctx context.Context, size int, w *write) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	prefetch.Discard(ctx) // a type that wraps the store may write during a recovery
+	prefetch.Discard(ctx) // a wrapper's write during a recovery makes prefetched data stale
 	return s.writerOf(w.id).queue.Do(ctx, size, w)
 }
 
@@ -243,7 +250,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	if request != nil {
 		request.Put(w.prefetch)
 	}
-	if w.unpurged { // the former owner was interrupted
+	if w.unpurged { // finish a deletion that the previous owner left incomplete
 		s.purger.Resume(id)
 	}
 	if s.removesHeads {
@@ -267,12 +274,13 @@ func (s *Store) Submit(ctx context.Context, id string, epoch actor.Epoch, events
 	return err == nil && s.writerOf(id).queue.Submit(ctx, size, w, done)
 }
 
-// appending returns the write of an append, and its size in bytes.
+// appending validates the arguments of an append, and returns the write to queue and its size in
+// bytes.
 func appending(id string, epoch actor.Epoch, events []persistence.Event) (w *write, size int, err error) {
 	return &write{id: id, epoch: epoch, events: events, appends: true}, groupcommit.SizeOf(id, events), persistence.CheckAppend(id, events)
 }
 
-// appended returns the error of an append as its caller sees it.
+// appended prefixes a non-nil err with "append: ".
 func appended(err error) error {
 	if err != nil {
 		return fmt.Errorf("append: %w", err)

@@ -15,29 +15,32 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/purge"
 )
 
-// write is the changes of one call, as a value, so that one transaction can carry out many.
+// write describes the changes that one call of the store requests, so that many calls can be
+// batched into one transaction.
 type write struct {
 	id string
-	// decide returns the next head of the id, by the rules of the journal; nil leaves the
-	// head unchanged, unless the write appends events. A change to the zero Head removes the row. It may be called more than once; only its
-	// last call counts.
+	// decide validates the write against the id's current head, and returns the new head. Changing
+	// it to the zero Head removes the row. decide is nil for appends, and for writes that leave the
+	// head unchanged. A retry calls it again, and only the last result counts.
 	decide func(h persistence.Head) (persistence.Head, error)
 
-	epoch      actor.Epoch
-	appends    bool                  // events, or none to find out whether epoch is still the newest
-	events     []persistence.Event   // to insert, under epoch
-	deleteTo   uint64                // delete the events up to this one; 0: none
-	superseded bool                  // see scan.Superseded
-	save       *persistence.Snapshot // nil: none
-	drop       *span                 // snapshots to delete; nil: none
-	prefetch   *prefetched           // filled by the transaction; nil: none
+	epoch actor.Epoch
+	// appends is true if the write is an Append, including one without events, which checks that
+	// the epoch isn't fenced.
+	appends    bool
+	events     []persistence.Event   // events to append
+	deleteTo   uint64                // last sequence number to delete; 0 deletes nothing
+	superseded bool                  // the deleted events are old versions of a durable state
+	save       *persistence.Snapshot // snapshot to save, or nil
+	drop       *span                 // sequence numbers of the snapshots to delete, or nil
+	prefetch   *prefetched           // receives the data read ahead for a recovery; nil if not wanted
 
-	// Results, which are valid once the write has succeeded.
+	// The transaction sets the following results, which are valid once the write has succeeded.
 	unpurged bool  // the id has deleted events whose rows remain
-	dropped  int64 // snapshots
+	dropped  int64 // number of snapshots that the write deleted
 }
 
-// span is a range of sequence numbers, both included.
+// span is an inclusive range of sequence numbers.
 type span struct{ from, to int64 }
 
 // The statements of a transaction. Heads are locked, and new ones inserted, in the order of
@@ -45,28 +48,35 @@ type span struct{ from, to int64 }
 // locked is skipped, and its write waits for the next transaction: one blocked id delays no
 // others.
 const (
-	// The lock comes before the transaction gets a number: readers assume that a
-	// transaction with a number but without this lock writes no events.
+	// lockEventsSQL must run before the transaction is assigned an id. Readers assume that a
+	// transaction that has an id, but not this lock, writes no events.
 	lockEventsSQL = `LOCK TABLE @event IN ROW EXCLUSIVE MODE`
-	// The server keeps the plan of a prepared statement until the tables are analyzed, so the plan must
-	// not depend on how small they are now. The cost of a disabled method would switch compilation on.
+	// fixedPlansSQL forces plans that use indexes. The server keeps the plan of a prepared
+	// statement until the tables are analysed, so a plan chosen for small tables would remain as
+	// they grow. JIT is turned off, because the high cost assigned to disabled plan types would
+	// trigger it.
 	fixedPlansSQL = `SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('jit', 'off', true),
 		set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
 		set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true)`
-	// A write that has to wait for a row is parked, so that it delays no others.
+	// briefLocksSQL makes lock waits fail quickly, so that a blocked write can be retried later
+	// instead of delaying its whole batch.
 	briefLocksSQL = `SET LOCAL lock_timeout = '100ms'`
-	// A commit waits for the disk and the standbys only if its transaction has written to the WAL,
-	// which locking a row does. All earlier commits are then durable, too.
+	// barrierSQL locks a row in order to write to the WAL. Only a transaction that has written to
+	// the WAL waits for the disk and the standbys when it commits, which makes all earlier commits
+	// durable too.
 	barrierSQL = `SELECT FROM @journal FOR KEY SHARE`
-	// The planner would read the whole table for a list of ids in a single condition. A head
-	// that is known but not returned is locked. OFFSET keeps the planner from hashing a whole table for EXISTS.
+	// lockHeadsSQL locks and reads the heads of the ids in $1. It skips heads that another
+	// transaction has locked, and flags them in the sixth column. The lateral join and OFFSET 0
+	// force one index lookup for each id; otherwise the planner might scan or hash the whole table.
 	lockHeadsSQL = `SELECT wanted.id, known_to, deleted_to, fence, writer,
 			CASE WHEN known_to IS NULL THEN EXISTS (SELECT FROM @head known WHERE known.id = wanted.id OFFSET 0) ELSE false END,
 			coalesce(` + unpurgedSQL + `, false)
 		FROM unnest($1::text[]) AS wanted(id) LEFT JOIN LATERAL
 			(SELECT id, known_to, deleted_to, fence, writer FROM @head WHERE id = wanted.id FOR NO KEY UPDATE SKIP LOCKED) h ON true`
-	// Statements of their own, because they have to see what was committed before the heads were
-	// locked. OFFSET keeps the planner from reading the whole table.
+	// formerSQL finds the other writers that may have cached the heads of the ids in $1, and
+	// lastEventsSQL finds each id's last event. They are separate from lockHeadsSQL, because they
+	// must see everything that was committed until the heads were locked. OFFSET 0 keeps the
+	// planner from reading the whole table.
 	formerSQL = `SELECT DISTINCT w.id FROM unnest($1::text[]) AS wanted(id) CROSS JOIN LATERAL
 		(SELECT writer FROM @head WHERE id = wanted.id OFFSET 0) h JOIN @writer w ON w.id = h.writer WHERE w.id <> $2`
 	lastEventsSQL = `SELECT wanted.id, e.seq FROM unnest($1::text[]) AS wanted(id) CROSS JOIN LATERAL
@@ -81,22 +91,23 @@ const (
 	deleteEventsSQL = `DELETE FROM @event e USING unnest($1::text[], $2::bigint[]) AS old(id, seq) WHERE e.id = old.id AND e.seq <= old.seq`
 	saveSnapshotSQL = `INSERT INTO @snapshot (id, seq, epoch, name, payload, at, crc) VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (id, seq) DO UPDATE SET epoch = excluded.epoch, name = excluded.name, payload = excluded.payload, at = excluded.at, crc = excluded.crc`
-	// $4 is the limit; NULL for none.
+	// dropSnapshotsSQL deletes the snapshots of the id $1 with sequence numbers from $2 to $3,
+	// oldest first. It deletes at most $4 of them, or all if $4 is NULL.
 	dropSnapshotsSQL = `DELETE FROM @snapshot WHERE id = $1 AND seq = ANY (ARRAY
 		(SELECT seq FROM @snapshot WHERE id = $1 AND seq BETWEEN $2 AND $3 ORDER BY seq LIMIT $4))`
 	storedSQL = `SELECT epoch, crc FROM @event WHERE id = $1 AND seq = $2`
 )
 
-// head is a row of the table during a transaction.
+// head is a transaction's working copy of a row of the head table.
 type head struct {
 	persistence.Head
-	writer   pgtype.UUID // with a claim to the head; null for none
-	stored   bool        // the row exists
+	writer   pgtype.UUID // writer that last changed the head and may have cached it, or null
+	stored   bool        // the head's row exists in the database
 	changed  bool
-	locked   bool // by another transaction
+	locked   bool // another transaction or writer holds the head, so writes must wait
 	unpurged bool // rows of deleted events remain, see package purge
 
-	prefetch *prefetched // what the transaction reads for a claim of the id; nil: nothing
+	prefetch *prefetched // data read ahead for the id's recovery, or nil
 }
 
 // transaction is a database transaction with its own connection, from locking the heads to
@@ -105,15 +116,16 @@ type transaction struct {
 	conn     *pgx.Conn
 	cfg      Config
 	metadata metadata
-	ids      []string // sorted
+	ids      []string // persistence ids that the transaction writes, sorted
 	heads    map[string]*head
-	writer   pgtype.UUID   // who writes: its row in the database
-	former   []pgtype.UUID // other writers with claims to these heads
+	writer   pgtype.UUID   // id of this writer's row in the writer table
+	former   []pgtype.UUID // other writers that may have cached the transaction's heads
 	budget   purge.Budget
 }
 
-// begin sends the statements in b, begins a transaction and locks the heads of ids, which must be sorted.
-// The heads of former writers aren't valid: these writers may still append.
+// begin sends the statements already in b, begins a transaction, and locks and reads the heads of
+// ids, which must be sorted. The caller must not rely on a head whose writer is listed in the
+// transaction's field former, because that writer can still append without locking the head.
 func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer pgtype.UUID, ids []string) (*transaction, error) {
 	tx := &transaction{conn: conn, cfg: cfg, writer: writer, ids: ids, heads: make(map[string]*head, len(ids))}
 	heads := make([]head, len(ids))
@@ -129,8 +141,8 @@ func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer
 		return err
 	})
 	b.Queue(tx.sql(lastEventsSQL), ids).Query(tx.scanLast)
-	// This comes after the locks. A take-over locks all heads, so it happens either after
-	// this transaction or before this query.
+	// Read the metadata after taking the locks. A change of owner locks the whole head table, so it
+	// either waits for this transaction or is visible to this query.
 	b.Queue(tx.sql(selfSQL)).QueryRow(func(row pgx.Row) (err error) {
 		tx.metadata, err = scanMetadata(row)
 		return err
@@ -167,14 +179,16 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 	return rows.Err()
 }
 
-// isOfNewID reports whether a row of lockHeadsSQL says no more than the zero head, and so needs no decoding.
+// isOfNewID reports whether a result row of lockHeadsSQL is for an id that has no head yet, and so
+// needs no decoding.
 func isOfNewID(row [][]byte) bool {
 	const binaryFalse = "\x00"
 	known, locked, unpurged := row[1], row[5], row[6]
 	return known == nil && string(locked) == binaryFalse && string(unpurged) == binaryFalse
 }
 
-// scanLast raises the heads to the last events that are stored.
+// scanLast reads the results of lastEventsSQL, and raises each head's Highest to the id's last
+// stored event. The head rows can be behind, because fast-path appends don't update them.
 func (tx *transaction) scanLast(rows pgx.Rows) error {
 	var id pgtype.DriverBytes
 	var seq int64
@@ -186,8 +200,8 @@ func (tx *transaction) scanLast(rows pgx.Rows) error {
 	return err
 }
 
-// apply applies a write to its head. An error is a refusal by the rules of the journal; the
-// head is then unchanged.
+// apply validates w and updates the transaction's copy of its head. If the write is rejected, for
+// example as conflicting or fenced, apply returns the error and leaves the head unchanged.
 func (tx *transaction) apply(w *write) error {
 	h := tx.heads[w.id]
 	next, err := h.Head, error(nil)
@@ -227,10 +241,13 @@ func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 	return nil
 }
 
-// queueWrites queues the statements between the decisions and the commit.
+// queueWrites adds to b the statements that store writes and their changed heads. The writes must
+// have passed apply.
 func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 	b.Queue(briefLocksSQL)
-	// Every other write locks a head or writes a row. This one may find that an unconfirmed commit has done its work.
+	// A retried deletion of snapshots may find that an earlier commit, which no standby confirmed,
+	// has already removed them. Without a head to lock, it would write no WAL, and so wouldn't wait
+	// for the standbys. All other writes lock a head or write a row.
 	if slices.ContainsFunc(writes, func(w *write) bool { return w.drop != nil && !tx.heads[w.id].stored }) {
 		b.Queue(tx.sql(barrierSQL))
 	}
@@ -246,7 +263,8 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 		events.add(w.id, w.epoch, w.events)
 		w.unpurged = tx.heads[w.id].unpurged
 		if w.deleteTo > 0 && !w.unpurged {
-			// Not deleteTo: it may lie beyond the events that follow in the same batch.
+			// Use the head's DeletedTo. w.deleteTo may be larger, and cover events that are
+			// appended later in this batch.
 			deletedIDs, deletedTo = append(deletedIDs, w.id), append(deletedTo, bounded(tx.heads[w.id].DeletedTo))
 		}
 		if w.deleteTo > 0 && w.unpurged {
@@ -282,7 +300,7 @@ func (tx *transaction) writeHeads(b *pgx.Batch) {
 		}
 		switch {
 		case h.Head == persistence.Head{}:
-			h.writer = pgtype.UUID{} // an append without a head would store events that no replay finds
+			h.writer = pgtype.UUID{} // don't cache it: replays can't find events appended without a head
 			removed = append(removed, id)
 		case h.stored:
 			h.writer = tx.writer
@@ -304,11 +322,11 @@ func (tx *transaction) writeHeads(b *pgx.Batch) {
 }
 
 type headColumns struct {
-	most               int // heads for which the first one makes room
+	most               int // number of heads to allocate capacity for at the first add
 	ids                []string
 	highest, deletedTo []int64
 	fences             [][]byte
-	encoded            epochBuffer // for fences
+	encoded            epochBuffer // backing memory for the heads' encoded epochs
 }
 
 func (c *headColumns) add(id string, h persistence.Head) {

@@ -9,8 +9,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// A burst fills a pool, and the server has few connections for many nodes. The driver's own limit for idle connections
-// either closes the last one too, or reconnects all the time, which keeps a serverless database awake.
+// Every trimEvery, pools close the spare connections that have been idle for maxSurplusIdle,
+// because many nodes share the server's few connections. pgx's own idle limit is unsuitable: it
+// either closes the last connection too, or keeps reconnecting, which keeps a serverless database
+// awake.
 const (
 	maxSurplusIdle = 15 * time.Second
 	trimEvery      = 5 * time.Second
@@ -20,7 +22,8 @@ const (
 	lastUseKey = "troupe.lastUse"
 )
 
-// housekeeping marks a context with which acquiring a connection doesn't count as a use.
+// housekeeping is a context key. Acquiring a connection with such a context neither updates its
+// time of last use nor runs the user's PrepareConn hook.
 type housekeeping struct{}
 
 func forHousekeeping(ctx context.Context) context.Context {
@@ -38,18 +41,21 @@ func lastUse(conn *pgx.Conn) time.Time {
 	return at
 }
 
-// shouldPing ignores the driver's idle time, which begins anew whenever trim returns a connection.
+// shouldPing reports whether a connection has been unused for long enough to need a ping. It can't
+// use pgx's idle time, which is reset whenever trim inspects the connection.
 func shouldPing(_ context.Context, p pgxpool.ShouldPingParams) bool {
 	return time.Since(lastUse(p.Conn)) > pingAfter
 }
 
-// trim closes the idle connections that were last used before a time, except for the kept most recent ones.
+// trim closes the idle connections of pool whose last use is earlier than before. kept is the
+// number of most recently used idle connections that stay open regardless.
 func trim(ctx context.Context, pool *connPool, kept int, before time.Time) {
 	if int(pool.Stat().IdleConns()) <= kept {
 		return
 	}
 	idle := pool.AcquireAllIdle(forHousekeeping(ctx))
-	// The pool hands out the connection that was released last, so the others stay unused.
+	// Release the most recently used connection last. The pool hands that one out first, so the
+	// others stay idle and can be closed later.
 	slices.SortFunc(idle, func(a, b *pgxpool.Conn) int { return lastUse(a.Conn()).Compare(lastUse(b.Conn())) })
 	var surplus []*pgx.Conn
 	for i, conn := range idle {
@@ -64,7 +70,8 @@ func trim(ctx context.Context, pool *connPool, kept int, before time.Time) {
 	}
 }
 
-// startTrimming trims pools periodically, until stop is called.
+// startTrimming periodically closes long-idle connections until stop is called. kept is the number
+// of idle connections that each pool retains.
 func startTrimming(cfg Config, kept int, pools ...*connPool) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	u := &maintenance{cfg: cfg, stop: cancel}

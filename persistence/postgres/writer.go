@@ -13,25 +13,25 @@ import (
 
 type request = groupcommit.Request[*write]
 
-// writer commits the writes for its share of the persistence ids. It takes all waiting
-// writes into one transaction, so that a hundred actors share the round trips and one disk
-// sync. After the commit it answers each write separately.
+// writer commits the writes for its share of the persistence ids. It batches the waiting writes
+// into one transaction, so that a hundred actors share the round trips and one disk sync. After the
+// commit, each write receives its own result.
 type writer struct {
 	cfg      Config
-	metadata metadata // the journal's record, as of the last checkOwner
+	metadata metadata // journal metadata from Open, with the last seen server start time
 	pool     *connPool
-	readers  *connPool // reset when the server changes
+	readers  *connPool // readers' pool, which the writer resets after a failover
 	health   *health
 
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
-	collected []*request    // from the queue; reused
-	parked    []parked      // their heads are locked by other transactions, or their ids are blocked
-	reused    call          // parameters of the last call
-	scratch   scratchBuffer // for the messages of a call
+	collected []*request    // reusable slice for the batch collected from the queue
+	parked    []parked      // requests to retry because their persistence ids were busy
+	reused    call          // reusable parameter buffers for fast-path appends
+	scratch   scratchBuffer // reusable network buffer for fast-path appends
 
-	claims claims      // see append
-	rowID  pgtype.UUID // the writer's row in the database
+	cache headCache   // heads of the ids that the writer can append to without a read
+	rowID pgtype.UUID // id of the writer's row in the writer table; null if it has none
 }
 
 func (s *Store) newWriter() *writer {
@@ -49,6 +49,8 @@ func (w *writer) process(batch []*request) {
 	}
 }
 
+// transact writes batch in a transaction that locks and checks the heads. It parks requests whose
+// heads are locked by others.
 func (w *writer) transact(batch []*request, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
@@ -67,13 +69,15 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 		}
 	}
 	err = w.applyAndCommit(ctx, tx, live)
+	// Release the connection first, because resolve acquires one, and the pool may have no other.
 	release()
 	if err != nil {
 		w.resolve(live, unanswered(err), err, deadline)
 	}
 }
 
-// answer answers those requests of a batch whose callers still wait.
+// answer fails with err the requests of batch whose callers are still waiting, and records err in
+// the store's health.
 func (w *writer) answer(batch []*request, err error) {
 	w.health.failed(err)
 	for _, r := range batch {
@@ -94,7 +98,8 @@ func (w *writer) begin(ctx context.Context, batch []*request) (tx *transaction, 
 	// After a restart of the server every connection in the pool may be dead.
 	for left := w.cfg.writers() + 1; ; left-- {
 		tx, release, err = w.beginOnce(ctx, ids)
-		if code(err) == adminShutdown { // somebody has closed this connection; the server may be well
+		// Only this session may have been terminated; don't count the attempt.
+		if code(err) == adminShutdown {
 			left++
 		}
 		if code(err) == readOnlyTransaction && left > 0 { // a switchover: new connections find the new primary
@@ -103,7 +108,7 @@ func (w *writer) begin(ctx context.Context, batch []*request) (tx *transaction, 
 			left = 1
 			continue
 		}
-		if err == nil || left == 0 || !unanswered(err) && !forgotten(err) || explained(err) {
+		if err == nil || left == 0 || !unanswered(err) && !isPreparedMismatch(err) || explained(err) {
 			return tx, release, err
 		}
 	}
@@ -127,7 +132,7 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 		}
 		if err == nil {
 			w.metadata.started = tx.metadata.started
-			w.releaseClaims()
+			w.resetHeadCache()
 			tx, err = w.open(ctx, conn.Conn(), ids)
 		}
 	}
@@ -161,7 +166,7 @@ func (w *writer) applyAndCommit(ctx context.Context, tx *transaction, live []*re
 		}
 		return err
 	}
-	w.claims.learn(tx)
+	w.cache.learn(tx)
 	for i, r := range live {
 		r.Answer(refusals[i])
 	}
