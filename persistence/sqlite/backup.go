@@ -19,21 +19,25 @@ import (
 const (
 	// minBackupWait is how long a backup waits for the journal's write lock if BusyTimeout is shorter.
 	minBackupWait = 30 * time.Second
-	// backupStep is the number of pages that are copied between two looks at the context.
+	// backupStep is the number of pages that a backup copies between two checks for cancellation.
 	backupStep = 1024
 )
 
-// Backup copies a journal and the files beside it into dir, which must not exist. The copies have the names and
-// permissions of the files, and show them all at one moment. Nodes may run meanwhile, also those of earlier releases:
-// their writes wait while Backup opens the files, but not while it copies them. The flag -backup of a service calls Backup.
+// Backup copies a journal, and the database files that the driver keeps next to it, into dir, which
+// must not exist. The copies keep the files' names and permissions, and are consistent with each
+// other. Nodes may keep running, even those of earlier releases: their writes wait while Backup
+// opens the files, but not while it copies them. A service's -backup flag calls Backup.
 //
-// Backup also copies the journals of [Store.IncludeInBackups]. A file in or below the journal's directory keeps its relative path.
-// Any other file is copied into dir itself, or, if its name is taken, under its full path into the directory "elsewhere". If such
-// a journal can't be copied, dir gets all other files, and the error is an [*IncompleteBackupError]. The same holds for a journal
-// in the directory of a service's journal that no service there has recorded.
+// Backup also copies the journals registered with [Store.IncludeInBackups]. A file in or below the
+// main journal's directory keeps its relative path. Any other file is copied directly into dir or,
+// if that name is taken, under its full path into the subdirectory "elsewhere". If a registered
+// journal can't be copied, Backup copies all other files and returns an [*IncompleteBackupError].
+// It also returns that error if the directory of a service's journal contains a journal that no
+// service there has registered.
 //
-// dir appears only when all copies are on the disk. A process that is killed leaves a directory whose name
-// continues with ".partial". Backup fails if a node would refuse the files, and changes no data.
+// dir appears only after all copies have been synced to disk. If the process is killed, it leaves a
+// directory whose name is dir followed by ".partial" and a random suffix. Backup fails if a node
+// would refuse to open the files. It changes no data.
 func (d Driver) Backup(ctx context.Context, at persistence.Location, dir string) error {
 	if err := d.backup(ctx, at, filepath.Clean(dir)); err != nil {
 		return fmt.Errorf("back up %s: %w", pathOf(at.URL), err)
@@ -71,18 +75,19 @@ func (d Driver) backup(ctx context.Context, at persistence.Location, dir string)
 	return &IncompleteBackupError{dir, set.omitted}
 }
 
-// source is a journal that a backup copies, with its companions.
+// source is a journal that is being backed up, together with its [companion] files.
 type source struct {
 	journalFile
-	id     string // that the main journal has recorded; empty for the main journal
-	subdir string // of the backup
+	id     string // expected id of a secondary journal; empty for the main journal
+	subdir string // directory for the copies, relative to the backup's root
 
 	db    *sql.DB
-	tx    *sql.Tx // has the write lock; nil: unlocked
-	views []view  // of the journal, and then of its companions
+	tx    *sql.Tx // transaction that holds the journal's write lock, or nil
+	views []view  // read transactions on the journal (first) and its companion files
 }
 
-// checkAvailable returns an error unless the file is the recorded journal, and can be locked.
+// checkAvailable verifies that a secondary journal exists, can be locked, and has the id that the
+// main journal recorded for it.
 func (s *source) checkAvailable(ctx context.Context) error {
 	if isMissing(s.path) {
 		return errors.New("the file is missing; restore it, or restart the nodes if they no longer use this path")
@@ -122,7 +127,8 @@ func (s *source) unlock() error {
 	return s.db.Close()
 }
 
-// openViews needs the lock.
+// openViews starts a read transaction on the journal and on each of its companion files. The caller
+// must hold the journal's write lock.
 func (s *source) openViews(ctx context.Context) error {
 	paths, err := s.filesInUse(ctx, s.tx)
 	if err != nil {
@@ -138,7 +144,8 @@ func (s *source) openViews(ctx context.Context) error {
 	return nil
 }
 
-// copyTo copies the views into the backup at root. The directories on the way get the mode.
+// copyTo copies the journal and its companion files into s.subdir below the backup directory root.
+// It sets the permissions of each directory from there up to root to mode, and syncs it.
 func (s *source) copyTo(ctx context.Context, root string, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Join(root, s.subdir), 0o700); err != nil {
 		return err
@@ -234,7 +241,7 @@ func (v view) copyTo(ctx context.Context, path string) (err error) {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}()
-	if v.info.Size() > 0 { // an empty file has a meaning of its own, see survey.check
+	if v.info.Size() > 0 { // keep an empty file empty: it marks an accepted loss of data
 		if err := v.conn.Raw(func(conn any) error { return copyPages(ctx, conn, path) }); err != nil {
 			return err
 		}
@@ -269,7 +276,8 @@ func copyPages(ctx context.Context, conn any, path string) error {
 	return finished
 }
 
-// syncDir waits until the names in a directory are on the disk. Windows has no such call.
+// syncDir flushes a directory's entries to disk. It does nothing on Windows, which has no such
+// call.
 func syncDir(path string) error {
 	if runtime.GOOS == "windows" {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// IncompleteBackupError says that [Driver.Backup] has made a backup which lacks some of the service's other journals.
+// IncompleteBackupError is returned by [Driver.Backup] if it has backed up the main journal, but
+// omitted some of the service's other journals.
 type IncompleteBackupError struct {
 	dir     string
 	omitted []omission
@@ -40,7 +41,7 @@ func (e *IncompleteBackupError) Omitted() (paths []string) {
 	return paths
 }
 
-// backupSet is the journals of one backup.
+// backupSet holds the journals that one backup copies, and those that it had to omit.
 type backupSet struct {
 	main        *source
 	secondaries []*source
@@ -58,14 +59,15 @@ func (b *backupSet) forSecondaries(step func(*source) error) {
 	})
 }
 
-// findSecondaries adds the journals that the main journal has recorded, and reports unclaimed journals in its directory as omitted.
+// findSecondaries adds the journals registered with IncludeInBackups to the set. Journals in the
+// main journal's directory that no service has registered are listed as omitted.
 func (b *backupSet) findSecondaries(ctx context.Context) error {
 	main := b.main
 	recorded, err := peek(withLog(main.path, main.cfg), func(db *sql.DB) ([]secondary, error) { return readSecondaries(ctx, db) })
 	if err != nil {
 		return explain("", err)
 	}
-	for _, local := range []bool{true, false} { // the files with relative paths must keep their names
+	for _, local := range []bool{true, false} { // relative paths first, because they must keep their names
 		for _, r := range recorded {
 			if filepath.IsLocal(r.path) == local {
 				b.add(r)
@@ -78,13 +80,14 @@ func (b *backupSet) findSecondaries(ctx context.Context) error {
 	return nil
 }
 
-// add chooses the place of a journal in the backup, unless the backup has that file already.
+// add adds the journal r to the set, and chooses its directory in the backup. It does nothing if
+// the set already contains the file.
 func (b *backupSet) add(r secondary) {
 	path, all := r.locate(b.main.path), append([]*source{b.main}, b.secondaries...)
 	if slices.ContainsFunc(all, func(s *source) bool { return s.path == path || isSameFile(s.path, path) }) {
 		return
 	}
-	added := &source{journalFile: journalFile{path, b.main.cfg, newTurn()}, id: r.id}
+	added := &source{journalFile: journalFile{path, b.main.cfg, newLockQueue()}, id: r.id}
 	collides := func(s *source) bool {
 		first, _, _ := strings.Cut(filepath.Join(s.subdir, filepath.Base(s.path)), string(filepath.Separator))
 		return strings.EqualFold(first, filepath.Base(path))
@@ -104,10 +107,12 @@ func isSameFile(a, b string) bool {
 	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
-// freeze opens views of all files while nobody can write to any journal. So no offset, reminder or snapshot is ahead
-// of the events, and no reminder of a stored event is missing.
+// freeze starts a read transaction on every file while it holds the write locks of all journals,
+// and then releases the locks. The backup is therefore consistent: no offset, reminder or snapshot
+// is ahead of the events, and no reminder of a stored event is missing.
 func (b *backupSet) freeze(ctx context.Context) error {
-	// The wait for a journal that stays locked must not block the writers of the other journals.
+	// Try each secondary journal alone first, so that waiting for one that stays locked doesn't
+	// block the writers of the others.
 	b.forSecondaries(func(s *source) error { return s.checkAvailable(ctx) })
 	if err := b.main.lock(ctx); err != nil {
 		return err
@@ -118,10 +123,12 @@ func (b *backupSet) freeze(ctx context.Context) error {
 	}
 	b.forSecondaries(func(s *source) error { return s.openViews(ctx) })
 	b.forSecondaries((*source).unlock)
-	return errors.Join(b.main.unlock(), ctx.Err()) // the end of the context has released the locks early
+	// If ctx is done, the locks may have been released too early.
+	return errors.Join(b.main.unlock(), ctx.Err())
 }
 
-// copyAll fills a directory with the copies, and opens it to those who may read the main journal.
+// copyAll copies all files into dir. It makes dir readable by the group and by others if the main
+// journal is.
 func (b *backupSet) copyAll(ctx context.Context, dir string) (err error) {
 	defer func() {
 		for _, s := range append(b.secondaries, b.main) {

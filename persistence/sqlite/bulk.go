@@ -6,20 +6,21 @@ import (
 	"strings"
 )
 
-// bulk gathers rows for one table and writes many of them with one statement, which takes
-// little more than half the time of as many statements. The insert must be an INSERT OR FAIL:
-// SQLite then needs no journal to undo half of it. The caller rolls back after any error.
+// bulk buffers rows for one table and writes them with multi-row inserts, which are almost twice as
+// fast as one statement for each row. The statement must be an INSERT OR FAIL, so that SQLite needs
+// no statement journal to undo a partial insert. The caller must roll back after any error.
 type bulk struct {
-	insert, conflict string // the SQL before and after the rows
+	insert, conflict string // SQL text before and after the VALUES clause
 	columns          int
 	statements       [len(bulkRows)]*sql.Stmt
-	values           []any // of the rows that wait
+	values           []any // column values of the buffered rows, row by row
 }
 
-// bulkRows says how many rows the statements have.
+// bulkRows lists the row counts for which a multi-row insert is prepared, largest first.
 var bulkRows = [...]int{32, 8, 1}
 
-// prepared returns the statements of b, prepared or not.
+// prepared returns the SQL of b's insert statements, each with a pointer to where its prepared form
+// is stored. It doesn't prepare them.
 func (b *bulk) prepared() (all []statement) {
 	row := "(" + strings.Repeat("?, ", b.columns-1) + "?)"
 	for i, n := range bulkRows {
@@ -28,7 +29,8 @@ func (b *bulk) prepared() (all []statement) {
 	return all
 }
 
-// add adds rows, which flush writes in this order.
+// add buffers the column values of one or more rows. flush writes the rows in the order in which
+// they were added.
 func (b *bulk) add(values ...any) { b.values = append(b.values, values...) }
 
 func (b *bulk) flush() error {

@@ -14,10 +14,12 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// OpenDB implements [persistence.Driver]. The file has the name of the journal with ".tables.db" appended, and
-// names the journal in its table troupe_journal. That table follows the application's first table, so a new database is empty.
-// A new file gets the journal's permissions. OpenDB fails if the file has data of another journal, or if something was stored
-// in the file and the file is missing.
+// OpenDB implements [persistence.Driver]. It opens the application's database, whose path is that
+// of the journal with ".tables.db" appended. A new file is created with the journal's permissions.
+//
+// The driver stores the journal's id in the file's table troupe_journal. It adds that table only
+// after the application has created one, so a new database looks empty. OpenDB fails if the file
+// contains data of another journal, or is missing although data was stored in it.
 func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	j, exists, err := d.journalAt(at)
 	if err != nil {
@@ -27,7 +29,7 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 		return j.openUnbound(applicationFile())
 	}
 	var s survey
-	err = j.settle(func(r *record) (err error) {
+	err = j.migrateAndUpdateRecord(func(r *record) (err error) {
 		if s, err = j.surveyTables(*r); err != nil {
 			return err
 		}
@@ -41,13 +43,15 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	return j.openCompanion(applicationFile(), s.tables, s.record)
 }
 
-// OpenRuntimeDB returns the pool that a node uses for reminders and the progress of projections. In a new installation,
-// their tables are in the journal's file, where the application's transactions can't lock them; releases before 0.5 then
-// refuse the journal. An existing installation keeps the tables in the file of [Driver.OpenDB] (release 0.3), or in the
-// file that ends with ".runtime.db" (release 0.4), with the checks of OpenDB.
+// OpenRuntimeDB returns the pool that a node uses for reminders and the progress of projections. In
+// a new installation, their tables are in the journal's file, where the application's transactions
+// can't lock them; releases before 0.5 refuse to open such a journal. An existing installation
+// keeps the tables where they are: in the file of [Driver.OpenDB] (release 0.3), or in the file
+// with the suffix ".runtime.db" (release 0.4). Either file is checked as in OpenDB.
 //
-// Call OpenRuntimeDB before OpenDB. Only a caller that sets Location.Journal begins an installation in the journal's file. Such a
-// caller must keep transactions short, because events wait for them. Other callers get the layout of release 0.4.
+// Call OpenRuntimeDB before OpenDB. A new installation uses the journal's file only if at.Journal
+// is set, and the ".runtime.db" file otherwise. Keep transactions on the journal's file short,
+// because they block appends.
 func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 	j, exists, err := d.journalAt(at)
 	if err != nil {
@@ -64,7 +68,7 @@ func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 		}
 	}
 	var s survey
-	err = j.settle(func(r *record) (err error) {
+	err = j.migrateAndUpdateRecord(func(r *record) (err error) {
 		if s, err = j.surveyAll(*r); err != nil {
 			return err
 		}
@@ -86,10 +90,10 @@ func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 	return j.openCompanion(applicationFile(), s.tables, s.record)
 }
 
-// journalAt returns the journal of a location, and reports whether it exists.
+// journalAt resolves a location to its journal file, and reports whether that file exists.
 func (d Driver) journalAt(at persistence.Location) (j journalFile, exists bool, err error) {
 	path := pathOf(at.URL)
-	j = journalFile{cfg: d.Config, turn: newTurn()}
+	j = journalFile{cfg: d.Config, lockQueue: newLockQueue()}
 	if exists, err = checkPath(path); err == nil {
 		j.path, err = filepath.Abs(path)
 	}
@@ -97,7 +101,7 @@ func (d Driver) journalAt(at persistence.Location) (j journalFile, exists bool, 
 		return j, false, fmt.Errorf("open %s: %w", path, err)
 	}
 	if store, ok := at.Journal.(*Store); ok && store.path == j.path {
-		j.turn = store.writer.turn
+		j.lockQueue = store.writer.lockQueue
 		return j, exists, nil
 	}
 	if exists {
@@ -118,8 +122,9 @@ func (j journalFile) migrate() error {
 	return store.Close()
 }
 
-// settle is updateRecord for a journal that this release may not have opened yet.
-func (j journalFile) settle(change func(r *record) error) error {
+// migrateAndUpdateRecord is like updateRecord, but first migrates a journal that has no layout
+// table yet.
+func (j journalFile) migrateAndUpdateRecord(change func(r *record) error) error {
 	err := j.updateRecord(change)
 	if !errors.Is(err, errNoRecord) {
 		return err
@@ -130,13 +135,14 @@ func (j journalFile) settle(change func(r *record) error) error {
 	return j.updateRecord(change)
 }
 
-// arrange makes the files and the record fit the chosen layout. The caller has the journal's write lock.
+// arrange creates the companion file that s.layout requires, removes an unneeded ".runtime.db"
+// file, and updates s.record. The caller must hold the journal's write lock.
 func (j journalFile) arrange(s *survey) error {
 	if s.layout == layoutRuntime {
 		s.observe(runtimeFile(), s.runtime)
 		return j.create(runtimeFile())
 	}
-	if s.runtime.exists { // it has no data, and release 0.4 would use it after a rollback
+	if s.runtime.exists { // the file has no data, but release 0.4 would use it after a downgrade
 		for _, log := range []string{"-wal", "-shm", "-journal", ""} {
 			if err := os.Remove(j.path + runtimeFile().suffix + log); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%w; the journal doesn't use this file, so move it away", err)
@@ -150,8 +156,8 @@ func (j journalFile) arrange(s *survey) error {
 	return j.create(applicationFile())
 }
 
-// create makes an empty companion with the journal's permissions, unless the file exists. SQLite gives the
-// log files the same permissions.
+// create creates the companion file c, empty and with the journal's permissions, unless it exists.
+// SQLite uses the same permissions for its log files.
 func (j journalFile) create(c companion) error {
 	mode := fs.FileMode(0o600)
 	if info, err := os.Stat(j.path); err == nil {
@@ -163,7 +169,8 @@ func (j journalFile) create(c companion) error {
 	return nil
 }
 
-// createFile makes a new, empty file with a mode that the umask doesn't change.
+// createFile creates an empty file with exactly the given mode, regardless of the umask. It fails
+// if the file exists.
 func createFile(path string, mode fs.FileMode) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
@@ -175,7 +182,8 @@ func createFile(path string, mode fs.FileMode) error {
 	return os.Chmod(path, mode)
 }
 
-// openUnbound opens a companion that has no journal, as in the tests of an application.
+// openUnbound opens the companion file c without linking it to a journal. It is used if the journal
+// doesn't exist, as in an application's tests.
 func (j journalFile) openUnbound(c companion) (*sql.DB, error) {
 	if err := j.create(c); err != nil {
 		return nil, err
@@ -187,7 +195,9 @@ func (j journalFile) openUnbound(c companion) (*sql.DB, error) {
 	return j.connect(c, connector)
 }
 
-// openCompanion opens a companion that has passed the check, and makes it name the journal.
+// openCompanion opens a pool on the companion file c, and arranges for the journal's id to be
+// stored in the file. f describes the file, which must have passed survey.check, and r is the
+// journal's record of its companions.
 func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, error) {
 	connector, err := j.connector(c)
 	if err != nil {
@@ -205,7 +215,8 @@ func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, 
 	if !f.labelled || !f.opened || !f.hasSchema || f.foreign(r.id) {
 		labelled, err = label(db, c, r.id, f.foreign(r.id), true)
 	}
-	if isBusy(err) && !f.foreign(r.id) { // a long transaction of a running node doesn't fail a rolling update; the label follows
+	// label it later, so that a running node's long transaction can't fail a rolling update.
+	if isBusy(err) && !f.foreign(r.id) {
 		err = nil
 	}
 	if err = errors.Join(explain("", err), db.Close()); err != nil {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Durability says what an acknowledged write survives.
+// Durability specifies which failures an acknowledged write survives.
 type Durability uint8
 
 const (
@@ -36,9 +36,9 @@ func (d Durability) String() string {
 
 // Config configures a [Store]. The zero value is fit for production.
 type Config struct {
-	// Durability says what an acknowledged write survives. Default PowerLoss. ProcessCrash
-	// makes commits several times faster on most disks. That matters more to a single
-	// writer than to a hundred, which share their commits anyway.
+	// Durability specifies which failures an acknowledged write survives. Default PowerLoss.
+	// ProcessCrash makes commits several times faster on most disks. The gain is largest with few
+	// concurrent writers, because many writers share their commits anyway.
 	Durability Durability
 	// BusyTimeout is how long a write waits while another process writes. After that the
 	// call fails with persistence.ErrUnavailable. Default 5 s. With a higher value, a stuck
@@ -46,9 +46,9 @@ type Config struct {
 	// process makes those of the others fail. The context of a call can end its wait
 	// sooner.
 	BusyTimeout time.Duration
-	// QueueMax is how many writes may wait for the writer. When the queue is full, callers
-	// block until there is room or their context ends. Default 4096. With a higher value,
-	// waiting events take more memory; with a lower one, callers block sooner.
+	// QueueMax is how many writes may wait for the writer. When the queue is full, callers block
+	// until it has free capacity or their context is done. Default 4096. With a higher value,
+	// waiting events use more memory; with a lower one, callers block sooner.
 	QueueMax int
 	// BatchMax is the largest number of writes in one transaction. Default 512. A higher
 	// value raises throughput a little, and also how long other processes are locked out; 1
@@ -57,21 +57,20 @@ type Config struct {
 	// Readers is the number of connections that read. Default 4. With more, more recoveries
 	// run in parallel, for about 2 MiB of memory each; with fewer, they queue.
 	Readers int
-	// Owner identifies the cluster that the file belongs to: a text that stays the same for
-	// the life of a cluster, through all its restarts, and that no other cluster has, such
-	// as its name with the address of its first seed. The first owner to open the file gets
-	// it; from then on no other owner can open it or write to it. Default empty: the caller
-	// names no owner, may read every file and may write to files without an owner.
+	// Owner identifies the cluster that the file belongs to. Choose a string that is unique to the
+	// cluster and stays the same across restarts, such as the cluster's name plus the address of
+	// its first seed node. The file records the first owner that opens it; from then on, no other
+	// owner can open it or write to it. Default empty: the caller names no owner, may read every
+	// file and may write to files without an owner.
 	Owner string
-	// TakeOverFrom is the owner from which Owner takes the file over. Default empty: none.
-	// Processes of the former owner that still run fail at their next write. TakeOverFrom
-	// has no effect on a file that belongs to a third owner, or to Owner already, so it can
+	// TakeOverFrom names the file's previous owner, and permits Open to transfer the file to Owner.
+	// Default empty: none. Running processes of the previous owner fail at their next write. The
+	// setting has no effect if the file already belongs to Owner or to a third owner, so it can
 	// stay set.
 	TakeOverFrom string
-	// Repair opens the file for repairs (package persistence/repair). Open fails if another process
-	// has the file open, or this process a second time. An empty Owner then stands for the one that
-	// the file has. Default false: anyone may, and
-	// Store.SetHead is refused.
+	// Repair opens the file for repairs (package persistence/repair). Open then fails if the file
+	// is already open, in this process or another. An empty Owner means the file's current owner.
+	// Default false: other processes may use the file, and Store.SetHead is refused.
 	Repair bool
 	// OnChange is called with the error when the store begins to fail, and with nil when it
 	// works again, at most twice a second. It may be nil. The writer waits for it, so it
@@ -79,7 +78,7 @@ type Config struct {
 	OnChange func(err error)
 }
 
-// maxOwner is the longest owner in bytes.
+// maxOwner is the maximum length of Config.Owner in bytes.
 const maxOwner = 1024
 
 // maxBatchBytes limits the payloads of one transaction, so that the lock is held only

@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Tables that Troupe keeps in a companion.
+// Names of the tables that Troupe keeps in a [companion] file. labelTable holds the file's label:
+// the id of the journal that the file belongs to.
 const (
 	labelTable     = "troupe_journal"
 	remindersTable = "troupe_reminder"
@@ -21,36 +22,40 @@ const (
 	offsetsTable   = "troupe_projection"
 )
 
-// hasProgress is the condition for an offset that is more than the claim of a projection.
+// hasProgress is an SQL condition on the offsets table. It is true for a projection that has
+// advanced or is paused, and false for one that has only created its row.
 const hasProgress = "tx <> 0 OR nr <> 0 OR paused"
 
-// isBookkeeping reports whether a node writes to a table without storing anything.
+// isBookkeeping reports whether table holds only metadata of Troupe or SQLite, whose rows don't
+// count as stored data.
 func isBookkeeping(table string) bool {
 	return table == labelTable || table == ownersTable || strings.HasPrefix(table, "sqlite_")
 }
 
-// contents is what was observed in a companion. It is zero for a missing file.
+// contents is the result of inspecting a [companion] file. The zero value describes a missing file.
 type contents struct {
 	exists bool
-	blank  bool // the file has no bytes
-	// journal is the journal that the file belongs to; empty if the file doesn't tell.
+	blank  bool // the file exists and has size 0
+	// journal is the id of the journal that the file belongs to, or empty if that is unknown.
 	journal string
-	// labelled says that journal is from the file's label, and not from the rows of an earlier release.
+	// labelled is true if the file records its journal's id in the table troupe_journal. Otherwise
+	// the id can only be inferred from rows that an earlier release wrote.
 	labelled bool
-	// opened says that a node has used the file, as opposed to an operator who has prepared it.
+	// opened is true if a node has used the file, and false if an operator has only prepared it.
 	opened bool
-	// hasSchema says that the file has a table or a view besides the label.
+	// hasSchema is true if the file has a table or a view other than troupe_journal.
 	hasSchema bool
-	// stored says that the file has data, of which reminders and offsets are two kinds.
+	// stored is true if the file contains any data. reminders and offsets are true if that includes
+	// reminders or projection offsets, respectively.
 	stored, reminders, offsets bool
 }
 
-// foreign reports whether the file belongs to another journal than that with this id.
+// foreign reports whether the file is known to belong to a journal other than id.
 func (f contents) foreign(id string) bool { return f.journal != "" && f.journal != id }
 
 // hasLog reports whether the write-ahead log of a file has any pages.
 func hasLog(path string) bool {
-	target, err := filepath.EvalSymlinks(path) // SQLite keeps the log there
+	target, err := filepath.EvalSymlinks(path) // SQLite keeps the log next to the link's target
 	if err != nil {
 		return false
 	}
@@ -58,9 +63,10 @@ func hasLog(path string) bool {
 	return err == nil && info.Size() > 0
 }
 
-// withLog returns the driver's name for reading an existing file. The connection never copies a log into the
-// file, because the log may be that of another file. Without a log, a connection that may write is better: it
-// rolls an interrupted transaction back, and leaves no -wal and -shm files behind.
+// withLog returns a data source name for reading the existing database at path, including its
+// write-ahead log. If there is a log, the connection is read-only, so that it can't checkpoint a
+// log that may belong to a different database. Otherwise it is read-write, so that it rolls back an
+// interrupted transaction and leaves no -wal and -shm files behind.
 func withLog(path string, cfg Config) string {
 	if hasLog(path) {
 		return dsn(path, cfg.waiting()) + "&mode=ro"
@@ -68,11 +74,11 @@ func withLog(path string, cfg Config) string {
 	return dsn(path, cfg.waiting()) + "&mode=rw"
 }
 
-// withoutLog returns the driver's name for reading a file as if it had no write-ahead log. Reads may fail
-// if another process uses the file.
+// withoutLog returns a data source name for reading the database at path while ignoring its
+// write-ahead log. Reads may fail if another process uses the file.
 func withoutLog(path string) string { return dsn(path) + "&immutable=1" }
 
-// peek returns what read finds in the database with the driver's name.
+// peek opens the database with the given data source name, calls read, and closes the database.
 func peek[T any](name string, read func(*sql.DB) (T, error)) (T, error) {
 	db, err := sql.Open("sqlite", name)
 	if err != nil {
@@ -83,11 +89,14 @@ func peek[T any](name string, read func(*sql.DB) (T, error)) (T, error) {
 	return found, errors.Join(err, db.Close())
 }
 
-// errStaleLog is the error for a file that was restored beside the log of the file that it has replaced.
+// errStaleLog is returned if a database file was restored, but the -wal file of the database that
+// it replaced is still there.
 var errStaleLog = fmt.Errorf("%w: the -wal file beside it belongs to another journal, and is probably left over from before a restore; "+
 	"remove the -wal and -shm files of all restored files", persistence.ErrCorrupt)
 
-// checkLog refuses a journal whose log is that of another journal, before SQLite copies the log over the journal.
+// checkLog returns errStaleLog if the write-ahead log at path belongs to a different journal than
+// the database file does. Call it before opening the file for writing, or SQLite would copy that
+// log into the file.
 func checkLog(path string, cfg Config) error {
 	if !hasLog(path) {
 		return nil
@@ -96,7 +105,8 @@ func checkLog(path string, cfg Config) error {
 		err = db.QueryRow("SELECT id FROM journal").Scan(&id)
 		return id, err
 	}
-	// Without an id there is nothing to compare. If the file is damaged, opening it says so.
+	// Without an id there is nothing to compare. If the file is damaged, opening it reports that
+	// later.
 	inFile, _ := peek(withoutLog(path), readID)
 	if inFile == "" {
 		return nil
@@ -108,7 +118,8 @@ func checkLog(path string, cfg Config) error {
 	return nil
 }
 
-// inspect looks into a companion of the journal with this id, and changes nothing.
+// inspect examines the companion file c without changing it. id is the id of the journal that the
+// file should belong to.
 func (j journalFile) inspect(c companion, id string) (f contents, err error) {
 	path := j.path + c.suffix
 	defer func() {
@@ -190,8 +201,10 @@ func hasSchema(q querier) (found bool, err error) {
 	return found, err
 }
 
-// namedJournals returns the journals that the rows of a file without a label belong to. A projection may
-// read any journal, and checks its own progress, so projections alone never disown a file that has data.
+// namedJournals returns the journal ids mentioned in a file's tables of reminder owners and
+// projection offsets, to infer where a file without a troupe_journal table belongs. If the file has
+// data (stored) and only projections mention a journal, it returns nothing: a projection may read
+// any journal, and validates its own offset.
 func namedJournals(tx *sql.Tx, tables []string, stored bool) (named []string, err error) {
 	if slices.Contains(tables, ownersTable) {
 		if named, err = texts(tx, "SELECT journal FROM "+ownersTable); err != nil {
@@ -206,7 +219,7 @@ func namedJournals(tx *sql.Tx, tables []string, stored bool) (named []string, er
 	return append(named, sources...), err
 }
 
-// texts returns the only column of a query's rows.
+// texts runs a query that selects one text column, and returns the values.
 func texts(q querier, query string) (all []string, err error) {
 	rows, err := q.QueryContext(context.Background(), query)
 	if err != nil {
@@ -223,17 +236,23 @@ func texts(q querier, query string) (all []string, err error) {
 	return all, rows.Err()
 }
 
-// labelSQL returns the statements that make a file name a journal. suffix is empty unless a node runs them.
+// labelSQL returns SQL that labels a file as belonging to the journal id. Nodes pass the file's
+// suffix. SQL that is shown to an operator has an empty suffix, which marks the file as not yet
+// opened by a node.
 func labelSQL(id, suffix string) string {
 	return fmt.Sprintf("DROP TABLE IF EXISTS %[1]s; CREATE TABLE %[1]s AS SELECT '%s' AS id, '%s' AS file", labelTable, strings.ReplaceAll(id, "'", "''"), suffix)
 }
 
-// label makes a companion name the journal with this id, and reports whether the file has a label afterwards. A file of another
-// journal, which must have no data, also loses that journal's claims. While the application's file is in use and has no
-// schema, it has no label either, because programs and migration tools create their tables only in an empty database.
+// label stores the journal's id in the table troupe_journal of the companion file c, and reports
+// whether the file has this label afterwards. If foreign is true, the file belonged to another
+// journal and must have no data; label then also deletes that journal's bookkeeping rows.
+//
+// If inUse is true and the application's file has no tables yet, it is left without a label,
+// because some programs and migration tools create their tables only in an empty database.
 func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bool, err error) {
 	staysEmpty := inUse && c == applicationFile()
-	// Even a write lock that changes nothing can fail a transaction of another node.
+	// Check with a read first. Merely taking the write lock can make another node's transaction
+	// fail.
 	if labelled, fits := labelFits(db, c, id, staysEmpty); fits && !foreign {
 		return labelled, nil
 	}
@@ -270,7 +289,9 @@ func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bo
 	return labelled, nil
 }
 
-// labelFits reports whether label has nothing to change, and if so, whether the file has a label. It only reads.
+// labelFits checks, without writing, whether the file's troupe_journal table is already as [label]
+// would leave it. If fits is true, labelled reports whether that table exists. staysEmpty specifies
+// that a file without other tables must not have it.
 func labelFits(db *sql.DB, c companion, id string, staysEmpty bool) (labelled, fits bool) {
 	used, err := hasSchema(db)
 	if err != nil {

@@ -21,14 +21,17 @@ const (
 	removeHeadSQL    = `DELETE FROM head WHERE id = ? AND highest = 0 AND NOT EXISTS (SELECT 1 FROM snapshot WHERE head = key)`
 	dropSnapshotsSQL = `DELETE FROM snapshot WHERE rowid IN (SELECT rowid FROM snapshot
 		WHERE head = (SELECT key FROM head WHERE id = ?) AND seq BETWEEN ? AND ? ORDER BY seq LIMIT ?)`
-	// stepSQL returns the last event of a step, or 0. length doesn't read the payload.
+	// stepSQL returns the sequence number up to which the next step of a large deletion removes
+	// events, given limits on rows and bytes. It returns 0 if none remain. The function length
+	// doesn't read the payload.
 	stepSQL = `SELECT coalesce(max(seq), 0) FROM (SELECT seq, sum(size) OVER (ORDER BY seq) - size AS earlier FROM
 		(SELECT seq, length(payload) AS size FROM event WHERE head = ? AND seq <= ? ORDER BY seq LIMIT ?)) WHERE earlier < ?`
 )
 
-// DeleteTo implements [persistence.EventWriter]. The rows of a large deletion are removed in short
-// transactions of their own. If that is interrupted, the store finishes it in the background.
-// A recovery sees the deletion at once, but projections can read the rows until they are removed.
+// DeleteTo implements [persistence.EventWriter]. A large deletion removes its rows in several short
+// transactions; if the call is interrupted, the store removes the rest in the background. A
+// recovery sees the deletion at once, but projections can read the events until their rows are
+// removed.
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	var unpurged bool
 	err := s.write(ctx, id, 0, func(tx *transaction) (err error) {
@@ -66,14 +69,15 @@ func (tx *transaction) mark(id string) error {
 	return tx.flush() // a later write of this transaction may look for the rows
 }
 
-// removeHead is a [purge.RemoveFunc].
+// removeHead deletes the head of id if unused returns true for it. It implements
+// [purge.RemoveFunc].
 func (s *Store) removeHead(ctx context.Context, id string, unused func(persistence.Head) bool) error {
 	return s.write(ctx, id, 0, func(tx *transaction) error {
 		row, known, err := tx.head(id)
 		if err != nil || !known || !unused(row.head) {
 			return err
 		}
-		if err := tx.flush(); err != nil { // a gathered row would insert the head again
+		if err := tx.flush(); err != nil { // a buffered update would later insert the head again
 			return err
 		}
 		delete(tx.heads, id)
@@ -81,7 +85,7 @@ func (s *Store) removeHead(ctx context.Context, id string, unused func(persisten
 	})
 }
 
-// unpurged reports whether a deletion of id is unfinished.
+// unpurged reports whether id has deleted events whose rows haven't been removed yet.
 func (tx *transaction) unpurged(id string) (unpurged bool, err error) {
 	row, known, err := tx.head(id)
 	if err != nil || !known {
@@ -95,7 +99,9 @@ func (tx *transaction) unpurged(id string) (unpurged bool, err error) {
 	return unpurged, err
 }
 
-// purgeStep is purge.Store.Step. Removed rows leave nothing behind that a step would have to skip.
+// purgeStep implements purge.Store.Step. It removes up to most rows of deleted events of id, and
+// returns the last sequence number removed and whether more remain. It needs no starting point,
+// because SQLite leaves no dead rows to skip.
 func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (uint64, bool, error) {
 	var last, deletedTo uint64
 	err := s.write(ctx, id, maxBatchBytes, func(tx *transaction) error {
@@ -121,7 +127,8 @@ func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (u
 	return last, last > 0 && last < deletedTo, nil
 }
 
-// finder returns the search that a query carries out. Each row of the query has an id, and whether its deletion is unfinished.
+// finder returns a [purge.Finder] that runs query to find unfinished deletions. Each result row
+// must hold a persistence id and a boolean that is true if its deletion is unfinished.
 func (s *Store) finder(query string) purge.Finder {
 	return func(ctx context.Context, after string, most int) ([]string, string, error) {
 		return s.unfinished(ctx, query, after, most)

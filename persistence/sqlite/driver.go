@@ -12,10 +12,13 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Driver is the [persistence.Driver] for SQLite. It accepts the path of a file, with or without
-// "sqlite:" or "sqlite://" before it. [Driver.OpenDB] and [Driver.OpenRuntimeDB] say where other tables are.
-// A path that looks like a connection string or a placeholder needs the prefix, unless the file exists, the
-// path names a directory that exists, or the name is a plain one such as "tenant=a.db".
+// Driver is the [persistence.Driver] for SQLite. It accepts the path of the journal's file, with an
+// optional prefix "sqlite:" or "sqlite://". See [Driver.OpenDB] and [Driver.OpenRuntimeDB] for
+// where other tables are stored.
+//
+// To catch configuration mistakes, the prefix is required for a path that looks like a connection
+// string or an unexpanded placeholder. It isn't required if the file exists, the path includes an
+// existing directory, or it is a plain database file name such as "tenant=a.db".
 type Driver struct {
 	// Config configures the stores that the driver opens.
 	Config Config
@@ -27,7 +30,7 @@ func (Driver) Accepts(url string) bool {
 	// A connection string such as "host=db dbname=shop" must not become the name of a new file.
 	keywords := strings.Contains(path, "host=") || strings.Contains(path, "dbname=")
 	scheme, _, found := strings.Cut(path, ":/")
-	if path == "" || keywords || found && len(scheme) != 1 { // one letter is a drive of Windows
+	if path == "" || keywords || found && len(scheme) != 1 { // a single letter is a Windows drive
 		return false
 	}
 	if path != url || !noFileName.MatchString(path) || evidentlyPath(path) {
@@ -37,8 +40,8 @@ func (Driver) Accepts(url string) bool {
 	return err == nil
 }
 
-// evidentlyPath reports whether an unusual name is in a directory that exists, or is a plain name with the extension
-// of a database.
+// evidentlyPath reports whether path, although it resembles a connection string, is clearly a file
+// path: it includes an existing directory, or is a plain name with an extension such as ".db".
 func evidentlyPath(path string) bool {
 	if connectionKeyword.MatchString(path) {
 		return false
@@ -56,12 +59,14 @@ var (
 	databaseName      = regexp.MustCompile(`(?i)^[^ ;&${%]+\.(db|sqlite3?)$`)
 )
 
-// noFileName matches what is more likely a mistake than the name of a new file.
+// noFileName matches strings that are more likely a configuration mistake than the name of a new
+// file.
 var noFileName = regexp.MustCompile(`(?i)` +
 	`^[\w ]+=|(password|pwd)\s*=` + // a list of keywords, as for libpq, .NET or ODBC
 	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql|cassandra):` + // an address without "://"
 	`|//[^/]*:.*@|^(postgres|postgresql|mysql|cassandra)//` + // a URL without its colon or its scheme
-	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`) // a placeholder, or what a template makes of a missing value
+	// a placeholder, or a template's output for a missing value.
+	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`)
 
 func pathOf(url string) string {
 	if rest, found := strings.CutPrefix(url, "sqlite:"); found {

@@ -23,14 +23,15 @@ func code(err error) int {
 
 func isBusy(err error) bool { return code(err) == lib.SQLITE_BUSY || code(err) == lib.SQLITE_LOCKED }
 
-// refused reports whether err is a refusal by the rules of the journal, as opposed to a
-// failure of the store.
+// refused reports whether the journal rejected a call as conflicting, fenced or invalid, as opposed
+// to the store having failed.
 func refused(err error) bool {
 	return errors.Is(err, persistence.ErrConflict) || errors.Is(err, persistence.ErrFenced) || errors.Is(err, persistence.ErrInvalid)
 }
 
-// explain turns a failure of SQLite into one of persistence's errors and adds what to do
-// about it. Other errors pass unchanged.
+// explain wraps a database error in the matching sentinel error of package persistence, and adds
+// path and a remedy if they are known. It returns nil, context errors and the errors of package
+// persistence unchanged.
 func explain(path string, err error) error {
 	switch {
 	case err == nil, refused(err),

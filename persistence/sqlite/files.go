@@ -16,7 +16,7 @@ import (
 // soon as one of them is missing.
 type fileSet struct {
 	files []fileIdentity
-	size  *atomic.Int64 // the largest size seen of the database file
+	size  *atomic.Int64 // largest size that the database file has been seen to have
 }
 
 type fileIdentity struct {

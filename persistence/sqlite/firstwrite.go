@@ -16,42 +16,55 @@ import (
 )
 
 const (
-	// maxNoteWait is how long the commit of the first row waits for the journal's write lock. The holder of that lock
-	// may be a backup, or the committing transaction itself.
+	// maxNoteWait is how long the first commit of data to a companion file waits for the journal's
+	// write lock, in order to record that the file has data. It is short because a backup, or the
+	// committing transaction itself, may hold that lock.
 	maxNoteWait = 500 * time.Millisecond
-	// noteRetry is the pause after a failed attempt to write the label or the journal's record.
+	// noteRetry is the pause after a failed attempt to store the journal's id in a companion file,
+	// or to record in the journal that the file has data.
 	noteRetry = time.Second
-	// maxLabelWait is how long the label waits for a writer outside the pool. The application waits meanwhile.
+	// maxLabelWait is how long writing the journal's id to a companion file waits for a lock held
+	// outside the pool. It is short because the application's pool is blocked meanwhile.
 	maxLabelWait = 50 * time.Millisecond
 )
 
-// firstWrite is the connector of a companion. It notes in the journal that the companion has data, just before
-// the first row is committed, so that every later copy of the journal misses the file. A worker waits for a locked journal in
-// the background, but never writes to the companion: the label follows a commit when the pool is next idle. Changes that no hook sees,
-// such as those of other programs, are noted when the pool is opened or closed.
+// firstWrite is a connector that watches a [companion] file for its first data. Just before the
+// first row is committed, it records in the journal that the file has data, so that restoring any
+// later copy of the journal without the file is detected. If the journal is locked, a background
+// worker retries.
+//
+// firstWrite also labels the file with the journal's id. It does so when the pool is next idle
+// after a commit, never from the worker; see [idleGate]. Changes that bypass its hooks, such as
+// those of other programs, are detected when the pool is opened or closed.
 type firstWrite struct {
 	driver.Connector
 	journal journalFile
 	file    companion
-	id      string      // of the journal
-	info    fs.FileInfo // of the file that has passed the check
+	id      string      // id of the journal that the file belongs to
+	info    fs.FileInfo // identity of the companion file that was validated at opening
 
-	labelled atomic.Bool // the file names the journal
+	labelled atomic.Bool // the companion file contains the journal's id
 	hasData  atomic.Bool
-	expected atomic.Bool // the journal knows that the file has data
-	noted    atomic.Bool // the journal knows that the file has data and a label
+	expected atomic.Bool // the journal has recorded that the companion file has data
+	// noted is true once the journal has recorded that the companion file contains both data and
+	// the journal's id. Nothing remains to be watched then.
+	noted atomic.Bool
 
-	gate      idleGate
-	labelDue  atomic.Bool // a commit may have created the first table
-	labelFrom time.Time   // the end of the pause after a failure; guarded by the gate
+	gate idleGate
+	// labelDue is set by each commit, which may have created the file's first table. The journal's
+	// id should then be written to the file.
+	labelDue atomic.Bool
+	// labelFrom is the earliest time to retry after writing the journal's id to the file has
+	// failed. It is guarded by gate.mu.
+	labelFrom time.Time
 
-	closing chan struct{} // ends the worker's pause
+	closing chan struct{} // closed by Close, to stop the background worker's retries
 	worker  sync.WaitGroup
 
 	mu      sync.Mutex
-	due     bool // a commit has asked for catchUp
-	running bool // the worker runs
-	closed  bool // a transaction may outlive the pool
+	due     bool // the background worker should update the journal's record
+	running bool // the background worker's goroutine is running
+	closed  bool // Close was called, so a late commit must not start a worker
 }
 
 func (w *firstWrite) Connect(ctx context.Context) (driver.Conn, error) {
@@ -60,7 +73,8 @@ func (w *firstWrite) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil || !ok || w.noted.Load() {
 		return conn, err
 	}
-	stores := false // the open transaction does; SQLite calls the hooks of a connection one at a time
+	// SQLite calls the hooks of a connection one at a time, so they need no lock.
+	stores := false // whether the open transaction has stored data
 	hooks.RegisterPreUpdateHook(func(change modernc.SQLitePreUpdateData) { stores = stores || storesData(change) })
 	hooks.RegisterRollbackHook(func() { stores = false })
 	hooks.RegisterCommitHook(func() int32 {
@@ -70,7 +84,8 @@ func (w *firstWrite) Connect(ctx context.Context) (driver.Conn, error) {
 	return w.gate.track(conn), nil
 }
 
-// storesData reports whether a change leaves a row that counts for contents.stored.
+// storesData reports whether change inserts or updates real data, as opposed to bookkeeping rows or
+// the initial offset of a projection.
 func storesData(change modernc.SQLitePreUpdateData) bool {
 	if change.DatabaseName != "main" || change.Op == lib.SQLITE_DELETE || isBookkeeping(change.TableName) {
 		return false
@@ -83,7 +98,9 @@ func storesData(change modernc.SQLitePreUpdateData) bool {
 	return err != nil || row[1] != zero || row[2] != zero || row[3] != zero
 }
 
-// committing is called before each commit. A failure doesn't fail the application's commit, because the data is safe.
+// committing runs before each commit to the companion file. stores is true if the transaction
+// stored data; the first time, committing records that in the journal. A failure to do so doesn't
+// abort the commit, because the data itself is safe.
 func (w *firstWrite) committing(stores bool) {
 	if stores && !w.hasData.Swap(true) {
 		_ = w.note(w.journal.waitingAtMost(maxNoteWait)) // the worker tries again
@@ -92,7 +109,9 @@ func (w *firstWrite) committing(stores bool) {
 	w.noteLater()
 }
 
-// labelWhileIdle is the write of the gate. After a failure, a later use of the pool tries again, and so does Close.
+// labelWhileIdle writes the journal's id to the companion file, if a commit has made that
+// necessary. The idleGate calls it while no connection is in use. After a failure, a later use of
+// the pool tries again, and so does Close.
 func (w *firstWrite) labelWhileIdle() {
 	if !w.labelDue.Load() || time.Now().Before(w.labelFrom) {
 		return
@@ -110,7 +129,8 @@ func (j journalFile) waitingAtMost(limit time.Duration) journalFile {
 	return j
 }
 
-// noteLater has the worker call catchUp, if the journal's record is behind.
+// noteLater schedules a background update of the journal's record of the companion file, if that
+// record is out of date.
 func (w *firstWrite) noteLater() {
 	if !w.isBehind() {
 		return
@@ -124,7 +144,8 @@ func (w *firstWrite) noteLater() {
 	}
 }
 
-// work calls catchUp until no call is due, or the pool is closed.
+// work is the background worker. It updates the journal's record, retrying after errors, and exits
+// when no update is pending or the pool is closed.
 func (w *firstWrite) work() {
 	for w.takeDue() {
 		for w.catchUp() != nil {
@@ -137,7 +158,8 @@ func (w *firstWrite) work() {
 	}
 }
 
-// takeDue reports whether the worker continues.
+// takeDue consumes the pending request for an update. If there is none, or the pool is closed, it
+// marks the worker as stopped and returns false.
 func (w *firstWrite) takeDue() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -145,7 +167,9 @@ func (w *firstWrite) takeDue() bool {
 	return w.running
 }
 
-// writeLabel writes the label if it is missing, with the BusyTimeout of journal. For inUse, see label.
+// writeLabel stores the journal's id in the companion file if it is missing, waiting up to
+// journal's BusyTimeout for the lock. If inUse is true, an application's file without tables is
+// left empty; see [label].
 func (w *firstWrite) writeLabel(journal journalFile, inUse bool) error {
 	if w.labelled.Load() || !w.isInPlace() {
 		return nil
@@ -163,12 +187,13 @@ func (w *firstWrite) writeLabel(journal journalFile, inUse bool) error {
 	return nil
 }
 
-// isBehind reports whether note would tell the journal something new.
+// isBehind reports whether the journal has yet to record that the companion file has data, or that
+// the file with that data has since been labelled with the journal's id.
 func (w *firstWrite) isBehind() bool {
 	return w.hasData.Load() && !w.noted.Load() && (w.labelled.Load() || !w.expected.Load())
 }
 
-// catchUp writes the journal's record if it is behind.
+// catchUp updates the journal's record of the companion file if it is out of date.
 func (w *firstWrite) catchUp() error {
 	if !w.isBehind() || !w.isInPlace() {
 		return nil
@@ -176,7 +201,8 @@ func (w *firstWrite) catchUp() error {
 	return w.note(w.journal)
 }
 
-// note tells the journal that the companion has data.
+// note records in the journal that the companion file has data, and whether the file is labelled
+// with the journal's id.
 func (w *firstWrite) note(journal journalFile) error {
 	labelled := w.labelled.Load()
 	err := journal.updateRecord(func(r *record) error {
@@ -199,8 +225,9 @@ func (w *firstWrite) note(journal journalFile) error {
 	return nil
 }
 
-// Close is called when the pool is closed. It also restores a label that the application has removed with its own tables.
-// It returns no error, because the next start repeats the work.
+// Close is called when the pool is closed. It stops the worker, and brings the journal's record and
+// the file's troupe_journal table up to date, even if the application has dropped that table. It
+// ignores errors, because the next start repeats the work.
 func (w *firstWrite) Close() error {
 	w.mu.Lock()
 	w.closed = true
@@ -221,8 +248,9 @@ func (w *firstWrite) Close() error {
 	return nil
 }
 
-// mergeLog lets SQLite copy the write-ahead log into the file, as the last connection does when it closes. If two
-// connections close at the same moment, neither is the last, and a copy of the file would lack its data.
+// mergeLog opens and closes one more connection, because SQLite checkpoints the write-ahead log
+// when the last connection closes. If two connections close at the same moment, neither does so,
+// and a copy of the database file alone would lack recent data.
 func (w *firstWrite) mergeLog() {
 	if !w.isInPlace() || !hasLog(w.journal.path+w.file.suffix) {
 		return
@@ -232,7 +260,8 @@ func (w *firstWrite) mergeLog() {
 	_ = db.Close()       // after a failure, the next start merges the log
 }
 
-// isInPlace reports whether the path still leads to the file that has passed the check. The next start checks any other file.
+// isInPlace reports whether the companion's path still refers to the file that was validated at
+// opening. A replacement is left for the next start to validate.
 func (w *firstWrite) isInPlace() bool {
 	now, err := os.Stat(w.journal.path + w.file.suffix)
 	return err == nil && os.SameFile(now, w.info)

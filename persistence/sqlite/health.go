@@ -10,18 +10,18 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// probeEvery is how often a store that has failed retries a write. It also limits how often
-// the store's health changes: if some writes fail, one that succeeds proves nothing.
+// probeEvery is how often a failing store attempts a test write. Only a successful test write makes
+// the store healthy again, so its health doesn't flap faster than this when only some writes fail.
 const probeEvery = time.Second
 
-// probeBytes is the size of a probe: large enough that a few free sectors don't pass for
-// free space.
+// probeBytes is the size of a test write. It is large enough to fail on a disk that has only a few
+// free sectors.
 const probeBytes = 64 << 10
 
 // health records whether writes work, judging by the latest attempts.
 type health struct {
-	lastError atomic.Pointer[error] // nil: none
-	onChange  func(err error)       // may be nil
+	lastError atomic.Pointer[error] // most recent write failure; nil while the store is healthy
+	onChange  func(err error)       // Config.OnChange callback; may be nil
 }
 
 func (h *health) err() error {
@@ -31,8 +31,8 @@ func (h *health) err() error {
 	return nil
 }
 
-// failed records an error of a write, unless the write itself was at fault. Only the writer
-// calls failed and works.
+// failed marks the store as failing with err, unless err concerns only one write. Only the writer's
+// goroutine may call failed and recovered.
 func (h *health) failed(err error) {
 	if !affectsStore(err) {
 		return
@@ -42,7 +42,7 @@ func (h *health) failed(err error) {
 	}
 }
 
-// recovered records that a probe was written.
+// recovered marks the store as healthy after a successful test write.
 func (h *health) recovered() {
 	if h.lastError.Swap(nil) != nil && h.onChange != nil {
 		h.onChange(nil)
@@ -61,7 +61,7 @@ func affectsStore(err error) bool {
 // probe writes random data to find out whether the cause of a failure is gone. It is random
 // because SQLite doesn't write data that hasn't changed.
 func (w *writer) probe() {
-	release := w.turn.take(context.Background(), w.cfg)
+	release := w.lockQueue.take(context.Background(), w.cfg)
 	defer release()
 	err := w.beginChecked(nil)
 	if err == nil {
@@ -79,9 +79,9 @@ func (w *writer) probe() {
 	w.health.recovered()
 }
 
-// Err returns why the store can't be written to, or nil; use it in readiness checks. It
-// checks that the file is still at its path; apart from that it reflects the last attempt
-// to write. A store that has failed retries every second. Err doesn't block.
+// Err returns the error that currently prevents writes, or nil. It doesn't block, and is meant for
+// readiness checks. It checks that the file is still at its path, and otherwise reflects recent
+// writes. After a failure, the store attempts a test write every second until one succeeds.
 func (s *Store) Err() error {
 	if s.closed.Load() {
 		return persistence.ErrClosed

@@ -6,19 +6,25 @@ import (
 	"time"
 )
 
-// issuedSQL is the last position that the file has issued. It counts deleted events too.
+// issuedSQL selects the highest position ever assigned to an event in this file, even if that event
+// has been deleted.
 const issuedSQL = `SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = 'event'`
 
-// eraOrigin is 2020-01-01 in Unix microseconds. Positions count from there, and so stay exact in a float64.
+// eraOrigin is 2020-01-01 in Unix microseconds. Event positions are derived from the time since
+// then, which keeps them small enough to be exact in a float64.
 const eraOrigin = 1_577_836_800_000_000
 
-// eraState says whether a connection has begun its era of the file's history, see migration 3.
+// eraState tracks whether a connection has started its own range of event positions; see beginEra.
+// pending means that the open transaction started it, and begun that it is committed.
 type eraState struct{ pending, begun bool }
 
-// end is called when a transaction has ended.
+// end updates the state after a commit or a rollback. An era that was rolled back must be started
+// again.
 func (e *eraState) end(committed bool) { *e = eraState{begun: e.begun || e.pending && committed} }
 
-// beginEra begins an era if the connection is about to insert its first events.
+// beginEra starts an era, a new range of event positions, if the connection is about to insert its
+// first events. The range is derived from the current time, so that a file restored from a backup
+// doesn't reuse the positions of lost events; see migration 3.
 func (tx *transaction) beginEra() error {
 	if tx.era.begun || tx.era.pending || len(tx.events.values) == 0 {
 		return nil
@@ -29,7 +35,7 @@ func (tx *transaction) beginEra() error {
 		return err
 	}
 	base := time.Now().UnixMicro() - eraOrigin
-	if base <= issued { // the clock is behind: a random leap makes it unlikely to meet a lost era
+	if base <= issued { // the clock is behind: jump randomly, to avoid the positions of lost events
 		base = issued + 1<<32 + rand.Int64N(1<<32)
 	}
 	_, err := tx.conn.ExecContext(ctx, `INSERT INTO era (base, previous) VALUES (?1, ?2);
@@ -38,7 +44,9 @@ func (tx *transaction) beginEra() error {
 	return err
 }
 
-// deleteVersions is deleteEvents, and marks the deletion of id if it removes versions of a durable state.
+// deleteVersions deletes the events of id up to seq; key is the primary key of its head. If
+// superseded is true, they are old versions of a durable state, and the deletion is flagged so that
+// it isn't reported to readers as missed events.
 func (tx *transaction) deleteVersions(key, seq int64, id string, superseded bool) error {
 	err := tx.deleteEvents(key, seq)
 	if err == nil && superseded {
@@ -47,8 +55,9 @@ func (tx *transaction) deleteVersions(key, seq int64, id string, superseded bool
 	return err
 }
 
-// recordStep records a step of a large deletion, before the step removes the events up to seq. The trigger
-// records only the last step.
+// recordStep records in the deletion table that the events of id up to seq are being removed, so
+// that readers can detect that they missed them. Call it before each step of a large deletion,
+// because the trigger on the event table records only the last step.
 func (tx *transaction) recordStep(key, seq int64, id string) error {
 	_, err := tx.conn.ExecContext(context.Background(), `INSERT INTO deletion (id, seq, position, tagged)
 		SELECT ?3, seq, position, 0 FROM event WHERE head = ?1 AND seq = ?2

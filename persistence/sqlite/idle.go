@@ -9,16 +9,19 @@ import (
 	modernc "modernc.org/sqlite"
 )
 
-// idleGate runs a write while no connection of a pool is in use. SQLite fails a transaction that has read and then meets
-// another writer, without any wait, so a write at another moment could fail a transaction of the application.
-// The gate never waits for a connection, so it can't cause a deadlock.
+// idleGate runs a write at a moment when no connection of a pool is in use. At any other moment,
+// the write could fail one of the application's transactions: SQLite doesn't wait if a transaction
+// that has read tries to write and meets another writer. The gate never waits for a connection, so
+// it can't cause a deadlock.
 type idleGate struct {
-	// write runs in the call that releases the last connection.
+	// write is called whenever the pool becomes idle, by the goroutine that releases the last
+	// connection.
 	write func()
-	// done says that no write is left, so that connections are no longer counted.
+	// done becomes true when the write is no longer needed. The gate then stops counting
+	// connections.
 	done *atomic.Bool
 
-	mu    sync.Mutex // held during write
+	mu    sync.Mutex // guards inUse; held during write, to keep the pool idle
 	inUse int
 }
 
@@ -40,7 +43,8 @@ type driverConn interface {
 	NewRestore(name string) (*modernc.Backup, error)
 }
 
-// track returns a new connection in a form that reports its use to the gate.
+// track wraps a newly opened connection so that the gate knows when it is in use. It returns conn
+// unchanged if the gate is no longer needed.
 func (g *idleGate) track(conn driver.Conn) driver.Conn {
 	full, ok := conn.(driverConn)
 	if !ok || g.done.Load() {
@@ -51,20 +55,25 @@ func (g *idleGate) track(conn driver.Conn) driver.Conn {
 	return tracked
 }
 
-// trackedConn is in use while it is outside its pool, or has an open transaction.
+// trackedConn is a connection that reports to an idleGate when it is in use, which means checked
+// out of the pool or inside a transaction.
 type trackedConn struct {
 	driverConn
-	gate  *idleGate
-	inUse bool // database/sql makes one call at a time
+	gate *idleGate
+	// inUse is true while the gate counts this connection as busy. It needs no lock, because
+	// database/sql serialises the calls on a connection.
+	inUse bool
 }
 
-// ResetSession is called when the connection leaves the pool.
+// ResetSession marks the connection as in use. database/sql calls it before it reuses a pooled
+// connection.
 func (c *trackedConn) ResetSession(ctx context.Context) error {
 	c.acquire()
 	return c.driverConn.ResetSession(ctx)
 }
 
-// IsValid is called when the connection returns to the pool.
+// IsValid marks the connection as idle, unless a transaction is open. database/sql calls it when
+// the connection returns to the pool.
 func (c *trackedConn) IsValid() bool {
 	valid := c.driverConn.IsValid()
 	if valid && c.inUse && !c.inTransaction() {
@@ -78,7 +87,8 @@ func (c *trackedConn) Close() error {
 	return c.driverConn.Close()
 }
 
-// inTransaction detects a transaction that the application has begun with a statement. The test takes no lock.
+// inTransaction reports whether a transaction is open, as it is after the application has executed
+// BEGIN itself. It relies on a nested BEGIN failing, and takes no database lock.
 func (c *trackedConn) inTransaction() bool {
 	_, err := c.ExecContext(context.Background(), "BEGIN; COMMIT", nil)
 	return err != nil

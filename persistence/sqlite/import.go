@@ -8,9 +8,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 )
 
-// Import appends events of any persistence ids in one transaction, so that readers get them in the
-// given order. Each event has its PersistenceID and Epoch, and is checked as by [Store.Append], whose
-// errors Import returns. All events are stored, or none. Package persistence/repair copies journals with it.
+// Import atomically appends events that may belong to different persistence ids. Readers of the
+// journal see them in the given order. Each event must have its PersistenceID and Epoch set. Import
+// makes the same checks and returns the same errors as [Store.Append]. Package persistence/repair
+// uses it to copy journals.
 func (s *Store) Import(ctx context.Context, events []persistence.Event) error {
 	if err := s.importEvents(ctx, events); err != nil {
 		return fmt.Errorf("import: %w", err)
@@ -32,7 +33,8 @@ func (s *Store) importEvents(ctx context.Context, events []persistence.Event) er
 		writes, total = append(writes, write), total+size
 	}
 	return s.write(ctx, events[0].PersistenceID, total, func(tx *transaction) error {
-		// A refusal doesn't roll the transaction back, so it must come before the first write.
+		// The writer commits its batch even if this write is rejected, so check all events before
+		// storing any.
 		err := tx.checkImport(events)
 		for i := 0; err == nil && i < len(writes); i++ {
 			err = writes[i](tx)
@@ -41,7 +43,8 @@ func (s *Store) importEvents(ctx context.Context, events []persistence.Event) er
 	})
 }
 
-// checkImport returns the first refusal of the events, and changes nothing.
+// checkImport checks the sequence numbers and epochs of events against their heads, without
+// writing. It returns the first error.
 func (tx *transaction) checkImport(events []persistence.Event) error {
 	heads := map[string]persistence.Head{}
 	for run := range groupcommit.Runs(events) {

@@ -6,14 +6,16 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// survey is a journal's record with what was observed in its companions, while nobody could write to the journal.
+// survey combines a journal's record of its [companion] files with their actual contents. Both are
+// read under the journal's write lock.
 type survey struct {
 	record
-	path            string // of the journal
+	path            string // path of the journal's file
 	tables, runtime contents
 }
 
-// surveyTables looks into the application's file, and returns an error if the journal must not be used with that file.
+// surveyTables inspects the application's database file, and checks it against the journal's record
+// r. It returns an error if the journal must not be used with that file.
 func (j journalFile) surveyTables(r record) (s survey, err error) {
 	s = survey{record: r, path: j.path}
 	if s.tables, err = j.inspect(applicationFile(), r.id); err != nil {
@@ -22,7 +24,8 @@ func (j journalFile) surveyTables(r record) (s survey, err error) {
 	return s, s.check(applicationFile(), s.tables)
 }
 
-// surveyAll is surveyTables for all companions. The survey has the layout to use.
+// surveyAll inspects and checks both companion files, and sets s.layout to the file that should
+// hold reminders and offsets.
 func (j journalFile) surveyAll(r record) (s survey, err error) {
 	if s, err = j.surveyTables(r); err != nil {
 		return s, err
@@ -34,8 +37,9 @@ func (j journalFile) surveyAll(r record) (s survey, err error) {
 	return s, err
 }
 
-// chooseLayout keeps the layout that the files have, and gives a new installation layoutJournal. If the result
-// isn't layoutRuntime, a runtime file has no data.
+// chooseLayout decides which file holds reminders and offsets. An existing installation keeps its
+// file, and a new one uses the journal's. If it succeeds with a layout other than layoutRuntime,
+// any ".runtime.db" file has no data and can be removed.
 func (s survey) chooseLayout() (layout, error) {
 	switch {
 	case s.layout == layoutJournal && s.runtime.stored:
@@ -62,16 +66,18 @@ func (s survey) chooseLayout() (layout, error) {
 	return layoutTables, nil
 }
 
-// prepared reports whether an operator has made the runtime file, and has moved the reminders and offsets into it.
+// prepared reports whether the ".runtime.db" file was created by an operator, who has moved any
+// reminders and offsets into it from the application's file.
 func (s survey) prepared() bool {
 	hides := s.tables.reminders || s.tables.offsets && !s.runtime.stored
 	return !s.runtime.opened && !s.runtime.foreign(s.id) && !hides
 }
 
-// check returns an error if a companion has the data of another journal, or lacks data of this journal.
+// check returns an error if the companion file c, described by f, contains data of another journal,
+// or if data that was stored in it has been lost.
 func (s survey) check(c companion, f contents) error {
 	switch {
-	case f.blank: // the operator accepts the loss
+	case f.blank: // an operator creates an empty file to accept the loss
 		return nil
 	case f.foreign(s.id) && f.stored:
 		return s.errForeign(c, f)
@@ -98,7 +104,8 @@ func (s survey) refuse(c companion, format string, args ...any) error {
 	return fmt.Errorf("open %s: %w: %s", s.path+c.suffix, persistence.ErrCorrupt, fmt.Sprintf(format, args...))
 }
 
-// observe brings the record up to date with a companion that has passed the check.
+// observe updates the record of whether the companion file c holds data. f describes the file,
+// which must have passed survey.check.
 func (r *record) observe(c companion, f contents) {
 	if f.blank || f.labelled && !f.hasSchema { // the operator or the application has emptied the file
 		r.stored &^= c.bit

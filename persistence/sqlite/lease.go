@@ -37,7 +37,8 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	return r, nil
 }
 
-// Swap implements [lease.Store]. It shares a transaction with the appends of the moment.
+// Swap implements [lease.Store]. It is batched into one transaction with the store's other waiting
+// writes.
 func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	if err := errors.Join(lease.ValidName(name), l.s.begin(ctx)); err != nil {
 		return err
@@ -48,7 +49,8 @@ func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) e
 	}
 	var changed int64 // the writer may set it after an error, but then it isn't read
 	err := l.s.writer.queue.Do(ctx, 0, func(tx *transaction) error {
-		result, err := tx.conn.ExecContext(context.Background(), statement, args...) // the transaction has the writes of other callers too
+		// Not ctx: the transaction includes other callers' writes.
+		result, err := tx.conn.ExecContext(context.Background(), statement, args...)
 		if err == nil {
 			changed, err = result.RowsAffected()
 		}

@@ -10,18 +10,18 @@ import (
 // lockedError is SQLite's error for a locked file, with the process that keeps it locked.
 type lockedError struct {
 	error
-	by string // what is known about the process, and what to do
+	by string // description of the process that holds the lock, with a remedy
 }
 
 func (e *lockedError) Unwrap() error { return e.error }
 
-// lockedBy adds to the error for a locked file which process has locked it, if the operating
-// system tells. Other errors pass unchanged.
+// lockedBy annotates a "database is locked" error with the process that holds the write lock on
+// path, if the operating system reveals it. It returns other errors unchanged.
 func lockedBy(path string, err error) error {
 	if !isBusy(err) {
 		return err
 	}
-	target, unknown := filepath.EvalSymlinks(path) // SQLite keeps the log there
+	target, unknown := filepath.EvalSymlinks(path) // SQLite keeps the -shm file next to the link's target
 	if unknown != nil {
 		return err
 	}
@@ -41,7 +41,8 @@ func lockedBy(path string, err error) error {
 	if pid <= 0 {
 		return err
 	}
-	stat, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat")) // empty if it has just ended
+	// Empty if the process has just exited.
+	stat, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	return &lockedError{err, describe(pid, string(stat))}
 }
 
@@ -67,7 +68,8 @@ func lockHolder(locks string, inode uint64) (pid int) {
 	return 0
 }
 
-// describe says what is known about a process, from the text of its /proc/PID/stat.
+// describe returns an error text that names the process that holds the lock, and suggests a remedy.
+// stat is the content of /proc/PID/stat.
 func describe(pid int, stat string) string {
 	who := "process " + strconv.Itoa(pid)
 	open, end := strings.IndexByte(stat, '('), strings.LastIndexByte(stat, ')')

@@ -4,5 +4,5 @@ package sqlite
 
 import "os"
 
-// inodeOf returns false: files have no such numbers here.
+// inodeOf returns false, because inode numbers are only available on Unix.
 func inodeOf(os.FileInfo) (inode uint64, ok bool) { return 0, false }

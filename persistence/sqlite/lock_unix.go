@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// inodeOf returns the number by which the operating system knows a file.
+// inodeOf returns the file's inode number. ok is false if info doesn't include one.
 func inodeOf(info os.FileInfo) (inode uint64, ok bool) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {

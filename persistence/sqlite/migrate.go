@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
 
-// migrations has the scripts. Never edit one; CONTRIBUTING.md says how to add one.
+// migrations holds the migration scripts. Never edit a script; CONTRIBUTING.md explains how to add
+// one.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
@@ -31,10 +32,10 @@ func (s *Store) PendingContractions(ctx context.Context) ([]string, error) {
 	return migration.Names(st.Pending(s.migrator.scripts, migration.Contract)), nil
 }
 
-// Finalize applies the pending contract migrations, which remove what only earlier releases need. Call it
-// once every process runs this release and no rollback is planned: processes of earlier releases that still
-// run then fail, and can't open the file again. Finalize is idempotent. It waits for other writers for
-// [Config.BusyTimeout] at most.
+// Finalize applies the pending contract migrations, which remove the parts of the schema that only
+// earlier releases need. Call it once every process runs this release and no rollback is planned:
+// afterwards, running processes of earlier releases fail, and can't open the file again. Finalize
+// is idempotent. It waits at most [Config.BusyTimeout] for other writers.
 func (s *Store) Finalize(ctx context.Context) error {
 	pending, err := s.PendingContractions(ctx)
 	if err == nil && len(pending) > 0 {
@@ -93,7 +94,8 @@ func (m migrator) transact(ctx context.Context, db *sql.DB, work func(*sql.Conn)
 const recordTablesSQL = `CREATE TABLE IF NOT EXISTS schema_version (version INTEGER PRIMARY KEY, name TEXT NOT NULL) STRICT;
 CREATE TABLE IF NOT EXISTS migration_checksum (version INTEGER PRIMARY KEY, name TEXT NOT NULL, checksum TEXT NOT NULL) STRICT`
 
-// apply applies the pending scripts of some kinds in the open transaction, and records all checksums.
+// apply runs the pending migrations of the given kinds in conn's open transaction, and records any
+// missing checksums.
 func (m migrator) apply(ctx context.Context, conn *sql.Conn, kinds ...migration.Kind) error {
 	var tables, ours int
 	err := conn.QueryRowContext(ctx,
@@ -158,7 +160,8 @@ type querier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// state reads what the file has recorded. It returns an error if this program must not use the file.
+// state reads the file's schema version and migration checksums. It returns an error if they are
+// incompatible with this program.
 func (m migrator) state(ctx context.Context, q querier) (st migration.State, err error) {
 	if err := q.QueryRowContext(ctx, "SELECT coalesce(max(version), 0) FROM schema_version").Scan(&st.Version); err != nil {
 		return st, err

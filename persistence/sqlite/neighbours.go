@@ -20,8 +20,10 @@ type neighbour struct {
 	recorded []secondary
 }
 
-// unclaimedNeighbours returns the journals in the directory of a service's main journal that the service may use without a record.
-// Each service in the directory claims its main journal, its recorded journals, and their copies.
+// unclaimedNeighbours returns the paths of journals in j's directory that a backup might miss,
+// because no service there accounts for them. A service accounts for its main journal, those
+// registered with IncludeInBackups, and copies of either. recorded lists j's registered journals.
+// The result is nil unless j is a service's main journal.
 func (j journalFile) unclaimedNeighbours(ctx context.Context, recorded []secondary) (paths []string) {
 	if !isMainJournal(j.path) {
 		return nil
@@ -37,7 +39,7 @@ func (j journalFile) unclaimedNeighbours(ctx context.Context, recorded []seconda
 		}
 	}
 	for _, n := range neighbours {
-		// The backup reports a replaced journal with another cause.
+		// A different journal at a registered path is reported by checkAvailable instead.
 		atRecordedPath := slices.ContainsFunc(recorded, func(r secondary) bool { return isSameFile(r.locate(j.path), n.path) })
 		if !claimed[n.id] && !atRecordedPath {
 			paths = append(paths, n.path)
@@ -60,7 +62,8 @@ func (j journalFile) neighbours(ctx context.Context) (all []neighbour) {
 	return all
 }
 
-// readNeighbour reports whether path leads to a journal. It changes no data.
+// readNeighbour reads the id and the registered secondary journals of the journal at path. It
+// returns false if the file isn't a readable journal. It changes no data.
 func readNeighbour(ctx context.Context, path string, cfg Config) (neighbour, bool) {
 	target, err := filepath.EvalSymlinks(path)
 	// Closing a -shm file would drop the locks that this process holds on it.
@@ -75,7 +78,7 @@ func readNeighbour(ctx context.Context, path string, cfg Config) (neighbour, boo
 		name = withLog(target, cfg)
 	}
 	n := neighbour{path: path, isMain: isMainJournal(path) || isMainJournal(target)}
-	n.recorded, _ = peek(name, func(db *sql.DB) ([]secondary, error) { // unreadable records claim nothing
+	n.recorded, _ = peek(name, func(db *sql.DB) ([]secondary, error) { // treat an unreadable list as empty
 		const selectID = "SELECT id FROM journal WHERE EXISTS (SELECT name FROM schema_version) AND owner NOT NULL"
 		if err := db.QueryRowContext(ctx, selectID).Scan(&n.id); err != nil {
 			return nil, err

@@ -16,13 +16,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
 
-// lockRetry is the pause between two attempts to get a lock that another process has. It is
-// short because SQLite doesn't queue for it: the process that asks more often gets it sooner.
+// lockRetry is the backoff between attempts to acquire a lock that another process holds. It is
+// short because SQLite doesn't queue waiters, so the process that polls most often tends to win.
 var lockRetry = actor.Backoff{Min: 200 * time.Microsecond, Max: 4 * time.Millisecond}
 
-// checkPath explains errors that SQLite would only call "unable to open". It must not open
-// the file: closing it again would drop the locks that other connections of this process
-// hold on it.
+// checkPath validates path and reports whether the file exists. Its errors are more specific than
+// SQLite's "unable to open". It must not open the file, because closing it would release the locks
+// that this process's other connections hold on it.
 func checkPath(path string) (existed bool, err error) {
 	if path == "" || strings.Contains(path, ":memory:") {
 		return false, errors.New("a path of a file is needed; persistence.NewMemory is the store without a file")
@@ -47,8 +47,8 @@ func checkPath(path string) (existed bool, err error) {
 	return true, nil
 }
 
-// dsn returns the driver's name for the file. The path is escaped, so that no character of
-// it is taken for a parameter.
+// dsn returns the data source name for the file at path, with the given pragmas. It escapes the
+// path, so that no part of it is parsed as a parameter.
 func dsn(path string, pragmas ...string) string {
 	values := url.Values{}
 	for _, p := range pragmas {
@@ -64,7 +64,7 @@ func (d Durability) pragma() string {
 	return "synchronous(FULL)"
 }
 
-// waiting returns the pragma with which SQLite itself waits for locks.
+// waiting returns the busy_timeout pragma, which makes SQLite wait up to BusyTimeout for a lock.
 func (c Config) waiting() string {
 	return fmt.Sprintf("busy_timeout(%d)", c.busyTimeout().Milliseconds())
 }
@@ -104,9 +104,9 @@ func retryWhileBusy(limit time.Duration, keepOn func() bool, f func() error) err
 	}
 }
 
-// prepare turns the file into a journal of the current version that belongs to cfg.Owner:
-// it switches the write-ahead log on and applies the migrations, contractions aside.
-// Several processes may call it at the same time.
+// prepare enables the write-ahead log, applies all migrations except contract migrations, and
+// checks or sets the file's owner. It returns the journal's metadata. Several processes may call it
+// at the same time.
 func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s metadata, err error) {
 	var mode string
 	err = retryWhileBusy(cfg.busyTimeout(), nil, func() error {
@@ -131,8 +131,9 @@ func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s metadat
 	return s, err
 }
 
-// indexStamp creates the index for [Store.Stamp] if it can. That reads all heads and needs space, but a file must also open with
-// a damaged head or on a full disk. Without the index Stamp is only slower, and the next Open tries again.
+// indexStamp creates the index that speeds up [Store.Stamp]. It ignores errors, because building
+// the index reads all heads and needs disk space, and Open must succeed even with a damaged head or
+// a full disk. The next Open tries again.
 func indexStamp(ctx context.Context, db *sql.DB, cfg Config) {
 	_ = retryWhileBusy(cfg.busyTimeout(), nil, func() error {
 		_, err := db.ExecContext(ctx, stampIndexSQL)

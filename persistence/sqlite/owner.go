@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// metadata is the file's record about itself.
+// metadata holds the journal's id and owner, from the single row of the journal table.
 type metadata struct {
 	id    string
 	owner string
@@ -24,8 +24,8 @@ func scanMetadata(row *sql.Row) (s metadata, err error) {
 	return s, err
 }
 
-// check returns an error unless the caller may write to the file, which had this id when it
-// was opened.
+// check returns an error unless cfg.Owner may write to the journal, and the journal hasn't been
+// replaced. id is the journal's id at the time of Open.
 func (s metadata) check(id string, cfg Config) error {
 	if s.id != id {
 		return fmt.Errorf("%w: another journal is in its place; stop all processes that use it and start them again", persistence.ErrUnavailable)
@@ -33,8 +33,9 @@ func (s metadata) check(id string, cfg Config) error {
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// checkOwner makes cfg.Owner the owner of the file, if that is allowed, in the open
-// transaction. It returns the file's record about itself.
+// checkOwner reads the journal's metadata in conn's open transaction, and returns it as read. If
+// cfg.Owner is set, checkOwner records it as the owner of a file that has none or belongs to
+// cfg.TakeOverFrom, and fails if the file belongs to someone else.
 func checkOwner(ctx context.Context, conn *sql.Conn, cfg Config) (metadata, error) {
 	s, err := scanMetadata(conn.QueryRowContext(ctx, selectMetadata))
 	switch {

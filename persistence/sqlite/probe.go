@@ -11,14 +11,16 @@ import (
 )
 
 const (
-	// maxProbeWait is how long the reads of a probe may take.
+	// maxProbeWait is how long storesBehind waits for its dummy reads.
 	maxProbeWait = 5 * time.Second
-	// probeID follows the name of a type in the persistence id that a probe reads.
+	// probeID is appended to an entity type's name to form the persistence id for a dummy read; see
+	// [probe].
 	probeID = "/troupe-probe"
 )
 
-// probe finds the stores behind wrappers, which hide all methods except those of an interface. It travels in the
-// context of a read, and each store that gets the read adds itself.
+// probe discovers SQLite stores that are hidden behind wrappers, where a type assertion can't find
+// them. It is passed in the context of a dummy read, and each Store that the read reaches adds
+// itself to the probe.
 type probe struct {
 	mu    sync.Mutex
 	found []*Store
@@ -39,7 +41,8 @@ func (s *Store) answerProbe(ctx context.Context) {
 	}
 }
 
-// storesBehind returns the SQLite stores to which journals and snapshot stores lead. The results of the reads don't matter.
+// storesBehind returns the SQLite stores among journals and snapshots, including those inside
+// wrappers. It finds the latter with a dummy read, whose result it ignores; see [probe].
 func storesBehind(ctx context.Context, journals map[string]persistence.Journal, snapshots map[string]persistence.SnapshotStore) []*Store {
 	p := &probe{}
 	ctx, cancel := context.WithTimeout(context.WithValue(ctx, probeKey{}, p), maxProbeWait)
@@ -47,7 +50,7 @@ func storesBehind(ctx context.Context, journals map[string]persistence.Journal, 
 	var reads sync.WaitGroup
 	ask := func(store any, read func()) {
 		reads.Go(func() {
-			defer func() { _ = recover() }() // a wrapper that panics fails its entities, and not the node
+			defer func() { _ = recover() }() // a wrapper's panic must not crash the node
 			if direct, ok := store.(interface{ answerProbe(context.Context) }); ok {
 				direct.answerProbe(ctx)
 			} else if store != nil {

@@ -16,25 +16,35 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// The file has one writer at a time, so positions are in the order of the commits.
+// These statements read events by position. SQLite allows one writer at a time, so positions are in
+// commit order.
 const (
-	// rangeSQL returns the last position that was issued, the one after which ?1 isn't part of the
-	// history, and the end of a window of at most ?2 events unless that reaches the last event.
-	// With min and max in place of LIMIT 1, SQLite scans the range for each page.
+	// rangeSQL returns three values for a reader at position ?1:
+	//
+	//   - the highest position ever assigned;
+	//   - if ?1 is in a gap between eras (see beginEra), the last valid position before it, and
+	//     otherwise NULL;
+	//   - the end of a window of at most ?2 events, or NULL if the window includes the last event.
+	//
+	// It uses LIMIT 1 because, with min and max, SQLite would scan the range for each page.
 	rangeSQL = `SELECT (` + issuedSQL + `),
 	(SELECT previous FROM (SELECT previous FROM era WHERE base > ?1 ORDER BY base LIMIT 1) WHERE previous < ?1),
 	(SELECT (SELECT position FROM event WHERE position < first + ?2 ORDER BY position DESC LIMIT 1)
 		FROM (SELECT position AS first FROM event WHERE position > ?1 ORDER BY position LIMIT 1)
 		WHERE ?2 > 0 AND first + ?2 <= (SELECT max(position) FROM event))`
 
-	// In the following statements, ?1 and ?2 are the range, ?3 to ?7 the filter, and ?8 the most rows.
+	// In the following statements, ?1 and ?2 are the range of positions, ?3 to ?7 the filter, and
+	// ?8 the maximum number of rows.
 	ofIDsSQL = `(?4 = '' OR substr(id, 1, length(?4) + 1) IN (?4 || '/', ?4 || '|') AND ?4 NOT GLOB '*[/|]*')
 	AND (?5 = 0 AND ?6 = 1023 OR troupe_slice(id) BETWEEN ?5 AND ?6)`
-	// Tags that aren't JSON select their event, so that the reader learns of the damage.
+	// matchesSQL is the template for selecting the events that match a filter. An event whose tags
+	// aren't valid JSON matches every tag, so that the reader reports the corruption instead of
+	// skipping the event.
 	matchesSQL = `SELECT position, id, seq, epoch, name, payload, at, tags, crc FROM %s WHERE ` + ofIDsSQL + `
 	AND (?7 = '' OR tags IS NOT NULL AND CASE WHEN json_valid(tags) THEN EXISTS (SELECT 1 FROM json_each(tags) WHERE value = ?7) ELSE 1 END)
 	AND (?9 IS NULL OR at >= ?9) AND %s LIMIT CAST(?8 AS INTEGER)`
-	// The events of one id are found by their numbers, and the first of them by a binary search.
+	// searchSQL finds where the events of the persistence id ?3 pass the position ?1, by a binary
+	// search over their sequence numbers.
 	searchSQL = `WITH RECURSIVE one(key) AS (SELECT key FROM head WHERE id = ?3), search(low, high) AS (
 	SELECT 0, coalesce((SELECT max(seq) FROM event WHERE head = (SELECT key FROM one)), 0)
 	UNION ALL SELECT iif(` + unreadSQL + `, low, ` + middleSQL + `), iif(` + unreadSQL + `, ` + middleSQL + ` - 1, high) FROM search WHERE low < high) `
@@ -46,13 +56,15 @@ const (
 
 var (
 	eventsOfAllSQL = fmt.Sprintf(matchesSQL, "event CROSS JOIN head ON head.key = event.head", "position > ?1 AND position <= ?2 ORDER BY position")
-	// The plus keeps the planner from reading all events in the order of their positions.
+	// eventsOfOneSQL reads a page of one persistence id's events. The unary plus in "+position"
+	// keeps the planner from scanning all events by position.
 	eventsOfOneSQL = searchSQL + fmt.Sprintf(matchesSQL, "head CROSS JOIN event ON event.head = head.key",
 		"id = ?3 AND seq > (SELECT max(low) FROM search) AND +position <= ?2 ORDER BY seq")
 )
 
-// The driver has one table of functions for all connections that are opened later. Only queries use this
-// function, so other programs can still open the file.
+// errSliceFunction is the result of registering the SQL function troupe_slice, which returns the
+// slice of a persistence id. The registration applies to all connections that the process opens
+// later. The schema doesn't use the function, so other programs can still open the file.
 var errSliceFunction = engine.RegisterDeterministicScalarFunction("troupe_slice", 1, func(_ *engine.FunctionContext, args []driver.Value) (driver.Value, error) {
 	id, _ := args[0].(string)
 	return int64(persistence.SliceOf(id)), nil
@@ -63,13 +75,15 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 	return paging.Source{Journal: s.id, Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch}.Events(ctx, f, after)
 }
 
-// atEnd is paging.Source.AtEnd.
+// atEnd implements paging.Source.AtEnd. It reports whether after is the highest position that the
+// journal has assigned.
 func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (bool, error) {
 	if err := s.begin(ctx); err != nil {
 		return false, err
 	}
 	var issued uint64
-	// The statement is too short to interrupt, and a context that can end costs two goroutines.
+	// The statement is too short to be worth interrupting, and a cancellable context costs two
+	// goroutines.
 	err := s.readers.queryRow(context.WithoutCancel(ctx), issuedSQL).Scan(&issued)
 	return err == nil && issued == after.Commit, s.readError(ctx, err)
 }

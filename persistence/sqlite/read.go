@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/paging"
 )
 
-// One statement, so that the head and the events are from the same instant. The left join
-// returns a head without events in the range as one row of NULLs.
+// pageSQL reads a head and a page of its events in one statement, so that they are consistent. If
+// the range has no events, the left join returns one row whose event columns are NULL.
 const pageSQL = `SELECT h.highest, h.deleted_to, e.seq, e.epoch, e.name, e.payload, e.at, e.tags, e.crc
 FROM head h LEFT JOIN event e ON e.head = h.key AND e.seq BETWEEN max(?, h.deleted_to + 1) AND ?
 WHERE h.id = ? ORDER BY e.seq LIMIT CAST(? AS INTEGER)`
@@ -95,7 +95,8 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]str
 	return ids, nil
 }
 
-// ids reads from where the prefix begins: the ids are sorted, so those that have it stand together.
+// ids returns up to limit persistence ids that begin with prefix and sort later than after. It
+// reads in sorted order, so it can stop at the first id without the prefix.
 func (s *Store) ids(ctx context.Context, prefix, after string, limit int) (ids []string, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -157,7 +158,8 @@ func (s *Store) loadSnapshot(ctx context.Context, id string, toSeq uint64) (snap
 	return persistence.Snapshot{Skipped: skipped}, s.readError(ctx, rows.Err())
 }
 
-// readError is explain for a read that ctx may have interrupted.
+// readError converts the error of a read for the caller. It returns ctx.Err() if the read failed
+// and ctx is done, and otherwise the result of [explain].
 func (s *Store) readError(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()

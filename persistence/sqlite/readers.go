@@ -14,7 +14,7 @@ type readers struct {
 	db *sql.DB
 
 	mu       sync.Mutex
-	prepared map[string]*sql.Stmt // by text; all texts are constants of this package
+	prepared map[string]*sql.Stmt // prepared statements by SQL text; the set of texts is fixed
 }
 
 func openReaders(path string, cfg Config) (*readers, error) {
@@ -22,7 +22,7 @@ func openReaders(path string, cfg Config) (*readers, error) {
 	if err != nil {
 		return nil, err
 	}
-	db.SetMaxOpenConns(cfg.readers() + 1) // one more for the anchor
+	db.SetMaxOpenConns(cfg.readers() + 1) // Store.anchor occupies one connection permanently
 	db.SetMaxIdleConns(cfg.readers())
 	return &readers{db: db, prepared: map[string]*sql.Stmt{}}, nil
 }

@@ -8,10 +8,12 @@ import (
 	"slices"
 )
 
-// companion is a file with tables beside a journal.
+// companion describes a database file that is kept next to a journal, at the journal's path plus a
+// suffix. There are two: ".tables.db" for the application, and ".runtime.db" for reminders and
+// projection offsets.
 type companion struct {
 	suffix  string
-	bit     int64 // in the journal's record
+	bit     int64 // the file's flag in the bit sets record.stored and record.expected
 	content string
 }
 
@@ -23,39 +25,46 @@ func runtimeFile() companion {
 	return companion{".runtime.db", 2, "reminders, the timers of sagas and the progress of projections"}
 }
 
-// layout says which file has the reminders and offsets. The values are stored.
+// layout specifies which file holds the reminders and projection offsets. Its values are stored in
+// the journal, so they must not change.
 type layout string
 
 const (
-	layoutNew     layout = "new"     // not chosen yet, and no earlier release has written to the journal
-	layoutOld     layout = "old"     // not chosen yet
-	layoutJournal layout = "journal" // the journal's own file
-	layoutTables  layout = "tables"  // the application's file, as in release 0.3
-	layoutRuntime layout = "runtime" // a third file, as in release 0.4
+	layoutNew     layout = "new"     // no file chosen yet; no earlier release has written to the journal
+	layoutOld     layout = "old"     // no file chosen yet; an earlier release has written to the journal
+	layoutJournal layout = "journal" // reminders and offsets are in the journal's own file
+	layoutTables  layout = "tables"  // reminders and offsets are in ".tables.db", as in release 0.3
+	layoutRuntime layout = "runtime" // reminders and offsets are in ".runtime.db", as in release 0.4
 )
 
-// layoutVersion is the migration that adds the record. A journal with layoutJournal has this number in its version
-// table, so that earlier releases, which would look for reminders and offsets in another file, refuse the journal.
+// layoutVersion is the number of the migration that adds the layout table. A journal that holds its
+// own reminders and offsets (layoutJournal) records this as its schema version. Earlier releases,
+// which would look for them in another file, then refuse to open it.
 const layoutVersion = 4
 
-// record is what a journal knows about its companions.
+// record is the information that a journal stores about its [companion] files: which of them hold
+// data, and where reminders and offsets are kept.
 type record struct {
-	id     string // of the journal
+	id     string // the journal's unique id
 	layout layout
-	// stored has the bits of the companions that name the journal, and in which something was stored.
+	// stored is a bit set of the companion files that have held data and are labelled with the
+	// journal's id.
 	stored int64
-	// expected has the bits of the companions in which something may be stored. It is the journal's user_version,
-	// in which release 0.4 sets the bit of each companion that it opens, and which that release checks.
+	// expected is a bit set of the companion files that may hold data, and so must exist. It is
+	// stored as the journal's user_version, because release 0.4 checks that value, and sets the bit
+	// of each file that it opens.
 	expected int64
 }
 
-// needs reports whether the loss of a companion may be a loss of data.
+// needs reports whether the companion file c may hold data, so that its absence is an error.
 func (r record) needs(c companion) bool { return (r.stored|r.expected)&c.bit != 0 }
 
-// errNoRecord is the error for a file that Open hasn't migrated.
+// errNoRecord is returned for a journal that has no layout table, because Open hasn't migrated it
+// yet.
 var errNoRecord = errors.New("the journal has no table layout")
 
-// readRecord returns the record. With errNoRecord, it returns what a journal of an earlier release knows.
+// readRecord reads the journal's record of its companion files. For a journal without a layout
+// table, it returns errNoRecord together with the fields that earlier releases stored.
 func readRecord(ctx context.Context, q querier) (record, error) {
 	r := record{layout: layoutOld}
 	tables, err := texts(q, "SELECT name FROM sqlite_schema WHERE type = 'table'")
@@ -86,7 +95,8 @@ func (r record) write(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// updateRecord calls change while it has the journal's write lock, and stores the changed record.
+// updateRecord reads the journal's record of its companion files, lets change modify it, and stores
+// the result, all under the journal's write lock.
 func (j journalFile) updateRecord(change func(r *record) error) (err error) {
 	db, err := j.openPool()
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// checkExclusive returns an error if anyone else has the file open. A connection that wants the file for
-// itself gets it only if there is no other.
+// checkExclusive returns an error if any other connection has the file open. It finds out by
+// reading in exclusive locking mode, which fails in that case.
 func checkExclusive(path string) (err error) {
 	db, err := sql.Open("sqlite", dsn(path, "busy_timeout(0)", "locking_mode(EXCLUSIVE)"))
 	if err != nil {
@@ -60,7 +60,8 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 	return nil
 }
 
-// setHead makes h the head of id, and deletes what is outside of it.
+// setHead replaces the head of id with h. It deletes the events up to h.DeletedTo, and the events
+// and snapshots after h.Highest. A zero h removes the head.
 func (tx *transaction) setHead(id string, h persistence.Head) error {
 	if err := tx.flush(); err != nil {
 		return err

@@ -32,8 +32,8 @@ func decodeEpoch(b []byte) (actor.Epoch, error) {
 	}, nil
 }
 
-// column is a value that may be NULL. The types of package sql take a detour through text.
-// Bytes are valid only until the next row.
+// column is a scan target for a nullable column. Unlike the Null types of database/sql, it doesn't
+// convert values through strings. A []byte value is valid only until the next row is read.
 type column[T int64 | string | []byte] struct {
 	value T
 	valid bool
@@ -86,7 +86,7 @@ func decodeTags(c column[string]) ([]string, error) {
 	return tags, nil
 }
 
-// blob returns p for a column that must not be NULL.
+// blob returns p, or an empty slice if p is nil, because nil would be stored as NULL.
 func blob(p []byte) []byte {
 	if p == nil {
 		return []byte{}
@@ -94,11 +94,12 @@ func blob(p []byte) []byte {
 	return p
 }
 
-// eventWidth is how many values an event has: the head's key, and those of eventValues.
+// eventWidth is the number of column values that are inserted for each event, including the key of
+// its head.
 const eventWidth = 8
 
-// eventValues returns the values of the columns of all events, with room for the head's key
-// before each event, and the size of the payloads in bytes.
+// eventValues returns the column values for inserting events, and the events' size in bytes. The
+// first value of each event is a placeholder, which insertEvents replaces with the key of the head.
 func eventValues(id string, epoch actor.Epoch, events []persistence.Event) (values []any, size int, err error) {
 	fence := encodeEpoch(epoch)
 	values = make([]any, 0, len(events)*eventWidth)

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// secondary is a journal's record of another journal of the same service; see migration 5.
+// secondary is a row of the main journal's table secondary. It identifies another journal of the
+// same service, which backups must include; see migration 5.
 type secondary struct{ scope, path, id string }
 
 // locate returns the absolute path of the file, given the path of the main journal.
@@ -23,14 +24,16 @@ func (r secondary) locate(main string) string {
 	return filepath.Join(filepath.Dir(main), filepath.FromSlash(r.path))
 }
 
-// IncludeInBackups records other SQLite stores in this store's file, so that [Driver.Backup] copies them too. A node calls it
-// at its start, for the stores in the configs of its entities and sagas. Call it yourself for any further stores.
+// IncludeInBackups registers other SQLite stores in this store's file, so that [Driver.Backup]
+// copies them too. A starting node calls it for the stores that its entities and sagas are
+// configured with. Call it yourself for any further stores.
 //
-// The keys of the maps are the names of the types of entities. A store of another Go type gets one read, which finds the SQLite
-// stores behind a wrapper that passes its context on. Other databases are ignored.
+// The maps are keyed by the name of the entity type. For a value that isn't a *Store,
+// IncludeInBackups makes one read to discover any SQLite stores that it wraps; the wrapper must
+// pass the context on. Other databases are ignored.
 //
-// scope is any name for the callers that use the same stores. A store stays recorded until its file has been removed or moved,
-// and a call with the same scope no longer has the store.
+// scope is an arbitrary name shared by the callers that use the same stores. A store stays
+// registered until its file has been removed or moved, and a call with the same scope omits it.
 func (s *Store) IncludeInBackups(ctx context.Context, scope string, journals map[string]persistence.Journal, snapshots map[string]persistence.SnapshotStore) error {
 	var used []secondary
 	for _, other := range storesBehind(ctx, journals, snapshots) {
@@ -49,7 +52,8 @@ func (s *Store) IncludeInBackups(ctx context.Context, scope string, journals map
 	return nil
 }
 
-// recordSecondaries writes only if the records change.
+// recordSecondaries registers the journals in used for backups, and removes obsolete registrations.
+// It writes only if something changes.
 func (s *Store) recordSecondaries(ctx context.Context, scope string, used []secondary) error {
 	if err := s.begin(ctx); err != nil {
 		return err
@@ -64,7 +68,7 @@ func (s *Store) recordSecondaries(ctx context.Context, scope string, used []seco
 		return nil
 	}
 	return s.writer.queue.Do(ctx, 0, func(tx *transaction) error {
-		uninterrupted := context.Background() // the transaction has the writes of other callers too
+		uninterrupted := context.Background() // the transaction includes other callers' writes
 		for _, r := range obsolete {
 			if _, err := tx.conn.ExecContext(uninterrupted, "DELETE FROM secondary WHERE scope = ? AND path = ?", r.scope, r.path); err != nil {
 				return err
@@ -85,7 +89,7 @@ func (s *Store) isObsolete(r secondary, scope string, used []secondary) bool {
 	if i := slices.IndexFunc(used, func(u secondary) bool { return u.path == r.path }); i >= 0 {
 		return used[i].id != r.id
 	}
-	if r.scope != scope { // those nodes may have other volumes
+	if r.scope != scope { // nodes of another scope may see files that this node can't
 		return false
 	}
 	return isMissing(r.locate(s.path)) || slices.ContainsFunc(used, func(u secondary) bool { return u.id == r.id })
@@ -96,7 +100,8 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// readSecondaries returns no records for a journal that only releases before 0.6 have opened.
+// readSecondaries returns the journals that are registered for backups. The result is empty if the
+// table is missing, because only releases before 0.6 have opened the file.
 func readSecondaries(ctx context.Context, q querier) (all []secondary, err error) {
 	tables, err := texts(q, "SELECT name FROM sqlite_schema WHERE name = 'secondary'")
 	if err != nil {

@@ -20,10 +20,10 @@ import (
 type Store struct {
 	path     string
 	id       string
-	repairs  bool // see Config.Repair
+	repairs  bool // the store was opened with Config.Repair, which permits SetHead
 	files    fileSet
 	readers  *readers
-	anchor   *sql.Conn // a reader that stays open, so that SQLite keeps the log
+	anchor   *sql.Conn // connection kept open so that SQLite doesn't delete the -wal file
 	writer   *writer
 	purger   *purge.Purger
 	releaser *purge.Releaser
@@ -115,9 +115,9 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 	return s, nil
 }
 
-// anchor returns a connection that has read the journal with this id. SQLite keeps the log
-// as long as it is open, so the log is the same file for the life of the store, even if the
-// writer has to reconnect.
+// anchor opens a connection, and verifies that it reads the journal id. While that connection is
+// open, SQLite doesn't delete the write-ahead log. The log therefore remains the same file for the
+// life of the store, even if the writer reconnects.
 func anchor(ctx context.Context, readers *sql.DB, id string) (*sql.Conn, error) {
 	conn, err := readers.Conn(ctx)
 	if err != nil {
@@ -133,12 +133,13 @@ func anchor(ctx context.Context, readers *sql.DB, id string) (*sql.Conn, error) 
 	return conn, nil
 }
 
-// ID returns the random name that the journal got when its file was created. No other
-// journal has the same one. Nodes that must share one journal can compare it.
+// ID returns the journal's unique identifier, which was generated at random when its file was
+// created. Nodes can compare it to verify that they use the same journal.
 func (s *Store) ID() string { return s.id }
 
-// Epochs compare like their bytes, of which the first eight are the stamp. The index is no migration: the file's format is the
-// same without the index, and SQLite updates it for the writes of every release.
+// These statements index and find the largest cluster stamp, which is the first eight bytes of an
+// encoded epoch and sorts bytewise. The index needs no migration: it is optional, and SQLite
+// maintains it whichever release writes to the file.
 const (
 	stampIndexSQL = `CREATE INDEX IF NOT EXISTS head_stamp ON head (substr(fence, 1, 8))`
 	stampSQL      = `SELECT (SELECT fence FROM head ORDER BY substr(fence, 1, 8) DESC LIMIT 1)`
@@ -164,6 +165,7 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 // Close refuses new calls, commits and acknowledges the queued writes, and closes the file.
 // Closing a closed store does nothing. Close blocks until the queued writes are done.
 func (s *Store) Close() error {
+	// The releaser writes through the store, so it must finish before the store refuses calls.
 	s.releaser.Close()
 	if s.closed.Swap(true) {
 		return nil
@@ -177,7 +179,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// begin is called at the start of every read.
+// begin returns an error if the store is closed, ctx is done, or the store's files have been moved
+// or replaced. Every read calls it first.
 func (s *Store) begin(ctx context.Context) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
@@ -204,7 +207,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	if err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
 	}
-	if unpurged { // the former owner was interrupted
+	if unpurged { // finish a deletion that the previous owner left incomplete
 		s.purger.Resume(id)
 	}
 	claim.Succeeded(ctx)
@@ -226,7 +229,8 @@ func (s *Store) Submit(ctx context.Context, id string, epoch actor.Epoch, events
 	return err == nil && s.writer.queue.Submit(ctx, size, write, done)
 }
 
-// appending returns the write of an append, and its size in bytes.
+// appending validates and encodes events. It returns a function that appends them in the writer's
+// transaction, and their size in bytes.
 func appending(id string, epoch actor.Epoch, events []persistence.Event) (write func(tx *transaction) error, size int, err error) {
 	if err := persistence.CheckAppend(id, events); err != nil {
 		return nil, 0, err
@@ -246,7 +250,7 @@ func appending(id string, epoch actor.Epoch, events []persistence.Event) (write 
 	}, size, nil
 }
 
-// appended returns the error of an append as its caller sees it.
+// appended prefixes a non-nil err with "append: ".
 func appended(err error) error {
 	if err != nil {
 		return fmt.Errorf("append: %w", err)

@@ -28,13 +28,16 @@ type transaction struct {
 	selectSelf       *sql.Stmt
 	selectVersion    *sql.Stmt
 
-	// Rows that flush writes.
+	// events and changed buffer new events and the updated sequence numbers of heads, until flush
+	// writes them.
 	events, changed bulk
-	fenced          bulk // apart from changed, because a statement that sets the fence updates an index
-	budget          purge.Budget
+	// fenced buffers the heads whose epoch has changed. They are written separately from other
+	// changes, because setting the epoch also updates an index.
+	fenced bulk
+	budget purge.Budget
 
-	// heads are those that this connection has read or written. They are valid until another
-	// connection commits, which changes version.
+	// heads caches the heads that this connection has read or written. begin clears it if SQLite's
+	// data_version shows that another connection has committed.
 	heads   map[string]knownHead
 	version int64
 
@@ -47,8 +50,8 @@ type knownHead struct {
 	head persistence.Head
 }
 
-// maxHeads limits how many heads are kept from one transaction to the next, for some 200
-// bytes each.
+// maxHeads limits the number of cached heads that are kept between transactions. Each uses about
+// 200 bytes.
 const maxHeads = 16_384
 
 // prepareLimit is how long a new connection waits for others that are opening or recovering
@@ -124,7 +127,7 @@ func (tx *transaction) begin() error {
 	return nil
 }
 
-// flush writes what was gathered. Nothing may be left when the transaction is committed.
+// flush writes the buffered events and head updates. It must be called before commit.
 func (tx *transaction) flush() error {
 	if err := tx.beginEra(); err != nil {
 		return err
@@ -149,12 +152,13 @@ func (tx *transaction) rollback() error {
 	tx.events.drop()
 	tx.changed.drop()
 	tx.fenced.drop()
+	// The cache may contain changes that are being rolled back.
 	clear(tx.heads)
 	_, err := tx.conn.ExecContext(context.Background(), "ROLLBACK")
 	return err
 }
 
-// metadata reads the file's record about itself.
+// metadata reads the journal's id and owner.
 func (tx *transaction) metadata() (metadata, error) {
 	return scanMetadata(tx.selectSelf.QueryRowContext(context.Background()))
 }
@@ -177,8 +181,8 @@ func (tx *transaction) exec(stmt *sql.Stmt, args ...any) error {
 	return err
 }
 
-// onHead calls decide for the next head of id, stores that if it differs, and then calls
-// write, unless it is nil, with the head's key. If decide refuses, nothing changes.
+// onHead passes the head of id to decide, and stores the returned head if it differs. It then calls
+// write, if not nil, with the head's primary key. If decide returns an error, nothing changes.
 func (tx *transaction) onHead(
 	id string,
 	decide func(h persistence.Head) (persistence.Head, error),
@@ -246,7 +250,8 @@ func (tx *transaction) insertEvents(key int64, values []any) error {
 	return nil
 }
 
-// deleteEvents deletes the events of a head up to seq. One transaction may append and delete.
+// deleteEvents deletes the events up to seq of the head with the given key. It flushes first,
+// because some of them may have been appended in this transaction.
 func (tx *transaction) deleteEvents(key, seq int64) error {
 	if err := tx.flush(); err != nil {
 		return err

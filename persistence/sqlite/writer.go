@@ -14,19 +14,19 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/notify"
 )
 
-// writer is the goroutine that carries out all writes of a store. It takes all waiting
-// writes into one transaction, so that a hundred actors share one disk sync. After the
-// commit it answers each write separately.
+// writer is the goroutine that performs all writes of a store. It batches the waiting writes into
+// one transaction, so that a hundred actors share one disk sync. After the commit, each write
+// receives its own result.
 type writer struct {
-	path   string
-	cfg    Config
-	db     *sql.DB
-	id     string // the journal's id
-	files  fileSet
-	queue  *groupcommit.Queue[func(tx *transaction) error]
-	tx     *transaction // nil: no usable connection
-	health health
-	turn   turn
+	path      string
+	cfg       Config
+	db        *sql.DB
+	id        string // the journal's id
+	files     fileSet
+	queue     *groupcommit.Queue[func(tx *transaction) error]
+	tx        *transaction // the writing connection; nil if a new one must be opened
+	health    health
+	lockQueue lockQueue
 
 	committed notify.List
 }
@@ -36,9 +36,9 @@ type request = groupcommit.Request[func(tx *transaction) error]
 func startWriter(path string, cfg Config, db *sql.DB, id string, place fileSet) *writer {
 	w := &writer{
 		path: path, cfg: cfg, db: db, id: id, files: place,
-		queue:  groupcommit.New[func(tx *transaction) error](cfg.queueMax()),
-		health: health{onChange: cfg.OnChange},
-		turn:   newTurn(),
+		queue:     groupcommit.New[func(tx *transaction) error](cfg.queueMax()),
+		health:    health{onChange: cfg.OnChange},
+		lockQueue: newLockQueue(),
 	}
 	go w.run()
 	return w
@@ -99,7 +99,7 @@ func (w *writer) drain(batch []*request) {
 
 // process writes a batch in one transaction and answers every request in it.
 func (w *writer) process(batch []*request) {
-	release := w.turn.take(context.Background(), w.cfg)
+	release := w.lockQueue.take(context.Background(), w.cfg)
 	defer release()
 	if err := w.lock(batch); err != nil {
 		err = explain(w.path, err)
@@ -111,6 +111,8 @@ func (w *writer) process(batch []*request) {
 		}
 		return
 	}
+	// Take the requests only after the lock is held. Until then, a caller can give up and be
+	// certain that nothing was written.
 	live := batch[:0:0]
 	for _, r := range batch {
 		if r.Take() {
@@ -119,8 +121,8 @@ func (w *writer) process(batch []*request) {
 	}
 	results, err := w.applyAll(live)
 	if err != nil {
-		// A request in the batch, or the disk, made a statement fail. Nothing was written.
-		// Written one by one, each request gets its own result.
+		// A statement failed because of one request or the disk. Roll back and retry each request
+		// alone, so that one bad request doesn't fail the others.
 		w.rollback(err)
 		w.writeEach(live, err)
 		return
@@ -128,15 +130,15 @@ func (w *writer) process(batch []*request) {
 	w.commit(live, results)
 }
 
-// lock begins the transaction. If another process has the lock, it waits while any caller
-// of the batch still does, for BusyTimeout at most.
+// lock begins the write transaction for batch. If another process holds the write lock, it waits up
+// to BusyTimeout, or until all callers in the batch have given up.
 func (w *writer) lock(batch []*request) error {
 	return w.beginChecked(func() bool { return slices.ContainsFunc(batch, (*request).Wanted) })
 }
 
-// beginChecked begins a transaction on the file that was opened, if the file still has the same
-// owner. If another process has the lock, it waits while wanted returns true, for
-// BusyTimeout at most. wanted may be nil.
+// beginChecked begins a write transaction, and verifies that the file hasn't been replaced or
+// changed its owner. If another process holds the write lock, it waits up to BusyTimeout, or until
+// wanted returns false. wanted may be nil.
 func (w *writer) beginChecked(wanted func() bool) error {
 	err := w.files.check()
 	if err == nil {
@@ -162,8 +164,9 @@ func (w *writer) beginChecked(wanted func() bool) error {
 	return err
 }
 
-// applyAll carries out every request. A refusal by the rules of the journal is a result;
-// any other error ends it, and the transaction must be rolled back.
+// applyAll runs the requests in the open transaction. It returns one result for each: nil, or the
+// error that rejected the request as conflicting, fenced or invalid. Any other failure is returned
+// as the second value, and the caller must then roll back.
 func (w *writer) applyAll(live []*request) ([]error, error) {
 	results := make([]error, len(live))
 	for i, r := range live {
@@ -190,8 +193,8 @@ func (w *writer) writeEach(live []*request, cause error) {
 	}
 }
 
-// writeSingly writes one request in its own transaction. It either answers the request, or
-// returns the error for the answer.
+// writeSingly writes r in its own transaction. If it returns nil, it has answered r. Otherwise the
+// caller must answer r with the error.
 func (w *writer) writeSingly(r *request) error {
 	if err := w.beginChecked(nil); err != nil {
 		return err

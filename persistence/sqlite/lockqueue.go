@@ -12,15 +12,18 @@ import (
 	modernc "modernc.org/sqlite"
 )
 
-// turn is the queue for the journal's write lock within a process. SQLite has no queue, so a store that
-// commits without a pause would keep reminders and offsets out. Only SQLite's lock protects the data.
-type turn chan struct{}
+// lockQueue is a semaphore that gives the writers within a process fair access to the journal's
+// write lock. SQLite doesn't queue waiters, so a store that commits continuously would starve the
+// writes of reminders and offsets. The semaphore is only for fairness; SQLite's lock protects the
+// data.
+type lockQueue chan struct{}
 
-func newTurn() turn { return make(turn, 1) }
+func newLockQueue() lockQueue { return make(lockQueue, 1) }
 
-// take waits for the turn. A caller that has waited for a fifth of the busy timeout continues without the
-// turn, because the holder is then probably waiting for another process.
-func (t turn) take(ctx context.Context, cfg Config) (release func()) {
+// take acquires the semaphore, and returns a function that releases it. After a fifth of
+// BusyTimeout, take returns without the semaphore, because the holder is then probably waiting for
+// another process. It does the same if ctx is done. release must be called in either case.
+func (t lockQueue) take(ctx context.Context, cfg Config) (release func()) {
 	release = func() { <-t }
 	select {
 	case t <- struct{}{}:
@@ -38,18 +41,20 @@ func (t turn) take(ctx context.Context, cfg Config) (release func()) {
 	return func() {}
 }
 
-// journalFile is a journal for those who write to it beside the store.
+// journalFile gives access to a journal's file without going through a Store, for example for
+// reminders, offsets and backups.
 type journalFile struct {
-	path string
-	cfg  Config
-	turn turn
+	path      string
+	cfg       Config
+	lockQueue lockQueue
 }
 
-// poolSize is the number of connections in a pool on the journal's file, and so the number of their commits
-// that a batch of events may have to wait for.
+// poolSize is the number of connections in a pool from openPool. It bounds how many of that pool's
+// commits a batch of events may have to wait for.
 const poolSize = 4
 
-// openPool returns connections to the journal's file that take turns with the store. They never create the file.
+// openPool returns a pool on the journal's file whose writes wait in j's [lockQueue]. The pool
+// never creates the file.
 func (j journalFile) openPool() (*sql.DB, error) {
 	name := dsn(j.path, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete, autoCheckpoint, logSizeLimit)
 	connector, err := modernc.NewConnector(name + "&mode=rw&_txlock=immediate")
@@ -91,7 +96,8 @@ type fullConn interface {
 	driver.Validator
 }
 
-// queuedConn takes a turn for each transaction, and for each statement that changes rows outside a transaction.
+// queuedConn is a connection that waits in the journal's [lockQueue] before each write transaction,
+// and before each single statement that changes rows outside a transaction.
 type queuedConn struct {
 	fullConn
 	journal journalFile
@@ -102,7 +108,7 @@ func (c *queuedConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver
 	if opts.ReadOnly {
 		return c.fullConn.BeginTx(ctx, opts)
 	}
-	release := c.journal.turn.take(ctx, c.journal.cfg)
+	release := c.journal.lockQueue.take(ctx, c.journal.cfg)
 	var tx driver.Tx
 	err := c.poll(ctx, func() error {
 		begun, err := c.fullConn.BeginTx(ctx, opts)
@@ -126,7 +132,7 @@ func (c *queuedConn) ExecContext(ctx context.Context, query string, args []drive
 	if c.inTx || !isSingleWrite(query) {
 		return c.fullConn.ExecContext(ctx, query, args)
 	}
-	release := c.journal.turn.take(ctx, c.journal.cfg)
+	release := c.journal.lockQueue.take(ctx, c.journal.cfg)
 	defer release()
 	err = c.poll(ctx, func() (err error) {
 		result, err = c.fullConn.ExecContext(ctx, query, args)
@@ -141,8 +147,9 @@ func isSingleWrite(query string) bool {
 	return (verb == "INSERT" || verb == "UPDATE" || verb == "DELETE") && !strings.Contains(query, ";")
 }
 
-// poll repeats write while the file is locked, as often as the stores of other processes do. SQLite's own
-// waiting tries too rarely to win against them.
+// poll retries write while the file is locked, at the same rate as a Store does. It disables
+// SQLite's busy handler meanwhile, which retries too rarely to compete with the stores of other
+// processes.
 func (c *queuedConn) poll(ctx context.Context, write func() error) error {
 	cfg := c.journal.cfg
 	if _, err := c.fullConn.ExecContext(context.Background(), "PRAGMA busy_timeout(0)", nil); err != nil {

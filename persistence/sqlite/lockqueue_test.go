@@ -15,7 +15,7 @@ import (
 
 func TestAWriterThatComesAgainQueuesBehindThoseWhoWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		queue, order := newTurn(), make(chan string, 2)
+		queue, order := newLockQueue(), make(chan string, 2)
 		write := func(who string) {
 			release := queue.take(t.Context(), Config{})
 			order <- who
@@ -49,11 +49,11 @@ func TestTheRuntimePoolAndTheStoreShareOneQueue(t *testing.T) {
 
 	tx, err := own.Begin()
 	require.NoError(t, err)
-	require.Len(t, store.writer.turn, 1)
+	require.Len(t, store.writer.lockQueue, 1)
 	require.NoError(t, tx.Rollback())
 
 	// Nobody has SQLite's lock, so only the queue can make these writes wait.
-	giveUp := store.writer.turn.take(t.Context(), driver.Config)
+	giveUp := store.writer.lockQueue.take(t.Context(), driver.Config)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	appended := make(chan error)
@@ -83,7 +83,7 @@ func TestATransactionThatCannotBeginOnALockedJournalIsAnError(t *testing.T) {
 	require.ErrorIs(t, err, persistence.ErrUnavailable)
 
 	require.NoError(t, holder.Rollback())
-	require.Empty(t, store.writer.turn)
+	require.Empty(t, store.writer.lockQueue)
 	tx, err := own.Begin()
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit())
