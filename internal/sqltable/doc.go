@@ -1,20 +1,31 @@
-// Package sqltable creates and writes the tables of stores that work in PostgreSQL and SQLite alike.
+// Package sqltable creates and writes tables for stores that use database/sql with either
+// PostgreSQL or SQLite, such as those of reminders and projection offsets. A [Table] locates or
+// creates a table on first use, and a [Writer] runs the writes.
 //
 // # Guarantees
 //
-// In PostgreSQL, for every write through a [Writer]:
+// In PostgreSQL, the following holds for every write through a [Writer]:
 //
-//   - nil means that the write is on the disk, even if synchronous_commit is off.
-//   - The server ends a transaction whose client has vanished, and so releases its locks.
-//   - With synchronous replication, nil means that the standbys have the write, even if the commit's wait for
-//     them was cancelled. A user without the role pg_read_all_stats can't see how far standbys are, and waits
-//     for a second commit instead; if the standby is still connected and that wait is cancelled too, the
-//     guarantee doesn't hold.
-//   - Only the server that has committed a write confirms the write, even if a pooler moves the connection.
+//   - A write that returned nil is on disk, even if synchronous_commit is off.
+//   - The server aborts a transaction whose client has vanished, which releases its locks.
+//   - With synchronous replication, a write that returned nil has reached the standbys, even if the
+//     commit's wait for them was cancelled. There is one exception. If the user lacks the role
+//     pg_read_all_stats, the Writer can't see the standbys' progress, and waits for a second commit
+//     instead. The guarantee doesn't hold if that wait is also cancelled while the standby is still
+//     connected.
+//   - Replication is confirmed only by the server that committed the write, even if a pooler moves
+//     the connection to another server.
 //   - Connections that a switchover has made read-only are replaced.
 //   - The database's default isolation level doesn't matter.
-//
-// The conformance kits of the stores test the package, and so do the tests of persistence/postgres.
 package sqltable
 
-// Read table.go, writer.go, standby.go, failure.go.
+// Design
+//
+// The package sees only a *sql.DB, so it can't use the features of a particular driver. It detects
+// the kind of database with a query, and applies PostgreSQL's settings separately in each
+// transaction. database/sql hides the server's warning that a wait for a standby was cancelled, so
+// a Writer checks pg_stat_replication after each replicated commit. There are no locks: Table and
+// Writer cache their findings in atomics, and concurrent first calls just repeat the work. The
+// package is tested by the stores' conformance tests and by the tests of persistence/postgres.
+//
+// Start reading with writer.go, then standby.go.

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/outage"
 )
 
-// inFailedTransaction is PostgreSQL's code for a statement after a failed one.
+// inFailedTransaction is PostgreSQL's error code for a statement in a transaction that an earlier
+// error has aborted.
 const inFailedTransaction = "25P02"
 
 // sqliteConstraint is SQLite's primary result code for a violated constraint.
@@ -22,9 +23,9 @@ const sqliteConstraint = 19
 // changed its rows. That happens only with [Options.KeepIsolation]; a new transaction may succeed.
 func SerializationFailure(err error) bool { return outage.SQLState(err) == outage.SerializationFailure }
 
-// Interrupted reports whether err, which user code has returned in tx, is due to the database or to another
-// transaction, and not to what the code has written. User code has other connections too, so an error of the
-// network counts only if tx has lost its connection.
+// Interrupted reports whether err, returned by user code that ran in tx, was caused by a database
+// failure or a concurrent transaction rather than by the code itself. A network error counts only
+// if tx has lost its connection, because the code may also have called other services.
 func Interrupted(ctx context.Context, tx *sql.Tx, err error) bool {
 	if !disconnected(err) || ctx.Err() != nil {
 		return outage.Aborted(err)
@@ -33,13 +34,16 @@ func Interrupted(ctx context.Context, tx *sql.Tx, err error) bool {
 	return err != nil && outage.SQLState(err) != inFailedTransaction && !errors.Is(err, sql.ErrTxDone)
 }
 
-// CommitInterrupted is [Interrupted] for the error of a commit. A deferred constraint is due to the writes.
+// CommitInterrupted reports whether a commit failed because of the database or a concurrent
+// transaction. It returns false for the violation of a deferred constraint, which the transaction's
+// own writes caused.
 func CommitInterrupted(err error) bool {
-	var sqlite interface{ Code() int } // of the driver modernc.org/sqlite
+	var sqlite interface{ Code() int } // matches the errors of modernc.org/sqlite
 	return outage.Aborted(err) || disconnected(err) || errors.As(err, &sqlite) && sqlite.Code()&0xff != sqliteConstraint
 }
 
-// disconnected reports whether err says that some connection has broken.
+// disconnected reports whether err indicates a broken connection, which need not be the one to the
+// database.
 func disconnected(err error) bool {
 	_, network := errors.AsType[*net.OpError](err)
 	return network || errors.Is(err, driver.ErrBadConn) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||

@@ -8,17 +8,21 @@ import (
 	"time"
 )
 
-// If the wait for a synchronous standby is cancelled, PostgreSQL reports a successful commit and adds a
-// warning, which database/sql doesn't pass on. So the server is asked how far its standbys have got.
+// These statements verify that a commit has reached the synchronous standbys. If the wait for a
+// standby is cancelled, PostgreSQL reports success with a warning, which database/sql doesn't
+// expose. So the Writer has to query the standbys' progress.
 const (
-	// serverSQL identifies a run of a server, whatever the session's time zone is.
+	// serverSQL returns the server's start time, which identifies the running instance. The result
+	// doesn't depend on the session's time zone.
 	serverSQL = `extract(epoch FROM pg_postmaster_start_time())::text`
 	// durableSQL makes the commit of the current transaction wait for the disk, as the journal's commits do.
 	durableSQL = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
 	// replicatedSQL is true if commits with durableSQL wait for a standby.
 	replicatedSQL = `(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local')`
-	// standbysSQL counts the standbys that a commit needs, those whose state is hidden from this user, and
-	// the synchronous ones that have the WAL up to $1, or up to its present end.
+	// standbysSQL checks replication up to the WAL position $1, or up to the current position if $1
+	// is empty. It returns that position, the server's id, and three counts: the standbys that a
+	// commit requires, those whose state this user can't see, and the synchronous ones that have
+	// reached the position. It returns no row if replication isn't synchronous.
 	standbysSQL = `SELECT lsn::text, ` + serverSQL + `,
 		coalesce(substring(current_setting('synchronous_standby_names') FROM '(\d+)\s*\(')::integer, 1),
 		count(*) FILTER (WHERE pid IS NOT NULL AND state IS NULL),
@@ -34,22 +38,25 @@ const (
 const (
 	// maxStandbyWait limits the wait for standbys after a commit.
 	maxStandbyWait = 10 * time.Second
-	// maxStandbyPoll is the longest pause between two queries for their state.
+	// maxStandbyPoll is the longest pause between two queries for the standbys' progress.
 	maxStandbyPoll = 100 * time.Millisecond
-	// settingsMaxAge is how long Exec relies on the answer that there is no synchronous standby.
+	// settingsMaxAge is how long Exec caches the finding that the server has no synchronous
+	// standby.
 	settingsMaxAge = 50 * time.Millisecond
 )
 
-// server is what a server has said about itself. Behind a pooler, each transaction of a connection may reach
-// another server, and after a failover that server knows nothing about the last commit.
+// server holds a PostgreSQL server's identity and commit settings. The identity matters because a
+// pooler may send each transaction to a different server, and after a failover the new server can't
+// confirm the last commit.
 type server struct {
-	id         string // see serverSQL
+	id         string // the server's start time, which identifies the instance
 	replicated bool   // commits may wait for a standby
-	durable    bool   // commits wait for the disk without durableSQL
+	durable    bool   // commits wait for the disk by default (synchronous_commit isn't off)
 	asked      time.Time
 }
 
-// describe asks the server behind conn about itself, unless it has just said that it has no standby.
+// describe returns the identity and commit settings of conn's server. If the server has no
+// synchronous standby, the result is cached for settingsMaxAge.
 func (w *Writer) describe(ctx context.Context, conn *sql.Conn) (server, error) {
 	if known := w.unreplicated.Load(); known != nil && time.Since(known.asked) < settingsMaxAge {
 		return *known, nil
@@ -64,8 +71,8 @@ func (w *Writer) describe(ctx context.Context, conn *sql.Conn) (server, error) {
 	return s, err
 }
 
-// confirm waits until the synchronous standbys, if there are any, have what conn has committed since the
-// server described itself.
+// confirm waits until conn's last commit has reached the synchronous standbys, if there are any. s
+// is the result of describe from before that commit.
 func (w *Writer) confirm(ctx context.Context, conn *sql.Conn, s server) (err error) {
 	if !s.replicated { // that may have changed during a slow statement
 		if s, err = w.describe(ctx, conn); err != nil || !s.replicated {
@@ -75,7 +82,9 @@ func (w *Writer) confirm(ctx context.Context, conn *sql.Conn, s server) (err err
 	return awaitStandbys(ctx, conn, s.id)
 }
 
-// awaitStandbys waits until the synchronous standbys have what conn has committed on the server with this id.
+// awaitStandbys waits, for at most maxStandbyWait, until conn's last commit has reached the
+// synchronous standbys. It fails if conn no longer leads to the server serverID, which performed
+// the commit.
 func awaitStandbys(ctx context.Context, conn *sql.Conn, serverID string) error {
 	ctx, cancel := context.WithTimeout(ctx, maxStandbyWait)
 	defer cancel()
@@ -94,6 +103,7 @@ func awaitStandbys(ctx context.Context, conn *sql.Conn, serverID string) error {
 		case confirmed >= needed:
 			return nil
 		case hidden >= needed:
+			// This user can't see the standbys' progress, so let a second commit wait for them.
 			if _, err := conn.ExecContext(ctx, barrierSQL); err != nil {
 				return unconfirmed(err)
 			}
@@ -119,7 +129,7 @@ func sameServer(ctx context.Context, conn *sql.Conn, serverID string) error {
 	return unconfirmed(err)
 }
 
-// errUnconfirmed says that a write is committed, but may not survive a failover.
+// errUnconfirmed means that a write is committed, but may not survive a failover.
 var errUnconfirmed = errors.New("the write is committed, but no synchronous standby is known to have it, so a failover may lose it")
 
 func unconfirmed(cause error) error {

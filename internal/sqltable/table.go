@@ -11,13 +11,15 @@ import (
 	"github.com/troupe-go/troupe/internal/base/outage"
 )
 
-// Table is a table that is made when it is first used. The zero Table is ready for use.
+// Table locates or creates a database table on first use, and caches the result. The zero value is
+// ready for use.
 type Table struct {
 	made  atomic.Bool
 	found atomic.Pointer[string]
 }
 
-// Make makes the table with these statements, unless it exists. After that it costs nothing.
+// Make creates the table name by running statements, unless it exists. After one successful call,
+// Make returns without querying the database.
 func (t *Table) Make(ctx context.Context, db *sql.DB, name string, statements ...string) error {
 	if t.made.Load() {
 		return nil
@@ -49,16 +51,19 @@ func (t *Table) Make(ctx context.Context, db *sql.DB, name string, statements ..
 // DefaultSchema is the schema of a journal in PostgreSQL, unless its program chooses another.
 const DefaultSchema = "troupe"
 
-// findSQL looks for a table of its own, on the search path, and for that of the journal.
+// findSQL returns two booleans: whether the standalone table $1 exists on the search path, and
+// whether the journal's schema $2 has a table $3 that the user may insert into.
 const findSQL = `SELECT to_regclass($1) IS NOT NULL, EXISTS (
 	SELECT FROM pg_class t JOIN pg_namespace s ON s.oid = t.relnamespace
 	WHERE s.nspname = $2 AND t.relname = $3 AND has_schema_privilege(s.oid, 'USAGE') AND has_table_privilege(t.oid, 'INSERT'))`
 
-// Find returns the name under which a statement finds a table that the migrations of a journal in
-// PostgreSQL make, such as troupe.reminder. schema is that of the journal; empty means the default.
+// Find returns the name to use in SQL for a table that the PostgreSQL journal's migrations create,
+// such as troupe.reminder for the name "reminder". schema is the journal's schema; empty means the
+// default.
 //
-// A database without such a journal has a table of its own, troupe_reminder, which Find makes with
-// the statements. If that exists already, it stays in use: a table that moved would lose its rows.
+// A database without such a journal uses a standalone table, such as troupe_reminder, which Find
+// creates by running statements. If schema is empty, an existing standalone table is preferred to
+// the journal's, so that its rows aren't lost.
 func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, statements ...string) (string, error) {
 	if found := t.found.Load(); found != nil {
 		return *found, nil
@@ -98,9 +103,10 @@ const placeSQL = `SELECT to_regclass($1) IS NULL AND EXISTS (SELECT FROM pg_name
 	AND (EXISTS (SELECT FROM pg_class WHERE relnamespace = s.oid AND relname = $1)
 		OR NOT coalesce(has_schema_privilege(current_schema(), 'CREATE'), false)))`
 
-// Place returns the name under which a statement finds a table that no migration makes, and makes the table with
-// the statement create if it is missing. In PostgreSQL the table is in schema. If schema is empty, the table is on the
-// search path, or in [DefaultSchema] for a user who may not create it there. SQLite ignores schema.
+// Place returns the name to use in SQL for a table that isn't part of the journal's migrations. If
+// the table is missing, Place runs the statement create. In PostgreSQL the table is in schema. If
+// schema is empty, the table is on the search path, or in [DefaultSchema] if the user may not
+// create tables on the search path. SQLite ignores schema.
 func (t *Table) Place(ctx context.Context, w *Writer, db *sql.DB, schema, name, create string) (string, error) {
 	if found := t.found.Load(); found != nil {
 		return *found, nil

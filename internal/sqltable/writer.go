@@ -23,15 +23,16 @@ type Options struct {
 	// and so how long a node that has vanished keeps its locks. Default: what
 	// [WithIdleTimeout] has put into the context, or else [DefaultIdleTimeout].
 	IdleTimeout time.Duration
-	// KeepIsolation is for transactions in which user code runs: they get the database's default
-	// isolation level. Default false: READ COMMITTED, which Troupe's own statements assume.
+	// KeepIsolation runs the transaction at the database's default isolation level. Set it for
+	// transactions that run user code. Default false: READ COMMITTED, which Troupe's own statements
+	// assume.
 	KeepIsolation bool
 }
 
 type idleTimeoutKey struct{}
 
-// WithIdleTimeout returns a context that changes the default of [Options.IdleTimeout]. It is for callers that
-// reach a store through an interface.
+// WithIdleTimeout returns a context that sets the default of [Options.IdleTimeout] to d. It is for
+// callers that use a store through an interface, and so can't pass Options.
 func WithIdleTimeout(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, idleTimeoutKey{}, d)
 }
@@ -40,7 +41,8 @@ func WithIdleTimeout(ctx context.Context, d time.Duration) context.Context {
 // use. A Writer is safe for concurrent use and must not be copied.
 type Writer struct {
 	postgres atomic.Pointer[bool]
-	// unreplicated is the server's last statement that commits wait for no standby.
+	// unreplicated caches the server's settings from the last query that found no synchronous
+	// standby.
 	unreplicated atomic.Pointer[server]
 }
 
@@ -120,7 +122,7 @@ func transactOn(ctx context.Context, conn *sql.Conn, opt Options, work func(tx *
 	return true, awaitStandbys(ctx, conn, serverID)
 }
 
-// finish runs work and ends the transaction.
+// finish runs work and commits tx. It rolls back if work fails or panics.
 func finish(tx *sql.Tx, work func(tx *sql.Tx) error) error {
 	defer func() { _ = tx.Rollback() }() // without effect after a commit
 	if err := work(tx); err != nil {
@@ -129,7 +131,7 @@ func finish(tx *sql.Tx, work func(tx *sql.Tx) error) error {
 	return tx.Commit()
 }
 
-// release returns conn to its pool, or closes it permanently.
+// release returns conn to its pool or, if discard is true, closes it permanently.
 func release(conn *sql.Conn, discard bool) {
 	if discard {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn })
@@ -163,7 +165,8 @@ func (w *Writer) Exec(ctx context.Context, db *sql.DB, query string, args ...any
 	if state := outage.SQLState(err); sent && state != outage.SerializationFailure && state != outage.ReadOnlyTransaction && !errors.Is(err, driver.ErrBadConn) {
 		return 0, err
 	}
-	// The statement had no effect, for a reason that Transact avoids.
+	// The statement wasn't sent, or failed without any effect. Fall back to Transact, which forces
+	// a durable commit and READ COMMITTED, and replaces dead or read-only connections.
 	err = w.Transact(ctx, db, Options{}, func(tx *sql.Tx) (err error) {
 		rows, err = affected(tx.ExecContext(ctx, query, args...))
 		return err
