@@ -1,36 +1,44 @@
-// Package persistencetest has unit-test helpers for event-sourced behaviours, and conformance tests
-// for journals and snapshot stores.
+// Package persistencetest provides unit-test helpers for event-sourced behaviours, and conformance
+// tests for journals and snapshot stores.
 //
-// # Guarantees
+// # Usage
 //
-// If a journal passes [Journal], and a snapshot store passes [Snapshots], the store fulfils the
-// contract of package persistence, insofar as one process can test it; [Reopened] adds the checks
-// of durability. A failing check names the broken rule. The kit uses nothing but testing.TB and
-// runs the same checks on every plug-in, so a plug-in's test is one call:
+// [Play] runs commands through a behaviour without an actor, and returns their results. [Replay]
+// computes the state that results from a list of events. [Versions] checks that the events stored
+// by earlier releases can still be read.
+//
+// To test how an actor handles a failing store, wrap the store in a [Faulty]. It can refuse calls,
+// report writes as in doubt, delay calls or block them.
+//
+// [Journal], [Snapshots] and [Reopened] test implementations of the store interfaces, and [Events]
+// generates events to write. They need only a testing.TB and run the same checks on every store, so
+// a store's test is one call:
 //
 //	func TestJournal(t *testing.T) {
 //		persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return open(t) })
 //	}
 //
-// A check that needs an optional interface or mechanism that the store lacks is reported as skipped, with the reason: in a
-// subtest of a *testing.T, and in the log of any other testing.TB.
+// # Guarantees
+//
+// A journal that passes [Journal], or a snapshot store that passes [Snapshots], fulfils the
+// contract of package persistence as far as one process can test it. [Reopened] adds checks of
+// durability. A failing check names the broken rule.
+//
+// If a check needs an optional feature that the store lacks, it is reported as skipped, with the
+// reason. With a *testing.T its subtest is skipped; with any other testing.TB the reason is logged.
 //
 // # Duties
 //
-// The function that opens a store must return an empty store every time and register its own
-// cleanup.
-//
-// # Tour
-//
-// [Play] gives commands to a behaviour without an actor and returns their results; [Replay]
-// applies events to a state. [Versions] checks that the events of earlier releases can still
-// be read.
-//
-// [Faulty] wraps a store and makes it refuse calls, report writes as in doubt, delay or hang on
-// demand, to test an actor with a store that fails.
-//
-// [Journal], [Snapshots] and [Reopened] check plug-ins. [Events] makes events to write.
+// The function that opens a store must register its own cleanup. Except for [Reopened], it must
+// return an empty store every time.
 package persistencetest
 
-// Read play.go, versions.go, kit.go, journal.go, fence.go, race.go, snapshot.go, query.go, scan.go,
-// projection.go, repair.go, reopen.go, faulty.go.
+// Design
+//
+// A conformance suite is a table of checks, each of which pairs a rule of the contract with a
+// function that tests it. runAll opens a new store for each check, so the checks are independent.
+// Events and snapshots are generated from their id and sequence number, so a check can compute what
+// it expects to read. Play, Versions and Faulty are independent of the suites, and have one file
+// each.
+//
+// Start reading with kit.go, then journal.go.

@@ -27,37 +27,39 @@ const (
 	OpDeleteSnapshots Op = "delete snapshots"
 )
 
-// Fault says how a call fails. With the zero Fault it works.
+// Fault specifies how a store call fails. The zero Fault lets the call run normally.
 type Fault struct {
-	// Before, if it isn't nil, is returned without carrying out the call.
+	// Before, if not nil, is the error to return instead of calling the wrapped store.
 	Before error
-	// After, if it isn't nil, is returned although the call was carried out. For example,
-	// fmt.Errorf("%w: …", persistence.ErrInDoubt) for a write that worked.
+	// After, if not nil, is the error to return after the wrapped store's call has succeeded. For
+	// example, fmt.Errorf("%w: …", persistence.ErrInDoubt) simulates a stored write whose
+	// acknowledgement was lost.
 	After error
-	// Hold makes the call wait before it does anything else. It is called with the call's
-	// context and may block until the test lets it go.
+	// Hold, if not nil, runs at the start of the store call, with that call's context. It can block
+	// in order to delay the call.
 	Hold func(ctx context.Context)
-	// Yield is how many events a replay yields before Before or After ends it.
+	// Yield is the number of events that a replay yields before it fails with the error in Before
+	// or After.
 	Yield int
 }
 
-// Refuse is the fault of a call that isn't carried out because the store is unavailable.
+// Refuse returns a Fault that fails a call with persistence.ErrUnavailable, without performing it.
 func Refuse() Fault {
 	return Fault{Before: fmt.Errorf("injected: %w", persistence.ErrUnavailable)}
 }
 
-// DoubtLost is the fault of a write that is in doubt and was not carried out.
+// DoubtLost returns a Fault that fails a write with persistence.ErrInDoubt, without performing it.
 func DoubtLost() Fault {
 	return Fault{Before: fmt.Errorf("injected: %w", persistence.ErrInDoubt)}
 }
 
-// DoubtKept is the fault of a write that is in doubt but was carried out.
+// DoubtKept returns a Fault that performs a write, but then reports persistence.ErrInDoubt.
 func DoubtKept() Fault {
 	return Fault{After: fmt.Errorf("injected: %w", persistence.ErrInDoubt)}
 }
 
-// Slow is the fault of a call that begins after the duration d by the given clock, or when
-// its context ends.
+// Slow returns a Fault that delays a call until d has passed on clock, or the call's context is
+// done.
 func Slow(clock actor.Clock, d time.Duration) Fault {
 	return Fault{Hold: func(ctx context.Context) {
 		over := make(chan struct{})
@@ -82,9 +84,9 @@ type Faulty struct {
 	queued map[Op][]Fault
 }
 
-// NewFaulty wraps a store, such as [persistence.Memory]. decide is called for every call,
-// with the number of earlier calls of the same op; nil means no faults. It is called with a
-// lock held and must not call the store.
+// NewFaulty wraps a store, such as [persistence.Memory]. decide chooses the Fault for each call,
+// given the operation, the persistence id, and the number n of earlier calls of that operation. A
+// nil decide injects no faults. decide runs with a lock held, and must not call the store.
 func NewFaulty(store interface {
 	persistence.Journal
 	persistence.SnapshotStore
@@ -92,8 +94,8 @@ func NewFaulty(store interface {
 	return &Faulty{Journal: store, snapshots: store, decide: decide, counts: make(map[Op]int), queued: make(map[Op][]Fault)}
 }
 
-// Decide replaces the function that chooses the faults; nil means no faults. The counts
-// restart at zero, and what [Faulty.FailNext] has planned is forgotten.
+// Decide replaces the function that chooses the faults; nil means no faults. It also resets the
+// call counts, and discards the faults queued by [Faulty.FailNext].
 func (f *Faulty) Decide(decide func(op Op, id string, n int) Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -102,8 +104,8 @@ func (f *Faulty) Decide(decide func(op Op, id string, n int) Fault) {
 	clear(f.queued)
 }
 
-// FailNext makes the next n calls of op fail with fault, after those of earlier FailNext
-// calls. The function that otherwise chooses the faults isn't asked for them.
+// FailNext queues fault for the next n calls of op, behind any faults that are already queued. The
+// decide function isn't consulted for those calls.
 func (f *Faulty) FailNext(n int, op Op, fault Fault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -132,7 +134,7 @@ func (f *Faulty) next(op Op, id string) Fault {
 	return f.decide(op, id, n)
 }
 
-// call carries out a call that returns only an error.
+// call applies the next fault for op to carryOut, which calls the wrapped store.
 func (f *Faulty) call(ctx context.Context, op Op, id string, carryOut func() error) error {
 	fault := f.next(op, id)
 	if fault.Hold != nil {

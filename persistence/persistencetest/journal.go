@@ -15,8 +15,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Journal checks that a plug-in is a correct [persistence.Journal]. open must return an
-// empty journal every time it is called.
+// Journal runs the conformance tests for an implementation of [persistence.Journal]. open must
+// return an empty journal every time it is called.
 func Journal(t testing.TB, open func(t testing.TB) persistence.Journal) {
 	t.Helper()
 	runAll(t, open, journalChecks)
@@ -263,7 +263,8 @@ func largest(t testing.TB, j persistence.Journal) {
 	}
 }
 
-// ownCheck applies the limits of a [persistence.AppendChecker]. Other journals have none.
+// ownCheck checks events against j's own size limits if j is a [persistence.AppendChecker], and
+// otherwise returns nil.
 func ownCheck(j persistence.Journal, id string, events []persistence.Event) error {
 	if checker, ok := j.(persistence.AppendChecker); ok {
 		return checker.CheckAppendLimits(id, events)
@@ -271,7 +272,8 @@ func ownCheck(j persistence.Journal, id string, events []persistence.Event) erro
 	return nil
 }
 
-// ownLimits tries the appends on both sides of the limits of a [persistence.AppendChecker], with small and with large events.
+// ownLimits verifies that Append agrees with a [persistence.AppendChecker], by appending just
+// within and just beyond its limits, with small and with large events.
 func ownLimits(t testing.TB, j persistence.Journal) {
 	if _, ok := j.(persistence.AppendChecker); !ok {
 		skip(t, "the journal isn't a persistence.AppendChecker")

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// check is one rule of the kit and its test.
+// check pairs a rule of the store contract with the function that tests it.
 type check[S any] struct {
 	rule string
 	test func(t testing.TB, store S)
@@ -37,25 +37,26 @@ func run(t testing.TB, name string, f func(t testing.TB)) {
 	f(t)
 }
 
-// skip reports that a check doesn't apply to a store. The check must return afterwards: a t without subtests only gets
-// a line in its log, because skipping it would end the remaining checks too.
+// skip reports that a check doesn't apply to the store. The caller must return afterwards: if t
+// isn't a *testing.T, skip only logs the reason, because without subtests t.Skip would also skip
+// all remaining checks.
 func skip(t testing.TB, reason string) {
 	t.Helper()
-	if subtest, ok := t.(*testing.T); ok { // see run
+	if subtest, ok := t.(*testing.T); ok { // run has started a subtest for this check
 		subtest.Skip(reason)
 	}
 	t.Logf("skipped: %s", reason)
 }
 
-// base is the time of the kit's events.
+// base is the time from which the timestamps of generated events and snapshots are counted.
 var base = time.Date(2026, 3, 1, 12, 0, 0, 123456789, time.UTC)
 
-// epoch returns the n-th epoch from one grantor.
+// epoch returns a test epoch. A larger n yields a newer epoch.
 func epoch(n uint64) actor.Epoch { return actor.Epoch{Cluster: 1 << 60, Node: 3, Count: n} }
 
-// Events returns events of id numbered from first to last, each with a different payload,
-// time and tags. An append accepts them, and after an append under epoch a replay returns
-// them.
+// Events generates valid test events for id, with the sequence numbers first to last and with
+// varying payloads, times and tags. If they are appended under epoch, a replay must return
+// identical events.
 func Events(id string, epoch actor.Epoch, first, last uint64) []persistence.Event {
 	var events []persistence.Event
 	for seq := first; seq <= last; seq++ {
@@ -152,7 +153,7 @@ func wantHighest(t testing.TB, j persistence.EventReader, id string, want uint64
 	}
 }
 
-// differ names the first field in which two events differ.
+// differ describes the first field in which two events differ, or returns "" if they are equal.
 func differ(got, want persistence.Event) string {
 	switch {
 	case got.PersistenceID != want.PersistenceID:

@@ -8,42 +8,43 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
-// Step is the result of one command.
+// Step is the result of one command in [Play].
 type Step[S, E any] struct {
-	// Events are the stored events.
+	// Events are the events that the command stores.
 	Events []E
 	// Replies are the messages sent to the command's sender. A refusal is an actor.Failure.
 	Replies []any
 	// Messages are the durable messages that the command sends.
 	Messages []persistence.Message
-	// State is the state afterwards.
+	// State is the entity's state after the command.
 	State S
-	// Deleted says that everything was deleted. Stashed, Unhandled and Stopped say what else happened
-	// to the command and the actor.
+	// Deleted reports that the command deleted the entity's events and state. Stashed and Unhandled
+	// report that the command was stashed or not handled, and Stopped that it stopped the actor.
 	Deleted, Stashed, Unhandled, Stopped bool
 }
 
-// Played is the result of a list of commands.
+// Played is the result of running a list of commands with [Play].
 type Played[S, E any] struct {
-	// State is the state at the end.
+	// State is the entity's state after the last command.
 	State S
 	// Events are all events in order, since the last deletion.
 	Events []E
 	// Messages are the durable messages of all commands, in order.
 	Messages []persistence.Message
-	// Steps has one entry for each decision. A stashed command has another one when it
-	// comes back.
+	// Steps has one entry each time that a command is processed. A stashed command has a further
+	// entry when it is unstashed.
 	Steps []Step[S, E]
 }
 
-// Play gives commands to a behaviour one after another, as the actor would but without an
-// actor, journal or clock: a stashed command comes back when a later one unstashes, and no
-// command is decided after a stop. Functions given to Effect.Then are not run.
+// Play runs commands through the behaviour b in order, without an actor, journal or clock. As in an
+// actor, a stashed command is processed again when a later command unstashes it, and no command is
+// processed after a stop. Functions passed to Effect.Then are not run.
 //
-// It fails the test if Decide or Evolve turns out not to be pure: deciding again must store
-// the same events and messages, and applying all events from the beginning must lead to the same state.
+// Play fails the test if it finds that Decide or Evolve isn't pure: calling Decide twice must
+// produce the same events and messages, and replaying all events must produce the same state.
 //
-// If C is an interface, pass a slice, because Go doesn't infer an interface from arguments of concrete types:
+// If C is an interface, pass a slice, because Go doesn't infer an interface from arguments of
+// concrete types:
 //
 //	Play(t, Carts{}, []Command{Add{}, Remove{}}...)
 func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands ...C) Played[S, E] {
@@ -91,7 +92,8 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 	return p
 }
 
-// Replay returns the state that a recovery finds after events.
+// Replay applies events to the initial state of b, as a recovery would, and returns the resulting
+// state.
 func Replay[S, C, E any](b persistence.Behaviour[S, C, E], events ...E) S {
 	state := initial.State[S](b)
 	for _, event := range events {

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// Offsets checks that a plug-in is a correct [projection.Offsets]. open must return an
-// empty one every time it is called.
+// Offsets runs the conformance tests for an implementation of [projection.Offsets]. open must
+// return an empty store every time it is called.
 func Offsets(t testing.TB, open func(t testing.TB) projection.Offsets) {
 	t.Helper()
 	runAll(t, open, []check[projection.Offsets]{

@@ -17,8 +17,8 @@ type ReadableJournal interface {
 	persistence.ReadJournal
 }
 
-// ReadJournal checks that a plug-in is a correct [persistence.ReadJournal]. open must
-// return an empty one every time it is called.
+// ReadJournal runs the conformance tests for an implementation of [persistence.ReadJournal]. open
+// must return an empty journal every time it is called.
 func ReadJournal(t testing.TB, open func(t testing.TB) ReadableJournal) {
 	t.Helper()
 	runAll(t, open, []check[ReadableJournal]{
@@ -81,7 +81,7 @@ func commitOrder(t testing.TB, j ReadableJournal) {
 	wantNames(t, "after the second", read(t, j, persistence.Filter{}, all[1].Offset), "a/1:1", "b/1:3")
 	wantNames(t, "after the last", read(t, j, persistence.Filter{}, all[3].Offset))
 	for range j.Events(context.Background(), persistence.Filter{}, persistence.Offset{}) {
-		break // a reader that stops early leaves nothing behind
+		break // the journal must cope with a reader that stops early
 	}
 }
 

@@ -111,7 +111,8 @@ func claimAgainstWriter(t testing.TB, j persistence.Journal) {
 	}
 }
 
-// submitted appends to many ids without waiting, if the journal can do that.
+// submitted tests the optional [persistence.Submitter]: asynchronous appends must take effect in
+// order, and report their errors.
 func submitted(t testing.TB, j persistence.Journal) {
 	s, ok := j.(persistence.Submitter)
 	if !ok {
@@ -122,7 +123,8 @@ func submitted(t testing.TB, j persistence.Journal) {
 	results := make(chan error, ids*events)
 	submit := func(ctx context.Context, id string, seq uint64) {
 		if !s.Submit(ctx, id, epoch(1), Events(id, epoch(1), seq, seq), func(err error) { results <- err }) {
-			results <- j.Append(ctx, id, epoch(1), Events(id, epoch(1), seq, seq)) // too many wait
+			// Submit declined, for example because its queue is full.
+			results <- j.Append(ctx, id, epoch(1), Events(id, epoch(1), seq, seq))
 		}
 	}
 	for seq := uint64(1); seq <= events; seq++ {

@@ -8,17 +8,17 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Store is a journal and a snapshot store in one place, such as a file, that outlives the
+// Store is a combined journal and snapshot store whose storage, such as a file, outlives the
 // process.
 type Store interface {
 	persistence.Journal
 	persistence.SnapshotStore
-	// Close finishes pending writes and releases the place.
+	// Close finishes pending writes and releases the underlying storage.
 	Close() error
 }
 
-// Reopened checks what a store must keep when it is closed and opened again. open must open
-// the same place every time it is called; the place must be empty at first.
+// Reopened checks that a store keeps its data when it is closed and opened again, and that a closed
+// store refuses calls. Every call of open must open the same storage, which must be empty at first.
 func Reopened(t testing.TB, open func(t testing.TB) Store) {
 	t.Helper()
 	run(t, "everything is there after reopening", func(t testing.TB) {

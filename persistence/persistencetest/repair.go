@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/repair"
 )
 
-// Repairer checks that a plug-in is a correct [persistence.Repairer]. open must return an empty
-// store that was opened for repairs.
+// Repairer runs the conformance tests for an implementation of [persistence.Repairer]. open must
+// return an empty store that was opened for repairs.
 func Repairer(t testing.TB, open func(t testing.TB) repair.Store) {
 	t.Helper()
 	runAll(t, open, repairChecks)
@@ -27,7 +27,8 @@ var repairChecks = []check[repair.Store]{
 	{"a copy into the store keeps the order of events", orderedCopy},
 }
 
-// expectHead checks the head of id, and that the events in it, and only these, are there.
+// expectHead checks that the head of id equals want, and that exactly the events after
+// want.DeletedTo and up to want.Highest can be read.
 func expectHead(t testing.TB, s repair.Store, id string, want persistence.Head) {
 	t.Helper()
 	h, err := s.ReadHead(context.Background(), id)

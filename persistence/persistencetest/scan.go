@@ -11,12 +11,15 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// The checks in this file apply only to journals that obey a scan.Scan: those that use package storekit, Troupe's own, and
-// those that wrap them.
+// withoutScans is the reason for skipping the checks in this file. They apply only to journals that
+// honour the read limits in a scan.Scan: Troupe's own, those built on package storekit, and
+// wrappers of either.
 
 const withoutScans = "the journal's Events doesn't carry out the bounded reads of package storekit"
 
-// scanAll reads in bounded steps from q.After to the end. ok is false if the journal doesn't obey the scan.
+// scanAll reads the events that match f from q.After to the end of the journal, in repeated reads
+// with the limits of q. sum holds the final offset and all reported deletions. ok is false if the
+// journal doesn't support such limits.
 func scanAll(t testing.TB, j persistence.ReadJournal, f persistence.Filter, q scan.Request) (all []persistence.Envelope, sum scan.Result, ok bool) {
 	t.Helper()
 	for {
@@ -99,7 +102,7 @@ func reportedDeletions(t testing.TB, j ReadableJournal) {
 	}
 	for _, c := range []struct {
 		f     persistence.Filter
-		after int // how many events were read before
+		after int // number of events that the reader has already read
 		want  []string
 	}{
 		{persistence.Filter{}, 2, []string{"cart/1:3", "order/1:1"}},

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Snapshots checks that a plug-in is a correct [persistence.SnapshotStore]. open must
-// return an empty one every time it is called.
+// Snapshots runs the conformance tests for an implementation of [persistence.SnapshotStore]. open
+// must return an empty store every time it is called.
 func Snapshots(t testing.TB, open func(t testing.TB) persistence.SnapshotStore) {
 	t.Helper()
 	runAll(t, open, snapshotChecks)
@@ -51,7 +51,7 @@ func mustSave(t testing.TB, s persistence.SnapshotStore, snapshots ...persistenc
 	}
 }
 
-// wantSnapshot checks the result of a load. A want with Seq 0 means none.
+// wantSnapshot checks that LoadSnapshot returns want. If want.Seq is 0, it expects no snapshot.
 func wantSnapshot(t testing.TB, s persistence.SnapshotStore, id string, toSeq uint64, want persistence.Snapshot) {
 	t.Helper()
 	got, err := s.LoadSnapshot(context.Background(), id, toSeq)

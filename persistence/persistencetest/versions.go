@@ -19,19 +19,20 @@ import (
 
 var updateEvents = flag.Bool("events.update", false, "write the events that are stored differently than before to a new file")
 
-// Versions checks that today's program reads the events of each earlier version. dir has a
-// file for each version, 1.events, 2.events and so on, with the bytes that it stored. Versions
-// returns the events that they mean today, oldest version first. Compare their effect with
-// what you expect, for instance the state that [Replay] returns.
+// Versions checks that the current program can decode the events that its earlier versions stored.
+// dir holds one file of encoded events for each version: 1.events, 2.events and so on. Versions
+// returns the decoded events of each file, oldest version first. Check that they have the expected
+// effect, for example by passing them to [Replay].
 //
-// samples are events as today's program makes them: at least one of each type, with no field
-// left zero. If they are stored differently than the newest file says, the test fails. If the
-// change is intended, write a new file and keep it:
+// samples are events as the current program creates them. Pass at least one of each type, with no
+// field left zero. The test fails if their encoding differs from the newest file. If the change is
+// intended, generate a new file and commit it:
 //
 //	go test ./shop -run Versions -events.update
 //
-// Versions never changes a file. Delete one only if no journal can have such events. For
-// snapshots and whole states, take states as samples. adapters may be nil.
+// Versions never changes an existing file. Delete a file only if no journal can still contain
+// events of that version. To check snapshots or durable states, pass states as samples. adapters
+// may be nil.
 func Versions[E any](t testing.TB, dir string, reg *codec.Registry, adapters *persistence.Adapters, samples ...E) [][]E {
 	t.Helper()
 	return versions(t, dir, reg, adapters, *updateEvents, samples)
@@ -78,7 +79,7 @@ func encodeSamples[E any](t testing.TB, reg *codec.Registry, adapters *persisten
 func decodeVersion[E any](t testing.TB, reg *codec.Registry, adapters *persistence.Adapters, file string, stored []persistence.Event) (events []E) {
 	t.Helper()
 	for _, e := range stored {
-		e.PersistenceID = file // for errors
+		e.PersistenceID = file // so that decoding errors name the file
 		values, err := adapters.Decode(codec.Scope{Registry: reg}, e)
 		if err != nil {
 			t.Errorf("today's program can't read %v", err)
@@ -95,7 +96,8 @@ func decodeVersion[E any](t testing.TB, reg *codec.Registry, adapters *persisten
 	return events
 }
 
-// compareVersions says how today's events differ from those of the newest version.
+// compareVersions describes the first difference between today, the currently encoded samples, and
+// the newest of files. It returns "" if they are equal.
 func compareVersions(files [][]persistence.Event, today []persistence.Event) string {
 	if len(files) == 0 {
 		return "There are no stored events to compare with."
@@ -116,7 +118,7 @@ func compareVersions(files [][]persistence.Event, today []persistence.Event) str
 	return ""
 }
 
-// line is an event as files have it: its name and its quoted payload.
+// line formats e as a line of an .events file: its name and its quoted payload.
 func line(e persistence.Event) string { return e.Name + " " + strconv.QuoteToASCII(string(e.Payload)) }
 
 const versionHead = "# Events as one version of the program stored them. Journals still contain such events: never change this file.\n"
