@@ -17,8 +17,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// poolConfig returns the configuration for a pool of up to most connections. It starts from
-// cfg.custom, or else from url, and adds the store's hooks to any existing ones.
+// poolConfig returns the configuration for a connection pool; the parameter most is its maximum
+// size. It starts from cfg.custom, or else from url, and adds the store's hooks to any existing
+// ones.
 func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
 	base := cfg.custom
 	if base == nil {

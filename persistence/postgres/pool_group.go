@@ -64,7 +64,8 @@ func (g *poolGroup) close() {
 	g.running.Wait()
 }
 
-// open creates a pool of up to most connections and adds it to the group. It doesn't connect.
+// open creates a pool and adds it to the group, without connecting. The parameter most is the
+// pool's maximum size.
 func (g *poolGroup) open(url string, most int, purpose priority) (*connPool, error) {
 	c, err := poolConfig(url, g.cfg, most)
 	if err != nil {

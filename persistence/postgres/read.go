@@ -78,8 +78,9 @@ func (r *replay) page(ctx context.Context, id string, from, to uint64, most int)
 	return p, err
 }
 
-// page reads up to most events of id with query, which is pageSQL or largePageSQL. omitted reports
-// that the page stops early because the next event is too large for pageSQL.
+// page reads one page of the events of id with query, which is pageSQL or largePageSQL. The
+// parameter most limits the number of events. omitted reports that the page stops early because the
+// next event is too large for pageSQL.
 func (s *Store) page(ctx context.Context, query, id string, from, to uint64, most int) (p paging.Page, omitted bool, err error) {
 	from = min(from, persistence.SeqMax-uint64(most)) // keep from + most from overflowing in the query
 	params := [][]byte{[]byte(id), bigint(bounded(from)), bigint(bounded(to)), bigint(int64(most)), bigint(paging.BytesMax)}
@@ -184,8 +185,8 @@ func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (snap
 	return snap, nil
 }
 
-// newestSnapshot returns the newest intact snapshot of id whose sequence number is at most to. It
-// reads one snapshot at a time, because snapshots are large and the first is nearly always intact.
+// newestSnapshot returns the newest intact snapshot of id with a sequence number <= to. It reads
+// one snapshot at a time, because snapshots are large and the first is nearly always intact.
 func (s *Store) newestSnapshot(ctx context.Context, id string, to int64) (persistence.Snapshot, error) {
 	for skipped := 0; ; skipped++ {
 		var row snapshotRow

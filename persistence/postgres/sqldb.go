@@ -26,8 +26,8 @@ func groupAt(at persistence.Location, cfg Config) (group *poolGroup, isNew bool)
 	return newPoolGroup(cfg), true
 }
 
-// openDB returns a *sql.DB backed by a new pool of up to most connections. When idle, the pool
-// shrinks to kept connections.
+// openDB returns a *sql.DB backed by a new pool. The parameter most is the pool's maximum size, and
+// kept is the size to which it shrinks when idle.
 func openDB(at persistence.Location, cfg Config, purpose priority, most, kept int) (*sql.DB, error) {
 	c, err := poolConfig(at.URL, cfg, most)
 	if err != nil {

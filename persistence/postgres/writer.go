@@ -76,8 +76,8 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 	}
 }
 
-// answer fails with err the requests of batch whose callers are still waiting, and records err in
-// the store's health.
+// answer returns err to each caller in batch that is still waiting, and records err in the store's
+// health.
 func (w *writer) answer(batch []*request, err error) {
 	w.health.failed(err)
 	for _, r := range batch {

@@ -99,9 +99,9 @@ func (tx *transaction) unpurged(id string) (unpurged bool, err error) {
 	return unpurged, err
 }
 
-// purgeStep implements purge.Store.Step. It removes up to most rows of deleted events of id, and
-// returns the last sequence number removed and whether more remain. It needs no starting point,
-// because SQLite leaves no dead rows to skip.
+// purgeStep implements purge.Store.Step. It removes the next rows of deleted events of id; the
+// parameter most limits their number. It returns the last sequence number removed, and whether more
+// remain. It needs no starting point, because SQLite leaves no dead rows to skip.
 func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (uint64, bool, error) {
 	var last, deletedTo uint64
 	err := s.write(ctx, id, maxBatchBytes, func(tx *transaction) error {
