@@ -13,10 +13,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
-// answerWithin is how long a receiver may take to answer a batch. A batch begins no further message after 250 ms.
+// answerWithin is how long the courier waits for a receiver's answer to a batch. The receiving side
+// starts no further message of a batch after 250 ms.
 const answerWithin = 15 * time.Second
 
-// attempt is one batch on its way to a receiver. Its methods run outside the dispatcher's turns.
+// attempt is one attempt to deliver a batch of messages to a receiver. Its methods may run outside
+// the dispatcher's turns, so they must not touch the dispatcher's state.
 type attempt struct {
 	core.Send
 	store   store
@@ -26,6 +28,8 @@ type attempt struct {
 	rejection
 }
 
+// send starts the delivery attempt that the core has requested with s. The result later reaches
+// [dispatcher.sent].
 func (d *dispatcher) send(ctx *actor.Context, s core.Send) {
 	a := attempt{Send: s, store: d.store, keys: d.keys, log: d.log, retired: d.ledger.retired, rejection: d.requests.beginAttempt(s.To)}
 	if s.Messages != nil && s.To != core.DeadLetters() && !a.rejects(s.Messages[0]) && !a.retired.covers(s.Messages[0]) { // the common case needs no goroutine
@@ -44,7 +48,8 @@ func (d *dispatcher) send(ctx *actor.Context, s core.Send) {
 	})
 }
 
-// sent ends an attempt.
+// sent handles the result of a delivery attempt: it answers the operators who wait for the attempt,
+// and passes the result to the core.
 func (d *dispatcher) sent(ctx *actor.Context, s core.Sent) {
 	if s.To == core.DeadLetters() {
 		d.deadLetters += uint64(s.Decided)
@@ -61,7 +66,8 @@ func (a attempt) offer(messages []*outbox.Posted, done func(core.Sent)) {
 		done(core.Sent{To: a.To, Err: err})
 		return
 	}
-	// The wait for the answer keeps no command in memory, because the batches to silent receivers have no limit.
+	// The callback captures only offsets, not the messages. The number of unanswered batches is
+	// unlimited, so they must not keep their commands in memory.
 	to, items, through := a.To, make([]relay.Item, len(messages)), make([]outbox.Offset, len(messages)+1)
 	for i, m := range messages {
 		items[i], through[i+1] = relay.DurableItem(sys.Scope(), m, a.rejects(m)), through[i].Max(m.Offset)
@@ -74,7 +80,8 @@ func (a attempt) offer(messages []*outbox.Posted, done func(core.Sent)) {
 	})
 }
 
-// run carries out an attempt that needs the journal. Its error is that of the courier's own access.
+// run performs a delivery attempt that needs the journal, such as one for parked messages. The
+// returned error is a failure of the courier's own work; a receiver's failure is in Sent.Err.
 func (a attempt) run(ctx context.Context) (core.Sent, error) {
 	if a.Messages != nil {
 		return a.deliver(ctx, a.Messages)
@@ -109,7 +116,7 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 	}
 	rest := read.after(sent.Decided)
 	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return queue.deleteTo(c, rest.Done) }); err != nil {
-		if page.damage != nil { // nothing but the deletion records that this message was given up
+		if page.damage != nil { // only the deletion records that a damaged message was discarded
 			sent.Decided = 0
 		}
 		return sent, fmt.Errorf("delete parked messages: %w", err)
@@ -119,7 +126,9 @@ func (a attempt) run(ctx context.Context) (core.Sent, error) {
 	return sent, nil
 }
 
-// deliver waits until the receiver has answered, or dead letters are stored.
+// deliver sends messages to the receiver and waits for the answer. If the messages are dead
+// letters, it stores them instead. If an operator has rejected them and the receiver's type no
+// longer exists, it returns them to their senders.
 func (a attempt) deliver(ctx context.Context, messages []*outbox.Posted) (core.Sent, error) {
 	if a.To == core.DeadLetters() {
 		if err := a.storeDeadLetters(ctx, messages); err != nil {
@@ -155,7 +164,8 @@ func (a attempt) offerAndWait(ctx context.Context, messages []*outbox.Posted) (c
 	return sent, nil
 }
 
-// storeDeadLetters logs refusals, and keeps the latest [ListMax].
+// storeDeadLetters stores refused messages in the courier's dead-letter queue and logs a warning.
+// The queue keeps only the latest [ListMax] entries.
 func (a attempt) storeDeadLetters(ctx context.Context, refusals []*outbox.Posted) error {
 	if err := a.store.within(ctx, storeTimeout, func(c context.Context) error { return a.appendDeadLetters(c, refusals) }); err != nil {
 		return fmt.Errorf("store dead letters: %w", err)

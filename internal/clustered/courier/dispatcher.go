@@ -28,25 +28,32 @@ func limits() core.Limits {
 
 const (
 	tickEvery = 250 * time.Millisecond
-	// minRetry and maxRetry are the first and the longest pause of a lane that fails.
+	// minRetry and maxRetry are the initial and the maximum backoff before a failed delivery to a
+	// receiver is retried.
 	minRetry, maxRetry = 50 * time.Millisecond, 30 * time.Second
-	// lastSaveWithin limits the save of a courier that stops. Without that save, the successor only repeats more.
+	// lastSaveWithin is the timeout for saving the progress when a courier stops. It can be short:
+	// if that save fails, the next courier merely resends more messages.
 	lastSaveWithin = time.Second
 )
 
-// dispatcher is the actor that carries out the effects of the core.
+// dispatcher is the actor that drives the courier's protocol core and performs its effects: sending
+// batches, parking messages and saving the progress.
 type dispatcher struct {
 	store   store
 	random  *rand.Rand
-	stopped atomic.Bool // answers to batches are no longer wanted
+	stopped atomic.Bool // set on stopping; later answers to batches are dropped
 
-	core   *core.Core    // nil until the ledger is read
-	ledger *ledger       // belongs to the running save, if there is one
-	log    string        // see relay.Batch
-	start  outbox.Offset // see outbox.Progress
+	core   *core.Core // protocol core; nil until the stored progress is read
+	ledger *ledger    // stored progress; a running save has exclusive use of it
+	// log identifies this courier's message stream. Receivers store the offset of their last
+	// decided message under this name, to detect duplicates.
+	log   string
+	start outbox.Offset // messages up to this journal offset are never delivered
 
-	offered   handOver  // waits for room in the window
-	offeredBy actor.PID // zero: nothing waits
+	offered readOffer // messages from the projection that await buffer capacity
+	// offeredBy is the asker to reply to once the offered messages are accepted. It is zero if no
+	// messages are on offer.
+	offeredBy actor.PID
 
 	keys        *usedKeys
 	requests    requests
@@ -55,7 +62,8 @@ type dispatcher struct {
 	shownAt     time.Time
 }
 
-// storeFailed tells the dispatcher of an error that may be a fence.
+// storeFailed reports a journal error to the dispatcher, which stops the courier if the error shows
+// that a newer courier has fenced it.
 type storeFailed struct{ err error }
 
 func (d *dispatcher) PreStart(ctx *actor.Context) error {
@@ -65,7 +73,7 @@ func (d *dispatcher) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop saves the progress, and answers those who wait.
+// PostStop fails all pending requests, and then tries to save the progress.
 func (d *dispatcher) PostStop(ctx *actor.Context) {
 	d.stopped.Store(true)
 	d.hide(ctx)
@@ -86,8 +94,10 @@ func (d *dispatcher) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case getProgress:
 		d.reportProgress(ctx)
-	case handOver:
-		// After a rewind in a copy of a journal, the earlier messages would look new to their receivers.
+	case readOffer:
+		// Drop the messages up to the start offset. If the projection is rewound in a copied
+		// journal, those messages have new offsets, so receivers wouldn't recognise them as
+		// duplicates.
 		m.read.Messages = slices.DeleteFunc(m.read.Messages, func(p *outbox.Posted) bool { return !p.Offset.After(d.start) })
 		d.offered, d.offeredBy = m, ctx.Sender()
 		d.takeOffered(ctx)
@@ -106,9 +116,11 @@ func (d *dispatcher) Receive(ctx *actor.Context) {
 	}
 }
 
-// reportProgress tells the projection where to continue. A read that still waits for room is void, because the projection repeats it.
+// reportProgress replies to the projection with the offset from which to continue reading. The
+// first call loads the ledger. Messages that were offered but not yet accepted are dropped, because
+// the projection will read them again.
 func (d *dispatcher) reportProgress(ctx *actor.Context) {
-	d.offered, d.offeredBy = handOver{}, actor.PID{}
+	d.offered, d.offeredBy = readOffer{}, actor.PID{}
 	if d.core != nil {
 		read := d.core.Reached()
 		ctx.Reply(projection.Progress{Offset: persistence.Offset(read.Reached), Paused: read.Paused})
@@ -126,24 +138,28 @@ func (d *dispatcher) reportProgress(ctx *actor.Context) {
 	})
 }
 
-// hasRoom reports whether further messages may be read. Undeleted keys stop the reading only while
-// the core has work, because only a save deletes them.
-func (d *dispatcher) hasRoom() bool {
+// hasCapacity reports whether the dispatcher has the capacity to accept more messages. Too many
+// undeleted encryption keys also block new messages, but only while the core has work: keys are
+// deleted during a save, and an idle core would never save.
+func (d *dispatcher) hasCapacity() bool {
 	return d.core.HasRoom() && (!d.keys.isFull() || !d.core.NeedsTick())
 }
 
+// takeOffered passes the messages that the projection has offered to the core, if there is capacity
+// for them. The projection waits for the reply, which provides backpressure.
 func (d *dispatcher) takeOffered(ctx *actor.Context) {
-	if d.offeredBy.IsZero() || len(d.offered.read.Messages) > 0 && !d.hasRoom() {
+	if d.offeredBy.IsZero() || len(d.offered.read.Messages) > 0 && !d.hasCapacity() {
 		return
 	}
 	read, reader := d.offered.read, d.offeredBy
 	d.keys.add(d.offered.keys)
-	d.offered, d.offeredBy = handOver{}, actor.PID{}
+	d.offered, d.offeredBy = readOffer{}, actor.PID{}
 	ctx.Tell(reader, done{})
 	d.step(ctx, read)
 }
 
-// step passes an input to the core, and carries out all that follows.
+// step passes an input to the protocol core, performs the resulting effects, and serves the
+// requests that the input has unblocked.
 func (d *dispatcher) step(ctx *actor.Context, in core.Input) {
 	ctx.Detach() // the work doesn't belong to the ask that happens to start it
 	for _, e := range d.core.Step(ctx.Now(), in) {
@@ -171,7 +187,7 @@ func (d *dispatcher) carryOut(ctx *actor.Context, effect core.Effect) {
 		ctx.Log().Warn().Str("senders", d.store.cfg.Senders).Stringer("receiver", e.To).Err(e.Cause).
 			Msg("a receiver of durable messages is stuck; its messages are parked and retried. Deploy a fix, or use troupe outbox reject")
 	case core.Ended:
-		d.requests.answerRetries(ctx, e.To, func(*retrying) bool { return true }, nil)
+		d.requests.answerRetries(ctx, e.To, func(*pendingRetry) bool { return true }, nil)
 	}
 }
 
@@ -193,7 +209,8 @@ func (d *dispatcher) save(ctx *actor.Context, s core.Save) {
 	})
 }
 
-// stopIfReplaced stops the courier if an error of its own write is a fence.
+// stopIfReplaced stops the courier if err, the result of one of its journal writes, shows that a
+// newer courier has fenced it.
 func (d *dispatcher) stopIfReplaced(ctx *actor.Context, err error) {
 	if !errors.Is(err, persistence.ErrFenced) || d.stopped.Swap(true) {
 		return
@@ -204,7 +221,8 @@ func (d *dispatcher) stopIfReplaced(ctx *actor.Context, err error) {
 	ctx.Stop(ctx.Parent())
 }
 
-// latest returns the latest offset of some messages. After a rewind, that needn't be the offset of the last message.
+// latest returns the highest offset among messages. After the projection has been rewound, that
+// needn't be the offset of the last message.
 func latest(messages []*outbox.Posted) (at outbox.Offset) {
 	for _, m := range messages {
 		at = at.Max(m.Offset)

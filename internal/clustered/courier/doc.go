@@ -1,20 +1,47 @@
-// Package courier takes the durable messages of one type of entities from the journal to their receivers.
+// Package courier reads the durable messages that one entity type has stored in the journal, and
+// delivers them to their receivers.
 //
-// A courier is a singleton. Its instance is a projection of the type's records with the tag of package outbox. The projection hands
-// the messages to a child, the dispatcher, which drives package core: it sends batches through package relay, parks the messages of
-// stuck receivers, and saves the progress. All that a courier stores is in the senders' journal, under the singleton's epoch.
+// Each node calls [Start] for the sending type, and uses the returned [Outbox] to reach the
+// courier, which is a singleton. A message is "decided" once its receiver has durably accepted or
+// refused it. A "returned message" carries the IfRefused command of a refused message back to the
+// sender.
 //
 // # Guarantees
 //
-//   - Every stored message is sent until its receiver has decided it, also after crashes, moves and restarts of the cluster.
-//   - A receiver gets the messages of one type of senders in the order of the journal. A former courier that still runs sends
-//     the same messages in the same order, and stops at its next read or write.
-//   - Events are deleted only after the messages among them are decided or parked.
-//   - The key of a returned message is deleted after the message is decided or parked, and before the saved progress passes it.
-//   - Stuck receivers don't delay other messages, while fewer than 65,536 receivers of one courier are stuck. Only the first attempts
-//     compete: when receivers fall silent, every 512 of them delay the other receivers of their type by a second, once.
-//   - A courier keeps at most 16,384 messages or 32 MiB in memory, plus one read and the batches of parked messages in flight.
+//   - Every stored message is resent until its receiver has decided it, even after crashes, moves
+//     and restarts of the cluster.
+//   - A receiver receives the messages from one sending type in journal order. A replaced courier
+//     that is still running sends the same messages in the same order, and stops at its next read
+//     or write.
+//   - A sender's events are deleted only after the messages among them are decided or parked.
+//   - The encryption key of a returned message is deleted after the message is decided or parked,
+//     and before the saved progress moves past the message.
+//   - Stuck receivers don't delay other messages, as long as fewer than 65,536 receivers of one
+//     courier are stuck. The exception is the first attempt: every 512 receivers that stop
+//     answering delay the other receivers of their type once, by a second.
+//   - A courier keeps at most 16,384 messages or 32 MiB in memory, plus the result of one read and
+//     the batches of parked messages that are in flight.
 package courier
 
-// Reading order: outbox.go, request.go, instance.go, dispatcher.go, delivery.go, operate.go, status.go, store.go, ledger.go, parked.go;
-// then, for refusals and rare situations: keys.go, reject.go, retirements.go, records.go, members.go, stranded.go.
+// Design
+//
+// The journal orders all messages of a sending type in one stream, but one failing receiver must
+// not hold up that stream. The courier therefore sorts the messages into lanes, one queue for each
+// receiver, and moves the lanes of stuck receivers from memory back into the journal ("parking").
+//
+// The singleton's actor, instance, runs a projection of the sending type's events that have
+// outbox.Tag. The projection passes the messages to a child actor, the dispatcher. The dispatcher
+// drives the protocol core in internal/core and performs its effects: it sends batches through
+// package relay (see attempt), appends parked messages to a StoredQueue, and saves the progress in
+// the ledger.
+//
+// The courier stores everything in the senders' journal, under persistence ids of its own. It
+// writes with the singleton's epoch, so a new courier fences the previous one. Because the saved
+// progress lags behind delivery, a new courier resends some messages, and receivers recognise the
+// duplicates by their offsets.
+//
+// Only the dispatcher's turns touch the core. Journal calls run on other goroutines, and at most
+// one save uses the ledger at a time. usedKeys and retirements are shared with those goroutines,
+// and each has its own mutex.
+//
+// Start reading with outbox.go, then dispatcher.go and delivery.go.

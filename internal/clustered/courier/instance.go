@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// instance is the actor of the singleton: the projection that reads the messages, with the dispatcher as its child.
+// instance is the courier's singleton actor. It runs the projection that reads durable messages
+// from the journal, and is the parent of the dispatcher, which delivers them.
 type instance struct {
 	store      store
 	reader     actor.Actor
@@ -20,7 +21,8 @@ type instance struct {
 }
 
 func (i *instance) PreStart(ctx *actor.Context) (err error) {
-	// The projection's progress is only valid together with the dispatcher's window, so both end together.
+	// The dispatcher must not restart alone: it would lose buffered messages that the projection
+	// has already read past. Escalating its failures takes both down together.
 	escalate := actor.Supervise{Decide: func(error) actor.Directive { return actor.Escalate }}
 	i.dispatcher, err = ctx.Spawn("dispatcher", func() actor.Actor { return &dispatcher{store: i.store} }, escalate)
 	if err != nil {
@@ -41,7 +43,7 @@ func (i *instance) PostStop(ctx *actor.Context) {
 }
 
 func (i *instance) Receive(ctx *actor.Context, msg any) {
-	if rewind, ok := msg.(projection.Rewind); ok && i.hasRead(ctx).Before(rewind.After) {
+	if rewind, ok := msg.(projection.Rewind); ok && i.readOffset(ctx).Before(rewind.After) {
 		ctx.Reply(actor.Failure{Err: fmt.Errorf("%w: a courier can't be moved forward, because it would lose messages; use troupe outbox reject", persistence.ErrInvalid)})
 		return
 	}
@@ -53,8 +55,8 @@ func (i *instance) Receive(ctx *actor.Context, msg any) {
 	}
 }
 
-// hasRead returns the offset of the projection.
-func (i *instance) hasRead(ctx *actor.Context) persistence.Offset {
+// readOffset returns the offset up to which the courier's projection has read the journal.
+func (i *instance) readOffset(ctx *actor.Context) persistence.Offset {
 	for _, running := range projection.Running(ctx.System()) {
 		if running.Ref.PID() == ctx.Self() {
 			return running.Status.Offset
@@ -63,20 +65,23 @@ func (i *instance) hasRead(ctx *actor.Context) persistence.Offset {
 	return persistence.Offset{}
 }
 
-// target passes the projection's messages and progress to the dispatcher. So the projection reads ahead of the saved progress.
+// target is the projection.Target that passes messages and progress to the dispatcher. It doesn't
+// wait for their delivery, so the projection reads ahead of the saved progress.
 type target struct {
 	store      store
 	dispatcher actor.Ref[any]
 }
 
-// The requests of a target.
+// The requests that the projection's target sends to the dispatcher.
 type (
-	// getProgress is answered once the dispatcher has read the ledger.
+	// getProgress asks the dispatcher where the projection should resume. The reply waits until the
+	// stored progress has been loaded.
 	getProgress struct {
 		actor.Returns[projection.Progress]
 	}
-	// handOver is answered when the window has taken the messages.
-	handOver struct {
+	// readOffer passes newly read messages to the dispatcher, which replies once it has buffered
+	// them.
+	readOffer struct {
 		actor.Returns[done]
 		read core.Read
 		keys []usedKey // the keys with which the messages were decrypted
@@ -88,25 +93,30 @@ func (t *target) Claim(ctx context.Context, _ string, _ actor.Epoch) (projection
 }
 
 func (t *target) Save(ctx context.Context, _ string, _ actor.Epoch, _, to projection.Progress) error {
-	return t.handOver(ctx, nil, to)
+	return t.readOffer(ctx, nil, to)
 }
 
 func (t *target) Apply(ctx context.Context, _ string, _ actor.Epoch, events []projection.Event, _, to projection.Progress) error {
 	messages := make([]*outbox.Posted, 0, len(events))
 	for _, e := range events {
-		if m, ok := e.Value.(outbox.Message); ok { // an event of the application may have the tag too
+		if m, ok := e.Value.(outbox.Message); ok { // an application event may also have the outbox tag
 			messages = append(messages, &outbox.Posted{Message: m, From: outbox.AddressOf(e.PersistenceID), Seq: e.Seq, Time: e.Time, Offset: outbox.Offset(e.Offset)})
 		}
 	}
-	return projection.Outage(t.handOver(ctx, messages, to))
+	return projection.Outage(t.readOffer(ctx, messages, to))
 }
 
-// handOver first verifies that no successor had started before the read. A successor lets senders delete the messages that it has
-// parked, and a later message must not overtake them.
-func (t *target) handOver(ctx context.Context, messages []*outbox.Posted, to projection.Progress) error {
-	request := handOver{read: core.Read{Reached: outbox.Offset(to.Offset), Paused: to.Paused}}
+// readOffer decrypts newly read messages, passes them to the dispatcher, and waits until it accepts
+// them.
+//
+// It first verifies that no newer courier had started before the read. A newer courier lets senders
+// delete the messages that it has parked, so the read could have missed them, and this courier
+// would deliver later messages out of order.
+func (t *target) readOffer(ctx context.Context, messages []*outbox.Posted, to projection.Progress) error {
+	request := readOffer{read: core.Read{Reached: outbox.Offset(to.Offset), Paused: to.Paused}}
 	var err error
-	// Decrypting is part of the read, because a successor also deletes the keys of parked messages.
+	// Decrypt before verifying the epoch, because a newer courier also deletes the keys of the
+	// messages that it parks.
 	if request.read.Messages, request.keys, err = t.store.decrypt(ctx, messages); err != nil {
 		return err
 	}

@@ -13,10 +13,11 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Returned messages are encrypted in the history of the entity that has refused them; see outbox.Key.
-// The courier decrypts a message when it reads it, and deletes the key once the message is decided or
-// parked. It does so before it saves its progress, so a crash can't leave a key behind. A successor
-// that finds a key deleted therefore knows that the message needs no delivery.
+// When an entity refuses a durable message, it stores a "returned message" for the sender in its
+// own history, in encrypted form; see outbox.Key. The courier decrypts that message when it reads
+// it, and deletes the key once the message is decided or parked. It deletes keys before it saves
+// its progress, so a crash can't leave a key behind. A later courier that finds a key deleted knows
+// that it can skip the message.
 
 // usedKey identifies a key with which a message was decrypted.
 type usedKey struct {
@@ -25,8 +26,10 @@ type usedKey struct {
 	message outbox.Offset
 }
 
-// decrypt decrypts messages in place, and returns them without those whose keys are deleted. A
-// message with a damaged key stays encrypted, so it blocks only its receiver, and can be rejected.
+// decrypt decrypts the encrypted messages in place. pending omits the messages whose keys are
+// already deleted, because those have been dealt with; used lists the keys that were used. A
+// message with a damaged key stays encrypted, so that it blocks only its own receiver, and an
+// operator can reject it.
 func (s store) decrypt(ctx context.Context, messages []*outbox.Posted) (pending []*outbox.Posted, used []usedKey, err error) {
 	var encrypted []int
 	for i, m := range messages {
@@ -60,7 +63,8 @@ func (s store) decrypt(ctx context.Context, messages []*outbox.Posted) (pending 
 	return pending, slices.DeleteFunc(used, func(k usedKey) bool { return k.seq == 0 }), nil
 }
 
-// readKey returns a key, or nil if it is deleted or damaged.
+// readKey reads the encryption key that the entity refuser has stored under the number seq. The key
+// is nil if it is deleted or damaged, and deleted distinguishes the two cases.
 func (s store) readKey(ctx context.Context, refuser outbox.Address, seq uint64) (_ *outbox.Key, deleted bool, _ error) {
 	id := outbox.KeysID(refuser)
 	for e, err := range s.records(ctx, id, seq, seq) {
@@ -79,14 +83,18 @@ func keyIn(e record) *outbox.Key {
 	return key
 }
 
-// maxUsedKeys is the number of undeleted keys at which the courier stops reading.
+// maxUsedKeys limits the encryption keys that await deletion. At this number, the courier stops
+// reading new messages.
 const maxUsedKeys = 65_536
 
-// usedKeys holds the keys that a courier has yet to delete. It is safe for concurrent use.
+// usedKeys holds the encryption keys that a courier has used and has yet to delete from the
+// journal. It is safe for concurrent use.
 type usedKeys struct {
 	mu   sync.Mutex
 	keys map[usedKey]bool
-	// retained has the last unneeded key of each entity for which an earlier key is still needed.
+	// retained maps an entity to the sequence number of its last key whose deletion was postponed.
+	// Keys can only be deleted from the oldest on, so a key must wait while an earlier one is still
+	// needed.
 	retained map[outbox.Address]uint64
 }
 
@@ -107,7 +115,8 @@ func (u *usedKeys) isFull() bool {
 	return len(u.keys) >= maxUsedKeys
 }
 
-// due returns the keys of the messages up to an offset, by the entity that has stored them.
+// due returns the keys that are no longer needed once all messages up to the offset done are
+// decided or parked, grouped by the entity that stored them.
 func (u *usedKeys) due(done outbox.Offset) map[outbox.Address][]usedKey {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -123,7 +132,9 @@ func (u *usedKeys) due(done outbox.Offset) map[outbox.Address][]usedKey {
 	return due
 }
 
-// forget removes keys of one entity. Those after deletedTo are tried again at the next save.
+// forget stops tracking keys, which all belong to one entity, after that entity's keys up to the
+// sequence number deletedTo were deleted. The deletion of any later keys is retried at the next
+// save.
 func (u *usedKeys) forget(keys []usedKey, deletedTo uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -136,7 +147,8 @@ func (u *usedKeys) forget(keys []usedKey, deletedTo uint64) {
 	}
 }
 
-// deleteAndSave deletes the keys of the messages that a save passes, and then carries out the save.
+// deleteAndSave deletes the encryption keys of the messages up to save.Done, and then stores the
+// progress in l. In the opposite order, a crash could leave keys behind for ever.
 func (u *usedKeys) deleteAndSave(ctx context.Context, l *ledger, save core.Save) error {
 	due := u.due(save.Done)
 	refusers := slices.SortedFunc(maps.Keys(due), compareAddresses)
@@ -158,7 +170,8 @@ func (u *usedKeys) deleteAndSave(ctx context.Context, l *ledger, save core.Save)
 	return l.save(ctx, save)
 }
 
-// lastDeletable returns how far the keys of one entity may be deleted, given some unneeded ones.
+// lastDeletable returns the sequence number up to which one entity's encryption keys may be
+// deleted. keys lists the entity's keys that are known to be unneeded.
 //
 // Deleting a key also deletes all earlier keys. Normally those are unneeded too, but during a
 // rollback, a courier of release 0.6 may have parked a message without decrypting it.
@@ -182,8 +195,9 @@ func (l *ledger) lastDeletable(ctx context.Context, keys []usedKey) (last uint64
 	return last, nil
 }
 
-// hasParkedEncrypted reports whether a predecessor has left an encrypted message parked for a
-// receiver. Each call continues where the previous one has ended, because the queue may be long.
+// hasParkedEncrypted reports whether an earlier courier has left an encrypted message parked for
+// the receiver to. Each call resumes the scan where the previous call stopped, because the queue
+// may be long.
 func (l *ledger) hasParkedEncrypted(ctx context.Context, to outbox.Address) (bool, error) {
 	checked := l.inherited[to]
 	if checked == nil {

@@ -18,28 +18,34 @@ import (
 )
 
 const (
-	// minOutdated is how many records of a ledger must be outdated before they are deleted.
+	// minOutdated is the minimum number of outdated records at which the courier's ledger is
+	// compacted.
 	minOutdated = 64
-	// maxRecords limits the listings in one append.
+	// maxRecords is the maximum number of receivers that a compaction of the ledger writes in one
+	// append.
 	maxRecords = 1000
 )
 
-// ledger is the stored progress of a courier, with the list of the receivers that may have parked messages. Replaying a record twice
-// does no harm, so a write in doubt is simply repeated. A ledger isn't safe for concurrent use.
+// ledger is a courier's stored state: its progress, and the list of receivers that may have parked
+// messages. A "listing" is a record that adds a receiver to that list or removes it. Records are
+// idempotent, so a write in doubt is simply repeated. A ledger isn't safe for concurrent use.
 type ledger struct {
 	store
 	id      string
-	log     string // under which receivers store their positions
+	log     string // stream name under which receivers store their offsets
 	retired *retirements
 
 	progress outbox.Progress
 	listed   map[outbox.Address]bool
-	last     uint64 // the number of the last record
-	records  int    // that aren't deleted
-	inDoubt  bool   // last may be outdated
+	last     uint64 // sequence number of the ledger's last record
+	records  int    // number of stored records that aren't deleted yet
+	// inDoubt is set if the latest write may or may not have been stored. The next write must then
+	// re-read the last sequence number.
+	inDoubt bool
 
-	// inherited has the receivers that have been listed since before this courier started. The value
-	// is the parked event up to which no message is encrypted; see hasParkedEncrypted.
+	// inherited holds the receivers for which an earlier courier may have parked messages. Each
+	// value is the sequence number up to which the receiver's parked messages are known to be
+	// unencrypted; see hasParkedEncrypted.
 	inherited map[outbox.Address]*atomic.Uint64
 }
 
@@ -47,7 +53,7 @@ func (s store) newLedger() *ledger {
 	return &ledger{store: s, id: outbox.ProgressID(s.cfg.Senders), listed: map[outbox.Address]bool{}}
 }
 
-// openLedger shuts out earlier couriers, and reads the ledger.
+// openLedger fences earlier couriers, and loads the courier's stored progress.
 func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
 	l = s.newLedger()
 	start, err := l.findStart(ctx)
@@ -72,8 +78,12 @@ func (s store) openLedger(ctx context.Context) (l *ledger, err error) {
 	return l, nil
 }
 
-// findStart returns the offset of the event that precedes all messages, and stores that event if no sender has done so. The event also
-// names the log, so that the positions in a copy of the journal don't apply to its new offsets.
+// findStart returns the offset of the marker event that precedes all messages of the sending type.
+// It stores the marker if no sender has done so yet.
+//
+// It also derives l.log, the name under which receivers store their offsets, from the marker's
+// timestamp. A copied journal has a new marker, so offsets that receivers remember from the
+// original aren't compared with the copy's offsets.
 func (l *ledger) findStart(ctx context.Context) (outbox.Offset, error) {
 	journal, id := l.cfg.Journal, outbox.StartID(l.cfg.Senders)
 	highest, err := journal.HighestSeq(ctx, id)
@@ -104,7 +114,7 @@ func (l *ledger) read(ctx context.Context) (err error) {
 	return l.replay(ctx, l.last)
 }
 
-// replay applies the stored records up to an event.
+// replay loads the ledger's stored records, up to the sequence number last.
 func (l *ledger) replay(ctx context.Context, last uint64) error {
 	for e, err := range l.cfg.Journal.Replay(ctx, l.id, 1, last) {
 		if err != nil {
@@ -134,7 +144,7 @@ func (l *ledger) apply(record outbox.Record) {
 	}
 }
 
-// start returns where the core begins.
+// start returns the initial state of the protocol core, according to the stored progress.
 func (l *ledger) start() core.Start {
 	return core.Start{Done: l.progress.Done, Paused: l.progress.Paused, Listed: l.receivers()}
 }
@@ -145,7 +155,8 @@ func (l *ledger) receivers() []outbox.Address {
 
 func compareAddresses(a, b outbox.Address) int { return strings.Compare(a.String(), b.String()) }
 
-// save appends listings and the progress, and deletes the outdated records when they are the majority.
+// save stores the progress and the changes to the list of receivers with parked messages. It
+// compacts the ledger once most of its records are outdated.
 func (l *ledger) save(ctx context.Context, s core.Save) error {
 	for _, listing := range s.Listings {
 		l.apply(listing)
@@ -160,9 +171,9 @@ func (l *ledger) save(ctx context.Context, s core.Save) error {
 	return l.compact(ctx)
 }
 
-// compact repeats the current listings, and then deletes all earlier records.
+// compact writes the current list of receivers again, and then deletes the older records.
 func (l *ledger) compact(ctx context.Context) error {
-	outdated := l.last - 1 // the progress stays
+	outdated := l.last - 1 // keep the last record, which holds the progress
 	var listings []outbox.Listing
 	for _, to := range l.receivers() {
 		listings = append(listings, outbox.Listing{Receiver: to, Listed: true})
@@ -179,7 +190,7 @@ func (l *ledger) compact(ctx context.Context) error {
 	return nil
 }
 
-// write appends listings, followed by the progress.
+// write atomically appends listings and the current progress to the ledger.
 func (l *ledger) write(ctx context.Context, listings []outbox.Listing) error {
 	if l.inDoubt {
 		last, err := l.cfg.Journal.Claim(ctx, l.id, l.epoch)
@@ -193,6 +204,7 @@ func (l *ledger) write(ctx context.Context, listings []outbox.Listing) error {
 		payloads = append(payloads, listing.Append(nil))
 	}
 	payloads = append(payloads, l.progress.Append(nil))
+	// A failed append may still have been stored, which would make l.last outdated.
 	l.inDoubt = true
 	if err := l.append(ctx, l.id, l.last, payloads); err != nil {
 		return err

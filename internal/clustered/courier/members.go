@@ -13,8 +13,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/await"
 )
 
-// During a rolling update, members run different releases. This file finds out what a member has
-// started by asking for the actors of its components, because every release answers that question.
+// During a rolling update, members run different releases. The code in this file finds out which
+// components a member has started by sending actor.Identify to their actors, because every release
+// answers that message.
 
 // Cluster is the part of cluster.Cluster that this package uses.
 type Cluster interface {
@@ -30,7 +31,7 @@ func managerPath(senders string) string { return "/system/singleton-" + Name(sen
 // regionPath returns the path of an actor that exists on each node that has started a type.
 func regionPath(entities string) string { return "/system/sharding-" + entities }
 
-// presence is the answer to the question whether a member has an actor.
+// presence is the result of asking a member whether it runs an actor at a certain path.
 type presence uint8
 
 const (
@@ -56,7 +57,8 @@ func actorOn(ctx context.Context, sys *actor.System, member membership.Node, pat
 	return unanswered
 }
 
-// findActor returns the first member that has an actor or doesn't answer.
+// findActor asks each member whether it runs an actor at path, and returns the first member that
+// does or that fails to answer. If all members deny it, the result is absent.
 func findActor(ctx context.Context, cl Cluster, path string) (membership.Node, presence) {
 	for _, m := range cl.State().Members() {
 		if found := actorOn(ctx, cl.System(), m.Node, path); found != absent {
@@ -85,19 +87,24 @@ func startMarker(sys *actor.System) error {
 // askAgainAfter is how long a member that hasn't answered is assumed to run a current release.
 const askAgainAfter = 10 * time.Second
 
-// releases remembers which members would run the courier of one type with release 0.6.
+// releases caches which members declare one type's outbox while running release 0.6, whose courier
+// can't decrypt returned messages.
 type releases struct {
 	mu    sync.Mutex
 	known map[membership.Node]release
 }
 
 type release struct {
-	isOld   bool
-	expires time.Time // zero if the member has answered, because a process never changes its release
+	isOld bool
+	// expires is the time at which to ask an unresponsive member for its release again. It is zero
+	// if the member has answered, because a process never changes its release.
+	expires time.Time
 }
 
-// canDecrypt reports false if a member is known to declare the outbox with release 0.6. If that is
-// uncertain, encrypting is the safe choice: it can delay a message, whereas a readable copy stays.
+// canDecrypt reports whether returned messages may be encrypted. It is false only if a member is
+// known to declare the outbox with release 0.6, which can't decrypt them. In case of doubt it is
+// true: encryption can at worst delay a message, whereas an unencrypted copy would stay in the
+// journal.
 func (r *releases) canDecrypt(ctx context.Context, s store) bool {
 	members, now := s.cfg.Cluster.State().Members(), s.sys.Clock().Now()
 	var unknown []membership.Node

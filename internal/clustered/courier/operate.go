@@ -14,17 +14,19 @@ import (
 )
 
 const (
-	// maxWaiters limits the requests of one kind that wait for the dispatcher.
+	// maxWaiters limits the requests that await the dispatcher's answer. It applies separately to
+	// operators' retries and to senders that want to delete events.
 	maxWaiters = 10_000
-	// senderWaitsFor is longer than a deletion waits for one answer.
+	// senderWaitsFor is how long the dispatcher keeps an unanswered awaitSender request. The asker,
+	// which wants to delete events, has timed out by then.
 	senderWaitsFor = 2 * time.Second
 )
 
-// requests are the asks that the dispatcher answers later.
+// requests holds the asks that the dispatcher has received but can't answer yet.
 type requests struct {
 	senders []waitingSender
-	retries map[outbox.Address][]*retrying
-	count   int // of retries
+	retries map[outbox.Address][]*pendingRetry
+	count   int // number of pending retry requests, over all receivers
 }
 
 type waitingSender struct {
@@ -33,17 +35,17 @@ type waitingSender struct {
 	until time.Time
 }
 
-// rejection describes the messages of a lane that operators reject.
+// rejection specifies which of one receiver's messages operators have rejected.
 type rejection struct {
-	reject outbox.Offset // the messages up to this offset
+	reject outbox.Offset // messages up to and including this offset are rejected
 	all    bool          // the operator has rejected all messages, which includes damaged ones
 }
 
-// retrying is an operator's [retry].
-type retrying struct {
+// pendingRetry is an operator's [retry] request that awaits the outcome of a delivery attempt.
+type pendingRetry struct {
 	who actor.PID
 	rejection
-	begun bool // the attempt in flight has begun after the request
+	begun bool // a delivery attempt has begun since the request arrived
 }
 
 // operate handles the requests of other components and of operators.
@@ -59,10 +61,11 @@ func (d *dispatcher) operate(ctx *actor.Context) {
 		d.list(ctx, m.To)
 	case retry:
 		r := rejection{reject: m.Reject}
-		if reached := d.core.Reached().Reached; m.Reject.After(reached) { // later messages are unknown to the operator
+		// Never reject messages that the courier has yet to read.
+		if reached := d.core.Reached().Reached; m.Reject.After(reached) {
 			r = rejection{reject: reached, all: true}
 		}
-		d.requests.addRetry(m.To, &retrying{who: ctx.Sender(), rejection: r})
+		d.requests.addRetry(m.To, &pendingRetry{who: ctx.Sender(), rejection: r})
 		d.step(ctx, core.Retry{To: m.To})
 	case awaitSender:
 		d.awaitSender(ctx, m)
@@ -80,7 +83,8 @@ func (d *dispatcher) awaitSender(ctx *actor.Context, m awaitSender) {
 	}
 }
 
-// releaseSenders answers the senders whose messages have left the window, and forgets the senders that have given up.
+// releaseSenders answers the awaitSender requests whose messages are now all decided or parked, and
+// drops the requests that have timed out.
 func (r *requests) releaseSenders(ctx *actor.Context, c *core.Core) {
 	if len(r.senders) == 0 {
 		return
@@ -95,15 +99,16 @@ func (r *requests) releaseSenders(ctx *actor.Context, c *core.Core) {
 	})
 }
 
-func (r *requests) addRetry(to outbox.Address, one *retrying) {
+func (r *requests) addRetry(to outbox.Address, one *pendingRetry) {
 	if r.retries == nil {
-		r.retries = map[outbox.Address][]*retrying{}
+		r.retries = map[outbox.Address][]*pendingRetry{}
 	}
 	r.retries[to] = append(r.retries[to], one)
 	r.count++
 }
 
-// beginAttempt returns what the waiting operators reject in a lane.
+// beginAttempt records that a delivery attempt to the receiver to is starting. It returns the
+// combined rejections of the operators' pending requests for that receiver.
 func (r *requests) beginAttempt(to outbox.Address) (sum rejection) {
 	for _, one := range r.retries[to] {
 		one.begun, sum = true, rejection{sum.reject.Max(one.reject), sum.all || one.all}
@@ -111,21 +116,23 @@ func (r *requests) beginAttempt(to outbox.Address) (sum rejection) {
 	return sum
 }
 
-// endAttempt answers the operators whose request has succeeded or failed.
+// endAttempt answers the operators' retry and reject requests whose outcome is settled by s, the
+// result of a delivery attempt.
 func (r *requests) endAttempt(ctx *actor.Context, s core.Sent) {
 	if len(r.retries[s.To]) == 0 {
 		return
 	}
 	if s.Decided > 0 {
-		r.answerRetries(ctx, s.To, func(one *retrying) bool { return !one.reject.After(s.Through) }, nil)
+		r.answerRetries(ctx, s.To, func(one *pendingRetry) bool { return !one.reject.After(s.Through) }, nil)
 	}
-	if s.Err != nil { // only the text, because the class of the receiver's error says nothing about the operator's request
-		r.answerRetries(ctx, s.To, func(one *retrying) bool { return one.begun }, fmt.Errorf("%w: %v", ErrAttempt, s.Err))
+	if s.Err != nil { // don't wrap the receiver's error: its class doesn't apply to the operator's request
+		r.answerRetries(ctx, s.To, func(one *pendingRetry) bool { return one.begun }, fmt.Errorf("%w: %v", ErrAttempt, s.Err))
 	}
 }
 
-// answerRetries answers and removes the selected requests for a lane.
-func (r *requests) answerRetries(ctx *actor.Context, to outbox.Address, selected func(*retrying) bool, err error) {
+// answerRetries answers and removes the pending retry requests for the receiver to that match
+// selected. The answer is err, or success if err is nil.
+func (r *requests) answerRetries(ctx *actor.Context, to outbox.Address, selected func(*pendingRetry) bool, err error) {
 	if len(r.retries[to]) == 0 {
 		return
 	}
@@ -133,7 +140,7 @@ func (r *requests) answerRetries(ctx *actor.Context, to outbox.Address, selected
 	if err != nil {
 		answer = actor.Failure{Err: err}
 	}
-	r.retries[to] = slices.DeleteFunc(r.retries[to], func(one *retrying) bool {
+	r.retries[to] = slices.DeleteFunc(r.retries[to], func(one *pendingRetry) bool {
 		if !selected(one) {
 			return false
 		}
@@ -152,11 +159,12 @@ func (r *requests) dismiss(ctx *actor.Context, failure actor.Failure) {
 		ctx.Tell(s.who, failure)
 	}
 	for _, to := range slices.SortedFunc(maps.Keys(r.retries), compareAddresses) {
-		r.answerRetries(ctx, to, func(*retrying) bool { return true }, failure.Err)
+		r.answerRetries(ctx, to, func(*pendingRetry) bool { return true }, failure.Err)
 	}
 }
 
-// list answers with the first messages of a lane, or with the stored dead letters.
+// list replies with summaries of the first [ListMax] messages that wait for the receiver to. If to
+// is core.DeadLetters(), it lists the dead letters.
 func (d *dispatcher) list(ctx *actor.Context, to outbox.Address) {
 	waiting, stored := d.core.Waiting(to, ListMax)
 	queue, who := d.store.queue(outbox.ParkedID(d.store.cfg.Senders, to)), ctx.Sender()
@@ -168,7 +176,8 @@ func (d *dispatcher) list(ctx *actor.Context, to outbox.Address) {
 			list, err = queue.summaries(c)
 		}
 		for _, m := range waiting {
-			if len(list) == 0 || m.Offset.After(outbox.Offset(list[len(list)-1].Offset)) { // else it was stored meanwhile
+			// Skip a message that was stored meanwhile, and so is already listed.
+			if len(list) == 0 || m.Offset.After(outbox.Offset(list[len(list)-1].Offset)) {
 				list = append(list, summaryOf(m))
 			}
 		}

@@ -18,25 +18,28 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// Config describes the courier of one type of senders.
+// Config configures the courier that delivers the durable messages sent by one entity type.
 type Config struct {
-	// Senders is the name of the type.
+	// Senders is the name of the entity type that sends the messages.
 	Senders string
 	// Cluster is the node's cluster.
 	Cluster Cluster
-	// Journal has the type's events, and Reader reads the same journal. Both may be nil on a node that never runs the courier.
+	// Journal stores the events of the sending entities, and Reader is the query side of the same
+	// journal. Both may be nil on a node that never runs the courier.
 	Journal persistence.Journal
 	Reader  persistence.ReadJournal
-	// Entity returns the ref to a receiver.
+	// Entity returns a ref to the receiving entity with the given address.
 	Entity func(outbox.Address) (actor.PID, error)
-	// LagMax is the lag from which [Outbox.Admit] refuses; negative: never.
+	// LagMax is the delivery lag above which [Outbox.Admit] refuses new messages. A negative value
+	// disables the limit.
 	LagMax time.Duration
 }
 
 // Name returns the name of the courier's singleton and of its projection.
 func Name(senders string) string { return "outbox-" + senders }
 
-// Outbox is the way from any node to the courier of a type. It is safe for concurrent use.
+// Outbox is a node's handle to the courier of one entity type, wherever that courier runs. It is
+// safe for concurrent use.
 type Outbox struct {
 	sys      *actor.System
 	cfg      Config
@@ -44,14 +47,18 @@ type Outbox struct {
 	releases releases
 
 	mu      sync.Mutex
-	askedAt time.Time // for the lag
+	askedAt time.Time // when the courier was last asked for its lag
 	asking  bool
 	lag     time.Duration
 	lagAt   time.Time
-	overAt  time.Time // the first of the consecutive answers above the limit; zero: the last answer was within the limit
+	// overAt is the time since which every reported lag has exceeded Config.LagMax. It is zero if
+	// the latest report was within the limit.
+	overAt time.Time
 }
 
-// Start makes the deletions of a type wait for its courier. singleton starts the singleton with the factory of its instances.
+// Start sets up the outbox of the entity type cfg.Senders on this node. From then on, deleting
+// events of that type waits until the courier no longer needs them. Start calls singleton with the
+// factory of the courier's actor; singleton must start a cluster singleton and return its ref.
 func Start(sys *actor.System, cfg Config, singleton func(func(actor.Epoch) actor.Receiver[any]) (actor.Ref[any], error)) (*Outbox, error) {
 	gate, err := retention.Of(sys)
 	if err = errors.Join(err, register(sys.Registry()), startMarker(sys)); err != nil {
@@ -72,15 +79,17 @@ func Start(sys *actor.System, cfg Config, singleton func(func(actor.Epoch) actor
 // Outboxes returns the outboxes that a node has started, sorted by name.
 func Outboxes(sys *actor.System) []*Outbox { return started.All[*Outbox](sys) }
 
-// Senders returns the name of the type.
+// Senders returns the name of the entity type whose messages this outbox delivers.
 func (o *Outbox) Senders() string { return o.cfg.Senders }
 
-// CanDecrypt implements outbox.Declaration.CanDecrypt.
+// CanDecrypt reports whether the courier can be assumed to decrypt returned messages on any member
+// that may run it. It implements outbox.Declaration.CanDecrypt.
 func (o *Outbox) CanDecrypt(ctx context.Context) bool {
 	return o.releases.canDecrypt(ctx, store{sys: o.sys, cfg: o.cfg})
 }
 
-// await returns nil when the messages that a persistence id has stored up to an event are decided or parked.
+// await waits until all messages that the persistence id has stored up to event seq are decided by
+// their receivers or parked. Those events may then be deleted.
 func (o *Outbox) await(ctx context.Context, id string, seq uint64) error {
 	read, err := actor.Ask(ctx, o.courier, projection.WaitFor{At: persistence.Position{ID: id, Seq: seq}})
 	if errors.Is(err, persistence.ErrInvalid) { // the event is in another journal
@@ -93,11 +102,14 @@ func (o *Outbox) await(ctx context.Context, id string, seq uint64) error {
 	return err
 }
 
-// The lag is requested at most every lagEvery while commands send, and an answer counts for lagLasts. The lag must stay above the limit
-// for lagPersists, because a few messages from before a restart are old, but take no time.
+// While entities are sending, Admit asks the courier for its lag at most once per lagEvery, and an
+// answer is valid for lagLasts. Admit refuses only after the lag has exceeded the limit for
+// lagPersists, because after a restart a few old messages cause a high lag that is gone almost at
+// once.
 const lagEvery, lagLasts, lagPersists = time.Second, 5 * time.Second, 3 * time.Second
 
-// Admit returns an error while the courier is known to lag by more than [Config].LagMax. It doesn't block.
+// Admit checks whether entities may send more durable messages. It returns actor.ErrOverloaded
+// while the courier is known to lag by more than [Config].LagMax. It doesn't block.
 func (o *Outbox) Admit() error {
 	if o.cfg.LagMax < 0 {
 		return nil
@@ -134,7 +146,7 @@ func (o *Outbox) askForLag() {
 	}
 }
 
-// noteLag records an answer. The caller holds the lock.
+// noteLag records the lag that the courier has reported. The caller must hold o.mu.
 func (o *Outbox) noteLag(lag time.Duration) {
 	now := o.sys.Clock().Now()
 	switch {
@@ -146,7 +158,7 @@ func (o *Outbox) noteLag(lag time.Duration) {
 	o.lag, o.lagAt = lag, now
 }
 
-// Status asks the courier, wherever it runs.
+// Status asks the courier, wherever it runs, for the state of its backlog.
 func (o *Outbox) Status(ctx context.Context) (Status, error) {
 	return actor.Ask(ctx, o.courier, getStatus{})
 }
@@ -160,25 +172,32 @@ func (o *Outbox) Messages(ctx context.Context, to outbox.Address) ([]Summary, er
 	return answer.List, err
 }
 
-// DeadLetters returns the latest [ListMax] messages without IfRefused that entities of this type have refused, oldest first.
+// DeadLetters returns the latest [ListMax] messages that entities of this type have refused and
+// that had no IfRefused command to return to the sender, oldest first.
 func (o *Outbox) DeadLetters(ctx context.Context) ([]Summary, error) {
 	answer, err := actor.Ask(ctx, o.courier, listMessages{To: core.DeadLetters()})
 	return answer.List, err
 }
 
-// ErrAttempt wraps the cause for which the attempt of [Outbox.Retry] or [Outbox.Reject] has failed.
+// ErrAttempt is returned by [Outbox.Retry] and [Outbox.Reject] if the delivery attempt fails. The
+// error's text includes the cause.
 var ErrAttempt = codec.NewError("troupe.outbox.Attempt", "the receiver hasn't decided the message")
 
 var errNoReceiver = fmt.Errorf("%w: name the type and the id of a receiver", persistence.ErrInvalid)
 
-// Retry sends a receiver its next message without a pause, and returns the outcome of that attempt. It returns nil if no message waits.
+// Retry sends the next pending message to the receiver to at once, skipping any backoff, and
+// returns the outcome of that attempt. It returns nil if no message is pending.
 func (o *Outbox) Retry(ctx context.Context, to outbox.Address) error {
 	return o.Reject(ctx, to, persistence.Offset{})
 }
 
-// Reject makes a receiver store a refusal of each message up to an offset that it hasn't decided yet, without calling Decide. If
-// an attempt fails, or the courier moves, Reject returns an error and the remaining messages stay. An offset beyond the courier's
-// counts as the courier's. A damaged message, or one for a type that no member has, is ended by the courier itself.
+// Reject makes the receiver to refuse its pending messages up to the offset through. The receiver
+// stores each refusal without calling Decide. Messages that the courier hasn't read yet are never
+// rejected, however high through is.
+//
+// If a delivery attempt fails or the courier moves, Reject returns an error, and the remaining
+// messages stay pending. If a message is damaged, or no member runs the receiver's type, the
+// courier carries out the rejection itself.
 func (o *Outbox) Reject(ctx context.Context, to outbox.Address, through persistence.Offset) error {
 	if to == core.DeadLetters() {
 		return errNoReceiver

@@ -14,8 +14,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// StoredQueue is a persistence id whose events are messages in the order of their offsets: the
-// parked messages of a receiver, or dead letters. One append may run beside one read or deletion.
+// StoredQueue is a queue of messages in the journal. It holds either the parked messages of one
+// receiver or the dead letters, as the events of one persistence id, in the order of the messages'
+// offsets. One append may run concurrently with one read or deletion.
 type StoredQueue struct {
 	store store
 	id    string
@@ -29,7 +30,7 @@ func NewStoredQueue(sys *actor.System, cfg Config, epoch actor.Epoch, id string)
 
 func (s store) queue(id string) StoredQueue { return StoredQueue{s, id} }
 
-// Numbered is a message with the number of its event in a [StoredQueue].
+// Numbered is a message together with its sequence number in a [StoredQueue].
 type Numbered struct {
 	Seq     uint64
 	Message *outbox.Posted
@@ -40,19 +41,22 @@ type Numbered struct {
 // damagedName is the name of the command in the placeholder for a damaged message.
 const damagedName = "(damaged)"
 
-// numbered decodes an event of the queue.
+// numbered decodes the message in an event of the queue. For a damaged event, it returns a
+// placeholder with Damage set.
 func (q StoredQueue) numbered(e record) Numbered {
 	m, err := outbox.DecodePosted(e.Payload)
 	if e.damage == nil && err == nil {
 		return Numbered{Seq: e.Seq, Message: m}
 	}
-	// Operators reject by offset. This one precedes all real offsets, so it selects no sound message.
+	// Operators reject all messages up to an offset. The placeholder's offset precedes all real
+	// offsets, so rejecting it affects no intact message.
 	placeholder := &outbox.Posted{Offset: outbox.Offset{Index: e.Seq}, Time: e.Time}
 	placeholder.Command.Name, placeholder.From = damagedName, outbox.Address{Type: "?", ID: "?"}
 	return Numbered{e.Seq, placeholder, fmt.Errorf("the message in event %d of %q is damaged: %w", e.Seq, q.id, cmp.Or(e.damage, err))}
 }
 
-// Messages yields the messages in a range of events.
+// Messages yields the queue's messages whose sequence numbers are in the inclusive range [from,
+// to].
 func (q StoredQueue) Messages(ctx context.Context, from, to uint64) iter.Seq2[Numbered, error] {
 	return func(yield func(Numbered, error) bool) {
 		for e, err := range q.store.records(ctx, q.id, from, to) {
@@ -67,7 +71,8 @@ func (q StoredQueue) Messages(ctx context.Context, from, to uint64) iter.Seq2[Nu
 	}
 }
 
-// claim shuts out earlier couriers, settles a write in doubt, and returns the extent of the queue.
+// claim fences earlier couriers, resolves any write in doubt, and returns the range of sequence
+// numbers that the queue holds.
 func (q StoredQueue) claim(ctx context.Context) (core.Extent, error) {
 	last, err := q.store.cfg.Journal.Claim(ctx, q.id, q.store.epoch)
 	if err != nil {
@@ -82,8 +87,9 @@ func (q StoredQueue) claim(ctx context.Context) (core.Extent, error) {
 	return core.Extent{Done: last, Last: last}, nil
 }
 
-// Append stores the messages that the queue lacks, and returns the new extent. The queue may have the first messages already, after a
-// write in doubt or from a predecessor.
+// Append adds messages to the queue, and returns the range of sequence numbers that the queue then
+// holds. It skips leading messages that are already stored, as happens after a write in doubt or a
+// change of courier.
 func (q StoredQueue) Append(ctx context.Context, messages []*outbox.Posted) (core.Extent, error) {
 	extent, err := q.claim(ctx)
 	if err != nil {
@@ -95,7 +101,8 @@ func (q StoredQueue) Append(ctx context.Context, messages []*outbox.Posted) (cor
 	}
 	var payloads [][]byte
 	for _, m := range messages {
-		if m.Offset == (outbox.Offset{}) { // see deadLetterFor
+		// A dead letter from deadLetterFor has no offset, and is never a duplicate.
+		if m.Offset == (outbox.Offset{}) {
 			m = new(*m)
 			m.Offset = newest
 		} else if !m.Offset.After(newest) {
@@ -126,14 +133,16 @@ func (q StoredQueue) newest(ctx context.Context, extent core.Extent) (outbox.Off
 	return outbox.Offset{}, nil
 }
 
-// page is the first messages of a queue. A damaged message has a page to itself.
+// page is a batch of messages read from the front of a [StoredQueue]. A damaged message is always
+// alone in its page.
 type page struct {
 	extent   core.Extent
 	messages []*outbox.Posted
-	damage   error // see Numbered
+	damage   error // why the page's only message is unreadable, or nil
 }
 
-// outline is a page without the content of its messages.
+// outline holds the sequence range and the timestamps of a page of parked messages, without their
+// content.
 type outline struct {
 	extent core.Extent
 	times  []time.Time
@@ -147,7 +156,8 @@ func (p page) outline() outline {
 	return o
 }
 
-// after returns the extent without the first count messages, of which there is at least one.
+// after returns the queue's extent once the first count messages of the page are removed. The page
+// must not be empty.
 func (o outline) after(count int) core.Extent {
 	e := o.extent
 	e.Done += uint64(count)
@@ -155,7 +165,8 @@ func (o outline) after(count int) core.Extent {
 	return e
 }
 
-// read returns one batch from the beginning of the queue. If known is nil, it claims the queue first.
+// read returns up to most messages from the front of the queue, without removing them. known is the
+// queue's range of sequence numbers; if it is nil, read claims the queue to find the range.
 func (q StoredQueue) read(ctx context.Context, known *core.Extent, most int) (p page, err error) {
 	if known != nil {
 		p.extent = *known
@@ -184,7 +195,7 @@ func (q StoredQueue) read(ctx context.Context, known *core.Extent, most int) (p 
 	return p, nil
 }
 
-// deleteTo deletes the messages up to an event.
+// deleteTo deletes the queue's messages up to and including the sequence number seq.
 func (q StoredQueue) deleteTo(ctx context.Context, seq uint64) error {
 	return q.store.cfg.Journal.DeleteTo(ctx, q.id, q.store.epoch, seq)
 }

@@ -8,13 +8,15 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// record is an event under one of the courier's own persistence ids.
+// record is a journal event, possibly damaged, that the courier has read from one of its own
+// persistence ids.
 type record struct {
 	persistence.Event
 	damage error // why the journal can't read the event; if it is set, only Seq is known
 }
 
-// records is like Journal.Replay, but it yields a damaged event instead of ending there.
+// records is like Journal.Replay, except that a damaged event doesn't end the iteration: it is
+// yielded as a record with damage set.
 func (s store) records(ctx context.Context, id string, from, to uint64) iter.Seq2[record, error] {
 	return func(yield func(record, error) bool) {
 		for next := from; next <= to; {

@@ -11,14 +11,16 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Normally the receiver stores an operator's rejection, like any other decision. This file handles
-// the two cases in which it can't: the message is unreadable, or the receiver's type no longer exists.
+// When an operator rejects a message, the receiver normally stores the refusal. This file handles
+// the two cases in which the receiver can't do so: the message is unreadable, or the receiver's
+// entity type is "retired", meaning that it no longer exists.
 
-// rejectDamaged gives up a parked message that can't be read, if an operator has asked for that. Its
-// sender and its IfRefused command are unknown, so only a dead letter remains.
+// rejectDamaged discards an unreadable parked message, if an operator has rejected it. The
+// message's sender and IfRefused command are unknown, so it is only recorded as a dead letter.
 func (a attempt) rejectDamaged(ctx context.Context, placeholder *outbox.Posted, damage error) (core.Sent, error) {
-	// The message's real offset is unknown, so a rejection up to another offset may not be meant for
-	// it. The lane of dead letters has no receiver that an operator could name, and no content to lose.
+	// The message's real offset is unknown, so it is discarded only if the operator has rejected
+	// all messages or exactly this placeholder. A damaged dead letter is discarded without asking:
+	// it has no receiver that an operator could name, and no content to lose.
 	if !a.all && a.reject != placeholder.Offset && a.To != core.DeadLetters() {
 		return core.Sent{Err: fmt.Errorf("%w; restore it, or give it up with troupe outbox reject", damage)}, nil
 	}
@@ -28,14 +30,16 @@ func (a attempt) rejectDamaged(ctx context.Context, placeholder *outbox.Posted, 
 	return core.Sent{Decided: 1, Through: placeholder.Offset}, nil
 }
 
-// deadLetterFor returns the dead letter for a message that the courier itself gives up. It has no
-// offset, because no entity has stored it, and so the queue never takes it for a duplicate.
+// deadLetterFor returns the dead letter for a message m that the courier itself discards. No entity
+// has stored this dead letter, so it has no offset, and StoredQueue.Append never skips it as a
+// duplicate.
 func (a attempt) deadLetterFor(m *outbox.Posted, reason string) []*outbox.Posted {
 	letter := outbox.Message{Purpose: outbox.Dead, To: m.From, Command: outbox.Encoded{Name: m.Command.Name}, Reason: reason}
 	return []*outbox.Posted{{Message: letter, From: a.To, Time: a.store.sys.Clock().Now()}}
 }
 
-// rejectForRetiredType returns the rejected messages to their senders, in place of the receiver.
+// rejectForRetiredType returns messages that an operator has rejected to their senders. The courier
+// does this on behalf of a receiver whose entity type no longer exists.
 func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Posted) (sent core.Sent, _ error) {
 	decided, err := timed(a.store, func(c context.Context) (outbox.Offset, error) { return a.lastDecided(c, messages[0].Offset) })(ctx)
 	if err != nil {
@@ -45,8 +49,8 @@ func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Po
 		if !a.retired.covers(m) {
 			break
 		}
-		// The receiver may have decided a message just before its last host stopped. A refund for that
-		// message would be a second outcome.
+		// The receiver may have decided a message just before its last host stopped. Returning that
+		// message to its sender would give it a second outcome.
 		if m.Offset.After(decided) {
 			sent.Err = a.returnToSender(ctx, m)
 		}
@@ -58,7 +62,8 @@ func (a attempt) rejectForRetiredType(ctx context.Context, messages []*outbox.Po
 	return sent, nil
 }
 
-// returnToSender delivers the IfRefused command of a message, or else stores a dead letter.
+// returnToSender delivers the IfRefused command of m to the sender of m. If there is no such
+// command, or it can't be decoded, returnToSender stores a dead letter.
 func (a attempt) returnToSender(ctx context.Context, m *outbox.Posted) error {
 	sys, reason := a.store.sys, persistence.ErrRejected.Error()
 	if m.IfRefused.Name == "" {
@@ -70,8 +75,9 @@ func (a attempt) returnToSender(ctx context.Context, m *outbox.Posted) error {
 	returned := *m
 	returned.From = a.To
 	returned.Message = outbox.Message{Purpose: outbox.Returned, To: m.From, Command: m.IfRefused, Reason: reason, Carried: m.Carried}
-	// The sender recognises a repetition by the original offset. Offsets ascend only within one
-	// lane, and operators reject lanes in any order, so each lane needs a log of its own.
+	// The sender detects duplicates by the original offset, which must ascend within each log name.
+	// Operators reject the messages of different receivers in any order, so each receiver needs its
+	// own log name.
 	back := attempt{Send: core.Send{To: m.From}, store: a.store, log: a.log + a.To.Digest()}
 	sent, err := back.offerAndWait(ctx, []*outbox.Posted{&returned})
 	if sent.Decided == 1 {
@@ -83,9 +89,10 @@ func (a attempt) returnToSender(ctx context.Context, m *outbox.Posted) error {
 // historyPage is how many events of a receiver lastDecided reads at a time.
 const historyPage = 256
 
-// lastDecided returns the offset of the last message that the receiver has decided. It reads the
-// receiver's history backwards, and may return zero if that offset precedes since. It also returns
-// zero if the receiver has used another journal, which the program no longer opens.
+// lastDecided returns the offset of the last message that the receiver has accepted or refused. It
+// searches the receiver's history backwards, and may return zero if that offset is before since. It
+// also returns zero if the receiver's history is in another journal, which the program no longer
+// opens.
 func (a attempt) lastDecided(ctx context.Context, since outbox.Offset) (decided outbox.Offset, _ error) {
 	cfg, id := a.store.cfg, a.To.String()
 	to, err := cfg.Journal.HighestSeq(ctx, id)

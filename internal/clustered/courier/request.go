@@ -11,18 +11,21 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// ListMax limits the receivers in a [Status], and the messages in a list.
+// ListMax is the maximum number of stuck receivers in a [Status], and of messages that
+// [Outbox.Messages] and [Outbox.DeadLetters] return.
 const ListMax = 100
 
-// Status describes the backlog of one type of senders.
+// Status describes the backlog of the durable messages that one entity type has sent.
 type Status struct {
-	// Senders is the name of the type.
+	// Senders is the name of the entity type that sends the messages.
 	Senders string
-	// Moving counts the messages that are read and on their way. Lag is the age of the oldest message that isn't decided, without the
-	// messages that wait for a stuck or busy receiver.
+	// Moving is the number of messages that the courier has read and is delivering normally. Lag is
+	// the age of the oldest undelivered message, ignoring the messages that wait for a stuck or
+	// busy receiver.
 	Moving int
 	Lag    time.Duration
-	// LagMax is that of the [Config]. Paused says that an operator has paused the reading.
+	// LagMax is the configured limit on the lag; see [Config]. Paused reports whether an operator
+	// has paused the courier's reading of the journal.
 	LagMax time.Duration
 	Paused bool
 	// StuckReceivers counts the receivers that fail, are slow or have parked messages. StuckMessages counts their messages, and
@@ -30,21 +33,27 @@ type Status struct {
 	StuckReceivers int
 	StuckMessages  uint64
 	StuckFor       time.Duration
-	// Stuck has the first [ListMax] of those receivers, oldest first.
+	// Stuck lists up to [ListMax] receivers that fail, are slow or have parked messages. The
+	// receiver with the oldest message is first.
 	Stuck []Receiver
-	// Decided counts messages, Retries failed attempts, and DeadLetters refusals without IfRefused, since the courier started on its node.
+	// Decided counts the messages that receivers have accepted or refused, Retries counts failed
+	// delivery attempts, and DeadLetters counts refused messages that had no IfRefused command. All
+	// three start at zero when the courier starts on a node.
 	Decided, Retries, DeadLetters uint64
-	// Trouble says why the courier can't work as it should; empty if it can.
+	// Trouble describes the problem that keeps the courier from working normally. It is empty if
+	// there is none.
 	Trouble string
 }
 
-// Receiver is a stuck receiver.
+// Receiver describes a receiver of durable messages that fails, is slow or has parked messages.
 type Receiver struct {
 	outbox.Address
-	// Messages counts its messages, of which Parked are in the journal. Age is that of the oldest.
+	// Messages is the number of messages that wait for the receiver, and Parked is how many of them
+	// are parked in the journal. Age is the age of the oldest one.
 	Messages, Parked uint64
 	Age              time.Duration
-	// Failures counts the consecutive attempts that have failed, and Cause is the error of the last; empty if the receiver is only slow.
+	// Failures counts the consecutive failed delivery attempts, and Cause is the error of the
+	// latest one. Cause is empty if the receiver is merely slow.
 	Failures int
 	Cause    string
 }
@@ -54,16 +63,18 @@ type Summary struct {
 	From, To outbox.Address
 	// Command is the registered name of the command.
 	Command string
-	// Time is when the message was stored, or refused if it is a dead letter.
+	// Time is when the message was stored. For a dead letter, it is when the message was refused.
 	Time   time.Time
 	Offset persistence.Offset
-	// Reason is the text of the refusal that a dead letter or a returned message reports.
+	// Reason explains why the original message was refused. It is set for dead letters and for
+	// messages that are being returned to their sender.
 	Reason string
 }
 
 func summaryOf(m *outbox.Posted) Summary {
 	s := Summary{From: m.From, To: m.To, Command: m.Command.Name, Time: m.Time, Offset: persistence.Offset(m.Offset), Reason: m.Reason}
-	if m.Purpose == outbox.Dead { // the receiver has stored the record
+	// A dead letter is stored by the original receiver, so its addresses are reversed.
+	if m.Purpose == outbox.Dead {
 		s.From, s.To = s.To, s.From
 	}
 	return s
@@ -73,7 +84,8 @@ func summaryOf(m *outbox.Posted) Summary {
 type (
 	getStatus struct{ actor.Returns[Status] }
 
-	// getLag is cheaper than getStatus, because its answer may be a second old.
+	// getLag asks the courier for its delivery lag. It is cheaper than getStatus, because the
+	// answer uses cached figures that may be a second old.
 	getLag struct{ actor.Returns[lag] }
 	lag    struct{ Lag time.Duration }
 
@@ -84,15 +96,17 @@ type (
 	}
 	summaries struct{ List []Summary }
 
-	// retry is answered with the outcome of the lane's next attempt, which rejects the messages up to an offset.
+	// retry asks the courier for an immediate delivery attempt to the receiver To, in which the
+	// messages up to the offset Reject are rejected. The reply is the outcome of the attempt.
 	retry struct {
 		actor.Returns[done]
 		To     outbox.Address
 		Reject outbox.Offset
 	}
 
-	// awaitSender is answered when no message of a sender up to an event is left in the window. The courier must have read
-	// up to Read, which a predecessor may have reported.
+	// awaitSender asks the courier to reply once all messages that the entity ID has stored up to
+	// event Seq are decided or parked. The request fails if the courier hasn't read up to the
+	// offset Read, which happens if the asker obtained Read from a previous courier.
 	awaitSender struct {
 		actor.Returns[done]
 		ID   string

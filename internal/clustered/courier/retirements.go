@@ -9,10 +9,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// retirements records how far operators have rejected the messages for receivers whose type no
-// longer exists. A rejection is stored before its first refund. Otherwise a message could be refunded,
-// stay pending after a failure, and be delivered when a rollback brings the type back. It is safe for
-// concurrent use.
+// retirements records, for each receiver whose entity type no longer exists, the offset up to which
+// operators have rejected its messages. A rejection is stored before any message is returned to its
+// sender. Otherwise a message could be returned, stay pending after a failure, and also be
+// delivered when a rollback brings the type back. It is safe for concurrent use.
 type retirements struct {
 	store store
 
@@ -20,7 +20,8 @@ type retirements struct {
 	through map[outbox.Address]outbox.Offset
 }
 
-// readRetirements loads the rejections of earlier couriers.
+// readRetirements loads the rejections that earlier couriers have stored for receivers whose entity
+// type no longer exists.
 func (s store) readRetirements(ctx context.Context) (*retirements, error) {
 	r := &retirements{store: s, through: map[outbox.Address]outbox.Offset{}}
 	for one, err := range s.queue(outbox.RejectedID(s.cfg.Senders)).Messages(ctx, 1, persistence.SeqMax) {
@@ -43,10 +44,11 @@ func (r *retirements) rejectedThrough(to outbox.Address) outbox.Offset {
 	return r.through[to]
 }
 
-// covers reports whether the rejection of a message is stored.
+// covers reports whether a stored rejection applies to m.
 func (r *retirements) covers(m *outbox.Posted) bool { return !m.Offset.After(r.rejectedThrough(m.To)) }
 
-// add stores the rejection of a receiver's messages up to an offset, if its type is really retired.
+// add stores that the messages for the receiver to are rejected up to the offset through. It fails
+// if a member may still run the receiver's entity type.
 func (r *retirements) add(ctx context.Context, to outbox.Address, through outbox.Offset) error {
 	if !through.After(r.rejectedThrough(to)) {
 		return nil
@@ -75,7 +77,8 @@ func (r *retirements) add(ctx context.Context, to outbox.Address, through outbox
 	return nil
 }
 
-// checkRetired returns an error unless it is certain that no member can still decide a type's messages.
+// checkRetired returns nil only if it is certain that no member can still process durable messages
+// for the entity type named receivers.
 func (s store) checkRetired(ctx context.Context, receivers string) error {
 	path := regionPath(receivers)
 	if actorOn(ctx, s.sys, s.cfg.Cluster.State().Self, path) == present {

@@ -13,15 +13,16 @@ import (
 )
 
 const (
-	// showEvery is how outdated the figures of [Running] may be.
+	// showEvery is the minimum interval between updates of the status that [Running] returns.
 	showEvery = time.Second
 	// maxCause limits the text of a receiver's error, in bytes.
 	maxCause = 1 << 10
 )
 
-// report has the figures of a courier. Ages are computed when the report is read.
+// report is a snapshot of a courier's statistics. It holds timestamps instead of ages, so that the
+// ages are current whenever the report is read.
 type report struct {
-	core.Report    // with at most ListMax lanes
+	core.Report    // the core's statistics, cut to ListMax stuck receivers
 	senders        string
 	lagMax         time.Duration
 	stuckLanes     int
@@ -38,7 +39,7 @@ func Running(sys *actor.System) (all []Status) {
 	return all
 }
 
-// show makes the dispatcher update the figures of [Running].
+// show is a timer message that makes the dispatcher publish a new status for [Running].
 type show struct{}
 
 func (d *dispatcher) showSoon(ctx *actor.Context) {
@@ -49,7 +50,8 @@ func (d *dispatcher) showSoon(ctx *actor.Context) {
 
 func (d *dispatcher) show(ctx *actor.Context) {
 	d.shown, d.shownAt = d.report(), ctx.Now()
-	_ = started.Put(ctx.System(), d.store.cfg.Senders, d.shown) // it fails only if the system has ended
+	// Fails only if the actor system has stopped.
+	_ = started.Put(ctx.System(), d.store.cfg.Senders, d.shown)
 }
 
 func (d *dispatcher) hide(ctx *actor.Context) {

@@ -16,14 +16,16 @@ import (
 // storeTimeout limits one operation on the journal, which may consist of several calls.
 const storeTimeout = 20 * time.Second
 
-// store is the journal as one instance of a courier uses it. It never changes.
+// store gives one instance of a courier access to the journal, with that instance's epoch. It is
+// immutable.
 type store struct {
 	sys   *actor.System
 	cfg   Config
 	epoch actor.Epoch
 }
 
-// within runs work with a time limit. A journal may be user code, so a panic is an error.
+// within runs work with a time limit. It converts a panic into an error, because the journal may be
+// user code.
 func (s store) within(ctx context.Context, limit time.Duration, work func(context.Context) error) (err error) {
 	ctx, cancel := await.Limit(ctx, s.sys, limit)
 	defer cancel()
@@ -31,7 +33,8 @@ func (s store) within(ctx context.Context, limit time.Duration, work func(contex
 	return work(ctx)
 }
 
-// timed returns work for actor.Go or actor.Await that is limited by storeTimeout.
+// timed wraps work so that it runs with the timeout storeTimeout. The result suits actor.Go and
+// actor.Await.
 func timed[R any](s store, work func(context.Context) (R, error)) func(context.Context) (R, error) {
 	return func(ctx context.Context) (result R, err error) {
 		err = s.within(ctx, storeTimeout, func(ctx context.Context) (err error) {
@@ -42,7 +45,7 @@ func timed[R any](s store, work func(context.Context) (R, error)) func(context.C
 	}
 }
 
-// maxCalls limits the concurrent calls of one operation.
+// maxCalls is the maximum number of calls that store.concurrently runs at a time.
 const maxCalls = 64
 
 // concurrently calls work for each index below count, and returns one of the errors.
@@ -53,12 +56,13 @@ func (s store) concurrently(ctx context.Context, count int, work func(ctx contex
 	})
 }
 
-// append stores payloads after the event last of a persistence id, all or none.
+// append atomically stores payloads as events of the persistence id, numbered from last+1.
 func (s store) append(ctx context.Context, id string, last uint64, payloads [][]byte) error {
 	return s.appendEvents(ctx, id, s.events(last, payloads))
 }
 
-// appendInParts is append in as many steps as the journal's own limits need. After an error, the first payloads may be stored.
+// appendInParts is like append, but splits payloads into several writes if the journal's limits
+// require it. It isn't atomic: after an error, some leading payloads may be stored.
 func (s store) appendInParts(ctx context.Context, id string, last uint64, payloads [][]byte) error {
 	for events := s.events(last, payloads); ; {
 		part := fit.Prefix(s.cfg.Journal, id, events)
@@ -84,7 +88,8 @@ func (s store) appendEvents(ctx context.Context, id string, events []persistence
 	return nil
 }
 
-// verify returns nil if no successor has claimed the progress.
+// verify checks that no newer courier has taken over. It makes an empty append to the ledger, which
+// fails if this courier's epoch is fenced.
 func (s store) verify(ctx context.Context) error {
 	return s.append(ctx, outbox.ProgressID(s.cfg.Senders), 0, nil)
 }

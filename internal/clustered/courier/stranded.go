@@ -19,9 +19,10 @@ import (
 // rollback. Troupe doesn't deliver it, because a release without the outbox may not understand the
 // command, and its refusal would be final. Instead, the doctor searches the journals and reports it.
 
-// Stranded describes a type of senders that has pending messages, but no courier.
+// Stranded describes an entity type that has sent durable messages which are still pending, but for
+// which no member runs a courier.
 type Stranded struct {
-	// Senders is the name of the type.
+	// Senders is the name of the entity type that sent the messages.
 	Senders string
 	// Example describes one of the pending messages.
 	Example string
@@ -35,8 +36,8 @@ const StrandedAdvice = "deploy a release that calls troupe.Outbox for this type 
 type Journal struct {
 	Journal persistence.Journal
 	Reader  persistence.ReadJournal
-	// Types has the types that the node stores there. If the journal can list its ids, the search also
-	// finds the types that the program no longer has.
+	// Types lists the entity types that this node stores in the journal. If the journal can list
+	// its ids, the search also finds types that have been removed from the program.
 	Types []string
 }
 
@@ -44,33 +45,37 @@ type Journal struct {
 // the load low where the journal has grown a lot since an outbox was removed.
 const searchPauseFactor, maxSearchPause = 100, 30 * time.Minute
 
-// search looks for the stranded messages in the journals of one node.
+// search scans one node's journals for stranded messages: pending durable messages that no courier
+// delivers.
 type search struct {
 	ctx      context.Context
 	cl       Cluster
 	journals []Journal
 
-	running sync.Mutex // guards the next two fields
+	running sync.Mutex // held during a search; guards dueAt and members
 	dueAt   time.Time
-	members []membership.Node // at the last search
+	members []membership.Node // the cluster's members at the time of the last search
 
 	mu    sync.Mutex
 	found map[string]Stranded
 }
 
-// WatchJournals names the journals for [SearchStranded]. ctx must end when the node begins to stop.
+// WatchJournals registers the journals that [SearchStranded] scans. ctx must be cancelled when the
+// node begins to stop.
 func WatchJournals(ctx context.Context, cl Cluster, journals []Journal) error {
 	return started.Put(cl.System(), "", &search{ctx: ctx, cl: cl, journals: journals, found: map[string]Stranded{}})
 }
 
-// SearchStranded updates the result of [StrandedTypes] if that is due. It blocks.
+// SearchStranded scans the journals for pending messages that have no courier, and updates the
+// result of [StrandedTypes]. It blocks during the scan, and does nothing if no scan is due.
 func SearchStranded(sys *actor.System) {
 	for _, s := range started.All[*search](sys) {
 		s.runIfDue()
 	}
 }
 
-// StrandedTypes returns the result of the latest search, sorted by name. It doesn't block.
+// StrandedTypes returns the entity types for which [SearchStranded] last found pending messages
+// without a courier, sorted by name. It doesn't block.
 func StrandedTypes(sys *actor.System) (all []Stranded) {
 	for _, s := range started.All[*search](sys) {
 		s.mu.Lock()
@@ -96,7 +101,8 @@ func (s *search) runIfDue() {
 		}
 		members = append(members, m.Node)
 	}
-	// Outboxes appear and disappear with members, so a change ends the pause.
+	// Outboxes appear and disappear as members join and leave, so search at once if the membership
+	// has changed.
 	if began.Before(s.dueAt) && slices.Equal(members, s.members) {
 		return
 	}
@@ -111,8 +117,9 @@ func (s *search) runIfDue() {
 	s.members, s.dueAt = members, now.Add(min(searchPauseFactor*now.Sub(began), maxSearchPause))
 }
 
-// searchJournal adds an entry to examples for each type that it has checked: a stranded message, or
-// "" if there is none. During an outage there is no entry, so the type's previous result stays.
+// searchJournal checks each sending type in j, and sets examples[type] to the description of a
+// stranded message, or to "" if there is none. It adds no entry during an outage, so that the
+// type's previous result is kept.
 func (s *search) searchJournal(j Journal, examples map[string]string) {
 	sys := s.cl.System()
 	st := store{sys: sys, cfg: Config{Journal: j.Journal, Reader: j.Reader}}
@@ -175,12 +182,14 @@ func (j Journal) senders(ctx context.Context) (types []string, _ error) {
 			return types, err
 		}
 		name, _ := outbox.SendersOfStart(ids[0])
-		// The start sorts after all other ids of its type, of which there may be millions.
+		// Skip the type's other ids, of which there may be millions. Its StartID sorts after all of
+		// them.
 		types, after = append(types, name), max(outbox.StartID(name), ids[0])
 	}
 }
 
-// findPending describes a message that isn't known to be decided, or returns "". It only reads.
+// findPending returns a description of one message that may still await delivery, or "" if there is
+// none. It doesn't write to the journal.
 func (s store) findPending(ctx context.Context) (string, error) {
 	start, err := s.cfg.Reader.OffsetOf(ctx, outbox.StartID(s.cfg.Senders), 1)
 	if err != nil || start.IsZero() {

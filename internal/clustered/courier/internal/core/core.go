@@ -9,44 +9,55 @@ import (
 
 // Limits bound the work of a courier.
 type Limits struct {
-	// Window and WindowBytes are the size from which no further message is read. One lane may take a quarter.
+	// Window and WindowBytes limit the number and total size of the messages in memory. At either
+	// limit, the courier stops reading. One receiver's messages are parked when they reach a
+	// quarter of a limit.
 	Window, WindowBytes int
-	// Batch and BatchBytes limit one batch, and Write and WriteBytes one [Park].
+	// Batch and BatchBytes limit the number and total size of the messages in one [Send]. Write and
+	// WriteBytes do the same for one [Park].
 	Batch, BatchBytes, Write, WriteBytes int
-	// Batches limits the batches from memory that are in flight to one type of receivers. ParkedBatches is the same for the batches
-	// from the journal, and again for those of failing lanes. Overdue batches don't count.
+	// Batches limits the batches of in-memory messages that are in flight to receivers of one
+	// entity type. ParkedBatches is the corresponding limit for batches of parked messages and,
+	// counted separately, for batches to failing receivers. A batch stops counting once it has been
+	// unanswered for SlowAfter.
 	Batches, ParkedBatches int
-	// Writes limits the Parks that run at a time.
+	// Writes is the maximum number of [Park] effects in progress at a time.
 	Writes int
-	// Listed limits the receivers with parked messages.
+	// Listed is the maximum number of receivers that may have parked messages.
 	Listed int
-	// Busy is how many receivers may have a backlog of their own. If more have one, they probably wait
-	// for something that they share, such as the database, so their backlogs count as lag.
+	// Busy is the number of receivers that may have a backlog before the courier assumes a general
+	// overload. Beyond it, the receivers are probably waiting for a shared resource, such as the
+	// database, so their backlogs count as the courier's lag.
 	Busy int
-	// SlowAfter is the time after which a batch without an answer is overdue, and its lane slow.
+	// SlowAfter is the time after which an unanswered batch counts as overdue, and its receiver as
+	// slow.
 	SlowAfter time.Duration
-	// ParkAfter is how long the messages of a lane that fails or is slow stay in memory.
+	// ParkAfter is how long the messages for a failing or slow receiver stay in memory before they
+	// are parked in the journal.
 	ParkAfter time.Duration
 	// SaveEvery is the shortest time between two saves of the offset, and the pause after a failed write.
 	SaveEvery time.Duration
 }
 
-// Start is what a courier finds in the journal.
+// Start is the saved state from which a courier resumes: its offset, whether it is paused, and the
+// receivers that may have parked messages.
 type Start struct {
 	Done   outbox.Offset
 	Paused bool
 	Listed []outbox.Address
 }
 
-// Core is the state of a courier. Make one with [New].
+// Core is the state machine of a courier. Create one with [New].
 type Core struct {
 	limits  Limits
 	reached outbox.Offset
 	paused  bool
 	window  window
 	lanes   map[outbox.Address]*lane
-	listed  int // lanes that aren't unlisted
-	saver   saver
+	// listed counts the receivers that are recorded, or about to be recorded, as having parked
+	// messages.
+	listed int
+	saver  saver
 
 	batches batches
 	writes  queue
@@ -55,7 +66,8 @@ type Core struct {
 	effects                    []Effect
 }
 
-// New returns the state of a courier that continues at start. Its first step sends the parked messages.
+// New returns a Core that resumes from start. The first call of [Core.Step] begins to send the
+// parked messages.
 func New(limits Limits, start Start) *Core {
 	c := &Core{
 		limits: limits, reached: start.Done, paused: start.Paused, listed: len(start.Listed),
@@ -69,7 +81,7 @@ func New(limits Limits, start Start) *Core {
 	return c
 }
 
-// Step applies an input, and returns what to do.
+// Step applies an input, and returns the effects that the caller must perform.
 func (c *Core) Step(now time.Time, in Input) []Effect {
 	switch in := in.(type) {
 	case Read:
@@ -98,10 +110,12 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	return effects
 }
 
-// HasRoom reports whether the driver may pass a [Read] with messages.
+// HasRoom reports whether the core has the capacity for more messages. If not, the caller must not
+// pass a [Read] that contains messages.
 func (c *Core) HasRoom() bool { return !c.fills(c.window.entries.Len(), c.window.bytes, 1) }
 
-// fills reports whether messages take at least one of so many parts of the window.
+// fills reports whether count messages with a total size of bytes use at least 1/parts of the
+// in-memory capacity, by number or by size.
 func (c *Core) fills(count, bytes, parts int) bool {
 	return count*parts >= c.limits.Window || bytes*parts >= c.limits.WindowBytes
 }
@@ -111,10 +125,12 @@ func (c *Core) NeedsTick() bool {
 	return c.window.entries.Len() > 0 || c.batches.inFlight.Len() > 0 || c.wantsSave()
 }
 
-// Reached returns the last [Read] without its messages.
+// Reached returns how far the journal has been read and whether reading is paused, as a [Read]
+// without messages.
 func (c *Core) Reached() Read { return Read{Reached: c.reached, Paused: c.paused} }
 
-// Needs reports whether a message that a sender has stored up to one of its events is read, but neither decided nor parked.
+// Needs reports whether the core still holds a message that the entity sender stored at or before
+// event seq. Such a message is neither decided nor parked, so its event must not be deleted.
 func (c *Core) Needs(sender string, seq uint64) bool { return c.window.has(sender, seq) }
 
 func (c *Core) read(now time.Time, r Read) {
@@ -138,7 +154,8 @@ func (c *Core) read(now time.Time, r Read) {
 	c.reached, c.paused = r.Reached, r.Paused
 }
 
-// proceed queues a lane without a batch in flight for its next batch, or lets the lane rest.
+// proceed schedules the next batch of l, or marks l idle if it has no messages. l must have no
+// batch in flight.
 func (c *Core) proceed(l *lane) {
 	l.delivery = idle
 	if l.hasParked() || len(l.entries) > 0 {
@@ -147,9 +164,10 @@ func (c *Core) proceed(l *lane) {
 	c.tidy(l)
 }
 
-// tidy removes the listing of a lane without parked messages, and then the lane if it is empty.
+// tidy removes the receiver of l from the list of receivers with parked messages, if it has none
+// left. If l is also idle, tidy deletes l.
 func (c *Core) tidy(l *lane) {
-	if l.hasParked() || l.parking != resting || l.delivery == sendingParked {
+	if l.hasParked() || l.parking != notParking || l.delivery == sendingParked {
 		return
 	}
 	if l.listing == listed {
@@ -183,7 +201,8 @@ func (c *Core) startBatches(now time.Time) {
 	}
 }
 
-// batchSize is 1 after a failure, because the size or a later message of the batch may have caused the failure.
+// batchSize returns the maximum number of messages in the next batch of l. After a failure it is 1,
+// because the batch's size or one of its later messages may have caused the failure.
 func (c *Core) batchSize(l *lane) int {
 	if l.failures > 0 {
 		return 1
@@ -216,7 +235,8 @@ func (c *Core) sent(now time.Time, l *lane, s Sent) {
 	c.effects = append(c.effects, Pause{Due{l.to, l.attempt}, l.failures})
 }
 
-// release removes the first entries of a lane, up to an offset.
+// release removes the messages of l up to the offset through from memory, once they are decided or
+// parked.
 func (c *Core) release(l *lane, through outbox.Offset) {
 	for len(l.entries) > 0 && !l.entries[0].message.Offset.After(through) {
 		c.window.remove(l.entries[0])

@@ -1,20 +1,37 @@
-// Package core decides what a courier does with the durable messages that it has read: which messages it sends, which it parks, and which
-// progress it saves. A [Core] is a pure value.
+// Package core is the protocol core of a courier. It decides which durable messages to send, which
+// to park, and what progress to save. A [Core] does no I/O: its caller, the driver, passes each
+// [Input] to [Core.Step] and performs the returned effects.
 //
-// The messages for one receiver form a lane. A lane has a parked part in the journal, followed by a part in memory. The parts in memory
-// of all lanes are the window.
+// A "lane" is the queue of messages for one receiver. Its older messages may be parked in the
+// journal, and the rest are in memory. The "window" consists of the in-memory messages of all
+// lanes. A message is "decided" once its receiver has accepted or refused it. A receiver is
+// "listed" if the saved progress records that it may have parked messages.
 //
 // # Guarantees
 //
-//   - Each batch begins with the oldest message of its lane that isn't known to be decided, and a lane has at most one batch in flight.
-//   - A saved offset passes a message only after the message is decided or parked. A receiver is listed before its messages are parked.
-//   - A lane that fails or is slow leaves the window after [Limits].ParkAfter, or sooner if the window is filling up. So a stuck receiver
-//     holds neither other lanes nor the progress, as long as fewer than Limits.Listed receivers are stuck.
-//   - The backlog of a busy receiver isn't lag, unless more than Limits.Busy receivers are busy. It leaves the window
-//     once a message has waited for that receiver for Limits.ParkAfter.
-//   - A lane whose last batch has succeeded waits for no failing lane, and for no lane with another type of receiver.
+//   - Each batch begins with the oldest message of its lane that isn't known to be decided, and a
+//     lane has at most one batch in flight.
+//   - The saved offset moves past a message only after the message is decided or parked. A receiver
+//     is listed before its messages are parked.
+//   - The messages of a failing or slow receiver are parked after [Limits].ParkAfter, or sooner if
+//     the window is filling up. A stuck receiver therefore blocks neither other lanes nor the
+//     progress, as long as fewer than Limits.Listed receivers are stuck.
+//   - The backlog of a busy receiver doesn't count as the courier's lag, unless more than
+//     Limits.Busy receivers are busy. That backlog is parked once a message has waited for that
+//     receiver for Limits.ParkAfter.
+//   - A lane whose last batch succeeded never waits behind a failing lane, or behind a lane whose
+//     receiver has another entity type.
 //   - Memory is bounded by the window, plus a constant for each listed receiver.
-//   - Equal inputs give equal effects.
+//   - The same inputs always produce the same effects.
 package core
 
-// Reading order: message.go, window.go, lane.go, queue.go, core.go, parking.go, saving.go, report.go.
+// Design
+//
+// Each lane has three small state machines: delivery (is a batch in flight?), listing (would the
+// next courier find the lane's parked messages?) and parking (is a write to the journal under
+// way?). Step updates them for one input, and then starts all the writes, batches and saves that
+// the limits allow. The window keeps the messages in the order in which they were read, so its
+// oldest entry determines the offset that is safe to save. There are no locks, because a single
+// actor owns the Core.
+//
+// Start reading with message.go, then lane.go and core.go.

@@ -7,59 +7,65 @@ import (
 	"github.com/troupe-go/troupe/internal/local/outbox"
 )
 
-// delivery is the state of a lane's batches.
+// delivery is the sending state of a lane, the queue of messages for one receiver.
 type delivery uint8
 
 const (
 	idle          delivery = iota
-	ready                  // the lane waits for its turn
-	sending                // a batch from memory is in flight
-	sendingParked          // a batch from the journal is in flight
-	pausing                // after a failure
+	ready                  // queued until another batch may be sent
+	sending                // a batch of in-memory messages is in flight
+	sendingParked          // a batch of parked messages is in flight
+	pausing                // backing off after a failed delivery
 )
 
-// listing says whether a successor would look for the lane's parked messages.
+// listing indicates whether a receiver is on the stored list of receivers with parked messages. A
+// new courier looks for parked messages only for the receivers on that list.
 type listing uint8
 
 const (
 	unlisted  listing = iota
-	enlisting         // the listing isn't saved yet
+	enlisting         // being added to the stored list; the save is pending
 	listed
 )
 
-// parking is the state of the move of a lane's messages from memory to the journal.
+// parking is the progress of moving one receiver's messages from memory to the journal.
 type parking uint8
 
 const (
-	resting parking = iota
-	wanted          // the move waits for the listing, or for its turn
+	notParking parking = iota
+	// wanted means that the messages are to be parked, but the write waits for a free slot or for
+	// the receiver to be added to the stored list.
+	wanted
 	writing
 )
 
-// lane has the messages for one receiver.
+// lane is the queue of messages for one receiver, together with the state of their delivery.
 type lane struct {
 	to      outbox.Address
 	entries []*entry
-	bytes   int // of entries
+	bytes   int // total size of the lane's in-memory messages
 	parked  Extent
-	unknown bool // parked may lack messages
+	unknown bool // the journal may hold more parked messages than are known
 
 	delivery delivery
-	queue    *batchQueue   // in which the lane waits, or its batch has a place
-	inFlight *list.Element // nil unless the batch has that place
+	queue    *batchQueue // queue in which the lane waits or occupies a sending slot
+	// inFlight is the lane's element in batches.inFlight. It is nil if no batch is in flight, or if
+	// the batch is overdue.
+	inFlight *list.Element
 	sentAt   time.Time
 	busy     time.Duration // total time that the receiver has taken for its finished batches
-	attempt  uint64        // identifies the current pause
-	hurried  bool          // an operator waits for the next batch
-	failures int           // consecutive
-	cause    error         // of the last failure
+	attempt  uint64        // id of the current backoff, to recognise stale timers
+	hurried  bool          // an operator has asked for a retry without backoff
+	failures int           // number of consecutive failed delivery attempts
+	cause    error         // error of the latest failed delivery attempt
 
 	listing         listing
 	parking         parking
 	noParkingBefore time.Time
 }
 
-// DeadLetters is the address of the lane whose messages are listed instead of delivered.
+// DeadLetters returns the pseudo-address for dead letters. Messages to it are stored for operators
+// to inspect, instead of being delivered.
 func DeadLetters() outbox.Address { return outbox.Address{} }
 
 func laneAddress(m *outbox.Posted) outbox.Address {
@@ -73,7 +79,8 @@ func (l *lane) hasParked() bool { return l.unknown || l.parked.Last > l.parked.D
 
 func (l *lane) isOverdue() bool { return l.delivery == sending && l.inFlight == nil }
 
-// class returns the class of the lane's next batch. An operator's retry doesn't wait behind the lanes that fail.
+// class returns the scheduling class of the lane's next batch. A retry that an operator has
+// requested isn't classed as failing, so that it doesn't queue behind other failing receivers.
 func (l *lane) class() class {
 	switch {
 	case l.failures > 0 && !l.hurried:
@@ -84,7 +91,8 @@ func (l *lane) class() class {
 	return fromMemory
 }
 
-// isTroubled reports whether the lane's messages in memory won't be decided soon.
+// isTroubled reports whether the lane's in-memory messages are unlikely to be delivered soon,
+// because the receiver fails, is slow, or has parked messages ahead of them.
 func (l *lane) isTroubled() bool { return l.failures > 0 || l.isOverdue() || l.hasParked() }
 
 // busyUntil returns the total time that the receiver has spent on batches, including the current one.
@@ -95,8 +103,9 @@ func (l *lane) busyUntil(now time.Time) time.Duration {
 	return l.busy
 }
 
-// ownDelay returns how long the oldest message in memory has waited for its own receiver. Time in
-// which the lane has waited for its turn doesn't count, because that is the lag of the whole courier.
+// ownDelay returns how much time the receiver has spent on finished batches since the lane's oldest
+// in-memory message was read. Time spent waiting for a sending slot is excluded, because that is
+// the lag of the whole courier.
 func (l *lane) ownDelay() time.Duration {
 	if len(l.entries) == 0 {
 		return 0
@@ -104,7 +113,8 @@ func (l *lane) ownDelay() time.Duration {
 	return l.busy - l.entries[0].busyAtRead
 }
 
-// learn merges an extent. A read and a write run at the same time, so either may report an outdated end.
+// learn merges e into the lane's known range of parked messages. A read and a write can run
+// concurrently and report outdated bounds, so each bound only moves forward.
 func (l *lane) learn(e Extent) {
 	if e.Done >= l.parked.Done && !e.Oldest.IsZero() {
 		l.parked.Oldest = e.Oldest
@@ -112,7 +122,8 @@ func (l *lane) learn(e Extent) {
 	l.parked.Done, l.parked.Last = max(l.parked.Done, e.Done), max(l.parked.Last, e.Last)
 }
 
-// first returns at most count messages from memory. The result ends with the message that takes it to a size.
+// first returns up to count of the lane's oldest in-memory messages. It stops after the message
+// with which their total size reaches bytes.
 func (l *lane) first(count, bytes int) []*outbox.Posted {
 	messages := make([]*outbox.Posted, 0, min(count, len(l.entries)))
 	for _, e := range l.entries[:cap(messages)] {

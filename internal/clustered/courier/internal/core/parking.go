@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/outbox"
 )
 
-// parkTroubled parks the lanes that have held the window for too long.
+// parkTroubled parks the messages that have waited in memory for too long because their receiver
+// fails, is slow or has a backlog.
 func (c *Core) parkTroubled(now time.Time) {
 	patience := c.limits.ParkAfter
 	if c.fills(c.window.entries.Len(), c.window.bytes, 2) {
@@ -27,7 +28,8 @@ func (c *Core) parkTroubled(now time.Time) {
 	}
 }
 
-// isBusy reports whether a receiver works, but has a backlog of its own.
+// isBusy reports whether the receiver of l is processing messages without failures, but too slowly
+// to keep up.
 func (c *Core) isBusy(l *lane) bool { return l.failures == 0 && l.ownDelay() >= c.limits.SlowAfter }
 
 // isOverloaded reports whether more than [Limits].Busy receivers are busy.
@@ -41,16 +43,18 @@ func (c *Core) isOverloaded() bool {
 	return busy > c.limits.Busy
 }
 
-// parkIfLarge parks a lane that takes a quarter of the window, even if its receiver is only slower than its senders.
+// parkIfLarge parks the messages of l if they use a quarter of the in-memory capacity, even if the
+// receiver is healthy and merely slower than its senders.
 func (c *Core) parkIfLarge(now time.Time, l *lane) {
 	if c.fills(len(l.entries), l.bytes, 4) {
 		c.park(now, l)
 	}
 }
 
-// park begins to move a lane's messages to the journal, unless it has to wait.
+// park begins to move the messages of l to the journal. It does nothing if a move is already under
+// way, if one has just failed, or if too many other receivers have parked messages.
 func (c *Core) park(now time.Time, l *lane) {
-	if l.parking != resting || now.Before(l.noParkingBefore) || l.listing == unlisted && c.listed >= c.limits.Listed {
+	if l.parking != notParking || now.Before(l.noParkingBefore) || l.listing == unlisted && c.listed >= c.limits.Listed {
 		return
 	}
 	l.parking = wanted
@@ -58,6 +62,8 @@ func (c *Core) park(now time.Time, l *lane) {
 		c.writes.add(l)
 		return
 	}
+	// Save the listing before any message is parked. Otherwise a new courier wouldn't know that it
+	// has to look for this receiver's parked messages.
 	l.listing = enlisting
 	c.listed++
 	c.saver.listings = append(c.saver.listings, outbox.Listing{Receiver: l.to, Listed: true})
@@ -66,7 +72,8 @@ func (c *Core) park(now time.Time, l *lane) {
 	}
 }
 
-// enlisted lets a lane be parked, now that a successor would find the parked messages.
+// enlisted queues the write that parks the messages of l. It is called once the receiver is on the
+// stored list, through which a new courier finds parked messages.
 func (c *Core) enlisted(l *lane) {
 	l.listing = listed
 	c.writes.add(l)
@@ -75,7 +82,7 @@ func (c *Core) enlisted(l *lane) {
 func (c *Core) startParks() {
 	for l := c.writes.next(c.limits.Writes); l != nil; l = c.writes.next(c.limits.Writes) {
 		if len(l.entries) == 0 { // the receiver has caught up
-			l.parking = resting
+			l.parking = notParking
 			c.tidy(l)
 			continue
 		}
@@ -87,7 +94,7 @@ func (c *Core) startParks() {
 
 func (c *Core) parked(now time.Time, l *lane, p Parked) {
 	c.writes.running--
-	l.parking = resting
+	l.parking = notParking
 	if p.Err == nil {
 		l.learn(p.Extent)
 		c.release(l, p.Through)

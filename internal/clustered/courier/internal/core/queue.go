@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// queue has the lanes that wait for one kind of work, of which a limited amount runs at a time.
+// queue is a FIFO of lanes (per-receiver message queues) that wait for an operation with limited
+// concurrency, such as sending or parking.
 type queue struct {
 	waiting []*lane
 	running int
@@ -13,7 +14,8 @@ type queue struct {
 
 func (q *queue) add(l *lane) { q.waiting = append(q.waiting, l) }
 
-// next removes and returns the first lane, or returns nil if there is none, or limit are running.
+// next removes and returns the first waiting lane. It returns nil if none is waiting, or if limit
+// operations are already running.
 func (q *queue) next(limit int) *lane {
 	if len(q.waiting) == 0 || q.running >= limit {
 		return nil
@@ -23,29 +25,34 @@ func (q *queue) next(limit int) *lane {
 	return l
 }
 
-// class separates the lanes that would otherwise wait behind slower lanes.
+// class is the scheduling class of a batch. Each class has its own queues, so that healthy
+// receivers don't wait behind slower ones.
 type class uint8
 
 const (
-	fromMemory  class = iota // the last batch hasn't failed
-	fromJournal              // the same, with parked messages
+	fromMemory  class = iota // a healthy receiver whose messages are all in memory
+	fromJournal              // a healthy receiver that has parked messages
 	failing
 )
 
-// batchQueue has the lanes of one class whose receivers have one type. Receivers of a type often fall silent together.
+// batchQueue holds the lanes that wait to send a batch, for one scheduling class and one entity
+// type. Types are kept apart because the receivers of a type often stop answering together.
 type batchQueue struct {
 	queue
 	receivers string
 	class     class
 }
 
-// batches decides which lanes may send. A batch gives up its place when it is overdue, so silent receivers hold no queue for long.
+// batches limits the batches in flight, and chooses the lane that sends next. An overdue batch
+// releases its slot, so unresponsive receivers can't block a queue for long.
 type batches struct {
-	queues   []*batchQueue
-	inFlight list.List // of *lane, oldest first, without the overdue batches
+	queues []*batchQueue
+	// inFlight lists each *lane whose batch is in flight and not yet overdue, oldest batch first.
+	inFlight list.List
 }
 
-// add queues a lane, also in place of an earlier entry.
+// add queues l to send a batch of class c. If l is already waiting in another queue, that entry
+// becomes stale and is skipped.
 func (b *batches) add(l *lane, c class) {
 	l.delivery, l.queue = ready, b.queueOf(l.to.Type, c)
 	l.queue.add(l)
@@ -62,7 +69,8 @@ func (b *batches) queueOf(receivers string, c class) *batchQueue {
 	return q
 }
 
-// next returns a lane whose turn has come, or nil. The caller continues with begin or add, or lets the lane rest.
+// next dequeues a lane that may send a batch now, or returns nil. The caller must then call begin
+// or add for the lane, or mark it idle.
 func (b *batches) next(limits *Limits) *lane {
 	for _, q := range b.queues {
 		limit := limits.ParkedBatches
@@ -83,7 +91,8 @@ func (b *batches) begin(now time.Time, l *lane) {
 	l.sentAt, l.inFlight = now, b.inFlight.PushBack(l)
 }
 
-// end frees the place of a lane's batch, unless the batch was overdue.
+// end releases the sending slot of l. It does nothing if the batch was overdue, because expire has
+// released the slot already.
 func (b *batches) end(l *lane) {
 	if l.inFlight != nil {
 		b.inFlight.Remove(l.inFlight)
@@ -92,7 +101,7 @@ func (b *batches) end(l *lane) {
 	}
 }
 
-// expire makes the batches overdue that were sent until a time.
+// expire marks the batches that were sent at or before until as overdue, and releases their slots.
 func (b *batches) expire(until time.Time) {
 	for b.inFlight.Len() > 0 {
 		l := b.inFlight.Front().Value.(*lane)

@@ -10,32 +10,37 @@ import (
 
 // Report describes the backlog of a courier.
 type Report struct {
-	// Moving counts the messages in memory for receivers that aren't stuck. MovingSince is the time
-	// of the oldest, except for messages that wait behind the backlog of their own receiver.
+	// Moving counts the in-memory messages whose receivers aren't stuck. MovingSince is when the
+	// oldest of them was stored, ignoring messages that are delayed only by their own receiver's
+	// backlog.
 	Moving      int
 	MovingSince time.Time
-	// Stuck has the lanes that fail, are slow or have parked messages, by the age of their oldest message.
+	// Stuck describes the receivers that fail, are slow or have parked messages. The receiver with
+	// the oldest message is first.
 	Stuck []LaneReport
-	// Decided and Retries count messages and failed batches since the start.
+	// Decided counts the messages that receivers have accepted or refused since the courier
+	// started, and Retries counts the failed batches.
 	Decided, Retries uint64
-	// Full says that no further lane can be parked.
+	// Full reports that the limit on receivers with parked messages is reached, so no further
+	// receiver's messages can be parked.
 	Full bool
-	// SaveErr is why the last save has failed.
+	// SaveErr is the error of the latest attempt to save the progress, or nil if it succeeded.
 	SaveErr error
 }
 
-// LaneReport describes one lane.
+// LaneReport describes the pending messages of one receiver.
 type LaneReport struct {
 	To outbox.Address
 	// Waiting counts the messages in memory, and Parked those in the journal.
 	Waiting, Parked uint64
-	// Since is the time of the oldest message; zero if it is unknown.
+	// Since is when the receiver's oldest pending message was stored, or zero if that is unknown.
 	Since    time.Time
 	Failures int
 	Cause    error
 }
 
-// Report returns the current figures. Its cost grows with the number of lanes.
+// Report returns the courier's current statistics. Its cost grows with the number of receivers that
+// have pending messages.
 func (c *Core) Report() Report {
 	r := Report{Decided: c.decided, Retries: c.retries, Full: c.listed >= c.limits.Listed, SaveErr: c.saver.cause}
 	overloaded := c.isOverloaded()
@@ -68,7 +73,8 @@ func (l *lane) report() LaneReport {
 	return r
 }
 
-// Waiting returns the first messages that a receiver has in memory, and whether the receiver may have parked messages.
+// Waiting returns up to most of the oldest in-memory messages for the receiver to, and reports
+// whether that receiver may also have parked messages.
 func (c *Core) Waiting(to outbox.Address, most int) (messages []*outbox.Posted, hasParked bool) {
 	l := c.lanes[to]
 	if l == nil {

@@ -8,21 +8,28 @@ import (
 )
 
 const (
-	// maxListings limits the listings of one [Save].
+	// maxListings limits how many changes to the list of receivers with parked messages one [Save]
+	// stores.
 	maxListings = 1000
-	// maxQuietReads is how many reads without a message make a save due. A save is an event itself, and so causes such a read.
+	// maxQuietReads is the number of reads without any message after which the offset is saved
+	// anyway. Saving after every such read would never stop, because each save is itself a journal
+	// event and causes another read.
 	maxQuietReads = 60
 )
 
-// saver has what the next [Save] stores.
+// saver tracks the unsaved progress, in order to decide when the next [Save] is due and what it
+// contains.
 type saver struct {
-	saved    Save
-	current  *Save            // in flight
-	listings []outbox.Listing // unsaved, in order
-	passed   bool             // the offset may have passed a message, or was set back
-	reads    int              // that have advanced since the last save
-	lastAt   time.Time
-	cause    error // of the last failure
+	saved   Save
+	current *Save // the save in progress, or nil
+	// listings holds the unsaved changes to the list of receivers with parked messages, in order.
+	listings []outbox.Listing
+	// passed is set if the offset should be saved soon, because it may have moved past a message or
+	// was rewound.
+	passed bool
+	reads  int // reads that have advanced the offset since the last save
+	lastAt time.Time
+	cause  error // error of the latest save; nil if it succeeded
 }
 
 func (s *saver) noteRead(from, to outbox.Offset) {
@@ -47,8 +54,9 @@ func (c *Core) wantsSave() bool {
 	return len(s.listings) > 0 || c.paused != s.saved.Paused || (s.passed || s.reads >= maxQuietReads) && c.done() != s.saved.Done
 }
 
-// Unsaved returns what a courier that stops should save, if anything. The result has no listings, because a successor that looks at an
-// empty lane loses nothing.
+// Unsaved returns the progress that a stopping courier should save. The boolean is false if no save
+// is needed, or one is already in progress. The result omits changes to the list of receivers with
+// parked messages: at worst, the next courier checks a receiver that has none.
 func (c *Core) Unsaved() (Save, bool) {
 	return Save{Done: c.done(), Paused: c.paused}, c.saver.current == nil && c.wantsSave()
 }
@@ -67,7 +75,8 @@ func (c *Core) saveIfDue(now time.Time) {
 	c.effects = append(c.effects, *s.current)
 }
 
-// saved ends a save. After a failure, the next save repeats the listings.
+// saved handles the result of a [Save]. If the save failed, its changes stay pending for the next
+// one.
 func (c *Core) saved(err error) {
 	s := &c.saver
 	save := *s.current

@@ -8,21 +8,23 @@ import (
 	"github.com/troupe-go/troupe/internal/local/outbox"
 )
 
-// entry is a message that is neither decided nor parked.
+// entry is a message that the courier holds in memory until it is delivered or parked.
 type entry struct {
-	message    *outbox.Posted
-	before     outbox.Offset // a reader that continues after this offset gets the message
-	readAt     time.Time
-	busyAtRead time.Duration // the lane's busy time when the message was read
+	message *outbox.Posted
+	before  outbox.Offset // journal offset to resume from to re-read this message
+	readAt  time.Time
+	// busyAtRead is the total time that the receiver had spent on batches when this message was
+	// read.
+	busyAtRead time.Duration
 
 	inWindow, inSender *list.Element
 }
 
-// window has the entries in the order of the journal.
+// window holds all in-memory messages of a courier, in journal order.
 type window struct {
 	entries list.List
 	bytes   int
-	senders map[string]*list.List // the entries of each sender, by its id
+	senders map[string]*list.List // pending entries of each sending entity, by entity id
 }
 
 func (w *window) add(e *entry) {
@@ -55,7 +57,8 @@ func (w *window) oldest() *entry {
 	return nil
 }
 
-// has reports whether a message of a sender up to one of its events is in the window.
+// has reports whether the window holds a message that the entity sender stored at or before event
+// seq.
 func (w *window) has(sender string, seq uint64) bool {
 	entries := w.senders[sender]
 	return entries != nil && entries.Front().Value.(*entry).message.Seq <= seq
