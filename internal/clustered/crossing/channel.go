@@ -18,31 +18,36 @@ import (
 )
 
 const (
-	// checkEvery is how often a channel without a route, or a leaving node, checks what it waits for.
+	// checkEvery is the polling interval of a channel that waits for a route, and of a leaving node
+	// that waits for the last messages.
 	checkEvery = 200 * time.Millisecond
-	// retryAfter is the pause after all routes have failed.
+	// retryAfter is how long a channel waits before it probes again, once all its routes have
+	// failed.
 	retryAfter = time.Second
-	// maxGrace is how long an entrance that has been slow to answer may take to show that its former route works. It covers a round
-	// of the heartbeats between zones.
+	// maxGrace limits how long a channel waits for confirmation that the messages on an abandoned
+	// route have arrived after all. It is long enough for one round of the heartbeats between
+	// zones.
 	maxGrace = 2 * time.Second
-	// blockThreshold is how many messages wait for a route before patient senders wait instead. queueMax is the limit for
-	// all senders.
+	// blockThreshold is the number of messages queued for a route at which senders that may block
+	// start to wait. queueMax is the hard limit of the queue, for all senders.
 	blockThreshold = 1000
 	queueMax       = 100_000
 	// windowMax is how many bytes a channel sends through a relay before it waits for their arrival at the entrance.
 	windowMax = 1 << 20
 )
 
-// origin is what the channels of a node share.
+// origin holds the configuration and the counters that all of a node's channels to other zones
+// share.
 type origin struct {
 	Config
-	forward.Gauges                   // of all channels and backlogs
-	sizes          *overload.Account // measures messages also on a node without a memory limit
+	forward.Gauges                   // totals over all of this node's send and relay queues
+	sizes          *overload.Account // measures message sizes, even without a memory limit
 	epochs         atomic.Uint64
 	closed         atomic.Bool
 }
 
-// progress returns a number that changes while queued messages get closer to their departure.
+// progress returns a counter that keeps changing as long as the queued messages for other zones
+// make progress. Callers use it to detect a stall.
 func (o *origin) progress() uint64 {
 	if o.Paced.Load() > 0 {
 		return o.Moved.Load() + backpressure.DeparturesOf(o.System).Load()
@@ -50,56 +55,76 @@ func (o *origin) progress() uint64 {
 	return o.Moved.Load()
 }
 
-// channel sends messages to one target. It holds no lock while it sends, because a drop may call the asker's code.
+// channel sends messages to one actor in another zone, in order, and switches routes when links
+// break. It holds no lock while it sends, because dropping a message may run the asker's code.
 type channel struct {
 	*origin
 	target   Target
 	self     actor.PID
-	direct   actor.PID // the target without a gate
-	testedAt time.Time // from then on, broken links to the zone are known
+	direct   actor.PID // plain ref to the target, without relay or epoch check
+	testedAt time.Time // time by which broken links to the zone will be detected
 	sending  atomic.Int64
 	window   atomic.Int64 // bytes sent through a relay since the last probe
-	holds    atomic.Int64 // see Follow
-	queue    *forward.Queue[waiting]
+	// holds counts the calls of [Follow] that make this channel wait until a previous entrance has
+	// been flushed.
+	holds atomic.Int64
+	queue *forward.Queue[waiting]
 
-	mu     sync.Mutex
-	open   way // zero: there is none
+	mu   sync.Mutex
+	open epochRoute // the route currently in use; zero if there is none
+	// legacy is set if the entrance runs release 0.3 and can't decode probes. Messages are then
+	// always sent directly.
 	legacy bool
-	busy   bool // messages go to the queue, and advance is scheduled or running
+	// busy is set while advance is scheduled or running. New messages are then queued instead of
+	// being sent directly.
+	busy bool
 
-	// Only advance uses the following.
-	trial     *trial
-	abandoned way // given up before its last message was known to have arrived; zero: there is none
+	// trial is the probe whose answer the channel is waiting for, or nil. Only advance uses this
+	// field and those below, so they need no lock.
+	trial *trial
+	// abandoned is a route that was dropped without confirmation that its last message arrived. It
+	// is zero if there is none.
+	abandoned epochRoute
 	failures  int
-	flushing  bool      // the queue waits for room on a connection, which has a timeout of its own
-	movedAt   time.Time // when the messages ahead of the queue last moved
+	// flushing is set while the queue is being sent and may be waiting for capacity on the
+	// connection. That wait has its own timeout, so it counts as progress.
+	flushing bool
+	movedAt  time.Time // when messages sent before the queued ones last advanced
 
 	heldProgress backpressure.Progress
 }
 
-// way is a route in one epoch.
-type way struct {
+// epochRoute is a route together with the ref that sends along it. The ref's path includes the
+// route epoch, which the entrance uses to reject late messages.
+type epochRoute struct {
 	route
 	ref actor.PID
 }
 
-// waiting is a message that waits for a route.
+// waiting is a queued message that waits for a route to another zone.
 type waiting struct {
 	ref.Envelope
 	since time.Time
 }
 
-// trial is a probe that was sent.
+// trial tracks one probe, a request that tests a new route or confirms that the messages on a used
+// route have arrived.
 type trial struct {
-	way
-	closing  bool      // the probe follows the last message of its way or window
-	graceEnd time.Time // until then, a closing probe is awaited even if its route counts as broken
+	epochRoute
+	// closing is set if the probe confirms the arrival of earlier messages, rather than testing a
+	// new route.
+	closing bool
+	// graceEnd is the time until which the channel waits for the answer to a closing probe, even if
+	// the probe's route appears broken.
+	graceEnd time.Time
 	result   atomic.Pointer[error]
 	wake     atomic.Pointer[actor.Latch]
 
-	began      time.Time
-	answer     actor.Promise
-	ahead      *actor.Latch // opens when the earlier messages to the first node have arrived; nil: no probe was sent
+	began  time.Time
+	answer actor.Promise
+	// ahead opens when the messages sent before the probe have reached the route's first hop. It is
+	// nil if the probe wasn't sent.
+	ahead      *actor.Latch
 	departures backpressure.Progress
 }
 
@@ -130,14 +155,17 @@ func (c *channel) Send(e ref.Envelope) (*actor.Latch, error) {
 		return c.enqueue(e)
 	}
 	open := c.open
+	// Count the send before unlocking, so that advance can't send a closing probe ahead of this
+	// message.
 	c.sending.Add(1)
 	c.mu.Unlock()
 	defer c.sending.Add(-1)
 	return c.tell(open, e)
 }
 
-// tell sends a message along a way, and counts the message in the window if the way has a relay.
-func (c *channel) tell(w way, e ref.Envelope) (retry *actor.Latch, err error) {
+// tell sends e along the route w. If the route uses a relay, the message's size counts towards the
+// flow-control window.
+func (c *channel) tell(w epochRoute, e ref.Envelope) (retry *actor.Latch, err error) {
 	var size int64
 	if w.ref != c.direct && w.first != c.target.Node {
 		size = c.sizes.SizeOfOwned(e.Plain())
@@ -155,12 +183,13 @@ func (c *channel) isBusy() bool {
 	return c.busy
 }
 
-// routes appends the routes that suit the target now.
+// routes appends the currently usable routes to the channel's target to routes, best first.
 func (c *channel) routes(routes []route) []route {
 	return routesTo(routes, c.target, zoneNamed(c.State(), c.target.Zone), c.System.Clock().Now().Before(c.testedAt))
 }
 
-// suits reports whether messages may take a route. The caller holds the lock.
+// suits reports whether r is still one of the routes that the channel should use. The caller must
+// hold c.mu.
 func (c *channel) suits(r route) bool {
 	var room [1]route
 	return c.legacy || slices.Contains(c.routes(room[:0]), r)
@@ -185,8 +214,9 @@ func (c *channel) enqueue(e ref.Envelope) (retry *actor.Latch, err error) {
 
 func (c *channel) after(d time.Duration) { c.System.Clock().AfterFunc(d, c.advance) }
 
-// advance takes the next step towards a suitable route and an empty queue. Each call arranges exactly one further
-// call, or ends the busy state.
+// advance runs one step of the channel's state machine, which finds a usable route and then sends
+// the queued messages. Each call either schedules exactly one further call or clears c.busy, so
+// that only one sequence of calls exists at a time.
 func (c *channel) advance() {
 	c.queue.Hold()
 	c.noteProgress()
@@ -219,22 +249,22 @@ func (c *channel) advance() {
 		c.after(checkEvery)
 	case suits && c.window.Load() < windowMax:
 		c.flush(open)
-	case c.sending.Load() > 0: // the closing probe must follow those messages
+	case c.sending.Load() > 0: // the closing probe must not overtake sends that are in progress
 		c.after(time.Millisecond)
-	case open != way{}:
+	case open != epochRoute{}:
 		if !suits {
-			c.setOpen(way{}, false)
+			c.setOpen(epochRoute{}, false)
 		}
 		c.window.Store(0)
-		c.try(&trial{way: open, closing: true}, probe{})
+		c.try(&trial{epochRoute: open, closing: true}, probe{})
 	default:
 		routes := c.routes(nil)
-		c.try(&trial{way: c.wayAlong(routes[c.failures%len(routes)])}, c.probeFor(next.Plain()))
+		c.try(&trial{epochRoute: c.newEpoch(routes[c.failures%len(routes)])}, c.probeFor(next.Plain()))
 	}
 }
 
-// noteProgress makes the queue and the probe wait longer while earlier messages still move over a slow link. It fails
-// a probe when nothing has moved for DeliverBy.
+// noteProgress postpones the timeouts of the queued messages and of the current probe while earlier
+// messages are still crossing a slow link. It fails the probe after DeliverBy without progress.
 func (c *channel) noteProgress() {
 	now, t := c.System.Clock().Now(), c.trial
 	if c.flushing {
@@ -242,9 +272,10 @@ func (c *channel) noteProgress() {
 		c.Moved.Add(1)
 	}
 	zone := zoneNamed(c.State(), c.target.Zone)
-	if c.holds.Load() > 0 && !zone.Unreachable { // a hold has a time limit of its own
+	if c.holds.Load() > 0 && !zone.Unreachable { // the wait that Follow imposes has its own time limit
 		c.movedAt = now
-		// Senders don't wait for an unreachable entrance to be downed.
+		// Report no progress while a member of the zone is unreachable, so that blocked senders
+		// don't have to wait until it is downed.
 		if c.heldProgress.Changed(backpressure.DeparturesOf(c.System).Load()) && len(zone.View().Unreachable()) == 0 {
 			c.Moved.Add(1)
 		}
@@ -261,20 +292,21 @@ func (c *channel) noteProgress() {
 	}
 }
 
-func (c *channel) setOpen(w way, legacy bool) {
+func (c *channel) setOpen(w epochRoute, legacy bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.open, c.legacy = w, legacy
 }
 
-// wayAlong begins a new epoch.
-func (c *channel) wayAlong(r route) way {
+// newEpoch allocates a new route epoch, and returns r with the ref that sends along r in that
+// epoch.
+func (c *channel) newEpoch(r route) epochRoute {
 	isDirect := r.first == c.target.Node
 	path := gateName{origin: c.Self, epoch: c.epochs.Add(1), retrace: r.retrace && isDirect, target: c.target.Path}.path()
 	if !isDirect {
 		path = relayPath(c.target.Node, path)
 	}
-	return way{r, refAt(c.System, r.first, path)}
+	return epochRoute{r, refAt(c.System, r.first, path)}
 }
 
 func (c *channel) probeFor(msg any) probe {
@@ -285,6 +317,8 @@ func (c *channel) probeFor(msg any) probe {
 	return probe{Type: t.Name()}
 }
 
+// try sends the probe p along the route of t, and arranges for advance to run again when the answer
+// arrives.
 func (c *channel) try(t *trial, p probe) {
 	c.trial = t
 	if !c.awaits(t) {
@@ -327,7 +361,8 @@ func (c *channel) await(t *trial) {
 	}
 }
 
-// conclude ends a trial, and reports whether all routes have failed.
+// conclude applies the outcome of the probe t, and opens t's route if the probe was a successful
+// test. It reports whether every route has now been tried and has failed.
 func (c *channel) conclude(t *trial) (exhausted bool) {
 	c.trial = nil
 	result := t.result.Load()
@@ -338,17 +373,17 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 		c.movedAt = c.System.Clock().Now()
 		c.Moved.Add(1)
 	}
-	if t.closing && result == nil && t.graceEnd.IsZero() && c.abandoned == (way{}) {
-		c.abandoned = t.way
+	if t.closing && result == nil && t.graceEnd.IsZero() && c.abandoned == (epochRoute{}) {
+		c.abandoned = t.epochRoute
 	}
 	if t.closing || result == nil {
 		return false
 	}
 	switch letter, dropped := errors.AsType[*actor.DeadLetterError](*result); {
 	case *result == nil:
-		c.setOpen(t.way, false)
+		c.setOpen(t.epochRoute, false)
 	case dropped && letter.Reason == actor.DropDecode && t.first == c.target.Node:
-		c.setOpen(way{ref: c.direct}, true)
+		c.setOpen(epochRoute{ref: c.direct}, true)
 	default:
 		c.failures++
 		return c.failures%len(c.routes(nil)) == 0
@@ -357,25 +392,29 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	return false
 }
 
-// closeAbandoned returns a last trial of the abandoned way, once the trial t has opened the next way; otherwise nil.
-// A paused entrance looks like a broken link, but still reads the messages of the abandoned way when it resumes. Such an entrance
-// was also slow to answer t, so the abandoned way gets as much time as t took. After a quick answer, a broken link delays nothing.
+// closeAbandoned returns a final probe for the abandoned route, if there is such a route and t has
+// just opened a new one. Otherwise it returns nil.
+//
+// A paused entrance looks like a broken link, but it still reads the messages on the abandoned
+// route when it resumes. Such an entrance was also slow to answer t, so the final probe is given as
+// much time as t took. If t was answered quickly, a route that is really broken causes no delay.
 func (c *channel) closeAbandoned(t *trial) *trial {
 	result := t.result.Load()
-	if t.closing || result == nil || *result != nil || c.abandoned == (way{}) {
+	if t.closing || result == nil || *result != nil || c.abandoned == (epochRoute{}) {
 		return nil
 	}
 	now := c.System.Clock().Now()
-	closing := &trial{way: c.abandoned, closing: true, graceEnd: now}
+	closing := &trial{epochRoute: c.abandoned, closing: true, graceEnd: now}
 	if took := now.Sub(t.began); took >= checkEvery {
 		closing.graceEnd = now.Add(min(took, maxGrace))
 	}
-	c.abandoned = way{}
+	c.abandoned = epochRoute{}
 	return closing
 }
 
-// flush sends the queued messages as far as the connection and the window take them.
-func (c *channel) flush(open way) {
+// flush sends queued messages along the route open, until the queue is empty or the connection or
+// the flow-control window is full.
+func (c *channel) flush(open epochRoute) {
 	c.flushing = true // from here on, the queue may call advance
 	resumes := c.queue.Open(func(w waiting, _ bool) (*actor.Latch, error) {
 		if c.window.Load() >= windowMax {
@@ -389,7 +428,8 @@ func (c *channel) flush(open way) {
 	}
 }
 
-// expire drops the messages that have waited too long, or all messages if the node has ended.
+// expire drops the queued messages that have waited for DeliverBy without progress. After
+// [Links.Close], it drops all queued messages.
 func (c *channel) expire() {
 	oldest := c.System.Clock().Now().Add(-c.DeliverBy)
 	expired := func(w waiting) bool { return c.closed.Load() || !w.since.After(oldest) && !c.movedAt.After(oldest) }

@@ -1,21 +1,48 @@
-// Package crossing carries messages to an entrance: the node of another zone that passes them on to an entity or
-// a singleton. If the link to the entrance is broken, another member of that zone relays them to the same entrance.
+// Package crossing carries messages from one zone to another. The sending node, the "origin", sends
+// them to an entrance: the node of the other zone that forwards them to an entity or a singleton.
+// If the link to the entrance is broken, another member of that zone, a "relay", passes the
+// messages on to the same entrance.
+//
+// Each node calls [Register] and [Start] once. Components then send through the ref that [Ref]
+// returns.
 //
 // # Guarantees
 //
-//   - Messages of one node to one path of one entrance arrive in order, at most once. Each route has an epoch, and
-//     the entrance makes the messages of an earlier epoch dead letters.
-//   - A route that works is given up without loss: new messages wait until a probe has followed the older messages.
-//     That includes a route that only seemed broken while its entrance was paused.
-//   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
-//   - Senders wait for a relay as for a connection: after each megabyte, a probe confirms the arrival at the entrance.
-//   - A leaving entrance or relay stays until its origins have sent their last messages, while those move, for at most
-//     two minutes. An entrance also asks its relays, which ask the origins and confirm the arrival of the last message.
-//   - Messages wait for a route until nothing has moved for [Config.DeliverBy].
+//   - Messages from one node to one actor path on one entrance arrive in order, and at most once.
+//     Each new route has a higher number, the route epoch, and the entrance turns late messages of
+//     an earlier epoch into dead letters.
+//   - Switching away from a working route loses nothing: new messages wait until a probe has
+//     confirmed that the older ones have arrived. This also holds for a route that only seemed
+//     broken because its entrance was paused.
+//   - While a link to the zone is broken or not yet tested, the reply to an ask returns along the
+//     route of the request.
+//   - A relayed route applies backpressure like a connection: after each megabyte, the origin waits
+//     for a probe to confirm arrival at the entrance.
+//   - A leaving entrance or relay stays until its origins have sent their last messages, as long as
+//     messages keep arriving, and for at most two minutes. An entrance also asks its relays, which
+//     ask the origins and confirm that the last message has arrived.
+//   - Messages wait for a route until there has been no progress for [Config.DeliverBy].
 //
-// Messages keep their type, sender and trace, because the route is encoded in the receiver's path. A node of
-// release 0.3 can't decode the probe. Such a node relays nothing, and gets its messages directly, without epochs.
+// Messages keep their type, sender and trace, because the route is encoded in the receiver's path
+// instead of in a wrapper. A node of release 0.3 can't decode probes. It is therefore never used as
+// a relay, and receives its messages directly, without epochs.
 package crossing
 
-// Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance), relay.go, links.go,
-// leave.go, ending.go (a relay whose entrance leaves), then follow.go (a change of the entrance).
+// Design
+//
+// Changing the route of a stream of messages could reorder them, because messages on the old route
+// may still arrive. Three types, one for each kind of node, work together to prevent that.
+//
+// On the origin, a channel sends to one Target. While its route is usable, Send passes messages
+// straight on. Otherwise it queues them, and the state machine in channel.advance closes the old
+// route with a probe, opens a new route with another probe, and empties the queue. On a relay, the
+// type relay forwards messages through a backlog for each entrance. On the entrance, a gate
+// compares each message's route epoch with a fence, and drops the message if one of a later epoch
+// has been delivered.
+//
+// Links owns a node's channels, fences and backlogs, and Links.mu guards those maps. channel.mu
+// guards a channel's current route, and is never held during a send. Only one call of advance is
+// scheduled or running for a channel at a time, so the fields that only advance uses need no lock.
+// fence.mu is held during a delivery, which makes checking the epoch and delivering atomic.
+//
+// Start reading with route.go, then channel.go and gate.go.

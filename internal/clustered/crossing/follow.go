@@ -8,8 +8,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// Follow keeps the order of messages when their entrance changes: messages to next wait for [Flushed]. While the messages
-// to former wait in that way, Follow returns false, and the caller keeps former: two entrances must not wait for each other.
+// Follow preserves the order of messages when a sender switches from the entrance former to the
+// entrance next. It holds back the messages to next until former has been flushed; sending and
+// flush are passed to [Flushed].
+//
+// If the messages to former are themselves being held back, Follow returns false, and the caller
+// must keep using former. Otherwise two entrances could wait for each other.
 func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush any) (changed bool) {
 	l, err := linksOf(sys)
 	if err != nil || next.Zone == l.State().Zone() || !l.mayDeliver(former) {
@@ -24,9 +28,10 @@ func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush
 	return true
 }
 
-// Flushed returns a latch that opens when an entrance has answered the request flush, or is down or removed, or after
-// two minutes. The request is sent once sending is 0, which is the number of calls that still send to the entrance.
-// Flushed doesn't block, and sends nothing on the caller's goroutine.
+// Flushed sends the request flush to entrance, behind all earlier messages. It returns a latch that
+// opens when the entrance answers, is downed or is removed, or after two minutes. sending counts
+// the caller's sends to the entrance that are in progress; the request waits until it is 0. Flushed
+// doesn't block, and sends nothing on the caller's goroutine.
 func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush any) *actor.Latch {
 	l, err := linksOf(sys)
 	over := &actor.Latch{}
@@ -54,8 +59,8 @@ func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush an
 	return over
 }
 
-// mayDeliver reports whether the node of a target can still pass on the messages that were sent to it. An unreachable
-// member can: it may come back.
+// mayDeliver reports whether t's node may still forward the messages that were sent to it. That is
+// true of any member that isn't Down, because even an unreachable member may recover.
 func (l *Links) mayDeliver(t Target) bool {
 	view, _ := l.State().InZone(t.Zone)
 	m, member := view.Member(t.Node)

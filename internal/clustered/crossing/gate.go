@@ -19,29 +19,35 @@ const maxReplyWait = time.Minute
 
 var errOvertaken = errors.New("the message has waited for a broken link between zones, and newer messages have taken another route")
 
-// fence has the newest epoch of one origin's messages to one path.
+// fence records, on an entrance, the newest route epoch of the messages from one sending node to
+// one actor path. Messages of older epochs are dropped, because they would arrive out of order.
 type fence struct {
-	mu     sync.Mutex                      // held during a delivery, so that a message of the next epoch can't overtake
-	epoch  uint64                          // of messages
-	probed uint64                          // of probes, which overtake nothing, and so fence nothing off
-	used   atomic.Int64                    // in Unix nanoseconds
-	via    atomic.Pointer[membership.Node] // the sender of the newest epoch's probes: the origin or a relay
+	mu    sync.Mutex // held during a delivery, so that a message of the next epoch can't overtake
+	epoch uint64     // highest route epoch of any delivered message
+	// probed is the highest route epoch of any probe. A probe reorders no messages, so it doesn't
+	// cause older epochs to be rejected.
+	probed uint64
+	used   atomic.Int64 // arrival time of the latest message, in Unix nanoseconds
+	// via is the node from which the newest route's probes arrive: either the original sender or a
+	// relay.
+	via atomic.Pointer[membership.Node]
 }
 
 // replies passes the replies to asks back along the route of their requests.
 type replies struct {
 	sys     *actor.System
 	pending atomic.Int64
-	passed  atomic.Uint64 // messages of other zones
+	passed  atomic.Uint64 // number of messages received from other zones
 }
 
-// note records that a message of another zone has arrived.
+// note records that a message from another zone has arrived for the flow that f belongs to.
 func (r *replies) note(f *fence) {
 	f.used.Store(r.sys.Clock().Now().UnixNano())
 	r.passed.Add(1)
 }
 
-// through returns a sender on this node that passes its reply on to from, if from is an ask.
+// through returns a local stand-in for the asker from, which forwards the reply to from. The reply
+// thus travels through this node. If from isn't an ask, through returns it unchanged.
 func (r *replies) through(from actor.PID) actor.PID {
 	if !asker.Is(from) {
 		return from
@@ -57,7 +63,7 @@ func (r *replies) through(from actor.PID) actor.PID {
 		defer r.pending.Add(-1)
 		if err != nil {
 			if cancelled.Load() || !r.sys.Clock().Now().Before(deadline) {
-				return // the asker has ended by itself
+				return // the ask has already been cancelled or has timed out
 			}
 			reply = actor.Failure{Err: err}
 		}
@@ -71,7 +77,8 @@ func (r *replies) through(from actor.PID) actor.PID {
 	return promise.PID()
 }
 
-// gate takes the messages of one epoch at an entrance.
+// gate is the ref on an entrance that receives the messages of one route epoch, and forwards them
+// to the target actor.
 type gate struct {
 	*replies
 	gateName
@@ -83,7 +90,8 @@ func (*gate) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
 func (g *gate) Explain(any) ref.Explanation { return ref.Explained(g.to, nil) }
 
-// Send passes a message on, unless a message of a later epoch has arrived.
+// Send forwards a message to the target actor, unless a message of a later route epoch has already
+// arrived. It answers probes itself.
 func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 	msg, from := e.Plain(), e.From
 	g.note(g.fence)

@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// activeFor is how long after its last message an origin is asked whether it knows of a departure.
+// activeFor is how long a node of another zone counts as an active sender after its last message. A
+// leaving node asks the active senders to confirm that they are finished.
 const activeFor = time.Minute
 
 // NoteContact records that another zone may know the members of this zone.
@@ -22,8 +23,9 @@ func (l *Links) NoteContact() { l.contacted.Store(true) }
 // isIsolated reports whether this node has had no contact with another zone.
 func (l *Links) isIsolated() bool { return !l.contacted.Load() && len(l.State().Zones()) == 0 }
 
-// AwaitNotice gives other zones the time to learn that this node is exiting. It returns earlier if all members confirm
-// that they have had no contact with another zone. A zone that makes contact later sees that this node leaves.
+// AwaitNotice waits for limit, so that other zones have time to learn that this node is exiting. It
+// returns earlier if all members confirm that they have had no contact with another zone; a zone
+// that makes contact later sees from the start that this node is leaving.
 func (l *Links) AwaitNotice(ctx context.Context, limit time.Duration) {
 	var over actor.Latch
 	defer l.System.Clock().AfterFunc(limit, func() { over.Open() }).Stop()
@@ -38,10 +40,11 @@ func (l *Links) AwaitNotice(ctx context.Context, limit time.Duration) {
 			})
 		}
 	}
-	_ = l.System.Wait(ctx, &over) // the end of the phase only shortens the wait
+	_ = l.System.Wait(ctx, &over) // if the shutdown phase times out, the wait is merely shorter
 }
 
-// ask sends this node's departure to another node.
+// ask notifies n that this node is leaving, and calls then with the answer, or with an error after
+// at most limit.
 func (l *Links) ask(n membership.Node, limit time.Duration, then func(any, error)) {
 	l.askAt(n, originPath, departure{l.Self}, limit, then)
 }
@@ -50,9 +53,13 @@ func (l *Links) askAt(n membership.Node, path string, m departure, limit time.Du
 	_ = refAt(l.System, n, path).TellFrom(m, l.System.Promise(limit, then).PID()) // a drop fails the promise
 }
 
-// Drain is a step of a task of [transit.AddStopTask] in [actor.PhaseClusterExiting]. It waits until the node has sent its queued messages and the
-// replies that it owes. If tellOrigins is set, it also waits until the nodes that send to this entrance or relay
-// confirm that they have sent their last message. Drain gives up when no data of those nodes arrives.
+// Drain waits, during shutdown, until this node has sent its queued messages and its outstanding
+// replies to other zones. If tellOrigins is set, it also waits until the nodes that use this node
+// as an entrance or relay confirm that they have sent their last message. It gives up when data
+// from those nodes stops arriving.
+//
+// Call it from a task that is registered with [transit.AddStopTask] for
+// [actor.PhaseClusterExiting].
 func (l *Links) Drain(tellOrigins bool) {
 	var senders []membership.Node
 	if tellOrigins {
@@ -84,7 +91,8 @@ func (l *Links) Drain(tellOrigins bool) {
 	})
 }
 
-// Flush waits for the queued messages for as long as they move over a slow link.
+// Flush waits until the queued messages for other zones are sent, and gives up if they stop making
+// progress.
 func (l *Links) Flush() {
 	if l.Queued.Load() == 0 || l.progress() == 0 {
 		return
@@ -95,7 +103,8 @@ func (l *Links) Flush() {
 	})
 }
 
-// activeOrigins returns the nodes that have sent to this entrance or relay within a time, except those of unreachable zones.
+// activeOrigins returns the nodes of other zones whose latest message to or through this node is
+// more recent than within. It omits nodes in unreachable zones.
 func (l *Links) activeOrigins(within time.Duration) (origins []membership.Node) {
 	since := l.System.Clock().Now().Add(-within).UnixNano()
 	l.mu.Lock()
@@ -109,7 +118,8 @@ func (l *Links) activeOrigins(within time.Duration) (origins []membership.Node) 
 	return slices.Compact(origins)
 }
 
-// relays returns the members of this zone through which origins currently reach this entrance.
+// relays returns the members of this zone that currently relay messages from other zones to this
+// node.
 func (l *Links) relays() (relays []membership.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -124,9 +134,10 @@ func (l *Links) relays() (relays []membership.Node) {
 	return slices.Compact(relays)
 }
 
-// announce asks an origin or a relay until it has sent its last message to this node, or over opens. Each answer counts
-// as progress. An origin that can't answer may still send through a relay, so that origin counts as finished only after
-// it has sent nothing for the time quiet.
+// announce repeatedly notifies n, a sender in another zone or a relay, that this node is leaving.
+// It opens done once n confirms that it has sent its last message, and stops repeating when over
+// opens. Each answer counts as progress. A sender that can't answer may still be sending through a
+// relay, so it counts as finished only after it has been silent for the duration quiet.
 func (l *Links) announce(n membership.Node, quiet time.Duration, over, done *actor.Latch) {
 	path := originPath
 	if _, isRelay := l.State().Member(n); isRelay {
@@ -141,10 +152,12 @@ func (l *Links) announce(n membership.Node, quiet time.Duration, over, done *act
 	})
 }
 
-// departures answers the nodes that leave.
+// departures handles the departure messages that leaving nodes send to this node.
 type departures struct{ *Links }
 
-// Deliver answers a departure.
+// Deliver answers a leaving node with a bool. For a node of another zone, the answer is whether
+// this node has finished sending to it. For a node of this zone, it is whether this node has had no
+// contact with other zones.
 func (d departures) Deliver(msg any, from actor.PID) error {
 	m, ok := msg.(departure)
 	if !ok {
@@ -158,7 +171,8 @@ func (d departures) Deliver(msg any, from actor.PID) error {
 	if member, known := zone.State.Member(m.Node); known && member.Status.IsUp() || d.queuesFor(m.Node) {
 		return from.TellFrom(false, actor.PID{})
 	}
-	forward.AfterReceipt(d.System, refAt(d.System, nodeOf(from), originPath), func() { // a reply could overtake the last messages
+	// An immediate reply could overtake the last messages.
+	forward.AfterReceipt(d.System, refAt(d.System, nodeOf(from), originPath), func() {
 		_ = from.TellFrom(true, actor.PID{}) // a drop is counted
 	})
 	return nil

@@ -14,49 +14,55 @@ import (
 )
 
 const (
-	// untestedFor is how long the cluster's heartbeats need, from the first message to a zone, to find its broken links.
+	// untestedFor is how long after the first message to a zone its links count as untested. The
+	// cluster's heartbeats need that long to detect broken links.
 	untestedFor = 10 * time.Second
-	// forgetAfter is how long the fence of an origin that isn't a member outlives its last message.
+	// forgetAfter is how long an entrance remembers the route epoch of a sender that is no longer a
+	// member, counted from the sender's last message.
 	forgetAfter = time.Hour
 )
 
-// Links is a node's part in the traffic between zones. It is safe for concurrent use.
+// Links holds a node's state for sending, relaying and receiving messages between zones. It is safe
+// for concurrent use.
 type Links struct {
 	origin
 	replies   replies
 	contacted atomic.Bool
 
 	mu       sync.Mutex
-	firstUse map[string]time.Time // by zone
+	firstUse map[string]time.Time // when this node first sent to each zone, by zone name
 	channels map[flow]*channel
 	fences   map[flow]*fence
-	backlogs map[membership.Node]*backlog // by entrance
+	backlogs map[membership.Node]*backlog // messages that this node is relaying to each entrance
 }
 
-// flow identifies the messages that share one sequence of epochs. A second channel for a flow would fence off the first.
+// flow identifies an ordered stream of messages by the remote node and the target actor's path. A
+// flow must have only one channel, because a second channel's newer route epochs would make the
+// entrance drop the first one's messages.
 type flow struct {
-	peer membership.Node // the entrance of a channel, or the origin of a fence
+	peer membership.Node // the remote node: the entrance or the original sender
 	path string
 }
 
-// Start starts the links of a node. Call it once, after [Register].
+// Start enables this node to exchange messages with other zones. Call it once, after [Register].
 func Start(cfg Config) (*Links, error) {
 	return actor.Extension(cfg.System, func(sys *actor.System) (*Links, error) {
 		l := &Links{firstUse: map[string]time.Time{}, channels: map[flow]*channel{}, fences: map[flow]*fence{}}
 		l.Config, l.replies.sys, l.backlogs = cfg, sys, map[membership.Node]*backlog{}
 		l.sizes = overload.NewAccount(windowMax)
 		departures := sys.NewRef(originPath, departures{l})
-		endings := sys.NewRef(backlogPath, endings{l})
+		drainResponder := sys.NewRef(backlogPath, drainResponder{l})
 		return l, errors.Join(
 			sys.Resolve(gateRoot, l.gateAt),
 			sys.Resolve(relayRoot, l.relayAt),
 			sys.Resolve(originPath, func(string) (actor.PID, bool) { return departures, true }),
-			sys.Resolve(backlogPath, func(string) (actor.PID, bool) { return endings, true }),
+			sys.Resolve(backlogPath, func(string) (actor.PID, bool) { return drainResponder, true }),
 		)
 	})
 }
 
-// Ref returns the ref through which a node of a cluster sends to a target.
+// Ref returns a ref for sending to t. If t is in another zone, the ref routes around broken links;
+// otherwise it is an ordinary ref.
 func Ref(sys *actor.System, t Target) actor.PID {
 	l, err := linksOf(sys)
 	if err != nil || t.Zone == l.State().Zone() {
@@ -88,7 +94,8 @@ func (l *Links) channelTo(t Target) *channel {
 	return c
 }
 
-// Uses reports whether this node has sent to the zone of another node. Any member of such a zone may reply.
+// Uses reports whether this node has sent messages to the zone that n belongs to. If so, n may send
+// replies to this node, like any member of that zone.
 func (l *Links) Uses(n membership.Node) bool {
 	zone, known := zoneOf(l.State(), n)
 	l.mu.Lock()
@@ -128,7 +135,7 @@ func (l *Links) relayAt(path string) (actor.PID, bool) {
 	}
 	name, _ := parseGate(gate) // parseRelay has checked the path
 	b := l.backlogFor(entrance)
-	b.ending.add(name.origin, l.State())
+	b.relayDrain.add(name.origin, l.State())
 	return ref.New(l.System, path, &relay{&l.replies, b, l.fenceOf(name), refAt(l.System, entrance, gate)}), true
 }
 
@@ -145,5 +152,5 @@ func (l *Links) backlogFor(entrance membership.Node) *backlog {
 	return l.backlogs[entrance]
 }
 
-// Close makes the messages that still wait for a route dead letters.
+// Close turns the messages that are still waiting for a route into dead letters.
 func (l *Links) Close() { l.closed.Store(true) }

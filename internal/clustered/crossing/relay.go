@@ -6,11 +6,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// relay passes messages on to a gate of another node in this zone.
+// relay is the ref that forwards messages from another zone to an entrance in this zone, when the
+// sender's direct link to the entrance is broken.
 type relay struct {
 	*replies
 	backlog *backlog
-	fence   *fence // only records that the origin uses this node
+	fence   *fence // used only to record when the sender last used this relay
 	to      actor.PID
 }
 
@@ -18,7 +19,8 @@ func (*relay) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
 func (r *relay) Explain(any) ref.Explanation { return ref.Explained(r.to, nil) }
 
-// Send doesn't wait: the origin's window is the back-pressure.
+// Send forwards a message to the entrance. It never makes the caller wait, because the sending
+// node's flow-control window already provides backpressure.
 func (r *relay) Send(e ref.Envelope) (*actor.Latch, error) {
 	r.note(r.fence)
 	if p, isProbe := e.Plain().(probe); isProbe && p.Type != "" {
@@ -29,12 +31,12 @@ func (r *relay) Send(e ref.Envelope) (*actor.Latch, error) {
 	return r.backlog.queue.Pass(relayed{ref.Envelope{Msg: e.Msg, From: r.through(e.From), MayBlock: true}, r.to}, false)
 }
 
-// backlog has the relayed messages that wait for room on the connection to one entrance. The window of each origin
-// keeps the backlog short.
+// backlog holds the relayed messages that wait for capacity on the connection to one entrance. It
+// stays short, because each sending node limits its unconfirmed bytes.
 type backlog struct {
 	*origin
-	queue  *forward.Queue[relayed]
-	ending ending
+	queue      *forward.Queue[relayed]
+	relayDrain relayDrain
 }
 
 type relayed struct {

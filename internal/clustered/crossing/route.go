@@ -8,35 +8,39 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Config describes the node.
+// Config describes the local node to [Start].
 type Config struct {
 	System *actor.System
 	Self   membership.Node
 	// State returns the node's current view.
 	State func() membership.View
-	// DeliverBy is how long messages wait for a route.
+	// DeliverBy is how long messages wait for a route without any progress before they become dead
+	// letters.
 	DeliverBy time.Duration
 }
 
-// Target is an actor on an entrance.
+// Target identifies the actor on an entrance node to which messages are sent.
 type Target struct {
 	Zone string
 	Node membership.Node
 	Path string
-	// Role is the role of the preferred relays, which know the types of the messages. It may be empty.
+	// Role is the role that relays should preferably have, because nodes with that role know the
+	// messages' types. It may be empty.
 	Role string
 }
 
-// route is a way to an entrance.
+// route specifies how messages reach an entrance: directly, or through a relay.
 type route struct {
-	// first is the node that gets the messages from the origin: the entrance or a relay.
+	// first is the route's first hop: either the entrance itself or a relay.
 	first membership.Node
-	// retrace says that replies return through first.
+	// retrace is set if replies must return through the route's first hop, instead of going
+	// straight to the asker.
 	retrace bool
 }
 
-// routesTo appends the routes that suit the state of the target's zone, the best first. untested says that a broken
-// link might not have been found yet.
+// routesTo appends the usable routes to t to routes, best first. These are routes through relays if
+// the link to t's node is broken and a relay is available, and otherwise the direct route. untested
+// indicates that the zone may have broken links that aren't detected yet.
 func routesTo(routes []route, t Target, zone membership.Zone, untested bool) []route {
 	if slices.Contains(zone.CutOff, t.Node) {
 		view := zone.View()
@@ -64,7 +68,7 @@ func (r route) works(zone membership.Zone) bool {
 	return member && !slices.Contains(zone.CutOff, r.first)
 }
 
-// zoneNamed returns another zone, which has no members if it isn't known.
+// zoneNamed returns the remote zone with the given name, or an empty zone if v doesn't know it.
 func zoneNamed(v membership.View, name string) membership.Zone {
 	for _, z := range v.Zones() {
 		if z.Name == name {
@@ -74,7 +78,7 @@ func zoneNamed(v membership.View, name string) membership.Zone {
 	return membership.Zone{Name: name}
 }
 
-// zoneOf returns the other zone that has a member.
+// zoneOf returns the remote zone of which n is a member, and reports whether there is one.
 func zoneOf(v membership.View, n membership.Node) (membership.Zone, bool) {
 	for _, z := range v.Zones() {
 		if _, member := z.State.Member(n); member {

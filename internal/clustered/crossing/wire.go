@@ -12,22 +12,33 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// The paths of this package. A node is written as its escaped address, a slash and its uid.
+// The actor paths that this package serves. Within a path, a node is written as its escaped
+// address, a slash and its UID.
 const (
-	gateRoot    = "/zone-gate/"    // then the origin, the epoch, whether replies retrace the route, and the target's path
-	relayRoot   = "/zone-relay/"   // then the entrance, and the path of its gate
-	originPath  = "/zone-origin/"  // takes a departure
-	backlogPath = "/zone-backlog/" // takes the departure of an entrance to which this node relays
+	// gateRoot is the prefix of the paths on an entrance. It is followed by the sending node, the
+	// route epoch, whether replies retrace the route, and the target's path.
+	gateRoot = "/zone-gate/"
+	// relayRoot is the prefix of the paths on a relay. It is followed by the entrance node and the
+	// path on that entrance.
+	relayRoot = "/zone-relay/"
+	// originPath is the path at which a node receives the departure messages of leaving nodes.
+	originPath = "/zone-origin/"
+	// backlogPath is the path at which a relay receives the departure messages of leaving
+	// entrances.
+	backlogPath = "/zone-backlog/"
 )
 
-// probe opens or closes a route, or ends a window. The gate answers it with true.
+// probe is a request that tests a new route, or confirms that the earlier messages on a route have
+// arrived. The entrance answers it with true.
 type probe struct {
-	// Type is the name of a message type that a relay must know.
+	// Type is the wire name of a message that waits to be sent, or empty. A relay that doesn't know
+	// this type fails the probe.
 	Type string
 }
 
-// departure says that a node is leaving. The answer is a bool: an origin or a relay says whether it has sent its last
-// message to the node, and a member of the node's zone says whether it has had no contact with another zone.
+// departure announces that Node is leaving. The answer is a bool. A sender in another zone, or a
+// relay, reports whether it has sent its last message to Node. A member of Node's own zone that is
+// asked at originPath reports whether it has had no contact with other zones.
 type departure struct{ Node membership.Node }
 
 // Register registers the messages of this package.
@@ -55,12 +66,13 @@ func (m *departure) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	return err
 }
 
-// gateName is what the path of a gate says.
+// gateName is the parsed form of the actor path at which an entrance receives messages from another
+// zone.
 type gateName struct {
 	origin  membership.Node
 	epoch   uint64
 	retrace bool
-	target  string // a path
+	target  string // path of the actor that the messages are for
 }
 
 func (g gateName) path() string {

@@ -13,23 +13,29 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// ending is what a relay knows about the last messages for one entrance. Each question of the leaving entrance advances it.
-type ending struct {
+// relayDrain tracks, on a relay, whether all messages for a leaving entrance have been passed on.
+// It is updated each time that the entrance polls the relay.
+type relayDrain struct {
 	mu      sync.Mutex
 	sources []*source
-	receipt *actor.Latch // opens when the entrance has the last message; nil: that message hasn't been sent
+	// receipt opens when the entrance has received the last relayed message. It is nil until that
+	// message has been sent.
+	receipt *actor.Latch
 }
 
-// source is an origin that has sent to an entrance through this relay.
+// source is a node of another zone that has sent messages to an entrance through this relay.
 type source struct {
 	node             membership.Node
 	asking, finished atomic.Bool
 	arrivals         backpressure.Progress
-	movedAt          time.Time // zero: the origin hasn't been asked yet
+	// movedAt is when data from the sending node was last seen to arrive. It is zero until the
+	// leaving entrance first polls the relay.
+	movedAt time.Time
 }
 
-// add records an origin, and forgets the origins that are no longer members.
-func (e *ending) add(origin membership.Node, view membership.View) {
+// add records that the node origin sends through this relay, and forgets the senders that are no
+// longer members.
+func (e *relayDrain) add(origin membership.Node, view membership.View) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if slices.ContainsFunc(e.sources, func(s *source) bool { return s.node == origin }) {
@@ -41,18 +47,19 @@ func (e *ending) add(origin membership.Node, view membership.View) {
 	}), &source{node: origin})
 }
 
-// endings answers the leaving entrances to which this node relays.
-type endings struct{ *Links }
+// drainResponder runs on a relay, and answers the departure messages of leaving entrances.
+type drainResponder struct{ *Links }
 
-// Deliver answers whether the entrance has all messages that pass through this node.
-func (e endings) Deliver(msg any, from actor.PID) error {
+// Deliver handles the departure message of a leaving entrance. It replies true once the entrance
+// has received every message that this node relays to it.
+func (e drainResponder) Deliver(msg any, from actor.PID) error {
 	m, ok := msg.(departure)
 	if !ok {
 		e.System.Drop(actor.PID{}, msg, from, actor.DropRefused)
 		return errors.New("only a departure can be sent to " + backlogPath)
 	}
 	b := e.backlogFor(m.Node)
-	sending := e.sendingSources(&b.ending)
+	sending := e.sendingSources(&b.relayDrain)
 	for _, s := range sending {
 		if !s.asking.Swap(true) {
 			e.askAt(s.node, originPath, m, transit.Max, func(finished any, _ error) {
@@ -64,8 +71,10 @@ func (e endings) Deliver(msg any, from actor.PID) error {
 	return from.TellFrom(len(sending) == 0 && b.hasArrived(m.Node), actor.PID{})
 }
 
-// sendingSources returns the origins that haven't confirmed their last message, except those that were silent for DeliverBy.
-func (l *Links) sendingSources(e *ending) (sending []*source) {
+// sendingSources returns the nodes that may still send through this relay, because they haven't
+// confirmed that they are finished. It omits nodes that are gone, are in an unreachable zone, or
+// have been silent for DeliverBy.
+func (l *Links) sendingSources(e *relayDrain) (sending []*source) {
 	now := l.System.Clock().Now()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -83,10 +92,10 @@ func (l *Links) sendingSources(e *ending) (sending []*source) {
 // hasArrived reports whether the entrance has read the whole backlog. Call it only after the last message was added.
 func (b *backlog) hasArrived(entrance membership.Node) bool {
 	empty := b.queue.Len() == 0
-	b.ending.mu.Lock()
-	defer b.ending.mu.Unlock()
-	if empty && b.ending.receipt == nil {
-		b.ending.receipt = actor.Receipt(refAt(b.System, entrance, originPath))
+	b.relayDrain.mu.Lock()
+	defer b.relayDrain.mu.Unlock()
+	if empty && b.relayDrain.receipt == nil {
+		b.relayDrain.receipt = actor.Receipt(refAt(b.System, entrance, originPath))
 	}
-	return empty && b.ending.receipt.IsOpen()
+	return empty && b.relayDrain.receipt.IsOpen()
 }
