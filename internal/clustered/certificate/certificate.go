@@ -12,28 +12,29 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// Expiry is when the first certificate of a component expires.
+// Expiry is the earliest expiry time among the TLS certificates of one component.
 type Expiry struct {
 	Component string
 	At        time.Time
 }
 
-// source has the certificates of one component.
+// source tracks the expiry of one component's TLS certificates.
 type source struct {
 	component string
 	config    *tls.Config
-	fixed     time.Time // the expiry of config.Certificates; zero: none
+	fixed     time.Time // earliest expiry in config.Certificates; zero if none
 
 	mu      sync.Mutex
 	loading bool
-	loaded  time.Time // when the functions of config were last called
-	dynamic time.Time // the expiry of what those functions returned
+	loaded  time.Time // when the TLS config's callbacks were last called
+	dynamic time.Time // earliest expiry of the certificates from TLS callbacks
 }
 
-// reloadAfter is how long the results of a config's functions are reused.
+// reloadAfter is how long the certificates that a tls.Config's callbacks return are cached.
 const reloadAfter = time.Second
 
-// Watch adds the certificates of a component, unless config is nil or the component is watched already.
+// Watch registers the certificates in config under the name component, so that [Expiries] reports
+// them. It does nothing if config is nil or the component is already registered.
 func Watch(sys *actor.System, component string, config *tls.Config) {
 	if config == nil {
 		return
@@ -47,25 +48,28 @@ func Watch(sys *actor.System, component string, config *tls.Config) {
 	}
 }
 
-// WatchTransport is [Watch] for a transport with TLS.
+// WatchTransport registers the certificate of t with [Watch], if t is a TCP transport that uses
+// TLS.
 func WatchTransport(sys *actor.System, component string, t transport.Transport) {
 	if tcp, ok := t.(*transport.TCP); ok && tcp != nil && tcp.TLS != nil {
 		Watch(sys, component, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return tcp.TLS.Certificate() }})
 	}
 }
 
-// WatchStore is [Watch] for a store that has the method ClientTLS.
+// WatchStore registers the client certificates of store with [Watch], if store has a ClientTLS
+// method.
 func WatchStore[S any](sys *actor.System, component string, store S) {
 	if s, ok := any(store).(interface{ ClientTLS() *tls.Config }); ok {
 		Watch(sys, component, s.ClientTLS())
 	}
 }
 
-// Forget removes a component that has stopped.
+// Forget stops watching the certificates of a component. Call it when the component stops.
 func Forget(sys *actor.System, component string) { started.Remove[*source](sys, component) }
 
-// Expiries returns the components that have a certificate, sorted by name. It doesn't block: the functions
-// of a config run in the background, so a later call sees their results.
+// Expiries returns the earliest certificate expiry of each watched component, sorted by component
+// name. It doesn't block: callbacks such as tls.Config.GetCertificate run in the background, and a
+// later call reports their results.
 func Expiries(sys *actor.System) (all []Expiry) {
 	for _, s := range started.All[*source](sys) {
 		if at := s.expiry(sys); !at.IsZero() {
@@ -90,8 +94,9 @@ func (s *source) expiry(sys *actor.System) time.Time {
 	return at
 }
 
-// load calls the functions of the config as a handshake without a server name does. A function may refuse
-// such a handshake, or panic; the previous result then stays in force.
+// load refreshes s.dynamic by calling the TLS config's certificate callbacks, as a handshake
+// without a server name would. If the callbacks return no certificate or panic, the previous value
+// is kept.
 func (s *source) load() {
 	var at time.Time
 	callback.Isolate(func() { at = expiryOfFunctions(s.config) })
@@ -123,7 +128,8 @@ func expiryOfFunctions(c *tls.Config) (at time.Time) {
 	return at
 }
 
-// expiryOfAll returns the first expiry in the chains, or the zero time.
+// expiryOfAll returns the earliest expiry of any certificate in chains, or the zero time if there
+// is none.
 func expiryOfAll(chains []tls.Certificate) (at time.Time) {
 	for _, chain := range chains {
 		for _, der := range chain.Certificate {
@@ -135,7 +141,7 @@ func expiryOfAll(chains []tls.Certificate) (at time.Time) {
 	return at
 }
 
-// earliest ignores zero times.
+// earliest returns the earlier of a and b. If one of them is zero, it returns the other.
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

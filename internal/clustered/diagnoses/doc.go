@@ -1,3 +1,3 @@
-// Package diagnoses asks the stores of a node for the dangerous settings of their databases, logs each new one, and keeps the
-// current ones for the doctor.
+// Package diagnoses periodically asks a node's stores whether their databases have dangerous
+// settings. It logs each new finding, and keeps the current findings for the doctor.
 package diagnoses

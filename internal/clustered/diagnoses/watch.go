@@ -14,23 +14,26 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// The doctor's rules for diagnoses with and without LosesData.
+// The names of the doctor's rules for database settings. RuleLosesData covers settings that can
+// lose data, and RuleSettings covers all others.
 const (
 	RuleLosesData = "store-loses-data"
 	RuleSettings  = "store-settings"
 )
 
 const (
-	// interval is the pause between two calls of a store, and timeout the limit of a call.
+	// interval is the pause between two calls of a store's Diagnose method, and timeout limits each
+	// call.
 	interval, timeout = time.Minute, 30 * time.Second
-	// maxDiagnoses limits the diagnoses of a store, and maxText the characters of a problem and of its advice.
+	// maxDiagnoses limits the number of findings kept for one store. maxText limits the length of a
+	// finding's problem and of its advice, in characters.
 	maxDiagnoses, maxText = 32, 1000
 )
 
-// Finding is a diagnosis in the doctor's terms.
+// Finding is a problem with a database's settings, in the form in which the doctor reports it.
 type Finding struct{ Rule, Code, Problem, Advice string }
 
-// watcher follows one store.
+// watcher periodically checks the database settings of one store, and holds the latest findings.
 type watcher struct {
 	sys      *actor.System
 	name     string
@@ -39,8 +42,9 @@ type watcher struct {
 	latest   atomic.Pointer[[]Finding]
 }
 
-// Watch asks a store now and then once a minute, in the background, until ctx ends. name describes the store to operators, and
-// differs for each store of a system. Findings of the accepted rules aren't logged.
+// Watch checks the settings of store in the background, immediately and then once a minute, until
+// ctx is done. name identifies the store to operators, and must be unique within sys. Findings
+// whose rule is listed in accepted aren't logged.
 func Watch(ctx context.Context, sys *actor.System, name string, store persistence.Diagnoser, accepted []string) error {
 	w := &watcher{sys: sys, name: name, store: store, accepted: accepted}
 	w.latest.Store(new([]Finding))
@@ -59,7 +63,8 @@ func Latest(sys *actor.System) (all []Finding) {
 	return all
 }
 
-// run keeps the findings after a failed call, because an outage corrects no setting.
+// run polls the store until ctx is done. If a call fails, the previous findings are kept, because
+// an outage doesn't mean that the settings were fixed.
 func (w *watcher) run(ctx context.Context) {
 	for failing := false; ; {
 		found, err := w.ask(ctx)

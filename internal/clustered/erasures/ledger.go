@@ -17,22 +17,24 @@ import (
 )
 
 const (
-	// storeTimeout limits an append with its retries, and each other call of a store.
+	// storeTimeout limits each operation on a store. For an append, it includes the retries.
 	storeTimeout = 10 * time.Second
 	// maxRecords is how many records one append or one sweep handles.
 	maxRecords = 1000
 )
 
-// Kind describes the entities whose persistence ids are Name, "/" and their id.
+// Kind describes one entity type and its stores. The type's persistence ids have the form Name +
+// "/" + entity id.
 type Kind struct {
 	Name      string
 	Journal   persistence.Journal
-	Snapshots persistence.SnapshotStore // may be nil
+	Snapshots persistence.SnapshotStore // the entities' snapshot store; nil if they have none
 	// Removed returns the tombstones of the cluster's former members.
 	Removed func() []membership.Tombstone
 }
 
-// record says that the events and snapshots of a persistence id are to be deleted up to a sequence number.
+// record is one postponed erasure: the events and snapshots of the persistence id are to be deleted
+// up to the sequence number to.
 type record struct {
 	id string
 	to uint64
@@ -45,34 +47,44 @@ func decodeRecord(payload []byte) (record, error) {
 	return record{r.String(), r.Uvarint()}, r.Err()
 }
 
-// batch is the records of one append.
+// batch collects the erasure records that are written in one append, and holds the result of that
+// append.
 type batch struct {
 	events []persistence.Event
 	done   actor.Latch
 	err    error
 }
 
-// Ledger has the postponed erasures of one kind of entities. It is safe for concurrent use.
+// Ledger stores the postponed erasures of one entity type, and sees to their completion. It is safe
+// for concurrent use.
 type Ledger struct {
 	kind Kind
 	ref  func(id string) actor.PID
 	sys  *actor.System
 	gate *retention.Gate
-	id   string // of the records
+	id   string // persistence id under which the erasures are recorded
 
-	mu      sync.Mutex
-	batches []*batch // wait for their append; at most one record for each entity that is erasing or recovering
+	mu sync.Mutex
+	// batches holds the records that wait to be appended. There is at most one record for each
+	// entity that is erasing or recovering.
+	batches []*batch
 	writing bool
-	owed    map[string]uint64 // found by the last sweep
-	timer   actor.Timer       // of the next sweep
+	// owed holds the incomplete erasures that the last sweep found: for each persistence id, the
+	// sequence number up to which to delete.
+	owed  map[string]uint64
+	timer actor.Timer // starts the next check for incomplete erasures
 
-	cursor, deletedTo uint64 // the last record that was swept, and the last that is known to be deleted; only sweeps use them
+	// cursor is the sequence number of the last erasure record that the current pass has checked,
+	// and deletedTo that of the last record known to be deleted. Only sweeps use them, so they need
+	// no lock.
+	cursor, deletedTo uint64
 
-	empty   bool                   // the last sweep has found no record
-	removed []membership.Tombstone // before the last sweep
+	empty   bool                   // the last check found no postponed erasures
+	removed []membership.Tombstone // the cluster's removed members, as of the last sweep
 }
 
-// Open makes a system record the postponed erasures of a kind. Call it before the entities can start. It doesn't block.
+// Open creates the ledger in which sys records the postponed erasures of one entity type. Call it
+// before the entities can start. It doesn't block.
 func Open(sys *actor.System, kind Kind) (*Ledger, error) {
 	gate, err := retention.Of(sys)
 	if err != nil {
@@ -83,7 +95,8 @@ func Open(sys *actor.System, kind Kind) (*Ledger, error) {
 	return l, nil
 }
 
-// Record implements retention.Ledger. Concurrent calls share an append.
+// Record durably notes that the data of the persistence id must be erased up to the sequence number
+// to. Concurrent calls share one append. It implements retention.Ledger.
 func (l *Ledger) Record(ctx context.Context, id string, to uint64) error {
 	l.mu.Lock()
 	if n := len(l.batches); n == 0 || len(l.batches[n-1].events) == maxRecords {
@@ -124,7 +137,8 @@ func (l *Ledger) write() {
 	}
 }
 
-// append appends events after those of all nodes. A conflict means that another node has made progress.
+// append adds events to the end of the ledger. All nodes write to the same persistence id, so it
+// retries after a conflict, which means that another node has appended first.
 func (l *Ledger) append(ctx context.Context, events []persistence.Event) error {
 	for {
 		highest, err := l.kind.Journal.HighestSeq(ctx, l.id)
@@ -140,7 +154,8 @@ func (l *Ledger) append(ctx context.Context, events []persistence.Event) error {
 	}
 }
 
-// call runs f, which calls a store, with a time limit. A store may be user code, so a panic is an error.
+// call runs the store operation f with the timeout storeTimeout. It converts a panic into an error,
+// because the store may be user code.
 func (l *Ledger) call(f func(context.Context) error) (err error) {
 	ctx := ending.New()
 	defer l.sys.Clock().AfterFunc(storeTimeout, func() { ctx.End(actor.ErrTimeout) }).Stop()
@@ -149,7 +164,8 @@ func (l *Ledger) call(f func(context.Context) error) (err error) {
 	return f(ctx)
 }
 
-// Owed implements retention.Ledger.
+// Owed returns the sequence number up to which the data of the persistence id still has to be
+// erased, according to the last sweep, or 0. It implements retention.Ledger.
 func (l *Ledger) Owed(id string) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,13 +12,15 @@ import (
 )
 
 const (
-	// sweepPause is the time between two passes over the records.
+	// sweepPause is the time between two passes over the records of postponed erasures.
 	sweepPause = 30 * time.Second
-	// pagePause precedes the first page of a node's first pass, and the further pages while a reader holds deletions back.
+	// pagePause is the delay before a node first checks the erasure records. It is also the delay
+	// between pages of records while a reader is blocking deletions.
 	pagePause = 7 * time.Second
 )
 
-// Start sweeps the records until the system stops. ref returns the entity with an id.
+// Start begins to check periodically for incomplete erasures, until the system stops. ref must
+// return the ref of the entity with the given id.
 func (l *Ledger) Start(ref func(id string) actor.PID) {
 	l.ref = ref
 	l.schedule(pagePause)
@@ -39,10 +41,11 @@ func (l *Ledger) schedule(after time.Duration) {
 	})
 }
 
-// run sweeps one page, and schedules the next sweep.
+// run checks one page of erasure records, and schedules its own next call.
 func (l *Ledger) run() {
 	removed := l.kind.Removed()
-	if l.empty && !l.gate.HasReaders() && slices.Equal(removed, l.removed) { // a later record is the task of its node, until that ends
+	// The node that adds a record completes that erasure, unless it is removed.
+	if l.empty && !l.gate.HasReaders() && slices.Equal(removed, l.removed) {
 		l.schedule(sweepPause)
 		return
 	}
@@ -62,7 +65,8 @@ func (l *Ledger) run() {
 	}
 }
 
-// sweep checks the next page of records, starts the entities that owe an erasure, and deletes the leading records that are done.
+// sweep checks the next page of erasure records, and starts the entities whose erasure is
+// incomplete. It then deletes the completed records at the front of the ledger.
 func (l *Ledger) sweep() error {
 	page, more, err := l.page()
 	if err != nil {
@@ -124,7 +128,8 @@ func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
 	return page, more, err
 }
 
-// isOwed reports whether data is left before the deletion that a record names.
+// isOwed reports whether the erasure r is incomplete, meaning that events or snapshots up to r.to
+// still exist.
 func (l *Ledger) isOwed(r record) (left bool, err error) {
 	var follows bool
 	err = l.call(func(ctx context.Context) error {
@@ -154,7 +159,8 @@ func (l *Ledger) isOwed(r record) (left bool, err error) {
 	return left, err
 }
 
-// wake starts the entities with the persistence ids, and waits for their recoveries. The next pass repeats a start that fails.
+// wake starts the entities with the given persistence ids, so that they resume their erasures, and
+// waits for them to recover. If an entity fails to start, the next pass tries again.
 func (l *Ledger) wake(ids []string) {
 	answered := make([]actor.Latch, len(ids))
 	for i, id := range ids {

@@ -14,29 +14,35 @@ import (
 )
 
 const (
-	// minFrame is less than the shortest frame of any message.
+	// minFrame is a lower bound on the size of a message's network frame, in bytes.
 	minFrame = 8
-	// maxCompression limits the credit for compression, because a held message takes its full size in memory.
+	// maxCompression is the highest compression ratio that is assumed when a held-back message is
+	// measured. It is capped because the message is uncompressed in memory.
 	maxCompression = 16
-	// messageOverhead is about the memory that a held message takes besides its contents, in bytes.
+	// messageOverhead estimates the bytes of memory that a held-back message uses in addition to
+	// its content.
 	messageOverhead = 200
 )
 
-// Allowance is the room for the held messages of one peer. Without holding, those messages would wait in the connection, so
-// the allowance has the connection's bounds and measures a message as the connection does. Held messages then take no room
-// from the messages for healthy hosts. An allowance is safe for concurrent use.
+// Allowance limits the messages that are held back for one suspected peer. Those messages would
+// otherwise wait in the connection's buffers, so the allowance uses the connection's limits and
+// measures messages as the connection does. Held-back messages thus don't use up the capacity for
+// messages to healthy hosts. An Allowance is safe for concurrent use.
 type Allowance struct {
 	sys        *actor.System
 	connection *remote.Config
 
-	ordinary, asks, large atomic.Int64 // bytes; asks are those beyond the bound of ordinary
-	memory                atomic.Int64 // bytes that all those messages take on the heap
+	// ordinary, asks and large are the bytes in use from three budgets: one for normal messages, a
+	// reserve for asks that don't fit into the first, and one for messages larger than a frame.
+	ordinary, asks, large atomic.Int64
+	memory                atomic.Int64 // estimated heap bytes of all held-back messages
 
 	mu      sync.Mutex
 	senders backpressure.Waiters
 }
 
-// Timeout returns how long a sender waits for a peer that takes no messages; nil: not at all.
+// Timeout returns a function that starts the timer which limits a blocked sender's wait to
+// connection.BackpressureTimeout. It returns nil if senders must not wait at all.
 func Timeout(sys *actor.System, connection *remote.Config) backpressure.After {
 	if connection.BackpressureTimeout <= 0 {
 		return nil
@@ -44,15 +50,16 @@ func Timeout(sys *actor.System, connection *remote.Config) backpressure.After {
 	return func(f func()) actor.Timer { return sys.Clock().AfterFunc(connection.BackpressureTimeout, f) }
 }
 
-// Wait returns the latch for a patient sender whose message doesn't fit. Like a full connection, the allowance makes senders
-// wait only once until there is room again; it returns nil afterwards.
+// Wait returns a latch on which a sender that may block can wait when its message doesn't fit. As
+// with a full connection, once a wait has timed out, Wait returns nil until capacity is freed.
 func (a *Allowance) Wait() *actor.Latch {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.senders.Wait(&a.mu, Timeout(a.sys, a.connection))
 }
 
-// wake ends the waits, because there is room. The caller may hold the locks that the senders need.
+// wake releases the waiting senders after capacity was freed. It does so asynchronously, because
+// the caller may hold locks that the senders need.
 func (a *Allowance) wake() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -61,20 +68,21 @@ func (a *Allowance) wake() {
 	}
 }
 
-// Portion is the room of one message. The zero value has none.
+// Portion is the capacity that one message has reserved in an [Allowance]. The zero value reserves
+// nothing.
 type Portion struct {
 	owner *Allowance
 	of    *atomic.Int64
 	size
 }
 
-// size is what a held message takes, in bytes.
+// size is the size of a held-back message in bytes, on the network and in memory.
 type size struct {
-	frame  int64 // at most the size of the message's frame
+	frame  int64 // lower bound on the message's size on the network
 	memory int64
 }
 
-// Release frees the room. Further calls do nothing.
+// Release returns the reserved capacity to its [Allowance]. Further calls do nothing.
 func (p *Portion) Release() {
 	if p.of != nil {
 		p.of.Add(-p.frame)
@@ -84,10 +92,11 @@ func (p *Portion) Release() {
 	}
 }
 
-// Take makes room for a message, and reports whether the message fits. address is the size of what names the receiver.
+// Take reserves capacity for msg, and reports whether msg fits. address is the number of bytes that
+// identify the receiver.
 func (a *Allowance) Take(msg any, from actor.PID, address int) (_ Portion, fits bool) {
 	c := a.connection
-	buffered := 2 * int64(c.BufferMax) // a connection has a full buffer, and writes the previous one
+	buffered := 2 * int64(c.BufferMax) // a connection can fill one buffer while it writes another
 	if a.memory.Load() > buffered && access.System(a.sys).Account.IsExhausted() {
 		return Portion{}, false
 	}
@@ -114,7 +123,7 @@ func (a *Allowance) take(used *atomic.Int64, s size, most int64) (_ Portion, fit
 	return Portion{a, used, s}, true
 }
 
-// sizeOf measures a message by encoding the message.
+// sizeOf measures msg by encoding it. known is false if msg can't be encoded.
 func (a *Allowance) sizeOf(msg any, address int) (_ size, known bool) {
 	plain, _ := wire.Split(msg)
 	body, err := a.sys.Registry().Append(a.sys.Scope(), nil, plain)

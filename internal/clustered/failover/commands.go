@@ -7,20 +7,25 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Commands says what this node does about the repeated commands of one type of entities.
+// Commands specifies whether this node may resend the commands of one entity type after a host
+// fails, and whether its own entities detect duplicates.
 type Commands struct {
-	// Deduplicated says that the entities on this node recognise a command that comes again.
+	// Deduplicated reports whether the entities on this node recognise a command that they receive
+	// twice.
 	Deduplicated bool
-	// HasID reports whether a message is a command with an id. With nil, this node repeats no commands.
+	// HasID reports whether msg is a command with an id for deduplication. If HasID is nil, this
+	// node never resends commands.
 	HasID func(msg any) bool
 }
 
-// SetCommands records the Commands of a type. Call it before the type's sharding starts.
+// SetCommands registers c for the entity type named kind. Call it before that type's sharding
+// starts.
 func SetCommands(sys *actor.System, kind string, c Commands) {
-	_ = started.Put(sys, kind, c) // it fails only if the system has ended
+	_ = started.Put(sys, kind, c) // fails only if the actor system has stopped
 }
 
-// CommandsOf returns the Commands of a type, or the zero value.
+// CommandsOf returns the value that [SetCommands] has registered for the entity type named kind, or
+// the zero value.
 func CommandsOf(sys *actor.System, kind string) Commands {
 	all, err := started.On[Commands](sys)
 	if err != nil {
@@ -30,17 +35,18 @@ func CommandsOf(sys *actor.System, kind string) Commands {
 	return c
 }
 
-// Kind says why a request is safe to repeat.
+// Kind classifies a request by whether, and why, it is safe to send twice.
 type Kind uint8
 
 // The kinds of requests.
 const (
 	Unsafe  Kind = iota
 	Read         // the request is read-only
-	Command      // the request has an id
+	Command      // the request has an id by which duplicates are detected
 )
 
-// KindOf returns the kind of a request, which may carry a trace.
+// KindOf determines whether the request msg is safe to send twice. msg may be wrapped with a trace
+// context.
 func (c *Commands) KindOf(msg any) Kind {
 	switch {
 	case actor.TraitsOf(msg).ReadOnly:
@@ -51,7 +57,8 @@ func (c *Commands) KindOf(msg any) Kind {
 	return Unsafe
 }
 
-// hasID calls code of the program. If that panics, the entity will report the panic.
+// hasID calls c.HasID, which runs application code. It treats a panic as false, and leaves it to
+// the entity to report the panic.
 func (c *Commands) hasID(msg any) bool {
 	defer contain.Panic(func(*actor.PanicError) {})
 	plain, _ := wire.Split(msg)

@@ -5,9 +5,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Copy returns the message to hold in place of msg, which may carry a trace. A connection encodes a message at once, so a
-// sender may have come to reuse the message's slices and maps. A message that isn't encodable mustn't be held: its size is unknown,
-// and the connection refuses the message with the cause. Copy calls code of the program, and resolves refs.
+// Copy returns a deep copy of msg to hold back in its place, with any trace context preserved. The
+// copy is needed because a connection encodes messages at once, so senders may rely on being able
+// to reuse a message's slices and maps.
+//
+// If encodable is false, the caller must not hold the message back: its size is unknown, and the
+// connection will refuse it with the proper error. Copy runs the application's codecs, and resolves
+// refs.
 func Copy(sys *actor.System, msg any) (copied any, encodable bool) {
 	plain, carried := wire.Split(msg)
 	body, err := sys.Registry().Append(sys.Scope(), nil, plain)

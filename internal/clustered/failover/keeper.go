@@ -13,19 +13,23 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
-// maxKept is how many asks a component keeps. Further asks are sent once. The askers have the requests in memory anyway, so
-// the number bounds the bytes that keeping adds.
+// maxKept limits the asks that one region or singleton proxy remembers for resending. Further asks
+// are sent only once. No limit on bytes is needed, because the askers keep the requests in memory
+// anyway.
 const maxKept = 100_000
 
-// Keeper has the unanswered requests that went to one shard or singleton, in their order. T is the component's form of a
-// message. The zero value is empty, and is safe for concurrent use. A keeper calls nothing that sends while it holds its lock.
+// Keeper remembers the unanswered requests to one shard or singleton, in the order of sending, so
+// that they can be resent if the host fails. T is the caller's representation of a message. The
+// zero value is an empty Keeper. It is safe for concurrent use, and never sends a message while it
+// holds its lock.
 type Keeper[T any] struct {
 	mu          sync.Mutex
 	first, last *Kept[T]
 	failed      int
 }
 
-// Kept is one attempt of a request.
+// Kept is one attempt to send a request, which a [Keeper] remembers in case the request must be
+// resent.
 type Kept[T any] struct {
 	Message T
 	Kind    Kind
@@ -36,15 +40,17 @@ type Kept[T any] struct {
 	peer    *Peer
 	sentAt  time.Time
 
-	// The lock of the keeper guards the rest.
+	// previous and next link the keeper's list of requests. Keeper.mu guards them and the fields
+	// below.
 	previous, next *Kept[T]
 	listed         bool
-	failed         bool // the attempt has ended, and the request is due
-	refused        bool // that attempt has had no effect
+	failed         bool // the attempt has failed, and the request must be resent
+	refused        bool // the failed attempt certainly had no effect
 }
 
-// Keep begins an attempt to send a request to a peer. The caller sends the request from [Kept.Sender], and then calls
-// [Kept.Sent]. Keep returns nil if the sender isn't an ask of this node, or too many asks are kept.
+// Keep remembers the request m, which the caller is about to send to the peer to. The caller must
+// use [Kept.Sender] as the sender, and then call [Kept.Sent]. Keep returns nil if ask isn't an ask
+// from this node, or if too many asks are kept already.
 func (k *Keeper[T]) Keep(m T, kind Kind, ask actor.PID, to *Peer) *Kept[T] {
 	ps := to.peers
 	if _, isAsk := actor.AskDeadline(ask); !isAsk || ps.kept.Load() >= maxKept {
@@ -60,10 +66,11 @@ func (k *Keeper[T]) Keep(m T, kind Kind, ask actor.PID, to *Peer) *Kept[T] {
 	return r
 }
 
-// Sender returns the ref that stands in for the ask.
+// Sender returns the ref to use as the request's sender in this attempt, in place of the asker.
 func (r *Kept[T]) Sender() actor.PID { return r.attempt.Sender() }
 
-// Sent takes the results of the send, and returns those for the sender, who mustn't see an error that a repetition may cure.
+// Sent filters the results of sending the request, and returns the results to report to the
+// original sender. It suppresses err if the request is going to be resent.
 func (r *Kept[T]) Sent(retry *actor.Latch, err error) (*actor.Latch, error) {
 	if err == nil {
 		return nil, nil
@@ -71,7 +78,7 @@ func (r *Kept[T]) Sent(retry *actor.Latch, err error) (*actor.Latch, error) {
 	r.keeper.mu.Lock()
 	defer r.keeper.mu.Unlock()
 	switch {
-	case retry != nil: // the sender still has the request
+	case retry != nil: // the sender will retry the send itself
 		r.attempt.Close()
 		r.keeper.remove(r)
 	case r.failed:
@@ -87,7 +94,8 @@ func (r *Kept[T]) askEnded() {
 	r.attempt.FollowAsk()
 }
 
-// repeatsAfter takes the failure of the attempt, and reports whether the request is due now.
+// repeatsAfter is called when the attempt fails, and reports whether the request will be resent
+// instead of failing the ask. lost indicates that the receiver's node is gone or unreachable.
 func (r *Kept[T]) repeatsAfter(failure error, lost bool) bool {
 	hostFailed := lost || r.peer.doubts(r.sentAt) && mayComeFromFailover(failure)
 	if !hostFailed || !r.isSafe() {
@@ -120,8 +128,9 @@ func (r *Kept[T]) survivesLoss() bool {
 	return !again
 }
 
-// mayComeFromFailover reports whether a host that loses its entities or its singleton answers with such an error. A
-// repetition would only prolong an overload, and repeat a panic.
+// mayComeFromFailover reports whether failure is an error that a host may return while it loses its
+// entities or its singleton. Overload errors and panics are excluded, because resending would only
+// prolong the overload or repeat the panic.
 func mayComeFromFailover(failure error) bool {
 	is := func(target error) bool { return errors.Is(failure, target) }
 	_, panicked := errors.AsType[*actor.PanicError](failure)
@@ -131,14 +140,16 @@ func mayComeFromFailover(failure error) bool {
 	return errclass.Of(failure).Temporary() || slices.ContainsFunc([]error{lease.ErrLost, actor.ErrCancelled, actor.ErrMoved}, is)
 }
 
-// isSafe reports whether the host of the attempt has left a trace by which its successor recognises the request.
+// isSafe reports whether the request can be resent without taking effect twice: either it is
+// read-only, or its host records command ids, so that the next host can detect the duplicate.
 func (r *Kept[T]) isSafe() bool {
 	return r.Kind == Read || r.peer.peers.Deduplicates(r.peer) == Yes
 }
 
 func (r *Kept[T]) isDoubted() bool { return r.peer.doubts(r.sentAt) && r.isSafe() }
 
-// IsWaiting reports whether some request is due, or would be due if its receiver had been replaced.
+// IsWaiting reports whether any request has to be resent, either now or as soon as its shard or
+// singleton moves to another host.
 func (k *Keeper[T]) IsWaiting() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -150,9 +161,11 @@ func (k *Keeper[T]) IsWaiting() bool {
 	return false
 }
 
-// TakeDue removes the requests that the caller has to send again, and returns them in their order: those that have failed
-// and, if their receiver has been replaced, those that its former host may have lost. Late answers to them are dead letters.
-// A request that has now lost its second host isn't returned, and its ask fails.
+// TakeDue removes and returns the requests that the caller must resend, in their original order.
+// These are the requests whose attempt has failed and, if replaced is true because the receiver has
+// a new host, the requests that the previous host may have lost. Late answers to the old attempts
+// become dead letters. A request that has now been lost by two hosts isn't returned, and its ask
+// fails.
 func (k *Keeper[T]) TakeDue(replaced bool) []*Kept[T] {
 	// repeatsAfter has already judged the attempts that have failed.
 	return slices.DeleteFunc(k.removeDue(replaced), func(r *Kept[T]) bool { return !r.failed && !r.survivesLoss() })
@@ -171,6 +184,8 @@ func (k *Keeper[T]) removeDue(replaced bool) (due []*Kept[T]) {
 	}
 	for _, r := range due {
 		k.remove(r)
+		// This attempt may have had an effect, so no later failure of the ask may count as "not
+		// done".
 		if !r.refused {
 			r.peer.peers.handle.Asks.SetRepeated(r.ask)
 		}
@@ -191,7 +206,7 @@ func (k *Keeper[T]) add(r *Kept[T]) {
 	r.peer.peers.kept.Add(1)
 }
 
-// remove does nothing if the request has been removed before. The caller holds the lock.
+// remove unlinks r from the keeper's list, if it is still there. The caller must hold k.mu.
 func (k *Keeper[T]) remove(r *Kept[T]) {
 	if !r.listed {
 		return

@@ -13,33 +13,35 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// doubtFor is how long after a suspicion the failures of new requests are blamed on that suspicion. A host that wakes from
-// a pause answers heartbeats at once, but may have lost its lease.
+// doubtFor is how long after a host stops being suspected the failures of new requests are still
+// attributed to a failover. A host that wakes from a pause answers heartbeats at once, but may have
+// lost its lease.
 const doubtFor = 5 * time.Second
 
-// Answer is what is known about a property of a peer.
+// Answer is a yes-or-no fact about a peer that may not be known yet.
 type Answer uint8
 
-// The answers.
+// The values of [Answer].
 const (
 	Unknown Answer = iota
 	Yes
 	No
 )
 
-// Peers are the hosts to which one component sends. They are safe for concurrent use.
+// Peers tracks the state of the hosts to which one region or singleton proxy sends. It is safe for
+// concurrent use.
 type Peers struct {
 	sys        *actor.System
 	handle     *access.SystemHandle
 	connection remote.Config
-	kept       atomic.Int64 // asks in all keepers
+	kept       atomic.Int64 // number of asks remembered for resending, in all keepers
 
 	mu       sync.Mutex
 	all      []*Peer
 	suspects suspicion.Set
-	stopped  bool                // no peer is held any more
-	calmAt   time.Time           // until then, requests may be due or in doubt
-	lostAt   map[actor.PID]*Peer // for each open ask that has lost a host, that host
+	stopped  bool                // set by StopHolding: messages are no longer held back
+	calmAt   time.Time           // time until which requests may still need to be resent
+	lostAt   map[actor.PID]*Peer // for each pending ask, the first host that lost it
 }
 
 // Peer is one incarnation of a host.
@@ -49,20 +51,23 @@ type Peer struct {
 	peers *Peers
 	held  atomic.Bool
 
-	// The lock of the peers guards the rest.
+	// suspected is set while the host is suspected, and gone once it is downed or removed. Peers.mu
+	// guards them and the fields below.
 	suspected, gone bool
 	suspectedAt     time.Time
 	doubtedUntil    time.Time
 	deduplicates    Answer
-	askedAt         time.Time // whether it deduplicates
+	askedAt         time.Time // when the host was last asked if it deduplicates commands
 }
 
-// NewPeers returns an empty set. connection has the settings of remoting that are in force.
+// NewPeers returns an empty set of peers. connection must be the node's effective remoting
+// configuration.
 func NewPeers(sys *actor.System, connection remote.Config) *Peers {
 	return &Peers{sys: sys, handle: access.System(sys), connection: connection, lostAt: map[actor.PID]*Peer{}}
 }
 
-// IsHeld reports whether the messages for the peer should wait. p may be nil.
+// IsHeld reports whether messages for p should be held back because p is suspected. It returns
+// false if p is nil.
 func (p *Peer) IsHeld() bool { return p != nil && p.held.Load() }
 
 // IsGone reports whether the peer has been downed or removed.
@@ -72,7 +77,7 @@ func (p *Peer) IsGone() bool {
 	return p.gone
 }
 
-// Of returns the peer of a member.
+// Of returns the Peer for the member n, and creates it on first use.
 func (ps *Peers) Of(n membership.Node) *Peer {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -81,32 +86,33 @@ func (ps *Peers) Of(n membership.Node) *Peer {
 	}
 	p := &Peer{Node: n, peers: ps, Allowance: Allowance{sys: ps.sys, connection: &ps.connection}}
 	ps.all = append(ps.all, p)
-	ps.judge(p)
+	ps.refresh(p)
 	return p
 }
 
-// Suspect takes the suspected nodes.
+// Suspect replaces the set of suspected nodes, and updates for which peers messages are held back.
 func (ps *Peers) Suspect(set suspicion.Set) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	ps.suspects = set
 	for _, p := range ps.all {
-		ps.judge(p)
+		ps.refresh(p)
 	}
 }
 
-// Review ends the holding for peers that have been suspected for DeliverBy. Their connections then decide whether the
-// messages expire. The component calls Review at each tick.
+// Review stops holding back messages for peers that have been suspected for DeliverBy or longer.
+// The messages then go to the connection, which decides whether they expire. Call Review
+// periodically.
 func (ps *Peers) Review() {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	for _, p := range ps.all {
-		ps.judge(p)
+		ps.refresh(p)
 	}
 }
 
-// StopHolding makes messages go to the connections from now on, because this node can't wait any longer. It reports
-// whether that is news.
+// StopHolding permanently stops holding back messages for suspected peers, for use when this node
+// can't wait any longer. It returns true only on the first call.
 func (ps *Peers) StopHolding() (changed bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -115,13 +121,14 @@ func (ps *Peers) StopHolding() (changed bool) {
 	}
 	ps.stopped = true
 	for _, p := range ps.all {
-		ps.judge(p)
+		ps.refresh(p)
 	}
 	return true
 }
 
-// judge updates a peer. The caller holds the lock.
-func (ps *Peers) judge(p *Peer) {
+// refresh recomputes whether p is suspected, and whether its messages are held back. The caller
+// must hold ps.mu.
+func (ps *Peers) refresh(p *Peer) {
 	was := p.suspected
 	p.suspected = ps.suspects.Has(p.Node)
 	if p.suspected && !was {
@@ -139,7 +146,8 @@ func (ps *Peers) isOverdue(p *Peer) bool {
 	return limit > 0 && ps.sys.Clock().Now().Sub(p.suspectedAt) >= limit
 }
 
-// Members forgets the peers that have been downed or removed, and reports whether there are any.
+// Members forgets the peers that are downed or removed according to v, and reports whether there
+// were any.
 func (ps *Peers) Members(v membership.View) (someGone bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -152,14 +160,15 @@ func (ps *Peers) Members(v membership.View) (someGone bool) {
 	return len(ps.all) < before
 }
 
-// IsCalm reports whether no peer has been in trouble lately, so that the component needn't look at its keepers.
+// IsCalm reports whether no peer has recently been suspected or has failed a request. If so, the
+// caller needn't check its keepers for requests to resend.
 func (ps *Peers) IsCalm(now time.Time) bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	return !now.Before(ps.calmAt) && !slices.ContainsFunc(ps.all, func(p *Peer) bool { return p.suspected })
 }
 
-// noteFailure ends the calm, because a request is due.
+// noteFailure records that a request has to be resent, so that IsCalm returns false for a while.
 func (ps *Peers) noteFailure() {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -188,14 +197,15 @@ func (ps *Peers) noteLoss(ask actor.PID, p *Peer) (first *Peer, again bool) {
 	return first, again && !sameFailure
 }
 
-// doubts reports whether the peer may have lost a request that was sent at some time.
+// doubts reports whether p may have lost a request that was sent at sentAt, because p is gone, is
+// suspected, or was suspected around or after that time.
 func (p *Peer) doubts(sentAt time.Time) bool {
 	p.peers.mu.Lock()
 	defer p.peers.mu.Unlock()
 	return p.suspected || p.gone || sentAt.Before(p.doubtedUntil)
 }
 
-// SetDeduplicates records whether the entities on a peer recognise a command that comes again.
+// SetDeduplicates records whether the entities on p recognise a command that they receive twice.
 func (p *Peer) SetDeduplicates(yes bool) {
 	p.peers.mu.Lock()
 	defer p.peers.mu.Unlock()
@@ -205,8 +215,9 @@ func (p *Peer) SetDeduplicates(yes bool) {
 	}
 }
 
-// Deduplicates says whether a command may go to a peer again. A peer forwards messages when its shard has moved, so a single
-// peer that doesn't deduplicate makes the answer No for all.
+// Deduplicates reports whether a duplicate command that is sent to p would be detected. If any peer
+// is known not to deduplicate, the answer is No for all peers, because p may forward the command
+// after a shard has moved.
 func (ps *Peers) Deduplicates(p *Peer) Answer {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -216,7 +227,8 @@ func (ps *Peers) Deduplicates(p *Peer) Answer {
 	return p.deduplicates
 }
 
-// ToAsk returns the peers that the component should ask now whether they deduplicate.
+// ToAsk returns the peers that the caller should now ask whether they deduplicate commands. A peer
+// that hasn't answered is returned again after the interval retry.
 func (ps *Peers) ToAsk(now time.Time, retry time.Duration) (due []*Peer) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

@@ -1,2 +1,3 @@
-// Package fit divides the appends of Troupe's own components for journals that have limits of their own.
+// Package fit helps Troupe's components to split a large append, for journals that limit the size
+// of a write.
 package fit

@@ -5,8 +5,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Prefix returns the first events, as many as a [persistence.AppendChecker] takes in one append or down to half of that. For
-// other journals it returns all events. The first event is always included, so that Append reports an event that is too large.
+// Prefix returns a prefix of events that journal accepts in one append. If journal is a
+// [persistence.AppendChecker], Prefix halves the list until it fits; otherwise it returns all
+// events. The first event is always included, so that Append reports the error if that event alone
+// is too large.
 func Prefix(journal persistence.Journal, id string, events []persistence.Event) []persistence.Event {
 	checker, limited := unwrap.Breakers(journal).(persistence.AppendChecker)
 	for limited && len(events) > 1 && checker.CheckAppendLimits(id, events) != nil {

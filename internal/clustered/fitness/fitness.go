@@ -7,21 +7,24 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// Node is a *cluster.Cluster.
+// Node is the part of *cluster.Cluster that this package uses.
 type Node interface {
 	System() *actor.System
 	Up() *actor.Latch
 	Ready() error
 }
 
-// record is the extension of a system that counts the runs of its readiness checks.
+// record counts the runs of an actor system's readiness checks. It is stored as an extension of the
+// system.
 type record struct {
-	checks atomic.Uint64 // odd while the checks run
+	// checks is incremented before and after each run of the readiness checks, so it is odd during
+	// a run.
+	checks atomic.Uint64
 }
 
 func recordOf(sys *actor.System) *record {
 	r, err := actor.Extension(sys, func(*actor.System) (*record, error) { return &record{}, nil })
-	if err != nil { // the system has ended
+	if err != nil { // the actor system has stopped
 		return &record{}
 	}
 	return r
@@ -35,7 +38,7 @@ func check(cl Node) bool {
 	return isReady(cl)
 }
 
-// isReady runs the readiness checks. A check that panics has failed.
+// isReady runs the readiness checks, and reports whether they pass. A panic counts as a failure.
 func isReady(cl Node) (ready bool) {
 	defer contain.Panic(func(*actor.PanicError) { ready = false })
 	return cl.Ready() == nil

@@ -9,18 +9,18 @@ import (
 // The interval between two readiness checks is a fiftieth of the time that the node has been Up, within these bounds.
 const checkMin, checkMax = 20 * time.Millisecond, time.Second
 
-// announcement is the extension of a system that has the result of [Latch].
+// announcement is the actor system extension that holds the latch which [Latch] returns.
 type announcement struct{ wasReady actor.Latch }
 
-// Latch returns a latch that opens when the node has been ready. The readiness checks run in the background, because
-// a check may wait for an actor.
+// Latch returns a latch that opens when the node passes its readiness checks for the first time.
+// The checks run in the background, because a check may wait for an actor.
 func Latch(cl Node) *actor.Latch {
 	a, err := actor.Extension(cl.System(), func(sys *actor.System) (*announcement, error) {
 		a := &announcement{}
 		cl.Up().Notify(func() { a.checkAfter(cl, sys.Clock().Now(), 0) })
 		return a, nil
 	})
-	if err != nil { // the system has ended
+	if err != nil { // the actor system has stopped
 		return &actor.Latch{}
 	}
 	return &a.wasReady

@@ -6,24 +6,27 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// needAfter is how many runs of the checks in a row have to look at a component before the checks count as needing
-// that component. Another goroutine may look during one run, but not again and again.
+// needAfter is the number of consecutive runs of the readiness checks during which a component must
+// be queried before the checks are assumed to depend on it. A single query could come from an
+// unrelated goroutine by coincidence.
 const needAfter = 3
 
-// Need finds out whether the readiness checks look at the work that a component has on this node. Such a node has to
-// get work before it is ready, or it would never become ready. A Need is safe for concurrent use.
+// Need detects whether the readiness checks depend on a component having work on this node. If they
+// do, the node must be given work before it is ready, or it would never become ready. A Need is
+// safe for concurrent use.
 type Need struct {
 	record *record
 
 	mu   sync.Mutex
-	last uint64 // the latest run during which somebody has looked
+	last uint64 // latest readiness run in which the component was queried
 	runs int
 }
 
-// NewNeed returns the Need of a component.
+// NewNeed returns a new [Need] for one component of sys.
 func NewNeed(sys *actor.System) *Need { return &Need{record: recordOf(sys)} }
 
-// NoteLook records a call that shows the component's work on this node.
+// NoteLook records that someone has queried which work the component has on this node. The call
+// counts only if the readiness checks are running at that moment.
 func (n *Need) NoteLook() {
 	run := n.record.checks.Load()
 	if run%2 == 0 {
@@ -41,7 +44,8 @@ func (n *Need) NoteLook() {
 	n.last = run
 }
 
-// IsNeeded reports whether the checks look at the component.
+// IsNeeded reports whether the readiness checks appear to depend on the component's work on this
+// node.
 func (n *Need) IsNeeded() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

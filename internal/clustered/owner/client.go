@@ -19,10 +19,13 @@ type Client struct {
 	sys   *actor.System
 	lease *lease.Lease
 
-	// intent counts the calls that acquire or release. Only the latest call is still wanted.
+	// intent counts the calls that acquire or release the lease. Each call supersedes the earlier
+	// ones, so a request or Hold with an older count is stale.
 	intent atomic.Uint64
 	mu     sync.Mutex
-	last   *actor.Latch // opens when the latest operation has ended; nil before the first
+	// last opens when the most recently queued lease operation has finished. It is nil before the
+	// first operation.
+	last *actor.Latch
 }
 
 // NewClient returns a client that doesn't hold the lease yet.
@@ -50,7 +53,8 @@ type Hold struct {
 	token  lease.Token
 }
 
-// Valid reports whether the period lasts. It doesn't block.
+// Valid reports whether the client has held the lease without interruption since h was granted. It
+// doesn't block.
 func (h *Hold) Valid() bool {
 	if h == nil || h.client.intent.Load() != h.intent {
 		return false
@@ -59,7 +63,7 @@ func (h *Hold) Valid() bool {
 	return held && token == h.token
 }
 
-// Token returns the fencing token of the period, or 0 for the nil Hold.
+// Token returns the fencing token with which the lease was acquired, or 0 if h is nil.
 func (h *Hold) Token() lease.Token {
 	if h == nil {
 		return 0
@@ -67,11 +71,12 @@ func (h *Hold) Token() lease.Token {
 	return h.token
 }
 
-// Request says how [Client.Acquire] reports to its actor.
+// Request holds the callbacks and the retry interval for [Client.Acquire].
 type Request struct {
-	// Granted runs on the actor's turn, once, with a hold that is valid.
+	// Granted is called once, in the actor's turn, when the lease has been acquired. The Hold is
+	// valid at that moment.
 	Granted func(*Hold)
-	// Failed runs on the actor's turn after each attempt that has failed.
+	// Failed is called in the actor's turn after each failed attempt to acquire the lease.
 	Failed func(error)
 	// Lost is called when the lease is lost without a release. It runs on any goroutine and must
 	// not block. It may be nil.
@@ -83,8 +88,9 @@ type Request struct {
 // errSuperseded is the result of an attempt that a later call has made unnecessary.
 var errSuperseded = errors.New("the lease is no longer wanted")
 
-// Acquire tries to get the lease, without blocking the actor. It ends the client's earlier request
-// and hold. The attempts end with the next call of the client, or when the actor stops or restarts.
+// Acquire tries to acquire the lease without blocking the actor, and reports the outcome through r.
+// It cancels any earlier request, and invalidates any earlier [Hold]. Retries stop at the client's
+// next acquisition or release, or when the actor stops or restarts.
 func (c *Client) Acquire(ctx *actor.Context, r Request) { c.attempt(ctx, c.intent.Add(1), r) }
 
 func (c *Client) attempt(ctx *actor.Context, intent uint64, r Request) {
@@ -106,20 +112,21 @@ func (c *Client) attempt(ctx *actor.Context, intent uint64, r Request) {
 	})
 }
 
-// pause returns work that waits for d, or until its actor has stopped.
+// pause returns a function for actor.Go that sleeps for d, or until the actor stops.
 func (c *Client) pause(d time.Duration) func(context.Context) (struct{}, error) {
 	return func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, await.Sleep(ctx, c.sys, d)
 	}
 }
 
-// TryAcquire makes one attempt to get the lease, and blocks until the store has answered. For
-// lost, see [Request].
+// TryAcquire makes one attempt to acquire the lease, and blocks until the store has answered. lost
+// is called if the lease is later lost, like [Request].Lost.
 func (c *Client) TryAcquire(ctx context.Context, lost func(error)) (*Hold, error) {
 	return c.acquisition(c.intent.Add(1), lost)(ctx)
 }
 
-// acquisition queues an attempt, and returns the work that makes it. The work must be run.
+// acquisition queues an attempt to acquire the lease, and returns the function that performs it.
+// The caller must run that function, or all later operations block for ever.
 func (c *Client) acquisition(intent uint64, lost func(error)) func(context.Context) (*Hold, error) {
 	begin, end := c.enqueue()
 	return func(ctx context.Context) (*Hold, error) {
@@ -136,14 +143,15 @@ func (c *Client) acquisition(intent uint64, lost func(error)) func(context.Conte
 	}
 }
 
-// Release ends the client's request and hold at once, and gives the lease back without blocking
-// the actor. The release goes on if the actor stops; otherwise then runs on the actor's turn.
+// Release immediately cancels any pending request and invalidates the current [Hold], and releases
+// the lease in the background. The callback then receives the result in the actor's turn. If the
+// actor stops first, the release continues, but the callback isn't called.
 func (c *Client) Release(ctx *actor.Context, then func(error)) {
 	release := c.release()
 	actor.Go(ctx, func(context.Context) (struct{}, error) { return struct{}{}, release() }, func(_ struct{}, err error) { then(err) })
 }
 
-// ReleaseAndWait is [Client.Release] for a caller that may block until ctx ends.
+// ReleaseAndWait is like [Client.Release], but blocks until the lease is released or ctx is done.
 func (c *Client) ReleaseAndWait(ctx context.Context) error {
 	release := c.release()
 	var done actor.Latch
@@ -158,7 +166,8 @@ func (c *Client) ReleaseAndWait(ctx context.Context) error {
 	return result
 }
 
-// release queues a release, and returns the work that makes it. The work must be run.
+// release queues a release of the lease, and returns the function that performs it. The caller must
+// run that function, or all later operations block for ever.
 func (c *Client) release() func() error {
 	c.intent.Add(1)
 	begin, end := c.enqueue()
@@ -169,8 +178,8 @@ func (c *Client) release() func() error {
 	}
 }
 
-// enqueue reserves the next place in the order of operations. begin waits for the operation
-// before; the caller opens end when its own has ended.
+// enqueue reserves the next place in the sequence of lease operations. The caller must call begin,
+// which waits for the previous operation, and must open end when its own operation has finished.
 func (c *Client) enqueue() (begin func(), end *actor.Latch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -183,7 +192,8 @@ func (c *Client) enqueue() (begin func(), end *actor.Latch) {
 	}, c.last
 }
 
-// DowningLease returns the name of a cluster's downing lease. configured may be empty.
+// DowningLease returns the name of the lease that is used for downing: configured, or if that is
+// empty, a default derived from the cluster's name.
 func DowningLease(configured, cluster string) string {
 	if configured != "" {
 		return configured

@@ -1,8 +1,8 @@
 package owner
 
-// Disposable is embedded by Troupe's own singletons whose successor starts from what the nodes
-// report. Such an instance stops without waiting for its asks, and passes on no messages, which
-// would be stale.
+// Disposable is a marker that Troupe's own singletons embed if a new instance rebuilds its state
+// from the nodes' reports. In a hand-over, such a singleton stops without waiting for its asks. Its
+// remaining messages aren't forwarded, because they would be stale.
 type Disposable struct{}
 
 func (Disposable) disposable() {}

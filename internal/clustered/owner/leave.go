@@ -11,32 +11,37 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// Leave is the message that asks an actor to hand over all that it owns, because its node leaves
-// the cluster. The actor keeps it in its [Leaves].
+// Leave is the message that asks an actor to hand over its shards or its singleton, because its
+// node is leaving the cluster. The actor passes the message to [Leaves.Add].
 type Leave struct {
-	moves    atomic.Uint64 // see [Leaves.Moved]
-	idle     actor.Latch   // none of the owned actors runs, and none will start
+	moves    atomic.Uint64 // progress counter of the hand-over, to detect a stall
+	idle     actor.Latch   // opens once no owned actor is running or can start
 	complete actor.Latch
 }
 
-// Force is the message that follows a [Leave] whose hand-over has stalled or run out of time. The actor calls
-// [Leaves.Force], and stops the owned actors without their remaining work.
+// Force is the message that follows a [Leave] if the hand-over stalls or runs out of time. The
+// receiving actor must call [Leaves.Force], and stop the actors that it owns without letting them
+// finish their work.
 type Force struct{}
 
-// HandOver describes how a leaving node gives up what one of its actors owns.
+// HandOver is a shutdown task that makes the actor Owner hand its shards or its singleton over to
+// other nodes.
 type HandOver struct {
 	Phase actor.Phase
-	What  string // such as "the shards of cart"
+	What  string // description for logs, such as "the shards of cart"
 	Owner actor.PID
 	// Stuck describes the owned actors that don't return from Receive, or returns "" if there are none.
 	Stuck func() string
 }
 
-// Owned actors have a twentieth of the phase's timeout for stopping by force.
+// forceDivisor sets the time allowed for stopping actors by force: the shutdown phase's timeout
+// divided by this number.
 const forceDivisor = 20
 
-// Run is the body of a task of [transit.AddStopTask]. It sends a [Leave] to the owner, and waits while the hand-over moves.
-// An owned actor that still runs after the [Force] holds up the shutdown until that actor has stopped.
+// Run performs the hand-over; call it from a task registered with [transit.AddStopTask]. It sends a
+// [Leave] to h.Owner and waits as long as there is progress. If the hand-over stalls or runs out of
+// time, Run sends [Force]. An owned actor that is still running after that blocks the shutdown
+// until it stops.
 func (h HandOver) Run(sys *actor.System) error {
 	l := &Leave{}
 	if h.Owner.TryTell(l) != nil {
@@ -56,7 +61,8 @@ func (h HandOver) Run(sys *actor.System) error {
 	}) // only a running actor keeps the node in the cluster
 	if l.idle.IsOpen() {
 		if outcome == transit.Stalled && l.moves.Load() != movesBefore {
-			transit.Await(context.Background(), sys, transfer) // an actor has stopped only now, and its remaining messages follow it
+			// An actor has only just stopped; wait while its messages are forwarded.
+			transit.Await(context.Background(), sys, transfer)
 		}
 		return nil
 	}
@@ -66,35 +72,38 @@ func (h HandOver) Run(sys *actor.System) error {
 	l.idle.Notify(func() {
 		sys.Executor().Go(func() {
 			defer over.Open()
-			transit.Await(context.Background(), sys, transfer) // the actor's remaining messages follow it
+			// Wait while the actor's remaining messages are forwarded.
+			transit.Await(context.Background(), sys, transfer)
 		})
 	})
 	return fmt.Errorf("%s: this node stays in the cluster until then", why)
 }
 
-// Leaves are the requests that an actor hasn't completed yet. The zero value has none.
+// Leaves holds the [Leave] requests that an actor hasn't completed yet. The zero value is empty.
 type Leaves struct {
 	pending []*Leave
 	forced  bool
 }
 
-// Add adds a request.
+// Add records l as a pending hand-over request.
 func (s *Leaves) Add(l *Leave) { s.pending = append(s.pending, l) }
 
-// Moved records that the hand-over has made progress, or waits for something that has a limit of its own.
+// Moved keeps the hand-over from being treated as stalled. Call it after progress, or while waiting
+// for something that has its own timeout.
 func (s *Leaves) Moved() {
 	for _, l := range s.pending {
 		l.moves.Add(1)
 	}
 }
 
-// Force records the message [Force].
+// Force records that the actor has received a [Force] message.
 func (s *Leaves) Force() { s.forced = true }
 
 // Waiting reports whether a hand-over is pending that hasn't been forced.
 func (s *Leaves) Waiting() bool { return len(s.pending) > 0 && !s.forced }
 
-// NoteIdle reports that none of the owned actors runs. That counts only after [Leaves.Force], when none can start any more.
+// NoteIdle signals that none of the owned actors is running. It has no effect before
+// [Leaves.Force], because until then more actors could start.
 func (s *Leaves) NoteIdle() {
 	if !s.forced {
 		return
@@ -104,7 +113,8 @@ func (s *Leaves) NoteIdle() {
 	}
 }
 
-// Complete reports that the actor owns nothing any more.
+// Complete finishes all pending [Leave] requests. Call it when the actor has handed everything
+// over.
 func (s *Leaves) Complete() {
 	for _, l := range s.pending {
 		l.idle.Open()
@@ -113,14 +123,17 @@ func (s *Leaves) Complete() {
 	s.pending = nil
 }
 
-// Overrun says that a stop timeout doesn't fit into its shutdown phase, and gives the two fixes.
+// Overrun reports that a configured stop timeout is too long for its shutdown phase. Its fields
+// give the two possible fixes.
 type Overrun struct {
-	Max   time.Duration // the longest stop timeout that fits
+	Max   time.Duration // longest stop timeout that fits into the shutdown phase
 	Phase time.Duration // the shortest phase timeout that the stop timeout fits into
 }
 
-// StopTimeout returns how long owned actors may take to stop in a hand-over. configured is 0 for the
-// default. A fifth of the phase's timeout is reserved for the protocol and for stopping them by force.
+// StopTimeout returns how long owned actors may take to stop during a hand-over: configured, or a
+// default if that is 0. phase is the timeout of the shutdown phase, a fifth of which is reserved
+// for the protocol and for stopping actors by force. If configured exceeds the remainder,
+// StopTimeout returns an [Overrun].
 func StopTimeout(configured, phase time.Duration) (time.Duration, *Overrun) {
 	most := phase * 8 / 10
 	if configured > most {

@@ -5,8 +5,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Precondition returns why one of Troupe's own singletons can't work on this node, or nil. The
-// singleton then moves to a host whose precondition holds. A Precondition must not block.
+// Precondition checks whether one of Troupe's own singletons can work on this node. If it returns
+// an error, the singleton moves to a host on which the check passes. A Precondition must not block.
 type Precondition func() error
 
 // SetPrecondition gives a singleton its precondition. Call it before the singleton starts.
@@ -14,7 +14,8 @@ func SetPrecondition(sys *actor.System, singleton string, p Precondition) error 
 	return started.Put(sys, singleton, p)
 }
 
-// PreconditionOf returns the precondition of a singleton. By default, it always holds.
+// PreconditionOf returns the precondition of the named singleton. If none was set, it returns a
+// function that always succeeds.
 func PreconditionOf(sys *actor.System, singleton string) Precondition {
 	if all, err := started.On[Precondition](sys); err == nil {
 		if p, ok := all.Get(singleton); ok {

@@ -12,8 +12,9 @@ import (
 // needsHistory reports whether the state after an event depends on earlier events.
 func needsHistory(e persistence.Event) bool { return e.Seq > 1 && e.Name != persistence.DeletedName }
 
-// advance moves an entity to the state before an event, or to the end of the gap that the event is
-// in. The event must need its history.
+// advance brings the cached state of entity up to just before the event e. If an earlier, unusable
+// event prevents that, it may instead jump to the next snapshot; see [gap]. needsHistory(e) must be
+// true.
 func (p *Projector) advance(ctx context.Context, entity *projected, e persistence.Event) error {
 	if entity.gap.covers(e) {
 		if entity.gap.first == e.Seq && entity.gap.firstChecksum == e.Checksum() {
@@ -34,9 +35,10 @@ func (p *Projector) advance(ctx context.Context, entity *projected, e persistenc
 	return err
 }
 
-// readBefore reads the state before an event. That includes a check even if the state in memory has
-// the right number: the journal may have lost the state's last event, and the projection doesn't
-// see the replacement if that is a record, or an event that was filtered out or skipped.
+// readBefore sets entity.state to the state just before the event e. It consults the journal even
+// if the cached state has the right sequence number, because the journal may have lost and replaced
+// that state's last event. The projection wouldn't notice if the replacement is one of Troupe's
+// internal records, or an event that was filtered out or skipped.
 func (entity *projected) readBefore(ctx context.Context, e persistence.Event) (err error) {
 	entity.gap = gap{}
 	entity.state, err = entity.cursor.ReadBefore(ctx, storedEventOf(e))

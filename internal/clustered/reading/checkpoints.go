@@ -14,21 +14,25 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// A checkpoint is a snapshot that a projection saves for itself, so that it needn't replay a long history again. The entity's own
-// snapshots don't suffice: there may be none, and they are near the end of a history that the projection may just have begun.
+// A checkpoint is a snapshot of an entity that a projection saves for its own use, to avoid
+// replaying a long history. The entity's own snapshots aren't enough: there may be none, and they
+// are near the end of the history, while the projection may still be near its start.
 //
-// Checkpoints are encrypted with a key that only the running instance of the projection has. So no checkpoint outlives its instance in a
-// readable form: an entity's deletion needn't find the checkpoints of a removed projection, and a new release never uses a state that
-// an earlier Evolve has computed.
+// Checkpoints are encrypted with a key that exists only in the memory of the running projection, so
+// they become unreadable when it stops. As a result, deleting an entity doesn't require finding the
+// checkpoints of removed projections, and a new release never uses a state that an older Evolve
+// computed.
 
-// checkpointAfter is how many events a state must have beyond its last snapshot to be worth a checkpoint.
+// checkpointAfter is the number of events that must have been replayed since the last snapshot
+// before a projection saves the state as a checkpoint.
 const checkpointAfter = 100
 
-// checkpoints are those of one instance of a projection. Each entity has at most one.
+// checkpoints saves and loads the private snapshots of one running projection. There is at most one
+// for each entity.
 type checkpoints struct {
-	store      persistence.SnapshotStore // nil: the projection keeps none
+	store      persistence.SnapshotStore // where checkpoints are saved; nil disables them
 	projection string
-	cipher     cipher.AEAD // nil until the first checkpoint is saved
+	cipher     cipher.AEAD // encrypts checkpoints; nil until the first one is saved
 }
 
 // idOf returns the persistence id of an entity's checkpoint. The digest bounds its length.
@@ -40,11 +44,14 @@ func (c *checkpoints) idOf(persistenceID string) string {
 // checkpoint is a decrypted checkpoint. Its Seq is 0 if there is none.
 type checkpoint struct {
 	persistence.Snapshot
-	basis states.Fingerprint // stored in front of the payload
+	// basis is the fingerprint of the last event in the checkpoint's state. It is stored in front
+	// of the payload.
+	basis states.Fingerprint
 }
 
-// load returns the checkpoint before the event seq. A later checkpoint stems from before a rewind, when
-// the history may have been different, so load deletes it.
+// load returns the entity's checkpoint if it is older than the event seq, and otherwise the zero
+// value. It deletes a checkpoint that is unreadable or too new. A newer one dates from before a
+// rewind of the projection, when the history may have been different.
 func (c *checkpoints) load(ctx context.Context, persistenceID string, seq uint64) (saved checkpoint, err error) {
 	if c.cipher == nil {
 		return checkpoint{}, nil
@@ -100,9 +107,10 @@ func (c *checkpoints) erase(ctx context.Context, persistenceID string) error {
 	return c.store.DeleteSnapshots(ctx, c.idOf(persistenceID), 0, persistence.SeqMax)
 }
 
-// withCheckpoint is the snapshot store of an entity, as a cursor sees it if the checkpoint is among the snapshots.
+// withCheckpoint wraps an entity's snapshot store, so that the projection's checkpoint appears as
+// one more snapshot.
 type withCheckpoint struct {
-	persistence.SnapshotStore // may be nil
+	persistence.SnapshotStore // the entity's own snapshots; nil if it has no such store
 	checkpoint                checkpoint
 	cursor                    states.Cursor // the cursor that reads this store
 }
@@ -113,7 +121,8 @@ func (s *withCheckpoint) LoadSnapshot(ctx context.Context, id string, toSeq uint
 		snap, err = s.SnapshotStore.LoadSnapshot(ctx, id, toSeq)
 	}
 	if err == nil && s.checkpoint.Seq <= toSeq && s.checkpoint.Seq > snap.Seq {
-		// The cursor comes back here whenever it rebuilds its state, so one check wouldn't be enough.
+		// Check on every load that the journal still has the checkpoint's last event. The cursor
+		// loads a snapshot whenever it rebuilds its state, so checking once wouldn't be enough.
 		if stored, err := s.cursor.IsStored(ctx, s.checkpoint.basis); stored || err != nil {
 			return s.checkpoint.Snapshot, err
 		}

@@ -16,16 +16,18 @@ import (
 )
 
 const (
-	// queryTimeout is how long one host has for a query.
+	// queryTimeout is how long a host may take to answer one read on behalf of another node.
 	queryTimeout = 5 * time.Second
-	// hostsTimeout is how long a client goes on asking hosts, or waits for the first host.
+	// hostsTimeout is how long a client keeps trying different hosts for one query, including any
+	// wait for a host to come up.
 	hostsTimeout = 15 * time.Second
 )
 
-// client is the journal and the snapshot store of a type on a node that doesn't host the type. It only reads, and stays with one
-// host until that host fails.
+// client acts as a read-only journal and snapshot store on a node that doesn't host an entity type.
+// It sends each read to a host, and keeps using the same host until that host fails.
 type client struct {
-	// The methods that write are nil. A cursor never calls them.
+	// These embedded interfaces are nil, and only complete the method sets. Their write methods are
+	// never called.
 	persistence.EventWriter
 	persistence.SnapshotStore
 
@@ -48,7 +50,8 @@ func (c *client) ask(ctx context.Context, q query) (result, error) {
 				return r, err
 			}
 			cause = fmt.Errorf("%s: %w", host, err)
-			c.failovers.CompareAndSwap(failovers, failovers+1) // also if the caller's time is over, for the sake of the next caller
+			// Switch hosts even if ctx has expired, for the next caller's sake.
+			c.failovers.CompareAndSwap(failovers, failovers+1)
 			if ctx.Err() != nil || c.sys.Stopped().IsOpen() {
 				return result{}, cause
 			}
@@ -72,7 +75,7 @@ func (c *client) askHost(ctx context.Context, host string, q query) (result, err
 	defer ending.AfterFuncOn(ctx, c.sys.Executor(), cancel)()
 	r, err := actor.AskAs[result](asking, c.sys.RefAt(host, serverPath), q)
 	if err != nil && ctx.Err() != nil {
-		err = c.sys.Wait(ctx, &actor.Latch{}) // reports the end of ctx as other waits do
+		err = c.sys.Wait(ctx, &actor.Latch{}) // converts ctx's error in the same way as other waits
 	}
 	return r, err
 }
@@ -83,7 +86,8 @@ func (c *client) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	return r.Highest, err
 }
 
-// Replay implements [persistence.EventReader]. Unlike a store, it also yields the events up to toSeq that are stored meanwhile.
+// Replay implements [persistence.EventReader]. It fetches events page by page, so unlike a real
+// store it may also yield events up to toSeq that are stored during the iteration.
 func (c *client) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
 	return func(yield func(persistence.Event, error) bool) {
 		for q, more := (query{Subject: events, ID: id, From: fromSeq, To: toSeq}), true; more; {

@@ -1,21 +1,44 @@
-// Package reading reads the stored states and events of persistent entities from their journal, on any node. It never starts, claims
-// or messages an entity, so passivation, moves and crashes don't concern it, and an entity doesn't notice its readers.
+// Package reading reads the states and events of persistent entities directly from their journal,
+// on any node. It never starts, claims or sends a message to an entity. Reads are therefore
+// unaffected by passivation, moves and crashes, and don't disturb the entity.
+//
+// [Start] returns a [Type], which can read one state, read a history or follow an entity. A
+// [Projector] supplies a projection with the state after each event.
 //
 // # Guarantees
 //
-//   - Every state is the result of stored events, and is a deep copy.
-//   - A follower's first state has all that was stored before the follower began. Later states have higher numbers.
-//   - The followers of one entity on a node share their reads, and the followers of one type share one search for changes. No read
-//     waits for a follower.
+//   - Every state is computed from stored events, and is a deep copy.
+//   - A follower's first state includes everything that was stored before the follower started.
+//     Each later state has a higher sequence number.
+//   - The followers of one entity on a node share their reads, and the followers of one type share
+//     one search for changes. A slow follower never delays a read.
 //   - A node that doesn't host the type needs no store: it reads through any host.
 //
 // # Lost events
 //
-// A database that fails over may lose its newest events, and the entity then reuses their numbers.
-// So every state that is kept for later, by followers, by a projector or in a checkpoint, carries
-// the fingerprint of its last event. Before such a state is used again, that event is compared with
-// the journal. If the event is missing or differs, the state is rebuilt.
+// A database that fails over may lose its newest events, and the entity then reuses their sequence
+// numbers. Every state that is cached, whether for followers, by a projector or in a checkpoint,
+// therefore carries the fingerprint of its last event. Before a cached state is reused, the
+// fingerprint is compared with the journal. If the event is missing or differs, the state is
+// rebuilt.
 package reading
 
-// Read type.go, through.go, followers.go, search.go, refresh.go, stats.go, projector.go, advance.go,
-// gap.go, checkpoints.go, wire.go, client.go, server.go.
+// Design
+//
+// All reads use a states.Cursor, which rebuilds one entity's state from snapshots and events with
+// the application's own code. On a node that doesn't host the type, the cursor's journal is a
+// client that sends queries to the server on a host.
+//
+// Followers share one cached state for each entity, the type view (unrelated to a membership view).
+// One goroutine for each type searches the journal for changed entities, and queues their views for
+// a refresh. A few reader goroutines perform the refreshes and wake the followers. Refresh requests
+// are numbered, so a new follower can wait for a read that began after it joined. followers.mu
+// guards all views and queues, and is released during reads. A view has at most one refresh queued
+// or running.
+//
+// A Projector keeps the states of recently seen entities in an LRU cache, and may save evicted
+// states as checkpoints. If an event is unusable, the following states can't be computed, and the
+// projector jumps to the next snapshot; see gap. A projection never calls its Projector
+// concurrently, so the Projector has no lock.
+//
+// Start reading with type.go, then followers.go and projector.go.

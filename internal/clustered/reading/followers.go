@@ -23,59 +23,66 @@ const (
 	outageMax = time.Minute
 )
 
-// followers holds the followers of one type on a node. While there are any, one goroutine searches
-// the journal for changes, and makes the views of the changed entities due. Other goroutines
-// refresh the due views, and wake their followers.
+// followers manages the followers of one entity type on a node. While there are any, one goroutine
+// searches the journal for changes, and queues the changed entities for a refresh. Other goroutines
+// read the new states and wake the followers.
 type followers struct {
 	of *Type
 
 	mu    sync.Mutex
-	views map[string]*view // by the id of the entity
-	// The first read of a view may replay a long history. Such reads have their own queue, so that
-	// they can't hold up the updates of other views.
+	views map[string]*view // cached state of each followed entity, by entity id
+	// firstReads queues the entities that haven't been read yet, and updates queues all others. A
+	// first read may replay a long history, so it must not hold up the updates.
 	firstReads, updates readQueue
 	searching           bool
-	draining            error // set once the node has begun to stop
-	closed              error // set once the system has stopped
-	stats               Stats // Type, Entities and Waiting are filled in on demand
+	draining            error // error for followers once the node has begun to stop
+	closed              error // error for followers once the actor system has stopped
+	stats               Stats // counters; StatsOf fills in Type, Entities and Waiting
 }
 
-// view is the state of one followed entity.
+// view caches the latest state of one followed entity, for all its followers on this node.
 type view struct {
 	id     string
-	cursor states.Cursor // belongs to the refresh in progress
+	cursor states.Cursor // reads the entity; used only by the running refresh
 
-	// The mutex of followers guards the rest.
-	followers list.List    // of *follower
-	requested uint64       // counts the requests for a refresh
-	joined    uint64       // the request of the newest follower
-	thorough  uint64       // the newest request for which comparing sequence numbers isn't enough
-	served    uint64       // the requests that preceded the read of latest
-	latest    states.State // never changed in place
-	bytes     int          // the size of latest in memory
-	sweeps    int          // counts the sweeps since the view was created
-	cancel    func()       // cancels the queued or running refresh; nil if there is none
-	outage    outage
-	err       error // ends all followers
+	// followers lists each *follower of the entity. followers.mu guards this field and those below.
+	followers list.List
+	requested uint64 // number of the latest request to refresh the state
+	joined    uint64 // number of the refresh request made by the newest follower
+	// thorough is the number of the latest refresh request that must also check for lost events,
+	// instead of only comparing sequence numbers.
+	thorough uint64
+	served   uint64       // number of the latest refresh request that is fulfilled
+	latest   states.State // most recently read state; replaced, but never mutated
+	bytes    int          // size of the cached state in memory
+	sweeps   int          // number of periodic refreshes of this entity so far
+	cancel   func()       // cancels the queued or running refresh; nil if there is none
+	outage   outage
+	err      error // if set, all followers of the entity stop with this error
 }
 
-// follower is one iteration of [Type.Follow].
+// follower is the state of one loop over [Type.Follow].
 type follower struct {
 	view    *view
 	element *list.Element
-	request uint64       // the request that the first state must serve
-	minSeq  uint64       // the lowest Seq of the next state; 0 until the first state is delivered
-	wake    *actor.Latch // nil unless the follower waits
-	err     error        // ends only this follower
+	// request is the number of the refresh request that the follower made when it started. Its
+	// first state must come from a read that began after that request.
+	request uint64
+	// minSeq is the lowest sequence number that the next delivered state may have. It is 0 until
+	// the first state is delivered.
+	minSeq uint64
+	wake   *actor.Latch // opened to wake the follower; nil unless it is waiting
+	err    error        // if set, this one follower stops with this error
 }
 
-// hasNews reports whether the view has a state that the follower needs. The caller holds the mutex of followers.
+// hasNews reports whether a new state is ready to be delivered to f. The caller must hold
+// followers.mu.
 func (f *follower) hasNews() bool { return f.view.served >= f.request && f.view.latest.Seq >= f.minSeq }
 
-// outage is a run of failures.
+// outage tracks how long reads from the store have been failing without interruption.
 type outage struct {
 	since time.Time
-	cause error // nil: the last attempt has succeeded
+	cause error // error of the latest attempt; nil if it succeeded
 }
 
 // isTooLong notes the result of an attempt, and reports whether all attempts have failed for outageMax.
@@ -87,7 +94,8 @@ func (o *outage) isTooLong(now time.Time, err error) bool {
 	return err != nil && now.Sub(o.since) >= outageMax
 }
 
-// Follow yields the current state of an entity, and then later states. It ends only with an error, which is the last pair.
+// Follow yields the current state of an entity, and then newer states as they are stored. The
+// sequence continues until the caller stops or an error occurs; the error is then yielded last.
 func (t *Type) Follow(ctx context.Context, entityID string) iter.Seq2[states.State, error] {
 	return func(yield func(states.State, error) bool) {
 		if _, err := t.describe(entityID); err != nil {
@@ -155,7 +163,8 @@ func (all *followers) next(ctx context.Context, f *follower) (states.State, erro
 		case err != nil:
 			return states.State{}, err
 		case ctx.Err() != nil:
-			return states.State{}, errors.Join(all.of.sys.Wait(ctx, &actor.Latch{}), trouble) // in the terms of other waits
+			// Wait converts ctx's error in the same way as other waits.
+			return states.State{}, errors.Join(all.of.sys.Wait(ctx, &actor.Latch{}), trouble)
 		case isNew:
 			return state, nil
 		}
@@ -165,7 +174,8 @@ func (all *followers) next(ctx context.Context, f *follower) (states.State, erro
 	}
 }
 
-// unlockAndStart releases mu, and starts the goroutines that are missing.
+// unlockAndStart unlocks all.mu, and starts any goroutines that are now needed to search for
+// changes or to perform queued reads.
 func (all *followers) unlockAndStart() {
 	search := !all.searching && len(all.views) > 0
 	all.searching = all.searching || search
@@ -183,7 +193,8 @@ func (all *followers) unlockAndStart() {
 	}
 }
 
-// end removes a view, cancels its refresh, and ends its followers. The caller holds mu.
+// end stops following the entity of v: it cancels any refresh, and makes all followers of v fail
+// with cause. The caller must hold all.mu.
 func (all *followers) end(v *view, cause error) {
 	v.err = cause
 	delete(all.views, v.id)
@@ -193,18 +204,20 @@ func (all *followers) end(v *view, cause error) {
 	v.wakeFollowers()
 }
 
-// eachView visits the views in a repeatable order. The caller holds mu.
+// eachView calls visit for each followed entity, in the order of their ids. The caller must hold
+// all.mu.
 func (all *followers) eachView(visit func(*view)) {
 	for _, id := range slices.Sorted(maps.Keys(all.views)) {
 		visit(all.views[id])
 	}
 }
 
-// endAll ends each view. The caller holds mu.
+// endAll makes all current followers fail with cause. The caller must hold all.mu.
 func (all *followers) endAll(cause error) { all.eachView(func(v *view) { all.end(v, cause) }) }
 
-// drain ends each present and future follower after its first state. So open streams don't delay
-// the node's stop, while requests that read one state are still answered.
+// drain makes every current and future follower fail with cause once it has received its first
+// state. Open streams thus don't delay the node's shutdown, while requests for a single state are
+// still answered.
 func (all *followers) drain(cause error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -212,7 +225,7 @@ func (all *followers) drain(cause error) {
 	all.eachView(func(v *view) { v.endFollowersFrom(0, cause) })
 }
 
-// close ends all present and future followers.
+// close makes all current and future followers fail with cause.
 func (all *followers) close(cause error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -220,7 +233,8 @@ func (all *followers) close(cause error) {
 	all.endAll(cause)
 }
 
-// endFollowersFrom ends the followers that have received the state seq or a later one.
+// endFollowersFrom fails, with cause, each follower that has already received a state with the
+// sequence number seq or higher.
 func (v *view) endFollowersFrom(seq uint64, cause error) {
 	for e := v.followers.Front(); e != nil; e = e.Next() {
 		if f := e.Value.(*follower); f.minSeq > seq {

@@ -15,24 +15,29 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// gap is a run of sound events that follow an unusable event, so their states can't be computed.
-// It ends with the last event in a snapshot, which supplies the state of that one event.
+// gap is a range of intact events whose states can't be computed, because an earlier event is
+// unusable. The range ends at the last event that the next snapshot includes. The snapshot supplies
+// the state for that event, and the projection omits the others.
 type gap struct {
-	first, last   uint64
-	firstChecksum uint32 // distinguishes a retry of the first event from a replacement of that event
+	first, last uint64
+	// firstChecksum is the checksum of the gap's first event. It distinguishes a retry of that
+	// event from a different event with the same sequence number.
+	firstChecksum uint32
 }
 
 func gapFrom(e persistence.Event, last uint64) gap { return gap{e.Seq, last, e.Checksum()} }
 
-// covers reports whether an event is in the gap. A deletion never is, because its state is known.
+// covers reports whether e is within the gap. A deletion event never is, because the state after it
+// doesn't depend on earlier events.
 func (g gap) covers(e persistence.Event) bool {
 	return g.first <= e.Seq && e.Seq <= g.last && needsHistory(e)
 }
 
-// hides reports whether the projection must leave an event out.
+// hides reports whether the projection must omit e, because the state after e can't be computed.
 func (g gap) hides(e persistence.Event) bool { return g.covers(e) && e.Seq < g.last }
 
-// maxSkips is how many entities [Skips] remembers. A forgotten entity needs one more skip.
+// maxSkips is the number of entities that [Skips] remembers. If an entity is evicted, one more of
+// its events has to be skipped before the projection jumps to its next snapshot.
 const maxSkips = 4096
 
 // Skips remembers, for each entity, the last event that a projection has skipped on this node. It
@@ -42,7 +47,8 @@ type Skips struct {
 	byID       *lru.Cache[string, uint64]
 }
 
-// WatchSkips records the skips of a projection for as long as the system runs.
+// WatchSkips returns a [Skips] that records the events which the named projection skips, for as
+// long as sys runs.
 func WatchSkips(sys *actor.System, name string) (*Skips, error) {
 	s := &Skips{projection: name}
 	s.byID, _ = lru.New[string, uint64](maxSkips) // the size is positive
@@ -57,9 +63,10 @@ func (s *Skips) Deliver(msg any, _ actor.PID) error {
 	return nil
 }
 
-// mayLeaveOut reports whether the failure to read the state before an event opens a gap. Damaged
-// data always does. A new release can cure an unknown type or a panic in Evolve, so those open a
-// gap only after an earlier event of the entity was skipped.
+// mayLeaveOut reports whether the projection may omit events up to the next snapshot, given that
+// reading the state before e has failed with failure. Damaged data always permits that. An unknown
+// type or a panic in Evolve could be fixed by a new release, so these permit it only if an earlier
+// event of the entity was skipped.
 func (p *Projector) mayLeaveOut(e persistence.Event, failure error) bool {
 	if !errors.Is(failure, errclass.ErrPermanent) || errors.Is(failure, states.ErrGone) {
 		return false
@@ -68,8 +75,9 @@ func (p *Projector) mayLeaveOut(e persistence.Event, failure error) bool {
 	return errors.Is(failure, persistence.ErrCorrupt) || ok && skipped < e.Seq
 }
 
-// crossGap moves an entity to the oldest usable snapshot that contains an event. If there is none,
-// the error wraps cause.
+// crossGap sets the state of entity to the oldest usable snapshot that includes the event e, in
+// order to get past an unusable earlier event. If there is no such snapshot, it returns an error
+// that wraps cause.
 func (p *Projector) crossGap(ctx context.Context, entity *projected, e persistence.Event, cause error) error {
 	snapshots, err := p.snapshotsWith(ctx, e)
 	if err != nil {
@@ -98,10 +106,12 @@ func (p *Projector) crossGap(ctx context.Context, entity *projected, e persisten
 	return fmt.Errorf("%w; the state depends on that earlier event, and no later snapshot replaces it: repair that event, or skip this one too", cause)
 }
 
-// snapshotsWith returns the numbers of the snapshots that contain an event, newest first.
+// snapshotsWith returns the sequence numbers of the entity's snapshots that were taken at or after
+// the event e, newest first.
 func (p *Projector) snapshotsWith(ctx context.Context, e persistence.Event) (seqs []uint64, _ error) {
 	stores := &p.of.cfg.Persistence
-	to, err := stores.Journal.HighestSeq(ctx, e.PersistenceID) // a snapshot beyond that has lost events
+	// A later snapshot would include events that the journal has lost.
+	to, err := stores.Journal.HighestSeq(ctx, e.PersistenceID)
 	if err != nil || stores.Snapshots == nil {
 		return nil, err
 	}
@@ -118,9 +128,10 @@ func (p *Projector) snapshotsWith(ctx context.Context, e persistence.Event) (seq
 	return seqs, nil
 }
 
-// lastEventUpTo returns the number of the last event from e to seq that isn't one of Troupe's own
-// records. Projections don't receive records, so a gap that ended with one would never deliver its
-// snapshot. The search goes backwards in growing steps.
+// lastEventUpTo returns the sequence number of the last event between e and seq that isn't one of
+// Troupe's internal records. A [gap] must end at such an event: projections don't receive internal
+// records, so the snapshot's state would otherwise never be delivered. The search runs backwards in
+// doubling steps.
 func (p *Projector) lastEventUpTo(ctx context.Context, e persistence.Event, seq uint64) (last uint64, _ error) {
 	for step := uint64(1); last == 0 && seq > e.Seq; step *= 2 {
 		from := seq - min(step, seq-e.Seq) + 1

@@ -20,44 +20,50 @@ import (
 type ProjectorConfig struct {
 	// Name is the name of the projection.
 	Name string
-	// BytesMax limits the states in memory.
+	// BytesMax limits the total size of the entity states that are cached in memory.
 	BytesMax int
-	// Checkpoints is where the projection saves evicted states; nil for nowhere.
+	// Checkpoints is the store in which the projection saves states that are evicted from memory.
+	// If it is nil, they aren't saved.
 	Checkpoints persistence.SnapshotStore
-	// Partial says that the projection may get only some of the events that Evolve gets.
+	// Partial indicates that the projection may receive only some of the events that change an
+	// entity's state.
 	Partial bool
 	// Skips records the events that the projection has skipped on this node.
 	Skips *Skips
 }
 
-// Projector gives each event of a projection the state after that event. It keeps the states of recent entities in memory, and reads
-// other states from the journal. A Projector serves one instance of a projection, whose calls never overlap.
+// Projector computes, for each event that a projection receives, the entity's state after that
+// event. It caches the states of recently seen entities, and reads other states from the journal. A
+// Projector serves one running projection, and isn't safe for concurrent use.
 type Projector struct {
 	of          *Type
 	cfg         ProjectorConfig
 	checkpoints checkpoints
-	recent      *simplelru.LRU[string, *projected] // by the id of the entity
+	recent      *simplelru.LRU[string, *projected] // cached states of recently seen entities, by entity id
 	bytes       int
-	batch       uint64          // counts the calls of Prepare
-	warned      map[string]bool // by message
+	batch       uint64          // number of the current batch; Prepare increments it
+	warned      map[string]bool // texts of the warnings that have already been logged
 }
 
-// projected is the state of an entity in memory.
+// projected is the state of one entity in a [Projector]'s cache.
 type projected struct {
 	cursor states.Cursor
-	state  states.State // shares its memory with cursor
-	batch  uint64       // of the last use
+	state  states.State // the entity's state; shares memory with the cursor
+	batch  uint64       // number of the last batch that used this state
 	bytes  int
-	gap    gap // zero unless the state is a snapshot beyond an unusable event
+	// gap is the range of events that was jumped over by loading a snapshot, after an unusable
+	// event. It is normally zero.
+	gap gap
 }
 
-// slowRead is from when the read of a state takes too much of the handler's time.
+// slowRead is the duration above which reading a state is considered to have used too much of the
+// timeout of the projection's handler.
 const slowRead = time.Second
 
-// cursorBytes is about the memory of a cursor without its state.
+// cursorBytes estimates the memory that a cursor uses, excluding the entity's state.
 const cursorBytes = 2 << 10
 
-// NewProjector returns a projector without states in memory.
+// NewProjector returns a [Projector] for the entities of t, with an empty cache.
 func (t *Type) NewProjector(cfg ProjectorConfig) *Projector {
 	p := &Projector{of: t, cfg: cfg, warned: map[string]bool{}}
 	p.checkpoints = checkpoints{store: cfg.Checkpoints, projection: cfg.Name}
@@ -65,8 +71,10 @@ func (t *Type) NewProjector(cfg ProjectorConfig) *Projector {
 	return p
 }
 
-// Prepare reads the state before each entity's first event in a batch, as far as the states fit into memory. Call it before Project, and
-// outside of the target's transaction, which then hardly waits for the journal. What Prepare has read outlasts its failure.
+// Prepare loads into the cache the state that each entity had before its first event in batch, as
+// far as memory allows. Call it before Project and outside the projection target's transaction, so
+// that the transaction rarely waits for the journal. If Prepare fails, the states that it has read
+// stay cached.
 func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error {
 	p.batch++
 	if p.of.cfg.Durable {
@@ -82,7 +90,9 @@ func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error
 		entity, err := p.takeBefore(ctx, id, event.Event)
 		switch {
 		case errors.Is(err, states.ErrGone):
-			return nil // Project may find a snapshot at the event. A later event of the entity must not pass for its first
+			// Stop, or a later event of this entity would be mistaken for its first; Project may
+			// find a snapshot.
+			return nil
 		case errors.Is(err, errclass.ErrPermanent):
 			return err
 		case entity != nil:
@@ -102,13 +112,16 @@ func (p *Projector) Prepare(ctx context.Context, batch []projection.Event) error
 	return nil
 }
 
-// entityOf returns the id of an event's entity. The kind also selects ids with the separator |, which aren't entities of the type.
+// entityOf returns the id of the entity that stored event. ok is false if the persistence id
+// doesn't belong to this entity type, which happens because the projection's filter also matches
+// ids of the form "type|id".
 func (p *Projector) entityOf(event projection.Event) (id string, ok bool) {
 	return strings.CutPrefix(event.PersistenceID, p.of.persistenceID(""))
 }
 
-// asOutage marks an error of the store, which mustn't count against a single event. With several events the error stays unmarked, so
-// that the projection handles them one by one instead of repeating all their reads.
+// asOutage marks a temporary store error as an outage if batch has a single event, so that the
+// projection doesn't blame that event. For a larger batch it returns err unchanged, so that the
+// projection retries the events one by one instead of repeating all their reads.
 func asOutage(batch []projection.Event, err error) error {
 	if len(batch) > 1 || errors.Is(err, errclass.ErrPermanent) {
 		return err
@@ -116,7 +129,9 @@ func asOutage(batch []projection.Event, err error) error {
 	return projection.Outage(err)
 }
 
-// Project calls handle for each event of the prepared batch, with the id of its entity and a copy of the state.
+// Project calls handle for each event in batch, with the entity's id and a copy of its state after
+// the event. Events whose state can't be computed any more are omitted. Call [Projector.Prepare]
+// with the same batch first.
 func (p *Projector) Project(ctx context.Context, batch []projection.Event, handle func(string, states.State, projection.Event) error) error {
 	for _, event := range batch {
 		id, ok := p.entityOf(event)
@@ -153,8 +168,11 @@ func (p *Projector) copyAndMeasure(entity *projected) states.State {
 
 var errSuperseded = errors.New("a snapshot or a deletion has replaced the events of the state")
 
-// take takes an entity out of memory, so that its state is read again after a failure. The state is not beyond
-// the event, unless the event is in a gap.
+// take removes an entity's state from the cache and returns it, for processing the event e. The
+// caller puts it back with keep, so a state that a failure leaves half updated is not reused.
+//
+// If no state is cached, or the cached state is already past e and e isn't in a [gap], take returns
+// a new, empty state. isRepeated is true in the second case, in which e is being processed again.
 func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (entity *projected, isRepeated bool, err error) {
 	entity, inMemory := p.recent.Peek(id)
 	p.recent.Remove(id)
@@ -172,7 +190,8 @@ func (p *Projector) take(ctx context.Context, id string, e persistence.Event) (e
 	return &projected{cursor: snapshots.cursor, bytes: cursorBytes}, inMemory, nil
 }
 
-// takeBefore is take with the state before the event. After an error, the entity has an earlier state, or is nil.
+// takeBefore removes an entity's state from the cache, and advances it to just before the event e.
+// After an error, the result is nil or holds an earlier state.
 func (p *Projector) takeBefore(ctx context.Context, id string, e persistence.Event) (*projected, error) {
 	entity, isRepeated, err := p.take(ctx, id, e)
 	if err != nil || !needsHistory(e) {
@@ -189,7 +208,7 @@ func (p *Projector) takeBefore(ctx context.Context, id string, e persistence.Eve
 	return entity, err
 }
 
-// takeAfter is take with the state after the event.
+// takeAfter removes an entity's state from the cache, and advances it to just after the event e.
 func (p *Projector) takeAfter(ctx context.Context, id string, e persistence.Event) (*projected, error) {
 	entity, _, err := p.take(ctx, id, e)
 	if err == nil && e.Name == persistence.DeletedName {
@@ -198,8 +217,9 @@ func (p *Projector) takeAfter(ctx context.Context, id string, e persistence.Even
 	if err != nil {
 		return nil, err
 	}
-	// A state that this batch has used needs no second check. Unless the projection is partial, only
-	// records can lie between such a state and the event.
+	// A state that this batch has already used needn't be checked against the journal again. Unless
+	// the projection is partial, only Troupe's internal records can have been stored between that
+	// state and e.
 	isCurrent := entity.batch == p.batch && (!p.cfg.Partial || entity.state.Seq+1 >= e.Seq)
 	if !isCurrent && !p.of.cfg.Durable && needsHistory(e) {
 		err = p.advance(ctx, entity, e)
@@ -215,7 +235,8 @@ func (p *Projector) takeAfter(ctx context.Context, id string, e persistence.Even
 	return entity, err
 }
 
-// readSnapshotAt reads the state after an event whose predecessors are deleted.
+// readSnapshotAt reads the state after e from a snapshot, for the case that the events before e are
+// deleted. It returns errSuperseded if only a later state is available.
 func (entity *projected) readSnapshotAt(ctx context.Context, e persistence.Event) (err error) {
 	entity.state, err = entity.cursor.Read(ctx, e.Seq)
 	if errors.Is(err, states.ErrGone) {
@@ -226,7 +247,8 @@ func (entity *projected) readSnapshotAt(ctx context.Context, e persistence.Event
 	return err
 }
 
-// keep puts an entity into memory, and evicts the least recently used entities beyond the limit. The newest entity always stays.
+// keep adds entity to the cache, and evicts the least recently used entities while the cache
+// exceeds BytesMax. The added entity itself is never evicted by this call.
 func (p *Projector) keep(ctx context.Context, id string, entity *projected) {
 	if p.of.cfg.Durable { // each event is a whole state
 		return
@@ -240,7 +262,8 @@ func (p *Projector) keep(ctx context.Context, id string, entity *projected) {
 	}
 }
 
-// saveCheckpoint saves the state of a long history. It only warns of a failure, because a checkpoint is an optimization.
+// saveCheckpoint saves the state of entity as a checkpoint, if rebuilding it would take many
+// events. A failure is only logged, because checkpoints are an optimisation.
 func (p *Projector) saveCheckpoint(ctx context.Context, id string, entity *projected) {
 	if p.checkpoints.store == nil || entity.cursor.Replayed() < checkpointAfter {
 		return

@@ -15,10 +15,11 @@ import (
 // maxReaders is how many entities a queue or a projector reads at the same time.
 const maxReaders = 8
 
-// readQueue holds the views that wait for a refresh. The mutex of followers guards it.
+// readQueue holds the followed entities whose cached state waits to be refreshed. It is guarded by
+// followers.mu.
 type readQueue struct {
-	due     list.List // each *view at most once
-	readers int       // goroutines that work on the queue
+	due     list.List // each *view that waits for a refresh, at most once
+	readers int       // number of goroutines that are serving the queue
 }
 
 // addReaders returns how many goroutines the caller must start for the queue.
@@ -28,16 +29,16 @@ func (q *readQueue) addReaders() int {
 	return missing
 }
 
-// request asks for a refresh that also checks that the journal still has the view's state. The
-// caller holds mu.
+// request schedules a full refresh of v, which also checks that the journal hasn't lost the last
+// event of the cached state. The caller must hold all.mu.
 func (all *followers) request(v *view) {
 	all.poll(v)
 	v.thorough = v.requested
 }
 
-// poll asks for a refresh that reads events only if the entity's sequence number has changed. Polls
-// can be frequent, and the last event of a durable state is as large as the state. The caller
-// holds mu.
+// poll schedules a cheap refresh of v, which reads events only if the entity's sequence number has
+// changed. It omits the check for lost events, because polls can be frequent, and for a durable
+// state that check reads the whole state. The caller must hold all.mu.
 func (all *followers) poll(v *view) {
 	if v.requested == v.served { // otherwise a refresh is pending, and will repeat itself
 		all.enqueue(v)
@@ -54,16 +55,19 @@ func (all *followers) enqueue(v *view) {
 	v.cancel = func() { q.due.Remove(element) }
 }
 
-// refresh is one read of a view.
+// refresh holds the inputs and results of one read of a followed entity's state.
 type refresh struct {
-	request uint64       // the last request that preceded the read
-	isPoll  bool         // all pending requests are polls
-	state   states.State // the view's state, which a successful read replaces
+	request uint64       // number of the last refresh request made before the read
+	isPoll  bool         // read only if the entity's sequence number has changed
+	state   states.State // the cached state, which a successful read replaces
 	bytes   int          // the size of state in memory
-	isLost  bool         // the journal has lost the view's state, and has no later one
+	// isLost is set if the journal has lost the last event of the cached state, and has no later
+	// state to continue with.
+	isLost bool
 }
 
-// refreshDue refreshes the views of a queue until the queue is empty.
+// refreshDue reads the latest state of each entity in q and passes it to the followers, until q is
+// empty.
 func (all *followers) refreshDue(q *readQueue) {
 	all.mu.Lock()
 	for q.due.Len() > 0 {
@@ -84,7 +88,7 @@ func (all *followers) refreshDue(q *readQueue) {
 	all.unlockAndStart()
 }
 
-// read puts the latest state of a view's entity into r.
+// read reads the latest state of the entity that v follows, and stores the result in r.
 func (all *followers) read(ctx context.Context, v *view, r *refresh) (err error) {
 	defer contain.PanicAs(&err) // Contradicts may call the program's encoders
 	t, known := all.of, r.state
@@ -107,7 +111,8 @@ func (all *followers) read(ctx context.Context, v *view, r *refresh) (err error)
 	return nil
 }
 
-// publish passes the result of a read to the followers of a view. The caller holds mu.
+// publish stores the result of a read in v, and wakes its followers. If err is set, it schedules a
+// retry or fails the followers. The caller must hold all.mu.
 func (all *followers) publish(v *view, r refresh, err error) {
 	clock := all.of.sys.Clock()
 	all.stats.Reads++
@@ -136,6 +141,7 @@ func (all *followers) publish(v *view, r refresh, err error) {
 	if isNews {
 		v.wakeFollowers()
 	}
+	// A request that arrived during the read may concern a newer event, so read again.
 	if v.requested > v.served {
 		all.enqueue(v)
 	}

@@ -9,21 +9,27 @@ import (
 )
 
 const (
-	// eventsPerRead is about how many events of a search for changes cost the store as much as one read of an entity.
+	// eventsPerRead estimates how many events a search for changes can scan for the cost of reading
+	// one entity directly.
 	eventsPerRead = 32
-	// maxSearchEvents limits the events, and so the memory, of one search.
+	// maxSearchEvents limits the events that one search for changed entities scans, and thereby its
+	// memory.
 	maxSearchEvents = 8192
 	// searchPause is the time between two searches, in which changes accumulate.
 	searchPause = 10 * time.Millisecond
-	// All views are refreshed every sweepEvery, or every sweepPerView for each view if that is longer. So followers also advance if the
-	// search misses their events, as behind a journal that changes ids, and they notice lost events.
+	// Every followed entity is refreshed periodically, even if no change was found. The period is
+	// sweepEvery, or sweepPerView times the number of entities if that is longer. This detects lost
+	// events, and changes that the search misses, for example behind a journal wrapper that
+	// rewrites ids.
 	sweepEvery, sweepPerView = 5 * time.Second, 10 * time.Millisecond
-	// The check for lost events may read a whole state. So a state of more than largeState bytes gets it
-	// only in one of sweepsPerLargeCheck sweeps, and the other sweeps compare its sequence number.
+	// Checking for lost events may read a whole state. States of more than largeState bytes are
+	// therefore checked only once in sweepsPerLargeCheck periodic refreshes; the other refreshes
+	// only compare sequence numbers.
 	largeState, sweepsPerLargeCheck = 16 << 10, 12
 )
 
-// search requests a refresh of each view whose entity has changed, until no view is left.
+// search watches the journal, and schedules a refresh of each followed entity that changes. It
+// returns when no entity is followed any more, or the node begins to stop.
 func (all *followers) search() {
 	sys, life := all.of.sys, all.of.cfg.Life
 	var position states.Position
@@ -51,11 +57,12 @@ func (all *followers) search() {
 			}
 		}
 		all.unlockAndStart()
-		_ = await.Sleep(life, sys, pause) // countOrStop notices the end of life
+		_ = await.Sleep(life, sys, pause) // countOrStop notices if life is cancelled
 	}
 }
 
-// sweep makes a view due, although the search has reported no change. The caller holds mu.
+// sweep schedules the periodic refresh of v, which happens even if no change was found. The caller
+// must hold all.mu.
 func (all *followers) sweep(v *view) {
 	v.sweeps++
 	if v.bytes > largeState && v.sweeps%sweepsPerLargeCheck != 0 {
@@ -65,7 +72,8 @@ func (all *followers) sweep(v *view) {
 	}
 }
 
-// countOrStop returns the number of views. With none, the search must end.
+// countOrStop returns the number of followed entities, or 0 if the node is stopping. If the result
+// is 0, the search goroutine must exit.
 func (all *followers) countOrStop() int {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -76,7 +84,8 @@ func (all *followers) countOrStop() int {
 	return len(all.views)
 }
 
-// requestChanged makes the views of the changed entities due. The caller holds mu.
+// requestChanged schedules a refresh of each followed entity that changes covers. The caller must
+// hold all.mu.
 func (all *followers) requestChanged(changes states.Changes) {
 	if changes.All {
 		all.eachView(all.poll)

@@ -89,7 +89,8 @@ func (s *server) answer(q query, asker actor.PID) (r result, err error) {
 	return r, err
 }
 
-// readPage returns the events before an error first, so that the next query begins with the error.
+// readPage reads one page of the events that q asks for. If an error occurs after some events, it
+// returns those events without the error, which the next query then runs into.
 func readPage(ctx context.Context, journal persistence.EventReader, q query) (r result, err error) {
 	bytes := 0
 	for e, err := range journal.Replay(ctx, q.ID, q.From, q.To) {

@@ -7,9 +7,10 @@ import (
 
 // Stats describes the followers of one type on a node.
 type Stats struct {
-	// Type is the name of the type.
+	// Type is the name of the entity type.
 	Type string
-	// Followers is the number of open iterations, and Entities the number of entities they follow.
+	// Followers is the number of active followers, and Entities is the number of distinct entities
+	// that they follow.
 	Followers, Entities int
 	// Waiting is the number of entities whose read is queued.
 	Waiting int
@@ -17,11 +18,12 @@ type Stats struct {
 	Reads uint64
 	// Failures counts the failed reads and the failed searches for changes.
 	Failures uint64
-	// Losses counts the states that the journal had lost, with no later state to continue with.
+	// Losses counts how often the journal had lost a state that was already read for followers, and
+	// had no later state to continue with.
 	Losses uint64
 }
 
-// StatsOf returns the figures of each type that a system can read.
+// StatsOf returns the follower statistics of each entity type that sys can read.
 func StatsOf(sys *actor.System) (stats []Stats) {
 	for _, t := range started.All[*Type](sys) {
 		all := &t.followers

@@ -10,8 +10,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Through returns a reader whose states contain nothing but the given events, for a client that may read only those. Unless the
-// events are the type's journal, the reader replays them in place of that journal, and uses no snapshots of another store.
+// Through returns a reader that computes states only from the source events, for a client that is
+// allowed to read only that source. If events is the type's own journal, the result is t. Otherwise
+// the reader replays events instead of the journal, and ignores snapshots that are kept in a
+// different store.
 func (t *Type) Through(events persistence.EventReader) states.Reader {
 	cfg := t.cfg
 	stores := &cfg.Persistence
@@ -35,7 +37,8 @@ func sameStore(a, b any) bool {
 	return a != nil && reflect.ValueOf(a).Comparable() && a == b
 }
 
-// replaced is a journal whose events come from another reader. A cursor calls no other methods.
+// replaced wraps a journal, and redirects Replay and HighestSeq to another reader. Reading a state
+// uses no other method of the journal.
 type replaced struct {
 	persistence.Journal
 	events persistence.EventReader

@@ -17,15 +17,17 @@ import (
 
 // Config describes a type of persistent entities whose sharding has started.
 type Config struct {
-	// Name is the name of the type.
+	// Name is the name of the entity type.
 	Name string
-	// Life ends when the node begins to stop. From then on, followers receive only their first state.
+	// Life is cancelled when the node begins to stop. From then on, followers receive only their
+	// first state.
 	Life context.Context
-	// ErrInvalidID is sharding.ErrInvalidID, which belongs to a higher layer.
+	// ErrInvalidID must be sharding.ErrInvalidID. It is passed in because this package may not
+	// import sharding.
 	ErrInvalidID error
 	// Persistence is the entities' config, without an ID.
 	Persistence persistence.Config[any]
-	// Durable says that the entities are durable states.
+	// Durable indicates that the entities store whole states instead of events.
 	Durable bool
 	// NewActor calls the program's factory with a *sharding.Entity.
 	NewActor func(entity any, cfg persistence.Config[any]) states.Persistent
@@ -35,20 +37,24 @@ type Config struct {
 
 // Type reads the entities of one type. It is safe for concurrent use.
 type Type struct {
-	cfg       Config
-	sys       *actor.System
-	running   context.Context // ends when the system has stopped, so it outlasts the HTTP drain
+	cfg Config
+	sys *actor.System
+	// running is cancelled only when the actor system has stopped, so reads still work while HTTP
+	// requests are drained.
+	running   context.Context
 	cloner    clone.Cloner
 	changes   changeSource
 	followers followers
 }
 
-// changeSource is [states.Cursor.AwaitChanges], on this node or on a host.
+// changeSource waits for entities of one type to change, like [states.Cursor.AwaitChanges]. It is
+// either a local cursor or a client that asks a host.
 type changeSource interface {
 	AwaitChanges(ctx context.Context, after states.Position, eventsMax int) (states.Changes, error)
 }
 
-// Start makes a type readable, for this node and for others. It spawns nothing.
+// Start makes the stored entities of one type readable from this node, and through it from other
+// nodes. It spawns no actors.
 func Start(sys *actor.System, cfg Config) (*Type, error) {
 	if err := serve(sys); err != nil {
 		return nil, err
@@ -80,7 +86,8 @@ func (t *Type) errStopped() error {
 	return fmt.Errorf("the entities %q have %w", t.cfg.Name, actor.ErrStopped)
 }
 
-// describe returns the argument for the program's factory. It refuses the same ids as an ask.
+// describe returns the *sharding.Entity to pass to the application's factory for entityID. It
+// rejects the same invalid ids as an ask would.
 func (t *Type) describe(entityID string) (entity any, err error) {
 	describe, ok := states.DescriberOf(t.sys, t.cfg.Name)
 	if !ok || t.sys.Stopped().IsOpen() {
@@ -94,7 +101,8 @@ func (t *Type) describe(entityID string) (entity any, err error) {
 	return describe(entityID)
 }
 
-// newCursor returns a cursor that may begin at the snapshots in a store.
+// newCursor returns a cursor that reads the state of the entity entityID. The cursor starts from a
+// snapshot in snapshots where possible; snapshots may be nil.
 func (t *Type) newCursor(entityID string, snapshots persistence.SnapshotStore) (_ states.Cursor, err error) {
 	entity, err := t.describe(entityID)
 	if err != nil {
@@ -123,11 +131,12 @@ func (t *Type) StateAt(ctx context.Context, entityID string, seq uint64) (states
 	if err != nil {
 		return states.State{}, err // a partial state may have data that a later event deletes
 	}
-	state, _ = t.detach(state) // InitialState may return memory of the behaviour
+	state, _ = t.detach(state) // InitialState may return memory that the behaviour still refers to
 	return state, nil
 }
 
-// History yields the events of an entity since its last deletion. An error is the last pair.
+// History yields the events that an entity has stored since its last deletion. If an error occurs,
+// it is yielded last.
 func (t *Type) History(ctx context.Context, entityID string) iter.Seq2[states.Event, error] {
 	return func(yield func(states.Event, error) bool) {
 		cursor, err := t.newCursor(entityID, nil)

@@ -8,39 +8,41 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// serverPath is where a node takes a [query].
+// serverPath is the actor path at which a host receives each [query].
 const serverPath = "/stored-entities"
 
-// subject says what a query asks for.
+// subject selects the store operation that a [query] asks for.
 type subject uint8
 
 const (
-	highestSeq subject = iota + 1 // of ID
-	events                        // of ID, from From to To
-	snapshot                      // the newest snapshot of ID up to To
-	changes                       // after After, from up to EventsMax events
+	highestSeq subject = iota + 1 // asks for the highest sequence number of query.ID
+	events                        // asks for the events of query.ID from query.From to query.To
+	snapshot                      // asks for the newest snapshot of query.ID up to query.To
+	// changes asks which entities have changed since query.After, scanning at most query.EventsMax
+	// events.
+	changes
 )
 
 // query asks a host to read from the stores of a type. Hosts keep nothing between queries, so any host can answer.
 type query struct {
 	Subject   subject
 	Type      string
-	ID        string // a persistence id
+	ID        string // persistence id of the entity to read
 	From, To  uint64
 	After     states.Position
 	EventsMax int
 }
 
-// result has the fields for the subject of its query.
+// result is the answer to a [query]. Only the fields that belong to the query's subject are set.
 type result struct {
 	Highest  uint64
 	Events   []persistence.Event
-	More     bool // Events is full
+	More     bool // more events remain, so another query is needed
 	Snapshot persistence.Snapshot
 	Changes  states.Changes
 }
 
-// Limits of the events in a result.
+// pageEvents and pageBytes limit the number and the total payload size of the events in one answer.
 const pageEvents, pageBytes = 512, 256 << 10
 
 func register(reg *codec.Registry) error {

@@ -16,8 +16,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Kind describes a type of durable states or sagas. The zero Kind stands for all other persistence
-// ids, whose events are shown as they are stored unless they have an Inspect method themselves.
+// Kind describes how one type of durable states or sagas stores its state. The zero Kind applies to
+// all other persistence ids, whose events are shown as stored, unless the event itself has an
+// Inspect method.
 type Kind struct {
 	// State is the Go type of the state.
 	State reflect.Type
@@ -39,7 +40,7 @@ func KindOf(sys *actor.System, persistenceID string) (Kind, error) {
 	return k, nil
 }
 
-// hasInspect reports whether typ, which may be nil, has the method with either kind of receiver.
+// hasInspect reports whether typ or a pointer to typ implements actor.Inspector. typ may be nil.
 func hasInspect(typ reflect.Type) bool {
 	inspector := reflect.TypeFor[actor.Inspector]()
 	return typ != nil && (typ.Implements(inspector) || reflect.PointerTo(typ).Implements(inspector))
@@ -67,8 +68,8 @@ func Value(v any) (shown any, err error) {
 var errUnconvertible = errors.New("this release can't convert the stored value to the type of the state, " +
 	"so it can't tell what Inspect would hide; use a release that can read this state")
 
-// Event decodes a stored event, and returns what may be shown of it. ok is false if there is an
-// error, and for Troupe's records that have no Go type.
+// Event decodes a stored event, and returns it in redacted form. ok is false after an error, and
+// for Troupe's internal records that have no Go type.
 func (k Kind) Event(scope codec.Scope, e persistence.Event) (shown any, ok bool, err error) {
 	isState := k.State != nil && e.Name != persistence.DeletedName && e.Name != persistence.HandledName && !systemevent.Is(e.Name, nil)
 	// If the state is an interface, only the converted value tells whether there is an Inspect method.
@@ -99,7 +100,8 @@ func (k Kind) Event(scope codec.Scope, e persistence.Event) (shown any, ok bool,
 // Hides reports whether the type of the state has an Inspect method.
 func (k Kind) Hides() bool { return hasInspect(k.State) }
 
-// JSON decodes a state that is stored as JSON, and returns what may be shown of it.
+// JSON decodes a state that is stored as JSON, and returns it as redacted by its Inspect method, if
+// it has one.
 func (k Kind) JSON(stored []byte) (shown any, err error) {
 	defer contain.Panic(func(*actor.PanicError) { err = errUnconvertible })
 	state := reflect.New(k.State)

@@ -19,7 +19,8 @@ type source struct {
 	store   storekit.StatsProvider
 }
 
-// Add registers a store under a name; see [Named].Journal.
+// Add registers store for [Collect]. journal is the name of the entity type that uses store as its
+// own journal, or "" for the node's main store.
 func Add(sys *actor.System, journal string, store storekit.StatsProvider) error {
 	return started.Put(sys, journal, source{journal, store})
 }

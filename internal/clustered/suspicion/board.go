@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Set has the suspected nodes, and is the message for subscribers. Nobody changes a published set.
+// Set lists the suspected nodes. Subscribers receive it as a message. A published Set must not be
+// modified.
 type Set []membership.Node
 
 // Has reports whether a node is suspected.
@@ -24,30 +25,32 @@ func (s Set) HasNodeOf(pid actor.PID) bool {
 	return s.Has(membership.Node{Addr: at.Addr, UID: at.UID})
 }
 
-// Board has the set of one system. It is safe for concurrent use.
+// Board holds the set of nodes that this node suspects, and notifies subscribers of changes. It is
+// safe for concurrent use.
 type Board struct {
-	mu          sync.Mutex // keeps the notifications in order
+	mu          sync.Mutex // also held while notifying, to keep notifications in order
 	current     Set
 	subscribers []actor.PID
 }
 
-// Of returns the board of a system.
+// Of returns the [Board] of sys, and creates it on first use.
 func Of(sys *actor.System) *Board {
 	b, err := actor.Extension(sys, func(*actor.System) (*Board, error) { return &Board{}, nil })
-	if err != nil { // the system has ended
+	if err != nil { // the actor system has stopped
 		return &Board{}
 	}
 	return b
 }
 
-// Current returns the latest set.
+// Current returns the nodes that are currently suspected.
 func (b *Board) Current() Set {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.current
 }
 
-// Subscribe sends sets to a local actor until the actor stops. An actor that has restarted may subscribe again.
+// Subscribe sends the current [Set] and every later one to the local actor who, until that actor
+// stops. Subscribing again, for example after a restart, doesn't create a second subscription.
 func (b *Board) Subscribe(who actor.PID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,7 +59,8 @@ func (b *Board) Subscribe(who actor.PID) {
 	b.notify(who)
 }
 
-// Publish replaces the set, and tells the subscribers if the set has changed.
+// Publish replaces the set of suspected nodes with s, and notifies the subscribers if it has
+// changed.
 func (b *Board) Publish(s Set) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,12 +1,14 @@
-// Package suspicion tells the components of a node which members of its zone don't answer at the moment. The heartbeat
-// actor of package cluster decides that, and regions, singleton proxies, routers and the receptionist hold
-// back or divert their messages.
+// Package suspicion notifies a node's components of the members of its zone that are currently not
+// answering. The heartbeat actor of package cluster publishes the suspected members. Regions,
+// singleton proxies, routers and the receptionist then hold back or divert their messages for those
+// members.
 //
 // # Guarantees
 //
-//   - Suspicion is local, and changes no owner. A wrong suspicion only delays or diverts messages.
-//   - A subscriber gets the current [Set], and then every change in order, even if memory is short. While its mailbox
-//     is full, the latest set replaces earlier sets.
-//   - A node leaves the set when it answers, or long after its removal from the cluster. So a subscriber never takes a
-//     dead node for a node that is back.
+//   - Suspicion is local to a node, and never moves a shard or singleton. A wrong suspicion only
+//     delays or diverts messages.
+//   - A subscriber receives the current [Set], and then every change in order, even if the node is
+//     low on memory. While the subscriber's mailbox is full, the latest set replaces earlier ones.
+//   - A node leaves the set only when it answers again, or long after its removal from the cluster.
+//     A subscriber therefore never mistakes a dead node for one that has recovered.
 package suspicion
