@@ -16,24 +16,30 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 )
 
-// attempt is a task that is running.
+// attempt is one running execution of a step's application code, such as an action or a
+// compensation.
 type attempt struct {
 	retry  Retry
-	abort  actor.Latch // ends the context of the task
-	queued atomic.Bool // it has no permit yet
-	// cause is why the saga is to be compensated unless the attempt succeeds; see [entity.interrupt].
+	abort  actor.Latch // opened to cancel the context of the running step
+	queued atomic.Bool // the attempt is waiting because of MaxConcurrentSteps
+	// cause is a cancellation or deadline that arrived during the attempt and isn't stored yet. The
+	// saga is compensated for this reason unless the attempt succeeds; see [entity.interrupt].
 	cause      error
-	cancellers []actor.PID // wait to learn whether their cancellation has taken effect
+	cancellers []actor.PID // callers of Cancel who wait for the attempt's outcome
 }
 
+// attemptEnded is the message that delivers the result of an attempt to the saga's entity.
 type attemptEnded struct{ result }
 
-// repeatAfter is the pause before an attempt that the stop of its node has interrupted is repeated on that node.
+// repeatAfter is the delay before a stopping node repeats an attempt that may have failed only
+// because of the shutdown.
 const repeatAfter = time.Second
 
-// overdueAfter is how long an attempt may take to return after its timeout, before it is reported.
+// overdueAfter is how long an attempt may keep running after its timeout before it is logged and
+// counted as overdue.
 const overdueAfter = 10 * time.Second
 
+// call returns the [Call], with its idempotency key, for the next attempt of the current step.
 func (e *entity) call() Call {
 	v := &visit{planned: e.step()}
 	if e.path != nil {
@@ -50,8 +56,9 @@ func (e *entity) call() Call {
 	return call
 }
 
-// guarded returns a task that is announced to the other members if it may have run
-// before, so that a step can't crash one host after another. It returns a delay if the task must wait.
+// guarded wraps t with crash-loop protection. If the step may have run before, the returned task
+// announces it to the other members before running it, so that a step can't crash one host after
+// another. A non-nil Delay means that the task must not start yet.
 func (e *entity) guarded(t task) (task, *crashloop.Delay) {
 	key := e.call().Key
 	item := crashloop.Item{Source: "saga step " + key, Name: "saga step " + key}
@@ -68,7 +75,8 @@ func (e *entity) guarded(t task) (task, *crashloop.Delay) {
 	return t, e.guard.Check(item)
 }
 
-// begin runs a task outside of the entity's turns, or sets repeatAt if the task is delayed.
+// begin starts an attempt of t on another goroutine. If crash-loop protection delays the step,
+// begin only sets e.repeatAt.
 func (e *entity) begin(ctx *actor.Context, t task) {
 	if e.guard.Active() {
 		var delay *crashloop.Delay
@@ -106,7 +114,7 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 			if !errors.Is(r.err, cause) {
 				r.err = fmt.Errorf("%w: %w", cause, r.err)
 			}
-			r.harmless = false // the task may have called its interruption permanent
+			r.harmless = false // a timed-out attempt is in doubt, even if it returned Permanent
 		}
 		r.harmless = r.harmless && c.Err() == nil
 		return r, nil
@@ -115,12 +123,13 @@ func (e *entity) begin(ctx *actor.Context, t task) {
 			e.logPanic(ctx, step, number, err)
 			r = result{err: err}
 		}
-		ctx.Tell(ctx.Self(), attemptEnded{r}) // a write may be under way, which messages wait for
+		// Unlike this callback, a message waits for any write in progress.
+		ctx.Tell(ctx.Self(), attemptEnded{r})
 	})
 }
 
-// limit cancels an attempt after its timeout, and reports it if it still doesn't return. The caller must
-// call end.
+// limit calls cancel when an attempt exceeds timeout, and logs the attempt if it is still running
+// overdueAfter later. The caller must call end when the attempt returns.
 func (e *entity) limit(step string, attempt int, timeout time.Duration, cancel context.CancelCauseFunc) (end func()) {
 	clock, returned := e.sys.Clock(), new(actor.Latch)
 	timer := clock.AfterFunc(timeout, func() {
@@ -137,8 +146,10 @@ func (e *entity) limit(step string, attempt int, timeout time.Duration, cancel c
 	return func() { timer.Stop(); returned.Open() }
 }
 
-// interrupt ends the context of the attempt of a last step that can't be undone, and reports whether such an attempt is running.
-// The cause is stored only if the attempt fails, because a saga with a stored cause can't complete.
+// interrupt handles a cancellation or deadline while the saga's last step is running and has no
+// compensation. It cancels the attempt's context and returns true; in any other situation it does
+// nothing and returns false. cause is stored only if the attempt then fails, because storing it
+// would prevent the saga from completing.
 func (e *entity) interrupt(cause error) bool {
 	if e.attempt == nil || !e.atLastIrreversible() {
 		return false
@@ -148,8 +159,10 @@ func (e *entity) interrupt(cause error) bool {
 	return true
 }
 
-// extendDeadline lets the repetition of a last step that may have succeeded keep its place in the queue for permits, and reports
-// whether that is the case. Otherwise a backlog after a crash would compensate sagas that have completed.
+// extendDeadline exempts the current attempt from the saga's deadline, if the attempt is queued by
+// MaxConcurrentSteps and repeats an irreversible last step that may already have succeeded. It
+// reports whether it did so. Without the exemption, a long queue after a crash would compensate
+// sagas whose last step is in fact done.
 func (e *entity) extendDeadline() bool {
 	a := e.attempt
 	if a == nil || !a.queued.Load() || !e.doubt || !e.mayHaveCompleted() {
@@ -159,11 +172,13 @@ func (e *entity) extendDeadline() bool {
 	return true
 }
 
-// ended stores the result of the attempt.
+// ended handles the result r of the current attempt: it stores the resulting events, and answers
+// any waiting callers of Cancel.
 func (e *entity) ended(ctx *actor.Context, r result) {
 	a := e.attempt
 	e.attempt, e.doubt = nil, e.doubt || !r.harmless
-	interrupted := a.cause != nil && a.abort.IsOpen() // the repetition after a deadline has a cause from its start
+	// An attempt that starts after the deadline has a cause, but isn't interrupted.
+	interrupted := a.cause != nil && a.abort.IsOpen()
 	if !interrupted && (e.cause == nil || e.reversed) && e.failedByStop(r) {
 		e.repeatAt = ctx.Now().Add(repeatAfter)
 		e.advance(ctx)
@@ -192,21 +207,23 @@ func (e *entity) ended(ctx *actor.Context, r result) {
 	})
 }
 
-// unlessInterrupted returns the events for the success of a step. If a cause has waited for that result, and
-// the step turns out not to be the last, the cause takes effect now.
+// unlessInterrupted returns the events to store for a successful step, starting with done. cause,
+// if not nil, is a cancellation or deadline that was deferred because the step might be the last.
+// If more steps turn out to follow, the events abort the saga with cause.
 func (e *entity) unlessInterrupted(done event, cause error) []event {
 	if cause == nil || e.path == nil {
 		return []event{done}
 	}
-	after := e.apply(disguise(done))
+	after := e.apply(branchingForm(done))
 	if next, err := e.release.rules.choose(after); err == nil && after.apply(next).closing() {
 		return []event{done, next}
 	}
 	return append([]event{done}, e.abort(cause)...)
 }
 
-// failedByStop reports whether an attempt may have failed because its node is stopping. A step can hide that cause in its
-// error, so only a refusal counts as a failure then.
+// failedByStop reports whether the attempt may have failed only because this node is stopping. A
+// step's error needn't reveal that, so during a shutdown this is assumed of every failure except a
+// [Permanent] error that has no temporary cause.
 func (e *entity) failedByStop(r result) bool {
 	if r.err == nil || r.succeeded || !e.sys.Stopping() && !e.cluster.Ended().IsOpen() {
 		return false
@@ -232,7 +249,7 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 		return []event{{Kind: eventWaiting, Step: step, Until: optional(r.until)}}
 	}
 	e.counts.failures.Add(1)
-	e.ending = endingOf(r)
+	e.failureKind = failureKindOf(r)
 	switch {
 	case !r.final && e.failures+1 < retry.attempts(): // retry the saga's step after a backoff delay
 		seed := fnv.New64a()
@@ -247,7 +264,8 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	return e.abort(fmt.Errorf("step %q: %w", step, r.err))
 }
 
-// abort returns the events that end the way forward. If an attempt is running, the reversal waits for it.
+// abort returns the events that make the saga give up because of cause. They also start the
+// compensations, unless an attempt is still running and must return first.
 func (e *entity) abort(cause error) []event {
 	events := []event{{Kind: eventAborted, Step: e.step().Name, Failure: e.failureOf(cause)}}
 	if e.attempt == nil {
@@ -256,6 +274,8 @@ func (e *entity) abort(cause error) []event {
 	return events
 }
 
+// reversal returns the event that starts the compensations. The current step is compensated too if
+// it may have had an effect.
 func (e *entity) reversal() event {
 	return event{Kind: eventReversed, Step: e.step().Name, InDoubt: e.doubt}
 }

@@ -6,19 +6,22 @@ import (
 	"fmt"
 )
 
-// rules is what the running release contributes to the decisions of a branching saga.
+// rules holds the parts of the running application that a branching saga needs in order to choose
+// its next step.
 type rules struct {
-	steps     []planned // of new sagas
+	steps     []planned // the steps with which new sagas begin
 	maxVisits int
-	// holds calls Step.If, and chosen calls Step.Choose.
+	// holds evaluates the If function of the named step, and chosen evaluates its Choose function.
 	holds  func(p progress, step string) (bool, error)
 	chosen func(p progress, step string) (string, error)
 }
 
-// incompatibleError says why the running release can't make a decision.
+// incompatibleError reports that the running release can't choose a saga's next step, because it
+// lacks a function or can't read the state.
 type incompatibleError struct{ error }
 
-// choose returns the event that follows when a saga is undecided.
+// choose decides how a branching saga that is between two steps continues. It returns the event
+// that enters the next step, starts the final action or ends the saga.
 func (r rules) choose(p progress) (event, error) {
 	q := p.path
 	if q.closing || p.reversed {
@@ -38,7 +41,8 @@ func (r rules) choose(p progress) (event, error) {
 	case name == "":
 	case indexOf(steps, name) >= 0:
 		from = indexOf(steps, name)
-	case indexOf(r.steps, name) >= 0: // a step that is newer than the saga, which takes over the release's list
+	// The step was added after the saga began, so the saga adopts the current list of steps.
+	case indexOf(r.steps, name) >= 0:
 		steps, from, entered.Route = r.steps, indexOf(r.steps, name), &route{Steps: r.steps}
 	default:
 		return event{}, fmt.Errorf("step %q has chosen the successor %.80q, but no active step has that name; %s", q.last.Name, name, fixAndRetry)
@@ -64,7 +68,8 @@ func (r rules) choose(p progress) (event, error) {
 
 const fixAndRetry = "correct the program and retry the saga, or cancel the saga"
 
-// successor returns the name that the latest visit gives to its successor, or "" for the following step.
+// successor returns the name of the step that follows the latest visit according to its OnTimeout,
+// Choose or Next. It returns "" if the saga continues with the next step in the list.
 func (r rules) successor(p progress) (string, error) {
 	v := p.path.last
 	switch {
@@ -79,7 +84,8 @@ func (r rules) successor(p progress) (string, error) {
 	return v.Next, nil
 }
 
-// close returns the event that begins the final action, or else ends the saga.
+// close returns the event that starts the saga's final action. If there is none, or it has already
+// run, close returns the event that ends the saga.
 func (q *path) close() event {
 	if q.Final != "" && !q.closing {
 		return event{Kind: pathEntered, Step: q.Final}
@@ -87,7 +93,8 @@ func (q *path) close() event {
 	return event{Kind: pathEnded}
 }
 
-// decide is [rules.choose] with the events for its errors: a loop at its limit is compensated, and otherwise the saga is parked.
+// decide is like [rules.choose], but turns errors into events: a saga that has reached MaxVisits is
+// compensated, and any other error parks the saga.
 func (r rules) decide(p progress, failureOf func(error) *failure) []event {
 	e, err := r.choose(p)
 	_, incompatible := errors.AsType[incompatibleError](err)

@@ -15,46 +15,59 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Config describes one type of sagas. Name, Steps, Journal and Reminders are required.
+// Config defines one saga type. Name, Steps, Journal and Reminders are required.
 //
-// The state S needs no registration. It is stored as JSON of at most 256 KiB, so its fields must be exported.
+// The state type S needn't be registered. The state is stored as JSON of at most 256 KiB, so its
+// fields must be exported.
 type Config[S any] struct {
-	// Name is the type of the sagas, such as "checkout": 1 to 32 letters, digits, - and _. It must never
-	// change. The entities, their persistence ids and their reminders have the kind "saga-" + Name.
+	// Name is the name of the saga type, such as "checkout": 1 to 32 letters, digits, - and _. It
+	// must never change, because "saga-" + Name is the kind under which the sagas' entities,
+	// persistence ids and reminders are stored.
 	Name string
-	// Steps are the steps in their order, 1 to 256. A release may add steps, conditions and successors anywhere;
-	// sagas that have begun continue without them.
+	// Steps lists the saga's 1 to 256 steps, in order. A new release may add steps, conditions and
+	// successors anywhere; sagas that have already begun continue without these additions.
 	Steps []Step[S]
-	// Finally is an action that runs after the last step or the last compensation; [Call].Outcome says which. It has a Name and
-	// a Do, and may have a Timeout, a Retry and Inactive. The saga ends when the action has succeeded. Neither the Deadline nor a
-	// cancellation interrupts the action, and if it fails permanently, the saga is parked. Default: none. A change applies to new sagas.
+	// Finally is an action that runs at the end of every saga, after the last step or the last
+	// compensation. [Call].Outcome indicates which of the two happened. Set its Name and Do, and
+	// optionally Timeout, Retry and Inactive. The saga ends when the action has succeeded. Neither
+	// the Deadline nor a cancellation interrupts the action, and if it fails permanently, the saga
+	// is parked. Default: none. A change applies only to new sagas.
 	Finally Step[S]
-	// MaxVisits is how often a saga may visit one step, 1 to 10,000. Instead of a further visit, the saga is compensated with
-	// [ErrMaxVisits]. Default 100. A higher value allows longer loops, whose events each recovery reads.
+	// MaxVisits is how many times a saga may run the same step in a loop, 1 to 10,000. A saga that
+	// would exceed it is compensated with [ErrMaxVisits]. Default 100. A higher value allows longer
+	// loops, but each recovery has to read all their events.
 	MaxVisits int
-	// MaxConcurrentSteps is how many actions and compensations of this type run at once on a node. Further ones wait in the order
-	// of their arrival; the wait counts towards the Deadline, but not towards their Timeout or attempts. Default 0: no limit.
-	// A lower value protects the services that the steps call, and delays sagas. A step that waits for another saga of its type
-	// keeps its permit meanwhile; if such steps have all permits, no saga continues before their Timeout. A last step without a
-	// compensation, if an earlier attempt may have succeeded, keeps its place after the Deadline, and is repeated.
+	// MaxConcurrentSteps limits how many actions and compensations of this saga type run at once on
+	// a node. Further ones are queued in the order of their arrival. Time in the queue counts
+	// towards the saga's Deadline, but not towards the step's Timeout or attempts. Default 0: no
+	// limit. A lower value protects the services that the steps call, but delays sagas.
+	//
+	// A step that waits for another saga of the same type keeps its slot. If such steps occupy all
+	// slots, no saga continues until they time out. A last step without a compensation stays in the
+	// queue and is repeated even after the Deadline, if an earlier attempt of it may have
+	// succeeded.
 	MaxConcurrentSteps int
-	// Deadline is how long a saga may take. After that time it is compensated with [ErrDeadline], which
-	// itself has no time limit. Default 0: no limit. A change applies to new sagas.
+	// Deadline is how long a saga may take. After that time, the saga is compensated with the cause
+	// [ErrDeadline]. The deadline doesn't apply to the compensations. Default 0: no limit. A change
+	// applies only to new sagas.
 	Deadline time.Duration
-	// KeepFor is how long after its end a saga is deleted, as by [Type.Delete]. Default 0: sagas are kept.
-	// With a value, each saga costs a reminder and a deletion. It applies to sagas that end from now on.
+	// KeepFor is how long a finished saga is kept before it is deleted automatically, as if by
+	// [Type.Delete]. Default 0: sagas are kept. Setting it costs one reminder and one deletion for
+	// each saga. Sagas that finished while it was 0 are never deleted automatically.
 	KeepFor time.Duration
-	// Journal stores the events of the sagas, and which sagas are at work.
+	// Journal stores the sagas' events, and records which sagas must be restarted after a crash.
 	Journal persistence.Journal
-	// Reminders stores when sagas wake up, and the index of those that aren't in memory. All nodes must use
-	// the same store, and it must be as durable as the Journal.
+	// Reminders stores the wake-up times of waiting sagas, and the index of unfinished sagas that
+	// aren't in memory. All nodes must use the same store, and it must be as durable as the
+	// Journal.
 	Reminders reminder.Store
-	// Sharding has settings of the entities, such as Role, Shards and Leases. Leave Name, New and the
-	// settings of passivation out. Default of Remember: the Journal.
+	// Sharding holds the sharding settings of the sagas' entities, such as Role, Shards and Leases.
+	// Leave Name, New and the passivation settings unset. Default of Remember: the Journal.
 	Sharding sharding.Config[any]
 }
 
-// Limits of a config and of a saga.
+// Limits on the lengths of names and ids, on the numbers of steps, attempts and visits, and on the
+// JSON size of a state and of a signal, in bytes.
 const (
 	nameMax     = 32
 	maxStepName = 64
@@ -70,7 +83,8 @@ const (
 // persistence.ErrInvalid.
 func (c Config[S]) Validate() error { return c.settings().validate() }
 
-// settings is a [Config] without the type of its state. Its methods are compiled once.
+// settings is the non-generic form of [Config], so that its methods aren't compiled again for each
+// state type.
 type settings struct {
 	state             reflect.Type
 	Name              string
@@ -140,7 +154,8 @@ func (c *settings) check() error {
 	return nil
 }
 
-// checkSuccessor checks the name in a field of the step from.
+// checkSuccessor checks that name is a valid successor of the step from. field is "Next" or
+// "OnTimeout", for the error message.
 func (c *settings) checkSuccessor(from step, field, name string) error {
 	i := slices.IndexFunc(c.Steps, func(s step) bool { return s.Name == name })
 	switch {

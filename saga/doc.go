@@ -1,65 +1,104 @@
-// Package saga runs processes of several steps that outlive crashes, moves and releases, and that
-// compensate their steps if one of them fails.
+// Package saga runs stored workflows of several steps. A saga survives crashes, moves between nodes
+// and new releases of the application. If one of its steps fails, it undoes the earlier steps by
+// running their compensations.
+//
+// # Usage
+//
+// A [Config] lists the steps of one saga type. A [Step] is usually an action with an optional
+// compensation; [Sleep], [SleepUntil] and [Await] return steps that wait. The step fields If, Next,
+// Choose and OnTimeout create branches and loops. [Start] returns a [Sagas], with which the
+// application begins sagas and waits for their results. [Send] delivers a [Signal] to a saga. Tools
+// for operators use [Type]; [Types] lists the started types.
+//
+// Each saga is an event-sourced entity. While it is working, it is a remembered entity, so sharding
+// restarts it after a crash. When it waits, it leaves memory, and a reminder wakes it. A saga that
+// never waits writes nothing to the reminder store.
 //
 // # Guarantees
 //
-//   - A saga ends [Completed], with all steps of its path done in order, or [Compensated], with the
-//     compensations run in reverse order. If it can do neither, it is [Parked] for an operator.
+//   - A saga ends either [Completed], with all steps of its path done in order, or [Compensated],
+//     with the compensations run in reverse order. If it can do neither, it is [Parked] for an
+//     operator.
 //   - The result of a step is stored before the next step begins. After a crash or a move, a saga
-//     resumes without being asked, and repeats the step that was under way.
-//   - All attempts of an action have the same [Call].Key, and no other action or compensation has it.
-//     An id starts one saga, however often it is used, even after [Type.Delete].
-//   - The failed step is compensated too, unless it certainly had no effect: it never began, or its
-//     first attempt returned a [Permanent] error that wraps no timeout or other outcome in doubt.
-//   - If a last step without a compensation succeeds, the saga completes, even after a deadline or a cancellation.
-//     After a crash or a move, such a step is repeated even if the deadline has passed meanwhile.
-//   - An attempt that fails while its node stops is repeated without counting, unless the step was refused.
-//   - On one node, an attempt has returned before the next attempt or a compensation begins.
-//   - Requests that wait for a saga count towards the node's memory limit. A refused request is repeated.
-//   - A saga that sleeps, waits or is parked takes no memory.
+//     resumes automatically, and repeats the step that was in progress.
+//   - All attempts of an action have the same [Call].Key, which no other action or compensation
+//     shares. An id starts only one saga, however often it is used, even after [Type.Delete].
+//   - The failed step is compensated too, unless it certainly had no effect: either it never began,
+//     or its first attempt returned a [Permanent] error that doesn't wrap a timeout or another
+//     outcome in doubt.
+//   - If the last step has no compensation and succeeds, the saga completes, even after its
+//     deadline or a cancellation. After a crash or a move, that step is repeated even if the
+//     deadline has passed meanwhile.
+//   - An attempt that fails while its node is stopping is repeated, and doesn't count towards the
+//     limit on attempts, unless the step was refused with [Permanent].
+//   - On one node, an attempt always returns before the saga's next attempt or compensation begins.
+//   - Requests that are queued for a saga count towards the node's memory limit. A request that the
+//     node refuses is retried.
+//   - A saga that sleeps, waits or is parked uses no memory.
 //   - A saga keeps the list of steps with which it began. If a release lacks a step that a saga
-//     needs, or can't read its state, the saga is parked until a release that can continue it runs.
-//   - A step that panics has failed one attempt. Other sagas aren't affected.
-//   - A step that crashes two hosts in a row is retried with a growing delay, and the
-//     log names it; see CrashLoopDelay in cluster.Config.
-//   - Failures are logged with their cause. Sagas that fail at one step for one cause share a line each minute.
-//   - With [Config].MaxConcurrentSteps, an attempt holds its permit until its function has returned, and no longer.
+//     needs, or can't read its state, the saga is parked until a compatible release is deployed.
+//   - A panic in a step counts as one failed attempt, and doesn't affect other sagas.
+//   - A step that crashes two hosts in a row is retried with a growing delay, and the log names it;
+//     see CrashLoopDelay in cluster.Config.
+//   - Failures are logged with their cause. If many sagas fail at the same step for the same cause,
+//     one line is logged each minute.
+//   - An attempt counts towards [Config].MaxConcurrentSteps exactly until its function returns.
 //
-// A saga is branching if a step has a condition or names a successor, or if it has a final action. Other sagas are linear.
+// A saga is "branching" if any step has a condition or names a successor, or if there is a final
+// action. All other sagas are "linear". Branching sagas have these further guarantees:
 //
-//   - Each decision is stored before the chosen step begins, and is never made again.
-//   - Each visit of a step has its own key, and is compensated once, in the reverse order of the visits.
-//     A step whose condition was false isn't compensated.
-//   - In a loop, each successful [Send] serves one visit of the wait, even if values are equal or a
-//     request is resent after a crash. Calls of [SendWithKey] with the same key count once.
-//   - Loops end: instead of exceeding [Config].MaxVisits, a saga is compensated with [ErrMaxVisits].
-//   - An unknown successor, or a panic in [Step].If or [Step].Choose, parks the saga with the results of all its steps.
-//   - [Config].Finally runs after either outcome, which doesn't change any more. Only when it has succeeded or was skipped
-//     does the saga end, so that [Sagas.Wait] returns the outcome and the saga can be deleted.
-//   - A saga that began linear stays linear. A node of Troupe 0.5 parks a branching saga, and keeps a cancellation
-//     and one value of each signal for the release that continues the saga.
+//   - The choice of the next step is stored before that step begins, and is never made again.
+//   - Each visit of a step has its own key. Each visit is compensated once, in reverse order. A
+//     step whose condition was false isn't compensated.
+//   - In a loop, each successful [Send] satisfies one visit of the waiting step, even if values are
+//     equal or a request is resent after a crash. Calls of [SendWithKey] with the same key count
+//     once.
+//   - Loops terminate: a saga that would exceed [Config].MaxVisits is compensated with
+//     [ErrMaxVisits].
+//   - An unknown successor, or a panic in [Step].If or [Step].Choose, parks the saga. The results
+//     of all its steps are kept.
+//   - [Config].Finally runs after either outcome, and can't change the outcome. The saga ends only
+//     when that action has succeeded or was skipped. Only then does [Sagas.Wait] return the
+//     outcome, and only then can the saga be deleted.
+//   - A saga that began as linear stays linear. A node that runs Troupe 0.5 parks a branching saga.
+//     It still stores a cancellation, and one value of each signal, for the release that later
+//     continues the saga.
 //
 // # Duties
 //
-//   - Make actions and compensations idempotent: pass [Call].Key to whatever they change.
-//   - A compensation must succeed if its action had no effect. It should also make the receiver refuse
-//     the action from then on, because a request that timed out may still arrive.
-//   - Use [SendWithKey] if you may repeat a signal for a loop.
-//   - Return when the context ends. Keep in the state all that later steps need.
-//   - Call [Start] on every node of the role, and keep the nodes' clocks in step.
-//
-// # Tour
-//
-// A [Config] has the [Step] values of one type of sagas. [Sleep], [SleepUntil] and [Await] make steps
-// that wait. The fields If, Next, Choose and OnTimeout of a step make branches and loops.
-// [Start] returns [Sagas], with which a program begins sagas and waits for their results;
-// [Send] sends a [Signal]. Operators use [Type], which [Types] finds.
-//
-// Each saga is an event-sourced entity. Sharding remembers it while it works, and a reminder wakes it
-// after a wait. A saga that doesn't wait writes nothing to the store of reminders.
+//   - Make actions and compensations idempotent: pass [Call].Key to the services that they change.
+//   - A compensation must succeed even if its action had no effect. It should also make the service
+//     refuse that action from then on, because a request that timed out may still arrive.
+//   - Use [SendWithKey] if you may retry sending a signal that a loop waits for.
+//   - Return from a step when its context is done. Store everything that later steps need in the
+//     saga's state.
+//   - Call [Start] on every node that has the sagas' role, and keep the nodes' clocks synchronised.
 package saga
 
-// Read step.go, config.go, errors.go, sagas.go, send.go, operate.go, info.go, list.go; then event.go and
-// progress.go, which are the stored format and its meaning; path.go, inbox.go, choose.go and mirror.go, which
-// add branching sagas to them; state.go, prepare.go, limiter.go, attempt.go, entity.go,
-// request.go, rest.go, index.go, local.go, failing.go, log.go, monitor.go, type.go.
+// Design
+//
+// A saga may run for longer than the process, the node and even the release that began it. The
+// package therefore separates what is stored from the code that is currently deployed. The type
+// event is the stored format, and progress is the immutable result of applying a saga's events;
+// neither depends on the application's code. The type release holds the steps of the running
+// application, and matches them to a saga's stored steps by name.
+//
+// The actor of a saga is entity. After each message or write, entity.advance works out from the
+// progress what is due: storing events, starting an attempt, setting a timer or passivating.
+// Recovery ends with the same call, which is how a saga resumes. Application code runs on a
+// separate goroutine (see attempt), and its result returns to the entity as a message. Nothing is
+// stored when an attempt starts, so after a recovery the current step must be assumed to have had
+// an effect.
+//
+// An idle saga passivates, but only after it has stored a wake-up reminder, if it needs one, and an
+// entry in the index of unfinished sagas. So an unfinished saga is always either remembered by
+// sharding or recorded in the reminder store; see passivate.go.
+//
+// A branching saga also has a path, the list of its visits, and an inbox for its signals. It stores
+// extra events so that Troupe 0.5, which knows only linear sagas, parks it instead of running it
+// wrongly; see mirror.go.
+//
+// An entity's state needs no lock. The sagas of one type on a node share the types local, limiter
+// and failing, each of which has its own mutex.
+//
+// Start reading with step.go, then progress.go and entity.go.

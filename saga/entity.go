@@ -12,24 +12,28 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// entity is one saga. It decides what happens next, and has an event-sourced actor inside that stores the
-// events. Sharding remembers the entity until it has passivated itself, so after any failure it starts
-// again and continues from its events.
+// entity is the actor of one saga. It decides what the saga does next, and stores the events
+// through an event-sourced actor that it wraps. It is a remembered entity until it passivates
+// itself, so after any failure sharding restarts it, and it continues from its events.
 type entity struct {
 	*Type
-	progress // as stored
+	progress // the saga's state according to its stored events
 	id       string
 	store    actor.Receiver[commit]
 
 	deleted     bool
-	attempt     *attempt  // nil: none is running
-	ending      ending    // of the attempt whose result is being stored
-	doubt       bool      // the action of the current step may have had an effect
-	attempted   bool      // this incarnation has begun an attempt
-	repeatAt    time.Time // when an interrupted or delayed attempt is repeated; zero if there is none
-	overtime    bool      // the deadline has passed, but the last step is repeated to learn its result
-	expirer     actor.PID // has delivered the reminder that is the only record of the expiry, and waits for the confirmation
-	waiters     []waiter  // oldest first
+	attempt     *attempt    // the running attempt of a step, or nil
+	failureKind failureKind // how the latest attempt failed, kept until it is logged
+	doubt       bool        // the action of the current step may have had an effect
+	attempted   bool        // an attempt has started since this actor last recovered
+	repeatAt    time.Time   // when an interrupted or delayed attempt is repeated; zero if there is none
+	// overtime is set if the saga's deadline has passed, but its irreversible last step is repeated
+	// anyway, because that step may already have succeeded.
+	overtime bool
+	// expirer is the sender of a reminder that is the only record of when to delete the saga. The
+	// reminder is confirmed only once the saga is deleted or has a later reminder.
+	expirer     actor.PID
+	waiters     []waiter // callers that wait for the saga's result, oldest first
 	timer       time.Time
 	passivation passivation
 	stopped     atomic.Bool
@@ -46,7 +50,8 @@ func (t *Type) newEntity(shard *sharding.Entity) actor.Receiver[any] {
 	return e
 }
 
-// commit is the command of the event-sourced actor: the entity has decided on the effect.
+// commit is the command that a saga sends to its inner event-sourced actor. The saga has already
+// decided what to store, so the command is the effect itself.
 type commit = persistence.Effect[progress, event]
 
 type behaviour struct{ entity *entity }
@@ -63,9 +68,12 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	}
 	e := b.entity
 	e.progress, e.deleted = p, recovery.Seq > 0 && !p.exists()
-	e.doubt = p.exists() && (p.parking == "" || p.inDoubt) // an attempt leaves no event before it has ended
+	// Starting an attempt stores no event, so one may have been running.
+	e.doubt = p.exists() && (p.parking == "" || p.inDoubt)
 	e.local.set(e, p.status())
-	e.recoverRest(ctx.Now())
+	e.recoverRows(ctx.Now())
+	// If the irreversible last step succeeded on this node but its result wasn't stored, store that
+	// result now instead of treating the step as in doubt.
 	if c := e.local.completion(e.id); c.events != nil && c.at == e.at && e.atLastIrreversible() {
 		e.persist(ctx, c.events, nil)
 		return
@@ -81,7 +89,8 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 
 func (e *entity) PreStart(ctx *actor.Context) error { return e.store.(actor.PreStarter).PreStart(ctx) }
 
-// PostStop lets the waiters ask the next incarnation.
+// PostStop sends the callers of Wait an empty answer, which makes them ask the saga's next
+// incarnation.
 func (e *entity) PostStop(ctx *actor.Context) {
 	e.stopped.Store(true)
 	e.local.remove(e)
@@ -103,19 +112,19 @@ func (e *entity) Receive(ctx *actor.Context, msg any) {
 		return
 	case tick:
 		e.timer = time.Time{}
-	case restStored:
-		e.restStored(ctx, m)
+	case rowsUpdated:
+		e.rowsUpdated(ctx, m)
 	case reminder.Delivery:
 		e.reminded(ctx, m)
 		return
-	case actor.Failure: // of a write that a message of its own has caused
+	case actor.Failure: // the reply to a failed write that one of the entity's own messages caused
 	default:
 		ctx.Unhandled()
 	}
 	e.advance(ctx)
 }
 
-// reminded confirms a reminder, and advances.
+// reminded handles the delivery of a wake-up reminder, and then performs any work that is due.
 func (e *entity) reminded(ctx *actor.Context, m reminder.Delivery) {
 	if early := m.Due.Sub(ctx.Now()); early > stayFor { // the entity would leave memory without a reminder
 		ctx.Reply(actor.Failure{Err: fmt.Errorf("the reminder is %v early by this node's clock; synchronize the clocks", early)})
@@ -130,7 +139,9 @@ func (e *entity) reminded(ctx *actor.Context, m reminder.Delivery) {
 	e.advance(ctx)
 }
 
-// isOnlyExpiry reports whether a reminder is the only record of the saga's expiry, as release 0.3 stored it.
+// isOnlyExpiry reports whether the reminder due at the time at is the only record of when to delete
+// the saga. That is the case for sagas that finished under release 0.3, which didn't store this
+// time in an event.
 func (e *entity) isOnlyExpiry(at time.Time) bool {
 	if !e.expirer.IsZero() {
 		return at.Equal(e.expires)
@@ -138,7 +149,8 @@ func (e *entity) isOnlyExpiry(at time.Time) bool {
 	return e.keepFor > 0 && e.status().finished() && e.expires.IsZero() && at.After(e.updated) && !at.Equal(e.deadline) && !at.Equal(e.lastWake)
 }
 
-// confirmExpiry confirms the reminder of the expiry, because the saga is deleted or has a later reminder.
+// confirmExpiry confirms the pending reminder for the saga's deletion, if there is one. Call it
+// only once the saga is deleted or has a later reminder.
 func (e *entity) confirmExpiry(ctx *actor.Context) {
 	if !e.expirer.IsZero() {
 		ctx.Tell(e.expirer, reminder.Done{})
@@ -146,7 +158,8 @@ func (e *entity) confirmExpiry(ctx *actor.Context) {
 	}
 }
 
-// persist stores events, calls then unless it is nil, and advances.
+// persist stores events. After the write, it updates the entity, calls the callback then unless it
+// is nil, and continues with [entity.advance].
 func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	now := ctx.Now()
 	if e.path != nil || events[0].Route != nil {
@@ -178,7 +191,8 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	}))
 }
 
-// decision returns the events that end the undecided phase of a branching saga, or that park the saga.
+// decision returns the events with which a branching saga that is between two steps moves on, or is
+// parked if the next step can't be chosen.
 func (e *entity) decision(p progress) []event { return e.release.rules.decide(p, e.failureOf) }
 
 func (e *entity) statusChanged(before Status) {
@@ -196,7 +210,8 @@ func (e *entity) statusChanged(before Status) {
 	}
 }
 
-// erase deletes the events, calls then unless it is nil, and advances.
+// erase deletes the saga's events. Afterwards it calls the callback then unless it is nil, and
+// continues with [entity.advance].
 func (e *entity) erase(ctx *actor.Context, then func()) {
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Delete().Tag(systemevent.Tag).Then(func(ctx *actor.Context, p progress) {
 		e.progress, e.deleted = p, true
@@ -209,7 +224,9 @@ func (e *entity) erase(ctx *actor.Context, then func()) {
 	}))
 }
 
-// advance does what is due. It may be called at any time except during a write.
+// advance drives the saga: it answers waiting callers, and then stores events, starts an attempt,
+// deletes the saga, sets the timer or passivates, whichever is due. It is safe to call at any time,
+// except during a write.
 func (e *entity) advance(ctx *actor.Context) {
 	now := ctx.Now()
 	e.answerWaiters(ctx, now)
@@ -227,7 +244,8 @@ func (e *entity) advance(ctx *actor.Context) {
 	}
 }
 
-// next returns the events that are due. If there are none, it begins the attempt that is due, if any.
+// next returns the events that the saga must store now, for example because a wait is over. If
+// there are none, it returns nil, and starts an attempt of the current step if one is due.
 func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	step := e.step()
 	switch {
@@ -274,7 +292,9 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	return nil
 }
 
-// decideLate returns the events of a saga that another release has left undecided.
+// decideLate chooses the next step of a saga that another release has left between two steps, and
+// returns the events to store. It returns nil if the saga is parked and this release can't choose
+// either.
 func (e *entity) decideLate() []event {
 	events := e.decision(e.progress)
 	switch {
@@ -286,8 +306,9 @@ func (e *entity) decideLate() []event {
 	return append([]event{{Kind: eventResumed}}, events...)
 }
 
-// expiry returns when the saga is deleted, or the zero time. A saga that ended without Config.KeepFor is never deleted, and a
-// later release can only postpone the deletion.
+// expiry returns the time at which the finished saga is to be deleted, or zero for never. A saga
+// that finished without Config.KeepFor is never deleted, and changing KeepFor afterwards can only
+// postpone the deletion.
 func (e *entity) expiry() time.Time {
 	if e.keepFor == 0 || e.expires.IsZero() {
 		return time.Time{}

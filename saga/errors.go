@@ -8,36 +8,42 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Errors of calls. Test for them with errors.Is.
+// Errors that the functions and methods of this package return. Test for them with errors.Is.
 var (
-	// ErrNotFound: no saga has the id, or the saga was deleted.
+	// ErrNotFound means that no saga has the given id, or that the saga was deleted.
 	ErrNotFound = codec.NewError("troupe.saga.NotFound", "no such saga")
-	// ErrStatus: the status of the saga rules the call out, such as a signal after the end.
+	// ErrStatus means that the call isn't possible in the saga's current status, such as sending a
+	// signal to a finished saga.
 	ErrStatus = codec.NewError("troupe.saga.Status", "not possible in this status")
-	// ErrCompensated: the saga has failed, and its steps are compensated. The error also wraps the cause,
-	// if that is one of the causes below, or has a name from codec.NewError or codec.RegisterError.
+	// ErrCompensated means that the saga has failed, and its steps have been compensated. The error
+	// also wraps the cause if that is [ErrTimeout], [ErrDeadline], [ErrMaxVisits], [ErrCancelled],
+	// or an error named with codec.NewError or codec.RegisterError.
 	ErrCompensated = codec.NewError("troupe.saga.Compensated", "compensated")
-	// ErrParked: a compensation, the final action or the choice of a step has failed, and the saga waits for an operator.
+	// ErrParked means that the saga waits for an operator, because a compensation, the final action
+	// or the choice of the next step has failed.
 	ErrParked = codec.NewError("troupe.saga.Parked", "parked")
 )
 
 // Causes for which a saga is compensated, besides the errors of its steps.
 var (
-	// ErrTimeout: an attempt has exceeded [Step].Timeout, or a signal hasn't come in time.
+	// ErrTimeout means that an attempt has exceeded [Step].Timeout, or that an awaited signal
+	// didn't arrive in time.
 	ErrTimeout = codec.NewError("troupe.saga.Timeout", "timeout")
-	// ErrDeadline: the saga has exceeded [Config].Deadline.
+	// ErrDeadline means that the saga has exceeded [Config].Deadline.
 	ErrDeadline = codec.NewError("troupe.saga.Deadline", "the deadline of the saga has passed")
-	// ErrMaxVisits: a loop has reached [Config].MaxVisits.
+	// ErrMaxVisits means that a loop would have run a step more than [Config].MaxVisits times.
 	ErrMaxVisits = codec.NewError("troupe.saga.MaxVisits", "too many visits")
-	// ErrCancelled: [Type.Cancel] was called.
+	// ErrCancelled means that the saga was cancelled with [Type.Cancel].
 	ErrCancelled = codec.NewError("troupe.saga.Cancelled", "cancelled")
 )
 
-// errTooLarge marks a state or a signal that exceeds its limit, for which the caller is at fault.
+// errTooLarge marks the error for a state or signal that exceeds its size limit, so that it can be
+// recognised as the caller's mistake.
 var errTooLarge = codec.NewError("troupe.saga.TooLarge", "too large")
 
-// Permanent marks an error as a refusal: the attempt had no effect, and a retry would fail too. From an
-// action it starts the compensations, and from a compensation or [Config].Finally it parks the saga. Permanent(nil) is nil.
+// Permanent wraps err to declare that the attempt had no effect and must not be retried, because it
+// would fail again. If an action returns such an error, the saga starts its compensations. If a
+// compensation or [Config].Finally returns one, the saga is parked. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -57,10 +63,11 @@ func isPermanent(err error) bool {
 // failure is an error in its stored form.
 type failure struct {
 	Text  string   `msgpack:"text"`
-	Names []string `msgpack:"names,omitempty"` // of the named errors that it wraps
+	Names []string `msgpack:"names,omitempty"` // registered names of the errors that the original wraps
 }
 
-// Limits of a failure.
+// Limits on a stored error: the bytes of its text, and the number of wrapped errors whose names are
+// kept.
 const (
 	maxFailureText  = 1024
 	maxFailureNames = 16
@@ -80,7 +87,8 @@ func (f *failure) text() string {
 	return f.Text
 }
 
-// restore returns an error for which errors.Is finds the named errors of the original.
+// restore converts f back into an error. errors.Is matches the result against each registered error
+// that the original wrapped.
 func (f *failure) restore(reg *codec.Registry) error {
 	err := &restoredError{text: f.Text}
 	for _, name := range f.Names {

@@ -11,35 +11,45 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// event is the stored form of all that happens to a saga. Its field names and kinds never change. Older
-// releases ignore events of new kinds, so a saga with such events must make them park it; see mirror.go.
+// event is the single type in which all of a saga's events are stored. Its field names and kinds
+// must never change. Older releases ignore kinds that they don't know, so a saga that uses a new
+// kind must also make those releases park it; see mirror.go.
 type event struct {
 	Kind eventKind `msgpack:"kind"`
 	At   time.Time `msgpack:"at"`
 	Step string    `msgpack:"step,omitempty"`
-	// JSON is the new state, if the state has changed; or the value of a signal.
+	// JSON is the saga's new state, or nil if the state is unchanged. In an eventSignalled, it is
+	// the signal's value instead.
 	JSON []byte `msgpack:"json,omitempty"`
-	// Until is the deadline of the saga, the end of a wait, the time of the next attempt, or in the last event the saga's expiry.
+	// Until depends on the event's kind. It is the saga's deadline in the first event, the end of
+	// the wait in an eventWaiting, the time of the retry in an eventFailed, and the time of
+	// deletion in the last event.
 	Until   *time.Time `msgpack:"until,omitempty"`
 	Failure *failure   `msgpack:"failure,omitempty"`
 	Plan    []planned  `msgpack:"plan,omitempty"`
-	// Omittable has the fields of the state that JSON may leave out, so that a later release can tell them from new ones.
+	// Omittable lists the state's fields that are tagged omitempty or omitzero. A later release
+	// uses it to distinguish a field that was omitted from one that didn't exist yet.
 	Omittable []string `msgpack:"omittable,omitempty"`
-	// InDoubt says that the action of the step may have had an effect.
+	// InDoubt indicates that the step's action may have had an effect.
 	InDoubt bool `msgpack:"in_doubt,omitempty"`
 
 	// Only branching sagas have the following fields.
 
-	// Route is in the first event, and in an event with which the saga takes over the steps of a later release.
+	// Route holds the steps of a branching saga. It is set in the first event, and again if the
+	// saga adopts the steps of a later release.
 	Route *route `msgpack:"route,omitempty"`
-	// Visit is the number of the visit that begins; 0 for the final action.
+	// Visit counts how often the saga has entered this step, including this time. It is 0 for the
+	// final action.
 	Visit int `msgpack:"visit,omitempty"`
 	// Signal is the value of a signal, and Token identifies the call that has sent it.
 	Signal []byte `msgpack:"signal,omitempty"`
 	Token  string `msgpack:"token,omitempty"`
-	// Certain overrules InDoubt in a parking, where that is always set, so that release 0.5 stays at its guard.
+	// Certain indicates, in an event that parks a branching saga, that the step had no effect. It
+	// overrides InDoubt, which such events always set so that release 0.5 stays at its placeholder
+	// step; see mirror.go.
 	Certain bool `msgpack:"certain,omitempty"`
-	// Mirror marks an event that is meant only for release 0.5.
+	// Mirror marks an event that exists only so that release 0.5 computes the right status. Later
+	// releases ignore it.
 	Mirror bool `msgpack:"mirror,omitempty"`
 }
 
@@ -68,26 +78,30 @@ func (e event) Inspect() any {
 type eventKind string
 
 const (
-	eventStarted      eventKind = "started"
-	eventWaiting      eventKind = "waiting"      // a sleep or a wait for a signal has begun
-	eventSignalled    eventKind = "signalled"    // for the current step or a later one
-	eventDone         eventKind = "done"         // a step, in the forward direction
-	eventFailed       eventKind = "failed"       // an attempt, which is retried
-	eventAborted      eventKind = "aborted"      // the saga won't complete; an attempt may still be running
-	eventReversed     eventKind = "reversed"     // no attempt is running, and the compensations begin
-	eventCompensated  eventKind = "compensated"  // a step
-	eventParked       eventKind = "parked"       // a compensation, the final action or a decision has failed permanently
+	eventStarted eventKind = "started"
+	eventWaiting eventKind = "waiting" // a sleep or a wait for a signal has begun
+	// A signal has arrived, for the current step or a later one.
+	eventSignalled   eventKind = "signalled"
+	eventDone        eventKind = "done"        // a step has succeeded
+	eventFailed      eventKind = "failed"      // an attempt has failed, and will be retried
+	eventAborted     eventKind = "aborted"     // the saga won't complete; an attempt may still be running
+	eventReversed    eventKind = "reversed"    // no attempt is running, and the compensations begin
+	eventCompensated eventKind = "compensated" // the compensation of one step has succeeded
+	// eventParked records that a compensation, the final action or the choice of the next step has
+	// failed permanently.
+	eventParked       eventKind = "parked"
 	eventIncompatible eventKind = "incompatible" // parked, because the release can't continue the saga
 	eventResumed      eventKind = "resumed"
 	eventSkipped      eventKind = "skipped"
 )
 
-// The kinds that only branching sagas have. Most replace the kind with the same name.
+// The event kinds that only branching sagas store. Most are a prefixed variant of a linear saga's
+// kind, so that release 0.5 ignores them.
 const (
 	pathPrefix eventKind = "path-"
 
-	pathEntered     = pathPrefix + "entered"   // a visit, or the final action
-	pathTimedOut    = pathPrefix + "timed-out" // a wait that has a successor for that case
+	pathEntered     = pathPrefix + "entered"   // a step or the final action begins
+	pathTimedOut    = pathPrefix + "timed-out" // a wait with an OnTimeout successor has timed out
 	pathEnded       = pathPrefix + "ended"
 	pathSignalled   = pathPrefix + eventSignalled
 	pathDone        = pathPrefix + eventDone
@@ -98,18 +112,19 @@ const (
 
 func (k eventKind) ofPath() bool { return strings.HasPrefix(string(k), string(pathPrefix)) }
 
-// shown returns the kind as users see it.
+// shown returns the kind as it is displayed to users, without the "path-" prefix.
 func (k eventKind) shown() string { return strings.TrimPrefix(string(k), string(pathPrefix)) }
 
-// route is what a branching saga begins with. A saga is branching if a step has a condition or names a successor, or if there is a
-// final action. All other sagas are linear.
+// route is the stored definition of a branching saga: its steps, final action and deadline. A saga
+// is branching if a step has a condition or names a successor, or if there is a final action. All
+// other sagas are linear.
 type route struct {
 	Steps    []planned  `msgpack:"steps"`
 	Final    string     `msgpack:"final,omitempty"`
 	Deadline *time.Time `msgpack:"deadline,omitempty"`
 }
 
-// planned is a step as it was when a saga began.
+// planned is the stored description of a step, as the step was defined when the saga began.
 type planned struct {
 	Name        string   `msgpack:"name"`
 	Kind        stepKind `msgpack:"kind,omitempty"`
@@ -136,10 +151,12 @@ const (
 	kindSignal stepKind = "signal"
 )
 
-// latest is the last time that a reminder can have. Later times mean the same in practice.
+// latest returns the latest time for which a reminder can be set. Later times are clamped to it,
+// which makes no practical difference.
 func latest() time.Time { return time.Date(2261, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-// optional returns t for [event].Until.
+// optional converts t for storing in [event].Until: the zero time becomes nil, and a time in the
+// far future is clamped.
 func optional(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
@@ -163,7 +180,7 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// due reports whether t has come. The zero time never does.
+// due reports whether t is at or before now. The zero time is never due.
 func due(t, now time.Time) bool { return !t.IsZero() && !now.Before(t) }
 
 // Register registers the messages and events of this package. [Start] calls it. A program that decodes

@@ -10,20 +10,21 @@ import (
 const (
 	// failingAfter is the number of failed attempts in a row from which a saga counts as failing.
 	failingAfter = 3
-	// failingLasts is how long a saga counts as failing after its next attempt should have begun or ended.
-	// The saga may have moved to another node.
+	// failingLasts is how long a saga still counts as failing after its next attempt should have
+	// begun or ended. The entry has to expire, because the saga may have moved to another node.
 	failingLasts = 30 * time.Second
 	maxFailing   = 10_000
 )
 
-// failing counts the sagas of a node that keep failing, also while they are out of memory.
+// failing tracks the sagas on this node whose current step keeps failing, including those that are
+// passivated between attempts.
 type failing struct {
 	mu    sync.Mutex
-	until map[string]time.Time // by the id of the saga
+	until map[string]time.Time // when each saga stops counting as failing, by saga id
 	last  string
 }
 
-// observe takes the events that a saga has just stored.
+// observe updates the set of failing sagas from the events that e has just stored.
 func (f *failing) observe(e *entity, events []event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -43,7 +44,8 @@ func (f *failing) observe(e *entity, events []event) {
 	}
 }
 
-// attempting keeps a failing saga counted during an attempt that may take until end.
+// attempting extends the entry of the saga id, if it counts as failing, so that the entry doesn't
+// expire during an attempt that may run until end.
 func (f *failing) attempting(id string, end time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -52,7 +54,8 @@ func (f *failing) attempting(id string, end time.Time) {
 	}
 }
 
-// count returns the number of failing sagas, and the last failure unless there are none.
+// count returns the number of failing sagas and a description of the latest failure. The
+// description is empty if the number is 0.
 func (f *failing) count(now time.Time) (int, string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

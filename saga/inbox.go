@@ -12,37 +12,41 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
-// inbox holds the signals of a branching saga, in which each visit of a wait consumes one signal.
-// It is a pure value.
+// inbox holds the signals that a branching saga has received. Each visit of an Await step consumes
+// one signal. An inbox is immutable: its methods return modified copies.
 type inbox struct {
-	unread   []letter          // signals that no visit has consumed, oldest first
-	latest   map[string][]byte // the last value of each signal
-	receipts *receipt          // the tokens of all stored signals, newest first
+	unread   []sentSignal      // signals that no visit has consumed, oldest first
+	latest   map[string][]byte // most recently received value, by signal name
+	receipts *receipt          // deduplication tokens of all stored signals, newest first
 }
 
-type letter struct {
+// sentSignal is the name of a signal together with its JSON value.
+type sentSignal struct {
 	signal string
 	value  []byte
 }
 
-// receipt is an element of an immutable list, which the copies of an inbox share. No token is ever
-// dropped, because any number of signals can arrive between a request and its repetition. The list
-// is bounded all the same: each signal is either unread or was consumed by one of MaxVisits visits.
+// receipt holds the deduplication token of one received signal. Receipts form an immutable list,
+// which copies of an inbox share. No token is ever dropped, because any number of signals can
+// arrive between a request and its retry. The list is still bounded: each signal is either unread,
+// or was consumed by one of at most MaxVisits visits.
 type receipt struct {
 	token    string
 	previous *receipt
 }
 
 const (
-	// maxUnread is how many values of one signal can wait for their visits. Consecutive equal values
-	// share their memory, and count as one. This matters for a wait that only looks like a loop
-	// because a Choose follows it: a caller's repetitions must not fill its inbox.
+	// maxUnread limits the queued values of one signal that the saga hasn't consumed yet.
+	// Consecutive equal values share their memory, and count as one. That keeps a caller's retries
+	// from filling the queue of an Await step that isn't really in a loop, but is treated so
+	// because a Choose follows it.
 	maxUnread = 16
-	// maxUnreadCopies limits the unread values of one signal, including the equal ones.
+	// maxUnreadCopies limits the queued values of one signal when equal values are counted
+	// separately.
 	maxUnreadCopies = 256
 )
 
-func (b inbox) with(l letter, token string) inbox {
+func (b inbox) with(l sentSignal, token string) inbox {
 	l.value = unpadded(l.value)
 	if previous := b.latest[l.signal]; bytes.Equal(previous, l.value) {
 		l.value = previous
@@ -68,14 +72,14 @@ func (b inbox) hasReceived(token string) bool {
 }
 
 // fits reports whether the inbox stays within its limits if l is added.
-func (b inbox) fits(l letter) bool {
+func (b inbox) fits(l sentSignal) bool {
 	values := append(b.values(l.signal), l.value)
 	return len(values) <= maxUnreadCopies && len(slices.CompactFunc(values, bytes.Equal)) <= maxUnread
 }
 
-// without removes the oldest unread value of a signal, if there is one.
+// without returns a copy of b from which the oldest unread value of signal, if any, is removed.
 func (b inbox) without(signal string) inbox {
-	if i := slices.IndexFunc(b.unread, func(l letter) bool { return l.signal == signal }); i >= 0 {
+	if i := slices.IndexFunc(b.unread, func(l sentSignal) bool { return l.signal == signal }); i >= 0 {
 		b.unread = slices.Delete(slices.Clone(b.unread), i, i+1)
 	}
 	return b
@@ -91,17 +95,18 @@ func (b inbox) values(signal string) (values [][]byte) {
 	return values
 }
 
-// repeatsValue reports whether a signal has the value of the previous one, while no visit is waiting
-// for a new one. This identifies a repetition outside loops, and in requests without a token.
-func (p progress) repeatsValue(l letter) bool {
+// repeatsValue reports whether l has the same value as the previous signal of its name, and the
+// saga isn't currently waiting for a new one. This is how duplicates are detected outside loops,
+// and for requests that have no deduplication token.
+func (p progress) repeatsValue(l sentSignal) bool {
 	latest, known := p.path.inbox.latest[l.signal]
 	wanted := p.step().Name == l.signal && !p.signalled()
 	return known && bytes.Equal(latest, unpadded(l.value)) && !wanted
 }
 
-// receive returns the events with which a branching saga accepts a signal: none for a repetition.
-// For token and distinct, see [request].
-func (p progress) receive(l letter, token string, distinct bool) ([]event, error) {
+// receive returns the events with which a branching saga stores the signal l, or no events if l is
+// a duplicate. token and distinct are the fields Token and Distinct of the [request].
+func (p progress) receive(l sentSignal, token string, distinct bool) ([]event, error) {
 	q := p.path
 	l.value = unpadded(l.value)
 	_, known := q.inbox.latest[l.signal]
@@ -112,7 +117,7 @@ func (p progress) receive(l letter, token string, distinct bool) ([]event, error
 	case at < 0 || q.Steps[at].Kind != kindSignal:
 		return nil, errNoSuchWait
 	case !p.abortable() || !q.mayReach(at):
-		if known && (!inLoop || !distinct) { // the caller may be repeating a call that has counted
+		if known && (!inLoop || !distinct) { // the caller may be retrying a call that has already succeeded
 			return nil, nil
 		}
 		return nil, fmt.Errorf("%w: the saga is %s, and won't wait for this signal any more", ErrStatus, p.status())
@@ -124,14 +129,17 @@ func (p progress) receive(l letter, token string, distinct bool) ([]event, error
 	return nil, fmt.Errorf("%w: the saga waits for this signal only once, and has %d earlier values of it", ErrStatus, maxUnread)
 }
 
-// inboxFullSuffix ends the text of a refusal by a full inbox. It must not change: a host of release
-// 0.6 refuses with ErrStatus, and only this text distinguishes that refusal from a final one.
+// inboxFullSuffix is the end of the error text with which a saga refuses a signal because too many
+// are queued. It must not change: a host that runs release 0.6 reports this case as ErrStatus, and
+// only the text distinguishes it from a permanent refusal.
 const inboxFullSuffix = "earlier values of this signal yet; send it again later"
 
 var (
-	// errInboxFull is the host's refusal. Its mark tells a sender of release 0.6 that it is temporary.
+	// errInboxFull is the error with which a saga refuses a signal because too many are queued. It
+	// wraps ErrTemporary so that a sender that runs release 0.6 recognises it as temporary.
 	errInboxFull = fmt.Errorf("%w: the saga hasn't consumed the %s", errclass.ErrTemporary, inboxFullSuffix)
-	// errStillFull is the error of a sender that has stopped waiting for a full inbox.
+	// errStillFull is the error that Send returns when it gives up waiting for space in the saga's
+	// queue of signals.
 	errStillFull = fmt.Errorf("%w: the saga hasn't consumed the %s", actor.ErrOverloaded, inboxFullSuffix)
 )
 

@@ -14,21 +14,24 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// index has the unfinished sagas that aren't in memory, by status. Its entries are records in the store of
-// reminders, of kinds that no worker delivers. Their times are positions, by which readers page.
+// index lists the unfinished sagas that aren't in memory, by status. Its entries are kept in the
+// reminder store, under kinds that are never delivered. An entry's due time isn't a real time, but
+// a sort key for paging; see position.
 type index struct {
 	kind  string
 	store reminder.Store
 }
 
-// entry says that a saga had a status after some event. It is outdated as soon as the saga has another event.
+// entry is an index record which states that a saga had a certain status after a certain number of
+// events, its version. It is outdated as soon as the saga stores another event.
 type entry struct {
 	id      string
 	status  Status
 	version string
 }
 
-// entry returns the entry for this progress; the zero entry if the saga needs none.
+// entry returns the index entry for the saga id with the progress p. It is zero if the saga is
+// finished or hasn't begun.
 func (p progress) entry(id string) entry {
 	if !p.exists() || p.status().finished() {
 		return entry{}
@@ -36,15 +39,17 @@ func (p progress) entry(id string) entry {
 	return entry{id, p.status(), strconv.Itoa(p.version)}
 }
 
-// position returns the time of the records of a saga. It grows with the saga's slice, which is the only
-// lower bound that a store can select by.
+// position returns the artificial due time by which the index entries of the saga id are sorted. It
+// increases with the saga's slice, because a query of the reminder store can start at a given
+// slice, but not at a given time.
 func position(id string) time.Time {
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(id)) // never fails
 	return time.Unix(int64(persistence.SliceOf(id)+1), int64(hash.Sum32()%1e9)).UTC()
 }
 
-// compareIDs is the order of the index. The empty id comes first.
+// compareIDs compares two saga ids in the order in which the index lists them. The empty id sorts
+// first.
 func compareIDs(a, b string) int {
 	if a == "" || b == "" {
 		return strings.Compare(a, b)
@@ -72,10 +77,12 @@ func (x index) remove(ctx context.Context, e entry) error {
 	return err
 }
 
-// readMax limits the records of one read. With 1024 slices, it allows for over 50 million entries.
+// readMax limits the records that one read of the saga index fetches. With 1024 slices, that is
+// enough to page through more than 50 million entries.
 const readMax = 1 << 16
 
-// after returns the first entries after an id, in order. If it returns fewer than most, there are no others.
+// after returns up to most index entries with the status s that sort after the saga id, in order. A
+// shorter result means that there are no more.
 func (x index) after(ctx context.Context, s Status, id string, most int) ([]entry, error) {
 	in := reminder.Slices{To: persistence.SliceCount - 1}
 	if id != "" {

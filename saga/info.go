@@ -9,17 +9,19 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Status says what a saga is doing.
+// Status is the stage of its life cycle that a saga is in.
 type Status string
 
-// The statuses. Completed and Compensated are final.
+// The statuses of a saga. Completed and Compensated are final.
 const (
-	Running      Status = "running"      // it runs an action, or pauses before a retry
-	Waiting      Status = "waiting"      // it sleeps, or waits for a signal
-	Compensating Status = "compensating" // it has failed or was cancelled, and undoes its steps
-	Parked       Status = "parked"       // a compensation, the final action or a decision has failed, or the release is incompatible
-	Completed    Status = "completed"    // all steps are done
-	Compensated  Status = "compensated"  // all steps that may have had an effect are undone
+	Running      Status = "running"      // the saga is running an action, or waiting to retry one
+	Waiting      Status = "waiting"      // the saga is sleeping, or waiting for a signal
+	Compensating Status = "compensating" // the saga failed or was cancelled, and is undoing its steps
+	// Parked means that the saga can't proceed: a compensation, the final action or the choice of
+	// the next step has failed, or the running release is incompatible with the saga.
+	Parked      Status = "parked"
+	Completed   Status = "completed"   // all steps are done
+	Compensated Status = "compensated" // all steps that may have had an effect are undone
 )
 
 func (s Status) finished() bool { return s == Completed || s == Compensated }
@@ -28,51 +30,57 @@ func (s Status) finished() bool { return s == Completed || s == Compensated }
 type Info struct {
 	// ID is the id of the saga.
 	ID string
-	// Status is its status.
+	// Status is the saga's current status.
 	Status Status
-	// Step is the name of the current step; empty after the end, and for a saga that is parked between two steps. If the
-	// saga is parked at a later visit than the first, the name is followed by the number, as in "review:2".
+	// Step is the name of the current step. It is empty if the saga is finished, or is parked
+	// between two steps. If the saga is parked at the second or a later visit of a step, the
+	// visit's number is appended, as in "review:2".
 	Step string
 	// Failures is how many attempts of the current action or compensation have failed.
 	Failures int
-	// Error is the error of the last of those attempts, or why the saga is parked.
+	// Error is the error of the current step's latest failed attempt, or the reason why the saga is
+	// parked.
 	Error string
-	// Incompatible says that the saga is parked because the release can't continue it.
+	// Incompatible reports that the saga is parked because the running release of the application
+	// can't continue it.
 	Incompatible bool
 	// Cause is why the saga is or was compensated.
 	Cause string
 	// Started and Updated are the times of the first and the last event.
 	Started, Updated time.Time
-	// Wake is when the current sleep, wait or pause ends.
+	// Wake is when the saga's current sleep, wait for a signal or retry backoff ends.
 	Wake time.Time
 	// Deadline is when the saga is compensated, unless it has completed.
 	Deadline time.Time
 }
 
-// Details is all that is known about a saga.
+// Details is the full description of a saga, including its state and history, as returned by
+// [Type.Inspect].
 type Details struct {
 	Info
 	// Steps are the names of the steps with which the saga began.
 	Steps []string
-	// Path has the last 200 steps that a branching saga has visited, oldest first, and then its final action. From the second visit
-	// of a step, the name is followed by the number, as in "review:2". It is empty for a linear saga, which follows Steps.
+	// Path lists the last 200 steps that a branching saga has visited, oldest first, followed by
+	// its final action. From the second visit of a step on, the visit's number is appended, as in
+	// "review:2". Path is empty for a linear saga, which simply follows Steps.
 	Path []string
-	// State is the whole stored state, even if its type has an Inspect method.
+	// State is the saga's complete stored state. It isn't redacted, even if the state's type has an
+	// Inspect method.
 	State json.RawMessage
-	// History has the last 200 events, oldest first.
+	// History holds the saga's last 200 events, oldest first.
 	History []Event
 }
 
-// Event is something that has happened to a saga.
+// Event is one entry in a saga's history.
 type Event struct {
-	// Time is when it happened.
+	// Time is when the event happened.
 	Time time.Time
 	// Kind is started, waiting, signalled, done, failed, aborted, reversed, compensated, parked, incompatible,
 	// resumed or skipped; in a branching saga also entered, timed-out or ended.
 	Kind string
 	// Step is the name of the step concerned, if there is one.
 	Step string
-	// Error is the error, if there was one.
+	// Error is the text of the error that the event records, if any.
 	Error string
 }
 
@@ -113,7 +121,8 @@ func (p progress) info(id string) Info {
 	return i
 }
 
-// read returns the stored progress of a saga. It shows each event to visit, unless that is nil.
+// read replays the events of the saga id from the journal, and returns the resulting progress. If
+// visit isn't nil, it is called for each event.
 func (t *Type) read(ctx context.Context, id string, visit func(event)) (p progress, err error) {
 	if err := checkID(id); err != nil {
 		return p, err

@@ -13,15 +13,16 @@ type limiter struct {
 	most    int
 	mu      sync.Mutex
 	running int
-	queue   list.List // of *ticket
+	queue   list.List // a *ticket for each waiting attempt, oldest first
 }
 
 type ticket struct {
-	granted bool // guarded by the limiter's lock
+	granted bool // the waiter has received a permit; guarded by limiter.mu
 	wake    actor.Latch
 }
 
-// acquire waits for a permit. Unless it returns an error, because ctx has ended, the caller must call release.
+// acquire waits until the caller may run an attempt, or returns an error when ctx is done. After a
+// nil result, the caller must call release.
 func (l *limiter) acquire(ctx context.Context, sys *actor.System) error {
 	if l.most == 0 {
 		return nil
@@ -39,6 +40,8 @@ func (l *limiter) acquire(ctx context.Context, sys *actor.System) error {
 	err := sys.Wait(ctx, &t.wake)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// The permit may have been granted just as ctx was cancelled. Report success then, or nobody
+	// would release the permit.
 	if t.granted {
 		return nil
 	}

@@ -23,20 +23,24 @@ type Query struct {
 
 // Page is one part of a list of sagas.
 type Page struct {
-	// Sagas has the sagas. A page may have fewer than the limit, or none, without being the last.
+	// Sagas holds the sagas on this page. Even a page that isn't the last may have fewer sagas than
+	// the limit, or none.
 	Sagas []Info
-	// Next is the [Query].After of the next page; empty on the last page.
+	// Next is the value to pass as [Query].After to fetch the next page. It is empty on the last
+	// page.
 	Next string
 }
 
 const maxPage = 1000
 
-// List returns a page of the sagas of all nodes, in memory or not. The pages have each saga at most once, and
-// may miss one whose status changes meanwhile. A saga whose events can't be read has only an ID and an Error.
+// List returns one page of the sagas in the whole cluster, whether or not they are in memory. Each
+// saga appears at most once across the pages, and a saga whose status changes during paging may be
+// missed. For a saga whose events can't be read, only ID and Error are set.
 //
-// Unfinished statuses have an index, so a page costs about one read for each saga on it. Their order is fixed but
-// arbitrary, and List fails while a node of the role doesn't answer. For the other queries, List reads up to 1000
-// sagas in the order of their ids, and the journal must be a persistence.IDReader.
+// A query for an unfinished status uses an index, and costs about one read for each returned saga.
+// The order is stable but arbitrary, and the query fails while any node with the sagas' role
+// doesn't answer. All other queries read up to 1000 sagas for each page, in the order of their ids,
+// and require a journal that is a persistence.IDReader.
 func (t *Type) List(ctx context.Context, q Query) (page Page, err error) {
 	q.Limit, q.Status = min(cmp.Or(q.Limit, 100), maxPage), Status(strings.ToLower(strings.TrimSpace(string(q.Status))))
 	switch {
@@ -57,7 +61,7 @@ func (t *Type) List(ctx context.Context, q Query) (page Page, err error) {
 	return page, nil
 }
 
-// scan lists sagas by the ids in the journal.
+// scan answers q by listing the persistence ids in the journal and reading each saga.
 func (t *Type) scan(ctx context.Context, q Query) (page Page, err error) {
 	reader, ok := t.journal.(persistence.IDReader)
 	if !ok {
@@ -75,8 +79,9 @@ func (t *Type) scan(ctx context.Context, q Query) (page Page, err error) {
 	return t.fill(ctx, q, ids, maxPage, nil)
 }
 
-// listUnfinished lists the sagas that are in memory or in the index. A saga that leaves memory is in the index
-// before, so the nodes are asked first.
+// listUnfinished answers q from the sagas that are in memory on any node, and from the index of
+// passivated sagas. It asks the nodes first: a saga is added to the index before it leaves memory,
+// so this order can't miss a saga that passivates meanwhile.
 func (t *Type) listUnfinished(ctx context.Context, q Query) (page Page, err error) {
 	ids, err := t.inMemory(ctx, findLocal{Status: q.Status, After: q.After, Most: q.Limit + 1})
 	if err != nil {
@@ -103,7 +108,9 @@ func (t *Type) listUnfinished(ctx context.Context, q Query) (page Page, err erro
 	return page, err
 }
 
-// fill reads sagas until the page is full, but no more than most. It removes those of their entries that are outdated.
+// fill reads the sagas in ids, and returns a page of those that match q. It stops when the page is
+// full, or when it has read most sagas. It also removes from the index those of entries that it
+// finds to be outdated.
 func (t *Type) fill(ctx context.Context, q Query, ids []string, most int, entries []entry) (page Page, err error) {
 	for i, id := range ids {
 		if i == most || len(page.Sagas) == q.Limit {

@@ -8,32 +8,38 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// local has what the entities of one type share on a node. The zero value is ready for use.
+// local holds the state that all sagas of one type share on a node. The zero value is ready for
+// use.
 type local struct {
 	mu       sync.Mutex
 	entities map[*entity]Status
-	attempts map[string]*actor.Latch // by id: opens when the latest attempt has returned
-	calling  int                     // goroutines that are calling the store of reminders
-	queue    []func()                // calls that wait, one for each entity at most
-	// completions has, by id, the last events of sagas whose irreversible last step has succeeded, until they are stored. An
-	// entity that restarts after a failed write must not take the outcome of that step for unknown.
+	// attempts maps a saga's id to a latch that opens when the saga's latest attempt has returned.
+	attempts map[string]*actor.Latch
+	calling  int      // number of goroutines that are calling the reminder store
+	queue    []func() // queued calls to the reminder store, at most one per saga
+	// completions holds the events that record the success of a saga's irreversible last step, by
+	// saga id, until they are stored. If the write fails and the entity restarts, it finds the
+	// success here instead of treating the step's outcome as unknown.
 	completions map[string]completion
 	writeErr    error
 	failedAt    time.Time
 }
 
-// completion has the events for the success of the step at which a saga is.
+// completion holds the not yet stored events that record the success of a saga's last step.
 type completion struct {
-	at     int // see [progress].at
+	at     int // the saga's position (progress.at) when the step succeeded
 	events []event
 }
 
 const (
-	// maxCompletions limits the completions, because the entry of a saga that moves to another node stays.
+	// maxCompletions limits the size of local.completions. A limit is needed because an entry is
+	// never removed if its saga moves to another node.
 	maxCompletions = 1 << 14
-	// maxCalls limits the concurrent calls of the store of reminders, and so its connections.
+	// maxCalls limits the concurrent calls to the reminder store, and thus the connections that
+	// they use.
 	maxCalls = 16
-	// maxWriteRetry is the longest pause before an entity repeats a call of that store.
+	// maxWriteRetry is the maximum backoff before a saga retries a failed call to the reminder
+	// store.
 	maxWriteRetry = 10 * time.Second
 )
 
@@ -51,7 +57,7 @@ func (l *local) remove(e *entity) {
 	defer l.mu.Unlock()
 	delete(l.entities, e)
 	if len(l.entities) == 0 {
-		l.entities = nil // a map keeps the memory of a burst
+		l.entities = nil // an empty map would keep the memory of its peak size
 	}
 }
 
@@ -61,7 +67,8 @@ func (l *local) count() int {
 	return len(l.entities)
 }
 
-// setCompletion remembers the last events of a saga, or forgets them if c is zero.
+// setCompletion remembers c, the unstored success of the last step of the saga id. A zero c removes
+// the entry.
 func (l *local) setCompletion(id string, c completion) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +88,8 @@ func (l *local) completion(id string) completion {
 	return l.completions[id]
 }
 
-// find returns the ids of the first entities with a status, in the order of the index.
+// find returns the ids of up to q.Most sagas in this node's memory that have q.Status and sort
+// after q.After, in the order of the index.
 func (l *local) find(q findLocal) (ids []string) {
 	l.mu.Lock()
 	for e, s := range l.entities { //det:ok sorted below
@@ -119,8 +127,9 @@ func (l *local) exclude(sys *actor.System, id string) (end func()) {
 	}
 }
 
-// submit runs a call of the store of reminders on one of a few goroutines. A call that waits has no goroutine,
-// because the runtime never frees all the memory of a burst of them. The call must not panic.
+// submit queues call, which uses the reminder store, to run on one of at most maxCalls goroutines.
+// Queued calls have no goroutine of their own, because the Go runtime never frees all the memory of
+// a burst of goroutines. call must not panic.
 func (l *local) submit(sys *actor.System, call func()) {
 	l.mu.Lock()
 	l.queue = append(l.queue, call)
@@ -138,7 +147,8 @@ func (l *local) submit(sys *actor.System, call func()) {
 	}
 }
 
-// take returns the next call, or nil if the caller's goroutine is to end.
+// take dequeues the next call to the reminder store. If there is none, it returns nil, and the
+// calling worker goroutine must exit.
 func (l *local) take() (call func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,7 +167,8 @@ func (l *local) writeFailed(now time.Time, err error) {
 	l.writeErr, l.failedAt = err, now
 }
 
-// err returns the error of a write that may not have succeeded since.
+// err returns the latest error from writing to the reminder store. It returns nil if that error is
+// so old that a failing retry would have replaced it by now.
 func (l *local) err(now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,20 +14,21 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// failureLine is a line of the log about a failure of one saga.
+// failureLine is a log entry about a failure of one saga.
 type failureLine struct {
 	level   slog.Level
 	message string
 	step    string
-	attempt int // 0: the failure isn't that of an attempt
+	attempt int // number of the failed attempt; 0 if no attempt failed
 	cause   string
 	stack   []byte
 }
 
 const parkedMessage = "saga parked"
 
-// log writes a line, unless sagas of this type have recently logged its cause at that step. Every parked saga is logged, because
-// it needs an operator. Outside a turn, ctx is nil.
+// log logs l, unless a saga of this type has recently logged the same cause for the same step.
+// Parked sagas are always logged, because each needs an operator. Pass a nil ctx when calling from
+// outside the actor's turn.
 func (e *entity) log(ctx *actor.Context, l failureLine) {
 	due, unlogged := true, 0
 	if l.message != parkedMessage {
@@ -75,14 +76,14 @@ func (e *entity) logStoreFailure(ctx *actor.Context, err error) {
 
 // logFailures logs the failures among the events that the saga has just stored. before is the progress without these events.
 func (e *entity) logFailures(ctx *actor.Context, before progress, events []event) {
-	ending := e.ending
-	e.ending = notFailed
+	failureKind := e.failureKind
+	e.failureKind = notFailed
 	for _, ev := range events {
 		if ev.Failure == nil {
 			continue
 		}
 		l := failureLine{level: slog.LevelWarn, step: cmp.Or(ev.Step, before.step().Name), cause: ev.Failure.Text}
-		if ending != notFailed || e.attempt != nil {
+		if failureKind != notFailed || e.attempt != nil {
 			l.attempt = before.failures + 1
 		}
 		switch {
@@ -90,11 +91,12 @@ func (e *entity) logFailures(ctx *actor.Context, before progress, events []event
 			l.message = parkedMessage
 		case ev.Kind == eventFailed:
 			l.message = before.activity() + " has failed; trying again later"
-		case ev.Kind != eventAborted: // the success of the last step, which ended has logged
+		// A last step whose state couldn't be stored; entity.ended has logged it.
+		case ev.Kind != eventAborted:
 			continue
-		case ending == refused:
+		case failureKind == refused:
 			l.level, l.message = slog.LevelInfo, "step was refused; compensating the saga"
-		case ending == notFailed && ev.Failure.isCancellation(e.sys.Registry()):
+		case failureKind == notFailed && ev.Failure.isCancellation(e.sys.Registry()):
 			l.level, l.message = slog.LevelInfo, "saga was cancelled; compensating the saga"
 		default:
 			l.message = "saga gives up; compensating the saga"
@@ -103,7 +105,8 @@ func (e *entity) logFailures(ctx *actor.Context, before progress, events []event
 	}
 }
 
-// activity names what the saga attempts at its current step.
+// activity returns the word that logs use for the saga's current work: "step", "compensation" or
+// "final action".
 func (p progress) activity() string {
 	switch {
 	case p.closing():
@@ -118,17 +121,19 @@ func (f *failure) isCancellation(reg *codec.Registry) bool {
 	return errors.Is(f.restore(reg), ErrCancelled)
 }
 
-// ending says how an attempt has failed.
-type ending uint8
+// failureKind classifies the failure of an attempt, to choose the level and text of its log entry.
+type failureKind uint8
 
 const (
-	notFailed ending = iota
+	notFailed failureKind = iota
 	failed
-	refused // by the business, which is an ordinary way for a saga to end
+	refused // rejected for a business reason, which is a normal outcome
 )
 
-// endingOf classifies a failed attempt. A step may mark every error as permanent, also an outage or a fault of the program.
-func endingOf(r result) ending {
+// failureKindOf decides whether a failed attempt was a refusal for a business reason or a real
+// failure. [Permanent] alone doesn't prove a refusal, because a step may wrap every error in it,
+// including outages and programming errors.
+func failureKindOf(r result) failureKind {
 	faults := []error{persistence.ErrInvalid, codec.ErrUnregistered}
 	isFault := func(fault error) bool { return errors.Is(r.err, fault) }
 	if !r.final || !r.harmless || clusterclass.Of(r.err).Blameless() || slices.ContainsFunc(faults, isFault) {

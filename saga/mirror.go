@@ -6,24 +6,29 @@ import (
 	"time"
 )
 
-// Release 0.5 must be able to recover a branching saga without running, ending or compensating it. It ignores events of unknown
-// kinds, so all events that move along the path have such kinds. The plan that it sees has three guards, which are steps that no
-// program has, so it parks the saga. The plan also has the saga's signals, so that it stores them.
+// Troupe 0.5 knows only linear sagas. It must be able to recover a branching saga without running,
+// finishing or compensating it. Because it ignores events of unknown kinds, all events that move a
+// branching saga between steps have new kinds. In place of the real steps, release 0.5 sees three
+// "guards": placeholder steps that no application defines, so that it parks the saga. It also sees
+// the saga's Await steps, so that it still stores signals.
 //
-// The saga rests at the middle guard, from where neither a cancellation nor one skip reaches an end. Mirror events, which later
-// releases ignore, keep the old release's status equal to the true one. Otherwise its nodes would remove the saga from the index,
-// and would park a saga that has ended.
+// For release 0.5, the saga stays at the middle guard, homeGuard, from which neither a cancellation
+// nor a single skip can finish it. Extra "mirror" events, which later releases ignore, keep the
+// status that release 0.5 computes equal to the real one. Otherwise its nodes would remove the saga
+// from the index, or park a finished saga.
 
 const (
 	guards    = 3
 	homeGuard = 1
-	// guardPrefix begins the names of the guards, which the old release shows to operators.
+	// guardPrefix starts the names of the placeholder steps that release 0.5 sees in a branching
+	// saga. That release shows the names to operators, hence the wording.
 	guardPrefix = "(needs Troupe 0.6, don't skip) "
 )
 
 func isGuard(step string) bool { return strings.HasPrefix(step, guardPrefix) }
 
-// guardPlan returns the plan that release 0.5 sees in place of steps.
+// guardPlan returns the steps that release 0.5 sees in place of a branching saga's real steps: the
+// placeholders that make it park the saga, followed by the Await steps.
 func guardPlan(steps []planned) (plan []planned) {
 	for i := range guards {
 		plan = append(plan, planned{Name: fmt.Sprint(guardPrefix, i), Compensates: true})
@@ -36,8 +41,9 @@ func guardPlan(steps []planned) (plan []planned) {
 	return plan
 }
 
-// disguise returns the form in which a branching saga stores an event.
-func disguise(e event) event {
+// branchingForm converts e to the form in which a branching saga stores it, so that release 0.5
+// doesn't misinterpret the event.
+func branchingForm(e event) event {
 	switch e.Kind {
 	case eventStarted:
 		r := *e.Route
@@ -51,7 +57,8 @@ func disguise(e event) event {
 	return e
 }
 
-// mirror returns the next event that brings the view of release 0.5 closer to the truth, unless none is needed.
+// mirror returns the next extra event to store so that release 0.5 computes the right status for a
+// branching saga. needed is false if no further event is required.
 func (p progress) mirror() (_ event, needed bool) {
 	old, status := p.path.old, p.status()
 	e := event{Mirror: true, Step: old.step().Name}
@@ -76,14 +83,16 @@ func (p progress) mirror() (_ event, needed bool) {
 	return e, e.Kind != ""
 }
 
-// extend returns what a branching saga stores for events: their disguises, the decisions that become due, and the mirror events.
+// extend expands events into the full list that a branching saga stores in one write. It converts
+// each event with branchingForm, and adds the mirror events for release 0.5. If the saga is then
+// between two steps, it also adds the events from decide, which chooses the next step.
 func (p progress) extend(events []event, now time.Time, decide func(progress) []event) (stored []event) {
 	add := func(e event) {
 		e.At = now
 		stored, p = append(stored, e), p.apply(e)
 	}
 	for len(events) > 0 {
-		add(disguise(events[0]))
+		add(branchingForm(events[0]))
 		events = events[1:]
 		for e, needed := p.mirror(); needed; e, needed = p.mirror() {
 			add(e)

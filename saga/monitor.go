@@ -11,14 +11,15 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
-// monitor is the actor that each node has for a type of sagas. It counts the parked sagas, and tells other
-// nodes which sagas are in this node's memory.
+// monitor is an actor that runs on each node for each saga type. It periodically counts the parked
+// sagas, and answers other nodes' queries for the sagas in this node's memory.
 type monitor struct {
 	*Type
-	checked string // the last id whose entry was checked
+	checked string // last saga id whose index entry was checked for staleness
 }
 
-// findLocal asks a monitor for the result of [local.find].
+// findLocal asks a node for the ids of the sagas in its memory that have a given status; see
+// [local.find].
 type findLocal struct {
 	Status Status `msgpack:"status"`
 	After  string `msgpack:"after"`
@@ -31,13 +32,14 @@ type foundLocal struct {
 
 const (
 	countEvery = 10 * time.Second
-	// maxCount is where a count stops.
+	// maxCount is the maximum number of parked sagas that are counted.
 	maxCount = 10_000
-	// maxChecks is how many entries a count compares with the journal, so that outdated ones disappear.
+	// maxChecks is how many index entries are compared with the journal each time that the parked
+	// sagas are counted, so that outdated entries are gradually removed.
 	maxChecks = 10
 )
 
-// PreStart counts at once.
+// PreStart schedules the first count of the parked sagas to run immediately.
 func (m *monitor) PreStart(ctx *actor.Context) error {
 	ctx.AfterKey(tick{}, 0, tick{})
 	return nil
@@ -62,7 +64,8 @@ func (m *monitor) Receive(ctx *actor.Context, msg any) {
 	}
 }
 
-// countParked counts the parked sagas in the index, and checks the next few of its entries.
+// countParked counts the parked sagas in the index. It also compares up to maxChecks entries with
+// the journal, and removes the outdated ones.
 func (m *monitor) countParked(ctx context.Context) (n int, err error) {
 	ctx, end := m.limited(ctx, storeTimeout)
 	defer end()
@@ -88,8 +91,9 @@ func (m *monitor) countParked(ctx context.Context) (n int, err error) {
 	return n, nil
 }
 
-// removeOutdated removes an entry unless it belongs to p, which was read later, and reports whether the entry
-// is outdated.
+// removeOutdated removes the index entry e if it doesn't match the saga's progress p, and reports
+// whether e was outdated. p must have been read after e, or a new entry could be mistaken for an
+// outdated one.
 func (t *Type) removeOutdated(ctx context.Context, e entry, p progress) bool {
 	if p.entry(e.id) == e {
 		return false
@@ -98,7 +102,8 @@ func (t *Type) removeOutdated(ctx context.Context, e entry, p progress) bool {
 	return true
 }
 
-// inMemory returns the results of q on all nodes.
+// inMemory asks all nodes that may host the sagas for those in memory that match q, and returns
+// their ids.
 func (t *Type) inMemory(ctx context.Context, q findLocal) ([]string, error) {
 	ids, members := t.local.find(q), t.cluster.State()
 	if members.SelfMember().Status == membership.Joining || len(members.Members()) == 0 {
@@ -116,7 +121,7 @@ func (t *Type) inMemory(ctx context.Context, q findLocal) ([]string, error) {
 			found, err = actor.AskAs[foundLocal](ask, to, q)
 		}
 		end()
-		if letter, ok := errors.AsType[*actor.DeadLetterError](err); err != nil && (!ok || letter.Reason != actor.DropStopped) {
+		if dropped, ok := errors.AsType[*actor.DeadLetterError](err); err != nil && (!ok || dropped.Reason != actor.DropStopped) {
 			return nil, fmt.Errorf("ask %s for its sagas: %w", m.Node.Addr, err)
 		}
 		ids = append(ids, found.IDs...)

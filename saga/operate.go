@@ -11,26 +11,32 @@ import (
 // Name returns [Config].Name.
 func (t *Type) Name() string { return t.name }
 
-// Cancel makes a saga compensate its steps, with [ErrCancelled] and the reason as the cause. It ends the context
-// of a running action, and returns when the cancellation is stored. For a saga that has failed or was cancelled
-// before, it does nothing. For one that has completed or has only its final action left, the error is [ErrStatus]. While a last step without a compensation
-// is running, Cancel waits for the attempt: if the attempt succeeds, the saga completes.
+// Cancel makes the saga id compensate its steps. The recorded cause is [ErrCancelled] with the text
+// reason. Cancel cancels the context of a running action, and returns once the cancellation is
+// stored.
+//
+// If the saga has already failed or been cancelled, Cancel does nothing. If it has completed, or
+// only its final action remains, Cancel returns [ErrStatus]. If the saga's last step is running and
+// has no compensation, Cancel waits for that attempt, and the saga completes if the attempt
+// succeeds.
 func (t *Type) Cancel(ctx context.Context, id, reason string) error {
 	_, err := t.ask(ctx, id, request{Op: opCancel, Text: cmp.Or(reason[:min(len(reason), maxFailureText)], "no reason given")})
 	return t.wrap("cancel", id, err)
 }
 
-// Retry resumes a parked saga at its present step, with all attempts. If the saga isn't parked, the error is
-// [ErrStatus].
+// Retry resumes a parked saga at its current step, and resets the step's count of failed attempts.
+// It returns [ErrStatus] if the saga isn't parked.
 func (t *Type) Retry(ctx context.Context, id string) error { return t.unpark(ctx, id, opRetry, "") }
 
-// Skip resumes a parked saga after its present step, for an operator who has carried out the compensation by
-// other means, or who does without a step that the release lacks. A skipped action is never compensated. If the
-// saga isn't parked, the error is [ErrStatus]. A second call may skip the next step; [Type.SkipStep] is idempotent.
+// Skip resumes a parked saga without running its current step. Use it if you have performed the
+// compensation by other means, or can do without a step that the running release lacks. A skipped
+// action is never compensated. Skip returns [ErrStatus] if the saga isn't parked. Calling it twice
+// may skip two steps; [Type.SkipStep] is safe to repeat.
 func (t *Type) Skip(ctx context.Context, id string) error { return t.unpark(ctx, id, opSkip, "") }
 
-// SkipStep is [Type.Skip] for a saga that is parked at the named step. At another step the error is [ErrStatus].
-// In a loop the name includes the visit, as in [Info].Step, so that a second call can't skip another visit of the step.
+// SkipStep is like [Type.Skip], but returns [ErrStatus] unless the saga is parked at the named
+// step. In a loop, the name must include the visit's number, as in [Info].Step, so that a repeated
+// call can't skip another visit of the step.
 func (t *Type) SkipStep(ctx context.Context, id, step string) error {
 	if step == "" {
 		return t.wrap(string(opSkip), id, fmt.Errorf("%w: the name of the step is empty", persistence.ErrInvalid))
@@ -38,7 +44,9 @@ func (t *Type) SkipStep(ctx context.Context, id, step string) error {
 	return t.unpark(ctx, id, opSkip, step)
 }
 
-// unpark names the parking in its request, so that a repetition can't end the next one.
+// unpark retries or skips the step at which the saga id is parked, depending on op. If step isn't
+// empty, it must name that step. The request identifies the event that parked the saga, so a
+// duplicate of the request has no effect if the saga is parked again later.
 func (t *Type) unpark(ctx context.Context, id string, op operation, step string) error {
 	p, err := t.read(ctx, id, nil)
 	if err == nil {
@@ -63,7 +71,8 @@ func (t *Type) Delete(ctx context.Context, id string) error {
 	return t.wrap("delete", id, err)
 }
 
-// Stats has the figures of one type of sagas. All but Parked are those of one node.
+// Stats holds the statistics of one saga type. Parked covers the whole cluster, and all other
+// fields cover only this node.
 type Stats struct {
 	// Started, Completed and Compensated count sagas since the node's start.
 	Started, Completed, Compensated uint64
@@ -71,19 +80,21 @@ type Stats struct {
 	FailedAttempts uint64
 	// Failing is how many sagas are retrying a step that has failed three times in a row, up to 10,000.
 	Failing int
-	// LastFailure has the step and the error of the latest attempt of such a saga; empty if Failing is 0.
+	// LastFailure gives the step and the error of the latest failed attempt among the sagas counted
+	// in Failing. It is empty if Failing is 0.
 	LastFailure string
 	// InMemory is how many sagas are in memory now.
 	InMemory int
 	// Queued is how many attempts are waiting because of [Config].MaxConcurrentSteps.
 	Queued int
-	// Overdue is how many attempts are still running 10 s after their timeout. Their sagas wait for them.
+	// Overdue is how many attempts are still running 10 s after their timeout. A saga can't
+	// continue until its attempt returns.
 	Overdue int
 	// Parked is how many sagas are parked in the whole cluster, up to 10,000. It is counted every 10 s.
 	Parked int
 }
 
-// Stats returns the current figures. It doesn't block.
+// Stats returns the current statistics of the saga type. It doesn't block.
 func (t *Type) Stats() Stats {
 	c := &t.counts
 	failing, last := t.failing.count(t.sys.Clock().Now())
@@ -94,8 +105,9 @@ func (t *Type) Stats() Stats {
 	}
 }
 
-// Err returns why this node can't use [Config].Reminders, or nil. Meanwhile sagas stay in memory, those that
-// sleep wake late, and [Stats].Parked is outdated. Err doesn't block.
+// Err returns the error that keeps this node from using [Config].Reminders, or nil if that store
+// works. During such an outage, idle sagas stay in memory, sleeping sagas wake late, and
+// [Stats].Parked is outdated. Err doesn't block.
 func (t *Type) Err() error {
 	if err := t.indexErr.Load(); err != nil && *err != nil {
 		return fmt.Errorf("the index of the sagas %q: %w", t.name, *err)

@@ -6,28 +6,34 @@ import (
 	"time"
 )
 
-// path is the part of [progress] that only a branching saga has. Such a saga alternates between two phases: it visits a step,
-// and then it is undecided until an event names the next step, or the end. So a recovery repeats no decision.
+// path is the part of [progress] that only a branching saga has. Such a saga alternates between
+// visiting a step and being "undecided", until an event records the next step or the end. Because
+// each choice is stored, a recovery never evaluates If or Choose for it again.
 type path struct {
 	route
-	last    *visit    // the latest visit; nil before the first
-	current *visit    // the visit that runs or is compensated, or the final action; nil between visits
+	last *visit // the latest visit; nil before the first
+	// current is the visit that is being run or compensated, or the final action. It is nil between
+	// visits.
+	current *visit
 	entered time.Time // when the latest visit began
 	closing bool      // the outcome is fixed, and only the final action remains
 	ended   bool
 	inbox   inbox
-	old     progress // what release 0.5 makes of the same events; see mirror.go
+	// old is the progress that release 0.5 would compute from the same events; see mirror.go.
+	old progress
 }
 
-// visit is one pass through a step. Visits never change, so copies of a path share them.
+// visit is one execution of a step in a branching saga. Visits form an immutable linked list, which
+// copies of a path share.
 type visit struct {
 	planned
-	number   int // among the visits of the step, from 1; 0 for the final action
+	number   int // 1 for a step's first visit, and so on; 0 for the final action
 	timedOut bool
 	previous *visit
 }
 
-// label is the name of the visit in keys and in [Details].Path.
+// label returns the visit's name in idempotency keys and in [Details].Path: the step's name, with a
+// suffix such as ":2" from the second visit on.
 func (v *visit) label() string {
 	if v.number < 2 {
 		return v.Name
@@ -35,7 +41,8 @@ func (v *visit) label() string {
 	return v.Name + ":" + strconv.Itoa(v.number)
 }
 
-// toUndo returns the latest visit up to v that has a compensation, or nil.
+// toUndo returns v if it has a compensation, and otherwise the latest earlier visit that has one,
+// or nil.
 func (v *visit) toUndo() *visit {
 	for v != nil && !v.Compensates {
 		v = v.previous
@@ -53,7 +60,7 @@ func (q *path) visits(step string) int {
 	return 0
 }
 
-// labels returns the latest visits, oldest first.
+// labels returns the names of the saga's latest visits, up to most of them, oldest first.
 func (q *path) labels(most int) (labels []string) {
 	if q.closing && q.Final != "" {
 		labels = append(labels, q.Final)
@@ -65,7 +72,7 @@ func (q *path) labels(most int) (labels []string) {
 	return labels
 }
 
-// mayEndAfter reports whether the saga can reach its end from a step without visiting another.
+// mayEndAfter reports whether s could be the last step that the saga runs.
 func (q *path) mayEndAfter(s planned) bool {
 	if s.Chooses || s.Next == End {
 		return true
@@ -77,12 +84,12 @@ func (q *path) mayEndAfter(s planned) bool {
 	return !slices.ContainsFunc(q.Steps[from:], func(later planned) bool { return !later.Conditional })
 }
 
-// mustEndAfter reports whether the end follows a step, whatever the state is.
+// mustEndAfter reports whether s is always the saga's last step, regardless of the saga's state.
 func (q *path) mustEndAfter(s planned) bool {
 	return !s.Chooses && (s.Next == End || s.Next == "" && indexOf(q.Steps, s.Name) == len(q.Steps)-1)
 }
 
-// mayReach reports whether the saga is at the step with an index, or may still visit that step.
+// mayReach reports whether the saga is at q.Steps[index], or may still visit that step.
 func (q *path) mayReach(index int) bool {
 	if q.last == nil || q.current != nil && q.current.Name == q.Steps[index].Name {
 		return true
@@ -90,13 +97,14 @@ func (q *path) mayReach(index int) bool {
 	return q.mayLead(q.last.planned, index)
 }
 
-// mayRepeat reports whether the step with a name may be part of a loop.
+// mayRepeat reports whether the named step may be part of a loop.
 func (q *route) mayRepeat(name string) bool {
 	index := indexOf(q.Steps, name)
 	return index >= 0 && q.mayLead(q.Steps[index], index)
 }
 
-// mayLead reports whether the step with an index may be visited some time after the step from.
+// mayLead reports whether q.Steps[index] is reachable from the step from. A step with Choose is
+// assumed to lead to every step.
 func (q *route) mayLead(from planned, index int) bool {
 	reached := make([]bool, len(q.Steps))
 	for open := q.successors(from); len(open) > 0; open = open[1:] {
@@ -116,7 +124,8 @@ func (q *route) mayLead(from planned, index int) bool {
 	return from.Chooses
 }
 
-// successors returns the indexes of the steps that can follow a visit, apart from the results of Choose. The end is out of range.
+// successors returns the indexes of the steps that can directly follow s, ignoring Choose. An index
+// that is out of range stands for the saga's end, or for no successor.
 func (q *route) successors(s planned) []int {
 	next := indexOf(q.Steps, s.Name) + 1
 	if s.Next != "" {
@@ -125,8 +134,8 @@ func (q *route) successors(s planned) []int {
 	return []int{next, indexOf(q.Steps, s.OnTimeout)}
 }
 
-// follow is [progress.apply] for a branching saga.
-func (p progress) follow(e event) progress {
+// applyBranching returns the progress of a branching saga after the event e.
+func (p progress) applyBranching(e event) progress {
 	var q path
 	if p.path != nil {
 		q = *p.path
@@ -146,9 +155,9 @@ func (p progress) follow(e event) progress {
 		q.route, p.omittable, p.started = *e.Route, e.Omittable, e.At
 		p.deadline = event{Until: q.Deadline}.until()
 	case pathSignalled:
-		q.inbox = q.inbox.with(letter{e.Step, e.Signal}, e.Token)
+		q.inbox = q.inbox.with(sentSignal{e.Step, e.Signal}, e.Token)
 	case eventSignalled: // from release 0.5, which can't recognise a repetition
-		if l := (letter{e.Step, e.JSON}); !p.repeatsValue(l) {
+		if l := (sentSignal{e.Step, e.JSON}); !p.repeatsValue(l) {
 			q.inbox = q.inbox.with(l, "")
 		}
 	case eventAborted:
@@ -176,7 +185,8 @@ func (p progress) follow(e event) progress {
 	return p
 }
 
-// move begins or ends a visit. The caller must have copied the path.
+// move applies an event that begins or ends a visit. It modifies p.path in place, so the caller
+// must have copied the path.
 func (p progress) move(e event) progress {
 	q := p.path
 	from := q.current
@@ -215,18 +225,21 @@ func (p progress) move(e event) progress {
 	return p.fresh(p.at + 1)
 }
 
-// undecided reports whether the saga is between two visits.
+// undecided reports whether a branching saga is between two visits, and has yet to choose what
+// follows.
 func (p progress) undecided() bool {
 	return p.path != nil && !p.path.ended && p.path.current == nil && (p.cause == nil || p.reversed)
 }
 
-// closing reports whether the outcome of a branching saga is fixed.
+// closing reports whether a branching saga has finished its steps or compensations, so that at most
+// its final action remains.
 func (p progress) closing() bool { return p.path != nil && p.path.closing }
 
 // undoing reports whether the saga runs the compensation of the current step.
 func (p progress) undoing() bool { return p.reversed && !p.closing() }
 
-// endStatus returns the status with which a closing saga ends.
+// endStatus returns the final status, Completed or Compensated, of a saga that has finished its
+// steps or compensations.
 func (p progress) endStatus() Status {
 	if p.cause != nil {
 		return Compensated

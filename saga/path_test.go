@@ -144,7 +144,7 @@ func TestWhichStepsMayStillBeVisited(t *testing.T) {
 
 // send passes a signal to the step "wait", and reports whether the saga has stored it.
 func (w *walk) send(t *testing.T, value, token string) (stored bool) {
-	events, err := w.receive(letter{"wait", []byte(value)}, token, false)
+	events, err := w.receive(sentSignal{"wait", []byte(value)}, token, false)
 	require.NoError(t, err)
 	w.store(events...)
 	return events != nil
@@ -165,10 +165,10 @@ func TestEachVisitTakesOneSignal(t *testing.T) {
 	}
 	value, _ := w.signal()
 	require.Equal(t, "no", string(value))
-	_, err := w.receive(letter{"wait", []byte("more")}, "5", false)
+	_, err := w.receive(sentSignal{"wait", []byte("more")}, "5", false)
 	require.ErrorIs(t, err, errInboxFull)
 	require.NotErrorIs(t, err, ErrStatus)
-	_, err = w.receive(letter{"again", nil}, "6", false)
+	_, err = w.receive(sentSignal{"again", nil}, "6", false)
 	require.ErrorIs(t, err, ErrStatus)
 }
 
@@ -179,7 +179,7 @@ func TestEqualSignalsAreBoundedInALoopAndIgnoredOutside(t *testing.T) {
 		require.True(t, loop.send(t, "yes", fmt.Sprint(i)))
 		require.Equal(t, i == 0, once.send(t, "yes", fmt.Sprint(i)))
 	}
-	_, err := loop.receive(letter{"wait", []byte("yes")}, "more", false)
+	_, err := loop.receive(sentSignal{"wait", []byte("yes")}, "more", false)
 	require.ErrorIs(t, err, errInboxFull)
 }
 

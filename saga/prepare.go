@@ -17,31 +17,35 @@ type task struct {
 	run     func(ctx context.Context, now time.Time) result
 	timeout time.Duration
 	retry   Retry
-	limited bool // it is an action or a compensation, which needs a permit
+	limited bool // the task counts towards Config.MaxConcurrentSteps
 }
 
+// result is the outcome of one attempt of a step.
 type result struct {
-	state []byte    // nil: unchanged
-	waits bool      // the task has begun a wait
-	until time.Time // the end of that wait
+	state []byte    // the saga's new state as JSON; nil if unchanged
+	waits bool      // the step starts a sleep or a wait for a signal
+	until time.Time // when the step's sleep or wait ends; zero for never
 	err   error
-	// final says that there is no retry, and harmless that the attempt had no effect.
+	// final is set if the failed attempt must not be retried. harmless is set if the attempt
+	// certainly had no effect.
 	final, harmless bool
-	// succeeded says that the function has returned nil. The error is then about the new state.
+	// succeeded is set if the step's function returned nil. If err is set too, the new state
+	// couldn't be encoded.
 	succeeded bool
 }
 
-// release has the steps of the running program, without their type of state.
+// release holds a saga type's steps as the running version of the application defines them, in
+// non-generic form. Stored sagas may have begun with different steps.
 type release struct {
-	plan      []planned // of new sagas
-	route     *route    // of new sagas; nil if they are linear
-	signals   []string  // of all steps
-	omittable []string  // fields of the state
+	plan      []planned // the steps with which new sagas begin
+	route     *route    // definition that new branching sagas store; nil if linear
+	signals   []string  // names of the signals that any step awaits
+	omittable []string  // state fields that JSON omits when they are zero
 	rules     rules
 
 	state reflect.Type
 	steps []step
-	index map[string]int // of the steps, by name
+	index map[string]int // position of each step in steps, by name
 	final step
 }
 
@@ -66,7 +70,8 @@ func releaseOf(cfg *settings) *release {
 	return r
 }
 
-// prepare returns the task for the current step of a saga, or why this release can't continue it.
+// prepare returns the task that runs the saga's current step. It returns an error if the running
+// release is incompatible with the saga's stored steps or state.
 func (r *release) prepare(p progress, call Call) (task, error) {
 	s, err := r.stepFor(p)
 	if err != nil {
@@ -120,7 +125,8 @@ func (r *release) branchingOf(step string) branching {
 	return branching{}
 }
 
-// evaluate calls the function in a field of a step with the state of a saga.
+// evaluate calls rule, the If or Choose function of a step, with the saga's state. step and field
+// name the function in error messages. A panic is returned as an error.
 func evaluate[R any](r *release, p progress, step, field string, rule func(state any) R) (result R, err error) {
 	if rule == nil {
 		return result, incompatibleError{fmt.Errorf("there is no step %q with the function %s", step, field)}
@@ -135,7 +141,8 @@ func evaluate[R any](r *release, p progress, step, field string, rule func(state
 	return result, nil
 }
 
-// task returns what the step has to do in a saga.
+// task returns the code to run for s in a saga with the progress p: the action, the compensation,
+// the start of a wait, or the handling of a received signal.
 func (s step) task(p progress, call Call, state *loaded) (t task, err error) {
 	t = task{timeout: s.timeout(), retry: s.Retry, limited: s.kind == kindAction}
 	do := s.Do

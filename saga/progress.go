@@ -6,39 +6,48 @@ import (
 	"time"
 )
 
-// progress is what the events of a saga add up to. It is a pure value, and doesn't depend on the steps
-// of the running release. The zero progress belongs to a saga that hasn't begun.
+// progress is the state that results from applying a saga's events. It is immutable, and doesn't
+// depend on the steps that the running release defines. The zero value is a saga that hasn't begun.
 type progress struct {
-	version int               // the number of events
-	plan    []planned         // of a linear saga
-	path    *path             // of a branching saga
-	state   []byte            // JSON
-	signals map[string][]byte // by name; nil for one that was applied
+	version int       // number of events that the saga has stored
+	plan    []planned // the steps of a linear saga; nil if it is branching
+	path    *path     // steps and visits of a branching saga; nil if it is linear
+	state   []byte    // the application's state, as JSON
+	// signals holds the values that a linear saga has received, by signal name. A value becomes nil
+	// once its step has consumed it.
+	signals map[string][]byte
 
-	omittable []string // see [event].Omittable
+	omittable []string // state fields that JSON could omit when the saga began
 
 	started, updated, deadline time.Time
 
-	expires  time.Time // when the finished saga may be deleted; zero if it ended without Config.KeepFor, or under release 0.3
-	paused   bool      // a wait, a backoff or a parking has begun, for which a reminder may have been stored
+	expires time.Time // when the finished saga may be deleted; zero if it ended without Config.KeepFor, or under release 0.3
+	// paused is set if the saga has ever waited, backed off or been parked, and so may have stored
+	// a reminder.
+	paused   bool
 	lastWake time.Time // the end of the latest wait or backoff
 
-	at       int      // index of the current step; len(plan) or -1 after the end. A branching saga counts its moves here
-	cause    *failure // why the saga won't complete
-	reversed bool     // the current step is to be compensated
+	// at is the index of a linear saga's current step. It is len(plan) once the saga has completed,
+	// and -1 once it is compensated. In a branching saga, at is a counter that grows whenever a
+	// visit begins or ends.
+	at       int
+	cause    *failure // why the saga was aborted; nil if it wasn't
+	reversed bool     // the saga has begun to run its compensations
 
-	// Of the current step:
-	waiting       bool      // its wait has begun
-	until         time.Time // the end of its wait or backoff
-	failures      int       // attempts
-	failure       *failure  // of the last attempt, or the reason for parking
-	parking       eventKind // eventParked, eventIncompatible or none
+	// waiting is set if the current step has begun to sleep or to wait for a signal. The fields
+	// below also describe only the current step.
+	waiting       bool
+	until         time.Time // when the current step's wait or retry backoff ends
+	failures      int       // number of failed attempts of the current step
+	failure       *failure  // error of the last attempt, or why the saga is parked
+	parking       eventKind // kind of the event that parked the saga; "" if not parked
 	parkedAt      time.Time
 	parkedVersion int  // the number of the event that has parked the saga
-	inDoubt       bool // an attempt of its action may have had an effect, as far as the events say
+	inDoubt       bool // the events show that the current action may have taken effect
 }
 
-// evolve returns the progress after an event. It doesn't change what p shares with its copies.
+// evolve returns the progress after the event e. It never modifies maps or slices that p shares
+// with its copies.
 func (p progress) evolve(e event) progress {
 	p = p.apply(e)
 	p.paused = p.paused || p.waiting || p.parking != "" || !p.until.IsZero()
@@ -53,12 +62,14 @@ func (p progress) evolve(e event) progress {
 
 func (p progress) apply(e event) progress {
 	if p.path != nil || e.Kind == eventStarted && e.Route != nil {
-		return p.follow(e)
+		return p.applyBranching(e)
 	}
 	return p.applyLinear(e)
 }
 
-// applyLinear must keep the meaning that events have in release 0.5.
+// applyLinear returns the progress of a linear saga after the event e. It must interpret events
+// exactly as release 0.5 does, because it is also used to predict how that release sees a branching
+// saga.
 func (p progress) applyLinear(e event) progress {
 	p.version++
 	p.updated = e.At
@@ -96,7 +107,7 @@ func (p progress) applyLinear(e event) progress {
 	return p
 }
 
-// note applies an event with which the saga stays at its step.
+// note applies an event that doesn't move the saga to another step, such as a failed attempt.
 func (p progress) note(e event) progress {
 	switch e.Kind {
 	case eventWaiting:
@@ -135,7 +146,8 @@ func (p progress) withSignal(name string, value []byte) progress {
 	return p
 }
 
-// moveTo makes a step the current one. In the reverse direction it passes steps without a compensation.
+// moveTo makes the step with the index at the current one. During compensation, it skips backwards
+// over steps that have nothing to undo.
 func (p progress) moveTo(at int) progress {
 	for p.reversed && at >= 0 && (at >= len(p.plan) || !p.plan[at].Compensates) {
 		at--
@@ -143,7 +155,8 @@ func (p progress) moveTo(at int) progress {
 	return p.fresh(at)
 }
 
-// fresh forgets what has happened at the current step.
+// fresh returns p at the position at, with all per-step fields, such as the count of failures,
+// reset.
 func (p progress) fresh(at int) progress {
 	p.at, p.waiting, p.until, p.failures, p.failure, p.parking, p.inDoubt = at, false, time.Time{}, 0, nil, "", false
 	return p
@@ -191,7 +204,8 @@ func (p progress) status() Status {
 	return Running
 }
 
-// abortable reports whether the saga is still on its way forward.
+// abortable reports whether a cancellation or deadline can still abort the saga: it has neither
+// failed nor finished its steps.
 func (p progress) abortable() bool {
 	if p.path != nil {
 		return p.cause == nil && !p.path.closing
@@ -199,8 +213,9 @@ func (p progress) abortable() bool {
 	return p.exists() && p.cause == nil && p.at < len(p.plan)
 }
 
-// atLastIrreversible reports whether the saga is at a last step without a compensation. If that step succeeds, the saga
-// must complete. In a branching saga, that is every such step that may turn out to be the last.
+// atLastIrreversible reports whether the saga is at its last step, and that step has no
+// compensation. If such a step succeeds, the saga must complete. In a branching saga, any step that
+// may turn out to be the last one counts.
 func (p progress) atLastIrreversible() bool {
 	if q := p.path; q != nil {
 		return p.abortable() && q.current != nil && !q.current.Compensates && q.mayEndAfter(q.current.planned)
@@ -208,13 +223,15 @@ func (p progress) atLastIrreversible() bool {
 	return p.abortable() && p.at == len(p.plan)-1 && !p.step().Compensates
 }
 
-// mustComplete reports whether the saga is at a step without a compensation that is the last, whatever the state is.
+// mustComplete reports whether the current step has no compensation and is certain to be the saga's
+// last step, regardless of the saga's state.
 func (p progress) mustComplete() bool {
 	return p.atLastIrreversible() && (p.path == nil || p.path.mustEndAfter(p.step()))
 }
 
-// mayHaveCompleted reports whether an attempt of a last action that can't be undone was due before the deadline. The attempt may have
-// succeeded on a node that couldn't store the result.
+// mayHaveCompleted reports whether the saga is at an irreversible last action, and an attempt of
+// that action could have started before the deadline. That attempt may have succeeded on a node
+// that then failed to store the result.
 func (p progress) mayHaveCompleted() bool {
 	since, attempted := p.updated, p.parking == ""
 	if p.path != nil { // release 0.5 may have parked the saga meanwhile
@@ -223,13 +240,14 @@ func (p progress) mayHaveCompleted() bool {
 	return p.atLastIrreversible() && p.step().Kind == kindAction && attempted && since.Before(p.deadline) && p.until.Before(p.deadline)
 }
 
-// signalled reports whether the current step waits for a signal that has come.
+// signalled reports whether the signal that the current step awaits has arrived.
 func (p progress) signalled() bool {
 	_, ok := p.signal()
 	return ok
 }
 
-// signal returns the value of the signal for the current step, if it has come.
+// signal returns the value of the signal that the current step awaits. ok is false if it hasn't
+// arrived.
 func (p progress) signal() (value []byte, ok bool) {
 	if p.path == nil {
 		value, ok = p.signals[p.step().Name]
@@ -239,10 +257,12 @@ func (p progress) signal() (value []byte, ok bool) {
 	return value, ok
 }
 
-// settled reports whether [Sagas.Wait] has a result.
+// settled reports whether [Sagas.Wait] can return, because the saga is finished or is parked after
+// a failure.
 func (p progress) settled() bool { return p.status().finished() || p.parking == eventParked }
 
-// wake returns when the saga next has something to do without a request, or the zero time.
+// wake returns the next time at which the saga must wake up by itself: the end of its wait or
+// backoff, or its deadline. It returns zero if there is none.
 func (p progress) wake() (at time.Time) {
 	if p.parking == "" {
 		at = p.until

@@ -9,24 +9,29 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// request is a call to an entity. Each request may be repeated.
+// request is the message that carries an API call to a saga's entity. Callers retry, so every
+// request must be idempotent.
 type request struct {
 	actor.Returns[answer]
 	Op operation `msgpack:"op"`
 	// Text is the name of a signal, or the reason for a cancellation.
 	Text string `msgpack:"text,omitempty"`
-	// JSON is the first state, or the value of a signal.
+	// JSON is the saga's initial state, or the value of a signal, depending on Op.
 	JSON []byte `msgpack:"json,omitempty"`
-	// Parked identifies the parking that a retry or a skip ends; see [progress].parkedVersion.
+	// Parked is the number of the event that parked the saga, as the caller of Retry or Skip saw
+	// it. If the saga has been resumed since, the request has no effect.
 	Parked int `msgpack:"parked,omitempty"`
-	// Token identifies a call of Send, or all calls with one key, so that a loop doesn't mistake a
-	// repeated request for another signal.
+	// Token is the deduplication token of a signal. It identifies one call of Send, or all calls of
+	// SendWithKey with the same key, so that a loop doesn't count a retried request as a new
+	// signal.
 	Token string `msgpack:"token,omitempty"`
-	// Distinct is set if the signal must not pass for a repetition after the end of a loop, unless its
-	// Token is known: the call has a key, or it has been waiting for a full inbox.
+	// Distinct is set if an unknown Token proves that the signal is new, because the call has a key
+	// or was already refused by a full queue. If such a signal arrives after its loop has ended, it
+	// is refused instead of being ignored as a possible duplicate.
 	Distinct bool `msgpack:"distinct,omitempty"`
-	// FromProgram is true. Programs can cause any number of requests, so these must respect the node's limits. The value of a
-	// field of type any is what distinguishes such work from Troupe's own messages; see overload.IsOwn.
+	// FromProgram is always true. It makes the request count towards the node's limits, because an
+	// application can send any number of requests. Troupe's own messages are exempt from those
+	// limits unless they carry a value in a field of type any; see overload.IsOwn.
 	FromProgram any `msgpack:"program,omitempty"`
 }
 
@@ -34,7 +39,7 @@ type operation string
 
 const (
 	opBegin  operation = "begin"
-	opRun    operation = "run" // begin and wait
+	opRun    operation = "run" // begin the saga and wait for its result
 	opWait   operation = "wait"
 	opSignal operation = "signal"
 	opCancel operation = "cancel"
@@ -43,12 +48,14 @@ const (
 	opDelete operation = "delete"
 )
 
-// answer is the answer to a request. To a wait, the zero answer means "ask again".
+// answer is a saga's reply to a [request]. If the request waits for the saga's result, the zero
+// answer means that there is none yet, and the caller should ask again.
 type answer struct {
 	Status  Status   `msgpack:"status,omitempty"`
 	JSON    []byte   `msgpack:"json,omitempty"`
 	Failure *failure `msgpack:"failure,omitempty"`
-	// Refusal is why the request had no effect, and why a repetition would have none.
+	// Refusal is the error with which the saga has rejected the request, or nil. A rejected request
+	// had no effect.
 	Refusal *failure `msgpack:"refusal,omitempty"`
 }
 
@@ -59,14 +66,16 @@ type waiter struct {
 }
 
 const (
-	// waitFor is how long an entity keeps a waiter, who then asks again. So a waiter notices a crash, and the
-	// entity forgets waiters that have given up.
+	// waitFor is how long a saga holds a Wait request before it tells the caller to ask again. This
+	// long polling lets the caller notice a crash, and lets the saga forget callers that have given
+	// up.
 	waitFor = 2 * time.Second
-	// maxWaiters is how many waiters an entity keeps. Further ones poll.
+	// maxWaiters limits the waiting callers that one saga holds. Further callers have to poll.
 	maxWaiters = 1024
 )
 
-// handle carries out a request, answers it and advances.
+// handle performs the request r, and replies once any resulting events are stored. It then
+// continues with [entity.advance].
 func (e *entity) handle(ctx *actor.Context, r request) {
 	asker := ctx.Sender()
 	reply := func() {
@@ -98,7 +107,8 @@ func (e *entity) handle(ctx *actor.Context, r request) {
 	e.advance(ctx)
 }
 
-// decide returns the events of a request: none if it is a repetition.
+// decide returns the events to store for r, or the error with which to refuse r. It returns neither
+// if there is nothing to store, as for a duplicate request.
 func (e *entity) decide(now time.Time, r request) ([]event, error) {
 	switch {
 	case e.deleted && r.Op == opDelete:
@@ -126,7 +136,7 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 		return nil, e.refuseUnless(e.cause != nil)
 	case opRetry, opSkip:
 		if e.parking == "" || e.parkedVersion != r.Parked {
-			return nil, nil // the caller has seen the parking, so it has ended since
+			return nil, nil // the saga has been resumed since the caller saw it parked
 		}
 		if r.Op == opSkip && e.undecided() {
 			return nil, errBetweenSteps
@@ -149,7 +159,7 @@ var errBetweenSteps = fmt.Errorf("%w: the saga is parked between two steps, so t
 
 func (e *entity) decideSignal(r request) ([]event, error) {
 	if e.path != nil {
-		return e.receive(letter{r.Text, r.JSON}, r.Token, r.Distinct)
+		return e.receive(sentSignal{r.Text, r.JSON}, r.Token, r.Distinct)
 	}
 	if _, repeated := e.signals[r.Text]; repeated {
 		return nil, nil
@@ -164,6 +174,8 @@ func (e *entity) decideSignal(r request) ([]event, error) {
 	return []event{{Kind: eventSignalled, Step: r.Text, JSON: unpadded(r.JSON)}}, nil
 }
 
+// refuseUnless returns nil if possible is true, and otherwise an [ErrStatus] that names the saga's
+// status.
 func (p progress) refuseUnless(possible bool) error {
 	if possible {
 		return nil
@@ -174,7 +186,8 @@ func (p progress) refuseUnless(possible bool) error {
 	return fmt.Errorf("%w: the saga is %s", ErrStatus, p.status())
 }
 
-// answerWaiters gives the waiters the result, or lets those ask again whose time is over.
+// answerWaiters sends the saga's result to all callers of Wait. If there is no result yet, it tells
+// the callers that have waited for waitFor to ask again.
 func (e *entity) answerWaiters(ctx *actor.Context, now time.Time) {
 	var result answer
 	if e.settled() {
@@ -186,7 +199,7 @@ func (e *entity) answerWaiters(ctx *actor.Context, now time.Time) {
 	}
 }
 
-// result returns the answer to a wait for a saga that is settled.
+// result returns the reply to Wait for a saga that is finished or parked.
 func (p progress) result() answer {
 	if p.parking != "" {
 		return answer{Status: Parked, JSON: p.state, Failure: p.failure}

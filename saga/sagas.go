@@ -7,12 +7,15 @@ import (
 	"time"
 )
 
-// Sagas is one type of sagas with the state S. Make one with [Start]. Its methods are safe for concurrent
-// use, and repeat their requests like those of [Type]. The end of a caller's context doesn't end a saga.
+// Sagas is the handle with which an application begins sagas of one type, with the state S, and
+// waits for their results. Create one with [Start]. Its methods are safe for concurrent use, and
+// retry their requests as described for [Type]. Cancelling a caller's context doesn't cancel the
+// saga.
 type Sagas[S any] struct{ *Type }
 
-// Begin starts a saga, and returns when its first state is stored. The id has 1 to 170 bytes. If a saga with
-// the id exists, Begin returns nil and doesn't change it. If that saga was deleted, the error is [ErrNotFound].
+// Begin starts a saga, and returns once its initial state is stored. id must be 1 to 170 bytes
+// long. If a saga with that id already exists, Begin returns nil and doesn't change it. If that
+// saga was deleted, Begin returns [ErrNotFound].
 func (s *Sagas[S]) Begin(ctx context.Context, id string, state S) error {
 	return s.begin(ctx, id, &state)
 }
@@ -25,10 +28,13 @@ func (t *Type) begin(ctx context.Context, id string, state any) error {
 	return t.wrap("begin", id, err)
 }
 
-// Wait blocks until a saga has a result or ctx ends, and returns the saga's last state. The error is nil if the
-// saga has completed, and wraps [ErrCompensated] or [ErrParked] if it has failed. Wait continues while the saga
-// moves, or waits for a compatible release. It also fails if the saga can't be reached for 30 s.
-// Wait keeps a sleeping saga in memory.
+// Wait blocks until the saga id has a result or ctx is done, and returns the saga's last state. The
+// error is nil if the saga has completed, and wraps [ErrCompensated] or [ErrParked] if it has
+// failed.
+//
+// Wait keeps waiting while the saga moves to another node, or is parked until a compatible release
+// is deployed. It fails if the saga can't be reached for 30 s. A sleeping saga stays in memory
+// while someone waits for it.
 func (s *Sagas[S]) Wait(ctx context.Context, id string) (S, error) {
 	var state S
 	err := s.wait(ctx, id, &state)
@@ -39,7 +45,7 @@ func (t *Type) wait(ctx context.Context, id string, into any) error {
 	return t.wrap("wait for", id, t.await(ctx, id, request{Op: opWait}, into))
 }
 
-// Run is [Sagas.Begin] followed by [Sagas.Wait], with one request less.
+// Run is equivalent to [Sagas.Begin] followed by [Sagas.Wait], but saves one round trip.
 func (s *Sagas[S]) Run(ctx context.Context, id string, state S) (last S, err error) {
 	err = s.run(ctx, id, &state, &last)
 	return last, err

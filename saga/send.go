@@ -9,32 +9,34 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Send sends a signal to a saga, and returns when the signal is stored. The value takes at most
-// 64 KiB as JSON. A signal may arrive before the step that waits for it. Outside loops, a saga uses
-// each signal once: a repetition returns nil, even after the end, and its value is ignored.
+// Send sends a signal to the saga id, and returns once the signal is stored. value may be at most
+// 64 KiB as JSON. A signal may arrive before the saga reaches the step that awaits it. Outside
+// loops, a saga uses each signal only once: sending it again returns nil, even if the saga is
+// finished, and the new value is ignored.
 //
-// In a loop, each successful call counts once, even if its value equals an earlier one, so a caller
-// that retries must use [SendWithKey]. Each visit of the wait consumes one signal, in the order of
-// arrival. Signals that are left when the loop ends are ignored, and later calls return nil,
-// because they may be repetitions.
+// In a loop, each successful call counts as a new signal, even if its value equals an earlier one,
+// so a caller that retries must use [SendWithKey]. Each visit of the Await step consumes one
+// signal, in the order of arrival. Signals that are left when the loop ends are ignored, and later
+// calls return nil, because they may be retries.
 //
-// Up to 16 values can be queued for a loop. If the queue is full, Send waits until ctx ends, or for
-// about 30 s. It then returns an error that matches actor.ErrOverloaded, and can be retried.
+// Up to 16 values can be queued for a loop. If the queue is full, Send waits until ctx is done, or
+// for about 30 s. It then returns an error that matches actor.ErrOverloaded, and can be retried.
 //
-// The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for
-// the signal. A step with [Step].Choose may lead to any wait, so a saga that is at such a step, or
-// may reach one, accepts the signal.
+// Send returns [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if the saga will never wait
+// for the signal. A step with [Step].Choose could lead to any Await step, so a saga that is at such
+// a step, or may reach one, accepts the signal.
 func Send[S, T any](ctx context.Context, to *Sagas[S], id string, signal Signal[T], value T) error {
 	return to.sendSignal(ctx, id, string(signal), &value, "")
 }
 
-// SendWithKey is [Send] for a caller that may repeat the call. In a loop, all calls with the same
-// saga, signal and key count once: the first value is used, and the other calls return nil, even
-// after the saga's end. A new key after the end of the loop returns [ErrStatus].
+// SendWithKey is like [Send], but takes an idempotency key, so that the caller can safely retry. In
+// a loop, all calls with the same saga, signal and key count once: the first value is used, and the
+// other calls return nil, even if the saga is finished. A call with a new key after the loop has
+// ended returns [ErrStatus].
 //
-// Derive the key from what the signal reports, such as the id of a payment. The saga keeps a digest
-// of the key until the saga is deleted, so a key may have any length. With an empty key, and for a
-// wait that no path leads back to, SendWithKey behaves like Send.
+// Derive the key from the fact that the signal reports, such as the id of a payment. A key may have
+// any length, because the saga stores only a digest, which it keeps until it is deleted. If key is
+// empty, or the Await step isn't in a loop, SendWithKey behaves like Send.
 func SendWithKey[S, T any](ctx context.Context, to *Sagas[S], id string, signal Signal[T], value T, key string) error {
 	return to.sendSignal(ctx, id, string(signal), &value, key)
 }
@@ -56,8 +58,8 @@ func (t *Type) sendSignal(ctx context.Context, id, signal string, value any, key
 	return t.wrap(fmt.Sprintf("send %q to", signal), id, err)
 }
 
-// tokenFor returns the token by which a saga recognises a repeated request. Tokens are stored, so
-// the token of a key must never change.
+// tokenFor returns the token by which a saga detects a duplicate signal. It is derived from signal
+// and key, or is unique if key is empty. Tokens are stored, so the derivation must never change.
 func (t *Type) tokenFor(signal, key string) string {
 	if key == "" {
 		return fmt.Sprintf("%x-%x", t.cluster.Self().UID, t.sends.Add(1))

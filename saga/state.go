@@ -30,14 +30,15 @@ func checkJSON(typ reflect.Type) error {
 	return nil
 }
 
-// decode decodes JSON into the value behind a pointer.
+// decode is like json.Unmarshal, but returns a panic in the application's unmarshaller as an error.
 func decode(stored []byte, into any) (err error) {
 	defer contain.PanicAs(&err)
 	return json.Unmarshal(stored, into)
 }
 
-// encode returns the value behind a pointer as JSON of a limited size that can be read back. It refuses values that
-// JSON would alter, such as text that isn't UTF-8, or a large integer in a field of type any.
+// encode returns the JSON encoding of *pointer. It fails if the result exceeds most bytes or can't
+// be decoded again. It also rejects values that JSON would alter, such as text that isn't UTF-8, or
+// a large integer in a field of type any.
 func encode(pointer any, most int) ([]byte, error) {
 	typ := reflect.TypeOf(pointer).Elem()
 	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, pointer) })
@@ -58,7 +59,8 @@ func encode(pointer any, most int) ([]byte, error) {
 type loaded struct {
 	value  any // a pointer to the state
 	stored []byte
-	// foreign has the fields that only another release knows. They are stored again with the state.
+	// foreign holds the stored JSON fields that this release's state type lacks. They are written
+	// back with the state, so that the release that added them doesn't lose them.
 	foreign map[string]json.RawMessage
 }
 
@@ -79,8 +81,9 @@ func omittableFields(typ reflect.Type) (names []string) {
 	return names
 }
 
-// load decodes a state. It fails if this release would lose a part of it. omittable are the [omittableFields] of
-// the release with which the saga began.
+// load decodes a saga's stored state into a new value of the type typ. It fails if this release
+// would lose data, for example because a field was renamed. omittable lists the [omittableFields]
+// of the release with which the saga began.
 func load(typ reflect.Type, stored []byte, omittable []string) (*loaded, error) {
 	value := reflect.New(typ).Interface()
 	if err := decode(stored, value); err != nil {
@@ -102,6 +105,9 @@ func load(typ reflect.Type, stored []byte, omittable []string) (*loaded, error) 
 		if isZero(before[name]) {
 			continue
 		}
+		// The stored state has a field that this release lacks. If this release also has a field
+		// that is new to the saga, the field was probably renamed, and the step would wrongly see a
+		// zero value.
 		for _, added := range append(slices.Sorted(maps.Keys(after)), omittableFields(typ)...) {
 			if _, ok := before[added]; !ok && !slices.Contains(omittable, added) {
 				return nil, fmt.Errorf("the stored state has the field %s, and %v has %s instead; if the field was renamed, keep its old name in a json tag",
@@ -116,7 +122,7 @@ func load(typ reflect.Type, stored []byte, omittable []string) (*loaded, error) 
 	return l, nil
 }
 
-// changed returns the JSON of the state, or nil if that is stored already.
+// changed returns the state's new JSON encoding, or nil if it equals the stored one.
 func (l *loaded) changed() ([]byte, error) {
 	next, err := encode(l.value, maxState)
 	if fields := l.foreign; err == nil && fields != nil {
@@ -137,7 +143,8 @@ func objectOf(value []byte) (fields map[string]json.RawMessage) {
 	return fields
 }
 
-// lostIn finds a field in before that isn't zero and that after lacks, at any depth.
+// lostIn searches the JSON value before, at any depth, for a non-zero field that is missing from
+// after. It returns that field's path, and whether it found one.
 func lostIn(before, after json.RawMessage) (path string, lost bool) {
 	if bytes.Equal(before, after) {
 		return "", false

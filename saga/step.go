@@ -11,47 +11,53 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Step is one step of sagas with the state S. Write an action as a literal with Name and Do; [Sleep],
-// [SleepUntil] and [Await] return the other kinds.
+// Step is one step of a saga whose state has the type S. To define an action, write a struct
+// literal with Name and Do. [Sleep], [SleepUntil] and [Await] return steps that wait instead.
 type Step[S any] struct {
 	// Name identifies the step in stored sagas and in idempotency keys: 1 to 64 letters, digits, -
 	// and _. It must not change while a saga needs the step.
 	Name string
-	// Do is the action. Its changes to the state are stored if it returns nil, and discarded otherwise.
-	// An error is retried, unless it is [Permanent]. Do may block; it must return when ctx ends.
+	// Do is the step's action. Its changes to the state are stored if it returns nil, and discarded
+	// otherwise. After an error, the action is retried, unless the error is [Permanent]. Do may
+	// block, but must return when ctx is done.
 	Do func(ctx context.Context, call Call, state *S) error
-	// Compensate undoes the action, and is called like Do. If the outcome of the action is unknown, the
-	// state lacks the action's changes. Default nil: there is nothing to undo.
+	// Compensate undoes the action if the saga fails. It is called and retried like Do. It also
+	// runs if the action's outcome is unknown, and the state then lacks the action's changes.
+	// Default nil: there is nothing to undo.
 	Compensate func(ctx context.Context, call Call, state *S) error
-	// Timeout is when the context of an attempt ends. Default 30 s. A higher value tolerates slower
-	// services, and delays the retry after a lost request.
+	// Timeout is how long one attempt may run before its context is cancelled. Default 30 s. A
+	// higher value tolerates slower services, but delays the retry after a lost request.
 	Timeout time.Duration
-	// Retry applies to the action and, separately, to the compensation.
+	// Retry is the retry policy for the action and for the compensation. Their attempts are counted
+	// separately.
 	Retry Retry
-	// Inactive leaves the step out of new sagas. Sagas that began with the step still run it. Use it in the
-	// release before the one that adds a step, so that a rollback parks no saga, and before removing a step.
+	// Inactive leaves the step out of new sagas. Sagas that began with the step still run it. To
+	// add a step safely, first deploy it as Inactive and activate it in the next release, so that a
+	// rollback parks no saga. Likewise, make a step Inactive before you remove it.
 	Inactive bool
 
-	// If is a condition, which is evaluated whenever a saga reaches the step. If it is false, the saga continues with the following
-	// step in [Config].Steps. Default nil: the step always runs. If and Choose must depend only on the state, and must not block.
+	// If is a condition that is evaluated whenever a saga reaches the step. If it returns false,
+	// the saga skips to the following step in [Config].Steps. Default nil: the step always runs.
+	// The functions If and Choose must depend only on the state, and must not block.
 	If func(state S) bool
-	// Next is the name of the step that comes after this step has run, or [End]. An earlier step makes a loop; see
-	// [Config].MaxVisits. Default "": the following step in [Config].Steps.
+	// Next is the name of the step to run after this one, or [End]. Naming an earlier step creates
+	// a loop; see [Config].MaxVisits. Default "": the following step in [Config].Steps.
 	Next string
-	// Choose returns the name of the successor, or [End], for the state that the step has left. The result "" stands for Next.
-	// An unknown name, like a panic in If or Choose, parks the saga. Default nil: Next applies.
+	// Choose selects the next step from the state after this step has run. It returns a step's
+	// name, [End], or "" to fall back to Next. An unknown name parks the saga, as does a panic in
+	// If or Choose. Default nil: Next applies.
 	Choose func(state S) string
-	// OnTimeout is the name of the successor, or [End], if the step is an [Await] whose signal doesn't come in time.
-	// Default "": the saga is compensated with [ErrTimeout].
+	// OnTimeout is the name of the step to continue with, or [End], if this step is an [Await]
+	// whose signal doesn't arrive in time. Default "": the saga is compensated with [ErrTimeout].
 	OnTimeout string
 
 	waiting waiting
 }
 
-// End is the successor with which a saga completes; see [Step].Next.
+// End completes the saga when it is used as the name of the next step; see [Step].Next.
 const End = ":end"
 
-// step is a [Step] without the type of its state. Its functions get a pointer to the state.
+// step is the non-generic form of [Step]. Its functions receive a pointer to the state as an any.
 type step struct {
 	Name           string
 	Do, Compensate action
@@ -62,7 +68,7 @@ type step struct {
 	branching
 }
 
-// branching is how a step departs from the order of the list.
+// branching holds the fields of a step that make a saga deviate from the listed order of its steps.
 type branching struct {
 	If              func(state any) bool
 	Choose          func(state any) string
@@ -71,13 +77,14 @@ type branching struct {
 
 type action func(ctx context.Context, call Call, state any) error
 
-// waiting is what a step waits for. It is zero for an action.
+// waiting describes a step that sleeps or awaits a signal. It is zero for an action.
 type waiting struct {
 	kind    stepKind
-	expires bool // a wait for a signal has a timeout
+	expires bool // the step awaits a signal with a timeout
 	// until returns the end of a sleep, or the time limit of a wait for a signal.
 	until func(now time.Time, state any) time.Time
-	// receive decodes a signal, and returns the function that applies it.
+	// receive decodes a signal's value, and returns a function that applies the value to the saga's
+	// state.
 	receive func(value []byte) (func(state any) error, error)
 	invalid error
 }
@@ -112,33 +119,37 @@ func actionOf[S any](do func(context.Context, Call, *S) error) action {
 type Call struct {
 	// ID is the id of the saga.
 	ID string
-	// Key is the idempotency key: "type/id/step" for an action, followed by ":compensate" for a
-	// compensation. From the second visit of a step, its name is followed by the Visit, as in "type/id/step:2".
-	// The key has at most 280 bytes, and 285 with a Visit.
+	// Key is the idempotency key, which is the same for all attempts. It is "type/id/step" for an
+	// action, with ":compensate" appended for a compensation. From the second visit of a step on,
+	// the visit's number follows the step's name, as in "type/id/step:2". The key is at most 280
+	// bytes long, or 285 with that number.
 	Key string
 	// ActionKey is the Key of the step's action, by which a compensation finds what to undo.
 	ActionKey string
-	// Attempt counts from 1. An attempt that a crash or a move has interrupted is repeated with its number.
+	// Attempt is the number of this attempt, starting at 1. An attempt that a crash or a move
+	// interrupts is repeated with the same number.
 	Attempt int
-	// Visit counts from 1 how often the saga has come to the step. A compensation has the Visit of its action.
+	// Visit counts how often the saga has entered this step, starting at 1. A compensation has the
+	// same Visit as the action that it undoes.
 	Visit int
 	// Outcome is [Completed] or [Compensated] in a call of [Config].Finally, and empty in other calls.
 	Outcome Status
-	// Cause is why the saga was compensated, if that is the Outcome.
+	// Cause is the reason why the saga was compensated. It is set only in a call of
+	// [Config].Finally whose Outcome is [Compensated].
 	Cause string
 }
 
-// Retry says how often an action or a compensation is tried.
+// Retry specifies how often, and at what intervals, an action or a compensation is attempted.
 type Retry struct {
 	// Attempts is the number of attempts, 1 to 10,000. Default 10. After the last one, a failed action
 	// starts the compensations, and a failed compensation parks the saga. Each failure stores an event.
 	Attempts int
-	// Backoff is the pause after the first failure, and the limit up to which the pause doubles.
-	// Default 500 ms and 1 minute.
+	// Backoff sets the pause between attempts, which starts at Min and doubles up to Max. Default
+	// 500 ms and 1 minute.
 	Backoff actor.Backoff
 }
 
-// pauseMax leaves room for the jitter, with which a longer pause would overflow.
+// pauseMax caps the retry backoff, so that adding jitter can't overflow a time.Duration.
 const pauseMax = 100 * 365 * 24 * time.Hour
 
 func (r Retry) attempts() int { return cmp.Or(r.Attempts, 10) }
@@ -155,7 +166,7 @@ func (r Retry) backoff() actor.Backoff {
 
 func (s step) timeout() time.Duration { return cmp.Or(s.Timeout, 30*time.Second) }
 
-// Sleep returns a step that lets the time d pass.
+// Sleep returns a step that pauses the saga for the duration d.
 func Sleep[S any](name string, d time.Duration) Step[S] {
 	return Step[S]{Name: name, waiting: sleeping(d)}
 }
@@ -184,11 +195,13 @@ func SleepUntil[S any](name string, until func(state S) time.Time) Step[S] {
 //	const Approval saga.Signal[Decision] = "approval"
 type Signal[T any] string
 
-// Await returns a step that waits for a signal, and has the signal's name. A signal that was sent earlier
-// ends the wait at once. apply puts the value into the state, and may be nil. It must have no other effects.
+// Await returns a step that waits for signal. The step has the same name as the signal. If the
+// signal was sent earlier, the step doesn't wait. apply copies the signal's value into the state,
+// and must have no other effects; it may be nil.
 //
-// The saga is compensated if apply returns an error, or with [ErrTimeout] if no signal comes within the
-// timeout and the step has no [Step].OnTimeout. A timeout of 0 means no limit besides [Config].Deadline.
+// The saga is compensated if apply returns an error. It is compensated with [ErrTimeout] if no
+// signal arrives within timeout and the step has no [Step].OnTimeout. A timeout of 0 means no limit
+// other than [Config].Deadline.
 func Await[S, T any](signal Signal[T], timeout time.Duration, apply func(state *S, value T) error) Step[S] {
 	return Step[S]{Name: string(signal), waiting: awaiting(reflect.TypeFor[T](), timeout, func(state, value any) error {
 		if apply == nil {
@@ -198,7 +211,8 @@ func Await[S, T any](signal Signal[T], timeout time.Duration, apply func(state *
 	})}
 }
 
-// awaiting is [Await] for a signal of a type. apply gets pointers to the state and the value.
+// awaiting is the non-generic part of [Await], for a signal whose value has the type typ. apply
+// receives pointers to the state and to the value.
 func awaiting(typ reflect.Type, timeout time.Duration, apply func(state, value any) error) waiting {
 	w := waiting{kind: kindSignal, expires: timeout > 0, invalid: checkJSON(typ)}
 	if timeout < 0 {

@@ -27,11 +27,11 @@ import (
 	"github.com/troupe-go/troupe/sharding/remember"
 )
 
-// Type is one type of sagas as operators see it, without the Go type of its state. Its methods reach the
-// sagas of all nodes, and are safe for concurrent use.
+// Type is the handle for inspecting and operating the sagas of one type, without knowing the Go
+// type of their state. Its methods reach the sagas on all nodes, and are safe for concurrent use.
 //
-// Methods that change a saga repeat their request until it is answered, ctx ends, or 30 s have passed. After
-// such a failure the change may or may not be stored, and the call can be repeated.
+// Methods that change a saga retry their request until it is answered, ctx is done, or 30 s have
+// passed. In the last two cases the change may or may not be stored, and the call can be repeated.
 type Type struct {
 	name               string
 	release            *release
@@ -48,7 +48,7 @@ type Type struct {
 
 	local    local
 	limiter  limiter
-	sends    atomic.Uint64 // the calls of Send
+	sends    atomic.Uint64 // counts the calls of Send, to give each a unique token
 	failing  failing
 	logged   logging.Causes
 	indexErr atomic.Pointer[error]
@@ -59,19 +59,22 @@ type Type struct {
 }
 
 const (
-	// storeTimeout limits a call of a store, and askTimeout one try of a request.
+	// storeTimeout limits one call to a store, and askTimeout limits one attempt of a request to a
+	// saga.
 	storeTimeout = 10 * time.Second
 	askTimeout   = 5 * time.Second
-	// callTimeout limits all tries of a request.
+	// callTimeout limits the total time of a request to a saga, including retries.
 	callTimeout = 30 * time.Second
-	// maxRecoveries is above the default of package persistence, because each new saga begins with a
-	// recovery that only claims its id, and a journal commits concurrent claims together.
+	// maxRecoveries limits the sagas of one type that recover concurrently on a node. It is higher
+	// than the default of package persistence, because the recovery of a new saga only claims its
+	// id, and a journal commits concurrent claims together.
 	maxRecoveries = 256
 )
 
-// Start starts one type of sagas on this node. The node runs sagas if it has the role in cfg.Sharding, and
-// can begin and operate them in any case. Start doesn't block. It fails if the config is invalid, or if the
-// node has started the name before. The sagas move to other nodes when this one leaves.
+// Start starts one saga type on this node. The node hosts sagas only if it has the role in
+// cfg.Sharding, but any node can begin and operate them. When a host leaves the cluster, its sagas
+// move to other nodes. Start doesn't block. It fails if cfg is invalid, or if this node has already
+// started a type with the same name.
 func Start[S any](cl *cluster.Cluster, cfg Config[S]) (*Sagas[S], error) {
 	t, err := start(cl, cfg.settings())
 	if err != nil {
@@ -137,7 +140,8 @@ func Types(sys *actor.System) []*Type { return started.All[*Type](sys) }
 
 func (t *Type) persistenceID(id string) string { return t.index.kind + "/" + id }
 
-// limited returns a context that ends after d by the system's clock. The caller must call end.
+// limited returns a context that is cancelled after d, as measured by the actor system's clock. The
+// caller must call end to release it.
 func (t *Type) limited(ctx context.Context, d time.Duration) (limited context.Context, end func()) {
 	if _, turn := ctx.(*actor.Context); turn {
 		ctx = context.Background() // other goroutines must not use an actor's Context
@@ -147,7 +151,8 @@ func (t *Type) limited(ctx context.Context, d time.Duration) (limited context.Co
 	return limited, func() { timer.Stop(); cancel(nil) }
 }
 
-// ask sends a request to a saga until it is answered. It also repeats a signal for a full inbox.
+// ask sends r to the saga id, and retries until the saga answers, ctx is done or callTimeout has
+// passed. It also retries a signal that was refused because the saga's queue of signals is full.
 func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err error) {
 	if err := checkID(id); err != nil {
 		return answer{}, err
@@ -168,8 +173,8 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 		switch {
 		case err == nil && isInboxFull(a.Refusal):
 			err, r.Distinct = errStillFull, true
-			// Senders that were refused together must not return together, or each round would
-			// admit only as many signals as the inbox holds.
+			// Add jitter. If all refused senders retried at the same moment, each round would
+			// accept only as many signals as the inbox holds.
 			delay = delay/2 + time.Duration(t.sys.Rand(fmt.Sprint(r.Token, "/", tries)).Int64N(int64(delay/2)))
 		case err == nil && a.Refusal != nil:
 			return a, a.Refusal.restore(t.sys.Registry())
@@ -187,7 +192,8 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 	}
 }
 
-// afterEarlierRequest keeps the refusal of a request from passing for proof that the whole call had no effect.
+// afterEarlierRequest turns a "not done" error into one that is in doubt. Use it when an earlier
+// request of the same call may have had an effect, even though the latest request had none.
 func afterEarlierRequest(err error) error {
 	if clusterclass.Of(err) == errclass.NotDone {
 		return fmt.Errorf("%w; after an earlier request, the %w", err, persistence.ErrInDoubt)
@@ -195,7 +201,7 @@ func afterEarlierRequest(err error) error {
 	return err
 }
 
-// pause lets the time d pass. It returns an error if ctx or the system has ended.
+// pause sleeps for d. It returns an error if ctx is done or the actor system has stopped.
 func (t *Type) pause(ctx context.Context, d time.Duration) error {
 	if t.sys.Stopped().IsOpen() {
 		return actor.ErrStopped
@@ -203,7 +209,8 @@ func (t *Type) pause(ctx context.Context, d time.Duration) error {
 	return await.Sleep(ctx, t.sys, d)
 }
 
-// wrap adds the call and the saga to an error, unless it is nil.
+// wrap prefixes err with the operation's name, call, and the saga's type and id. It returns nil if
+// err is nil.
 func (t *Type) wrap(call, id string, err error) error {
 	if err == nil {
 		return nil

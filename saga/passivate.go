@@ -10,35 +10,41 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// A saga with nothing to do leaves memory. It first stores a reminder and an entry in the index, and only then
-// passivates, which makes sharding forget it. So at every moment, sharding or a reminder will start it.
+// An idle saga passivates, which also makes sharding stop remembering it. Before that, it stores up
+// to two rows in the reminder store: a wake-up reminder and an index entry. So at every moment,
+// either sharding or a reminder will restart the saga when it has work to do.
 //
-// The names of both rows are derived from the events. Writing one again changes nothing, and a late write of a
-// former owner can at worst leave a row too many: a reminder that wakes the saga in vain, or an entry that
-// the next reader of the index removes.
+// The names of both rows are derived from the saga's events, so writing a row twice is harmless. A
+// late write from a former host can at worst leave a surplus row: a reminder that wakes the saga
+// needlessly, or an entry that the next reader of the index removes.
 
 const (
-	// lingerFor is how long an idle entity stays in memory, for the request that often follows, such as a wait.
-	lingerFor = 250 * time.Millisecond
-	// stayFor is the longest wait that an entity spends in memory, with a timer. A saga that ends without a waiter also stays
-	// that long for the first request, which would otherwise cost a recovery.
+	// idleFor is how long an idle saga stays in memory, because another request, such as Wait,
+	// often follows.
+	idleFor = 250 * time.Millisecond
+	// stayFor is the longest wait that a saga spends in memory with a timer, instead of
+	// passivating. A saga that finishes while nobody waits for it also stays in memory this long,
+	// so that the first request for its result needs no recovery.
 	stayFor = 2 * time.Second
-	// maxReplay is the number of events up to which a saga leaves memory between two attempts. Each return reads all events, so
-	// without a limit the work would grow with the square of the attempts.
+	// maxReplay is the number of events above which a saga stays in memory between retries of a
+	// step. Each recovery reads all events, so without this limit the total work would be quadratic
+	// in the number of attempts.
 	maxReplay = 32
-	// minRecheck and maxRecheck limit the time between two checks whether a compatible release runs.
+	// minRecheck and maxRecheck bound the interval at which a saga that is parked as incompatible
+	// wakes up to check whether the running release can continue it.
 	minRecheck, maxRecheck = 10 * time.Second, time.Hour
 )
 
-// rows is what a saga outside of memory has in the store of reminders.
+// rows describes the records that a passivated saga keeps in the reminder store: its index entry
+// and its wake-up reminder.
 type rows struct {
-	entry entry     // zero: none
-	wake  time.Time // zero: no reminder
+	entry entry     // the saga's index entry; zero if it has none
+	wake  time.Time // time of the wake-up reminder; zero if there is none
 }
 
 func (r rows) equal(other rows) bool { return r.entry == other.entry && r.wake.Equal(other.wake) }
 
-// shared returns the rows that other has too.
+// shared returns the intersection of r and other: each field in which they differ is zero.
 func (r rows) shared(other rows) rows {
 	if r.entry != other.entry {
 		r.entry = entry{}
@@ -51,26 +57,32 @@ func (r rows) shared(other rows) rows {
 
 func wakeName(at time.Time) string { return "wake-" + strconv.FormatInt(at.UnixNano(), 36) }
 
+// passivation holds the state that determines when a saga may leave memory, and tracks the saga's
+// rows in the reminder store.
 type passivation struct {
-	used     time.Time   // when the last request or event came
-	unasked  bool        // the saga has ended without a waiter, and no request has come since
-	rows     rows        // that may exist
-	stored   bool        // they do exist
-	orphans  []time.Time // reminders that an earlier incarnation may not have removed
-	busy     bool        // the store is being called
-	failures int         // of the store, in a row
+	used    time.Time // time of the saga's latest request or event
+	unasked bool      // the saga is finished, but nobody has asked for it yet
+	rows    rows      // the reminder and index entry that may be in the store
+	stored  bool      // the reminder and index entry are known to be stored
+	// orphans holds the times of wake-up reminders that an earlier incarnation of the saga may have
+	// left in the store.
+	orphans  []time.Time
+	busy     bool // a call to the reminder store is in progress
+	failures int  // number of consecutive failed calls to the reminder store
 	retry    time.Time
 }
 
-// restStored is the message with which an entity handles the end of a call of the store.
-type restStored struct {
+// rowsUpdated is the message that reports to a saga the result of storing or removing its rows in
+// the reminder store.
+type rowsUpdated struct {
 	removed bool
-	kept    rows // by a removal
-	swept   bool // the removal has included the orphans
+	kept    rows // the rows that a removal has left in the store
+	swept   bool // reminders left by earlier incarnations were removed too
 	err     error
 }
 
-// wanted returns the rows for the current progress.
+// wanted returns the index entry and the wake-up reminder that the saga needs in order to passivate
+// now.
 func (e *entity) wanted(now time.Time) rows {
 	r := rows{entry: e.entry(e.id), wake: earliest(e.wake(), e.expiry())}
 	if e.parking == eventIncompatible {
@@ -79,7 +91,9 @@ func (e *entity) wanted(now time.Time) rows {
 	return r
 }
 
-// recheckAt returns the first time after a given one in a series with growing intervals.
+// recheckAt returns when a saga that was parked as incompatible at the time parked should next
+// check for a compatible release. The checks follow a fixed schedule with growing intervals, and
+// the result is the first one later than after.
 func recheckAt(parked, after time.Time) time.Time {
 	pause, passed := minRecheck, after.Sub(parked)
 	for pause <= passed && pause < maxRecheck {
@@ -91,8 +105,9 @@ func recheckAt(parked, after time.Time) time.Time {
 	return parked.Add(pause)
 }
 
-// recoverRest notes the rows that an earlier incarnation may have stored.
-func (e *entity) recoverRest(now time.Time) {
+// recoverRows works out, after a recovery, which reminders and index entry an earlier incarnation
+// may have stored, so that they can be removed when they become outdated.
+func (e *entity) recoverRows(now time.Time) {
 	e.passivation.used = now
 	if e.waiting || e.parking != "" || !e.until.IsZero() || e.status().finished() {
 		e.passivation.rows = e.wanted(now)
@@ -104,8 +119,8 @@ func (e *entity) recoverRest(now time.Time) {
 	}
 }
 
-// reconcile removes outdated rows, and takes an idle entity out of memory. It returns when the entity has to advance
-// again without a message, or the zero time.
+// reconcile brings the saga's reminder and index entry up to date, and passivates the saga if it is
+// idle. It returns the time for which the entity must set its timer, or zero if no timer is needed.
 func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 	want, r := e.wanted(now), &e.passivation
 	stored := r.stored && r.rows.equal(want)
@@ -126,6 +141,8 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 		next = earliest(next, e.waiters[0].until)
 	}
 	switch {
+	// The first matching case wins, and an empty case keeps the saga in memory. Passivation must
+	// stay last, because the wanted rows have to be stored before sharding forgets the saga.
 	case r.busy:
 	case r.retry.After(now):
 		return earliest(next, r.retry)
@@ -137,8 +154,8 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > maxReplay:
 	case r.unasked && r.used.Add(stayFor).After(now):
 		return earliest(next, r.used.Add(stayFor))
-	case r.used.Add(lingerFor).After(now):
-		return earliest(next, r.used.Add(lingerFor))
+	case r.used.Add(idleFor).After(now):
+		return earliest(next, r.used.Add(idleFor))
 	case !want.equal(rows{}) && !stored:
 		e.storeRows(ctx, want)
 	default:
@@ -152,7 +169,7 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 
 func (e *entity) storeRows(ctx *actor.Context, want rows) {
 	e.passivation.rows = want
-	e.callStore(ctx, restStored{}, func(c context.Context) error {
+	e.callStore(ctx, rowsUpdated{}, func(c context.Context) error {
 		if !want.wake.IsZero() {
 			if err := e.reminders.Set(c, reminder.Reminder{Entity: e.id, Name: wakeName(want.wake), At: want.wake}); err != nil {
 				return err
@@ -162,9 +179,10 @@ func (e *entity) storeRows(ctx *actor.Context, want rows) {
 	})
 }
 
-// removeRows removes the rows that may exist and aren't wanted. A reminder that is due is left to its delivery.
+// removeRows deletes the saga's reminders and index entry from the store, except those in want. It
+// doesn't cancel a reminder that is already due, because delivering that reminder removes it.
 func (e *entity) removeRows(ctx *actor.Context, now time.Time, want rows) {
-	old, done := e.passivation.rows, restStored{removed: true, kept: e.passivation.rows.shared(want), swept: want.entry == entry{}}
+	old, done := e.passivation.rows, rowsUpdated{removed: true, kept: e.passivation.rows.shared(want), swept: want.entry == entry{}}
 	wakes := []time.Time{old.wake}
 	if done.swept {
 		wakes = append(wakes, e.passivation.orphans...)
@@ -186,7 +204,7 @@ func (e *entity) removeRows(ctx *actor.Context, now time.Time, want rows) {
 	})
 }
 
-func (e *entity) callStore(ctx *actor.Context, done restStored, call func(context.Context) error) {
+func (e *entity) callStore(ctx *actor.Context, done rowsUpdated, call func(context.Context) error) {
 	e.passivation.busy = true
 	self := ctx.Self()
 	e.local.submit(e.sys, func() {
@@ -202,7 +220,7 @@ func (e *entity) callStore(ctx *actor.Context, done restStored, call func(contex
 	})
 }
 
-func (e *entity) restStored(ctx *actor.Context, m restStored) {
+func (e *entity) rowsUpdated(ctx *actor.Context, m rowsUpdated) {
 	r := &e.passivation
 	r.busy = false
 	if m.err != nil {
