@@ -12,53 +12,59 @@ import (
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
-// roomWait is how long a source waits for room in a partition before the partition is paused. A pause makes
-// most sources discard what they have fetched ahead, so a short wait is cheaper.
-const roomWait = 100 * time.Millisecond
+// capacityWait is how long Sink.Deliver waits for a full buffer to drain before it pauses the
+// partition. Pausing makes most sources discard the records that they have prefetched, so a short
+// wait is cheaper.
+const capacityWait = 100 * time.Millisecond
 
-// counters are the totals of a feed on this node.
+// counters holds a feed's record and retry counts on this node, for [Stats].
 type counters struct{ confirmed, duplicates, skipped, deadLetters, retries atomic.Uint64 }
 
-// shared is what all parts of a feed use.
+// shared holds the settings and counters that all partitions of a feed use.
 type shared struct {
 	settings
 	sys      *actor.System
 	counters counters
 
 	account    *overload.Account
-	queue      overload.Queue // the records of all partitions
-	partitions atomic.Int64   // that are assigned
+	queue      overload.Queue // accounts for the memory of all buffered records
+	partitions atomic.Int64   // number of partitions assigned to this node
 }
 
-// bytesMax returns how many bytes a partition may hold now: its part of what the node has room for.
+// bytesMax returns how many bytes one partition may buffer now: an equal share of the memory that
+// the node allows the feed, but at most Config.BufferBytes.
 func (s *shared) bytesMax() int {
 	return int(min(int64(s.bufferBytes), max(s.account.Allowance(&s.queue)/max(s.partitions.Load(), 1), 1)))
 }
 
-// buffer is the state of an assigned partition that the source, the partition's actor and the committer share:
-// how full the partition is, and how far it has got.
+// buffer tracks how many records of one partition are in memory, and which offset can be committed.
+// The source, the partition's actor and the committing goroutine share it.
 type buffer struct {
 	*shared
 	id      Partition
-	drained actor.Latch // the actor has stopped
+	drained actor.Latch // opens when the partition's actor has stopped
 
 	mu             sync.Mutex
-	inbox          []any // for the actor
-	awake          bool  // the actor has been told to look at the inbox
+	inbox          []any // messages queued for the partition's actor
+	awake          bool  // the partition's actor has been notified of queued messages
 	records, bytes int
-	room           *actor.Latch // the source waits for it
-	paused         bool
-	ended          bool // the source no longer has the partition
-	first, end     int64
-	fetched        bool // first is set
-	progress       Progress
-	done           relay.Position
-	begun          bool // progress and done are set
-	uncommitted    bool
-	failure        error // see Sink.Fail
-	stopped        error // the rejection that has stopped the partition
-	stalled        error
-	conditionAt    int64 // the offset of the record that has stopped or stalled the partition
+	// hasCapacity opens when a full buffer has free capacity again. It is nil unless the source is
+	// waiting for that.
+	hasCapacity *actor.Latch
+	paused      bool
+	ended       bool // the partition is no longer assigned to this node
+	// first is the offset of the first fetched record, and end is the partition's end offset at the
+	// broker. Both are used to compute the lag.
+	first, end  int64
+	fetched     bool // at least one record has been fetched
+	progress    Progress
+	done        relay.Position
+	begun       bool // at least one record is finished, so progress is valid
+	uncommitted bool
+	failure     error // error that keeps the partition paused until Feed.Resume
+	stopped     error // the rejection that has stopped the partition
+	stalled     error
+	conditionAt int64 // the offset of the record that has stopped or stalled the partition
 }
 
 // wake tells a partition's actor that its inbox has messages.
@@ -82,8 +88,9 @@ func (b *buffer) takeInbox() (messages []any) {
 	return messages
 }
 
-// fill counts a fetch. If the buffer is full then, it returns a latch that opens when there is room.
-func (b *buffer) fill(f Fetch) (room *actor.Latch) {
+// fill adds the number and size of the records in f to the buffer's totals. If the buffer is then
+// full and the partition isn't paused, fill returns a latch that opens when capacity is freed.
+func (b *buffer) fill(f Fetch) (hasCapacity *actor.Latch) {
 	bytes := 0
 	for i := range f.Records {
 		bytes += f.Records[i].size()
@@ -102,31 +109,34 @@ func (b *buffer) fill(f Fetch) (room *actor.Latch) {
 	b.charge(bytes)
 	b.records, b.bytes = b.records+len(f.Records), b.bytes+bytes
 	if b.isFull() && !b.paused {
-		b.room = &actor.Latch{}
+		b.hasCapacity = &actor.Latch{}
 	}
-	return b.room
+	return b.hasCapacity
 }
 
 func (b *buffer) isFull() bool { return b.records >= b.bufferRecords || b.bytes >= b.bytesMax() }
 
-// charge counts a change of the buffer's bytes in the node's account. The caller holds the lock.
+// charge adds bytes, which may be negative, to the node's memory accounting. The caller must hold
+// b.mu.
 func (b *buffer) charge(bytes int) {
 	if !b.ended && b.account.Limit() > 0 {
 		b.account.Force(&b.queue, int64(bytes))
 	}
 }
 
-// pauseIfFull ends the source's wait for room.
+// pauseIfFull pauses the partition if its buffer is still full after the source has waited for free
+// capacity.
 func (b *buffer) pauseIfFull() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.room = nil
+	b.hasCapacity = nil
 	if b.isFull() {
 		b.setPaused(true)
 	}
 }
 
-// setPaused tells the source under the lock, so that the calls stay in order and end with the assignment.
+// setPaused pauses or resumes the partition at the source. The caller must hold b.mu, which keeps
+// these calls in order and prevents any call after the assignment has ended.
 func (b *buffer) setPaused(paused bool) {
 	if paused != b.paused && !b.ended {
 		b.paused = paused
@@ -137,13 +147,16 @@ func (b *buffer) setPaused(paused bool) {
 	}
 }
 
-func (b *buffer) resumeIfRoom() {
+// resumeIfDrained resumes a paused partition once its buffer is at most half full, unless the
+// partition has failed. The caller must hold b.mu.
+func (b *buffer) resumeIfDrained() {
 	if b.failure == nil && b.records <= b.bufferRecords/2 && b.bytes <= b.bytesMax()/2 {
 		b.setPaused(false)
 	}
 }
 
-// advance frees the room of records that are done.
+// advance records that the records described by t are finished: it moves the offset to commit
+// forward, and frees their buffer capacity.
 func (b *buffer) advance(t trimmed, topicID string) {
 	b.mu.Lock()
 	if !b.begun || t.last.After(b.done) {
@@ -158,22 +171,24 @@ func (b *buffer) free(records, bytes int) {
 	b.mu.Lock()
 	b.charge(-bytes)
 	b.records, b.bytes = b.records-records, b.bytes-bytes
-	b.resumeIfRoom()
-	room, full := b.room, b.isFull()
+	b.resumeIfDrained()
+	hasCapacity, full := b.hasCapacity, b.isFull()
 	b.mu.Unlock()
-	if room != nil && !full {
-		room.Open()
+	if hasCapacity != nil && !full {
+		hasCapacity.Open()
 	}
 }
 
-// forget drops the progress in a topic that was deleted.
+// forget discards the partition's progress after its topic was deleted and recreated. first is the
+// offset of the first record fetched from the new topic.
 func (b *buffer) forget(first int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.first, b.begun, b.uncommitted = first, false, false
 }
 
-// fail pauses the partition for a cause, or ends that pause. It returns the previous cause.
+// fail pauses the partition because of cause, or lifts such a pause if cause is nil. It returns the
+// previous cause.
 func (b *buffer) fail(cause error) (previous error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -181,7 +196,7 @@ func (b *buffer) fail(cause error) (previous error) {
 	if cause != nil {
 		b.setPaused(true)
 	}
-	b.resumeIfRoom()
+	b.resumeIfDrained()
 	return previous
 }
 
@@ -191,7 +206,8 @@ func (b *buffer) setCondition(stopped, stalled error, offset int64) {
 	b.stopped, b.stalled, b.conditionAt = stopped, stalled, offset
 }
 
-// release ends the calls to the source about the partition.
+// release marks the partition as no longer assigned, and removes its bytes from the node's memory
+// accounting. The partition is not paused, resumed or selected for a commit afterwards.
 func (b *buffer) release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -202,7 +218,8 @@ func (b *buffer) release() {
 	b.ended = true
 }
 
-// toCommit returns the progress, and whether it is yet to be committed.
+// toCommit returns the partition's progress, and reports whether that progress still has to be
+// committed.
 func (b *buffer) toCommit() (Progress, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -217,20 +234,23 @@ func (b *buffer) markCommitted(p Progress) {
 
 // PartitionStats describes a partition that is assigned to this node.
 type PartitionStats struct {
-	// Partition is the partition described.
+	// Partition identifies the partition that these statistics describe.
 	Partition Partition
-	// Lag is the distance from the oldest record that isn't done to the end of the partition, in offsets.
+	// Lag is the number of offsets from the oldest unfinished record to the end of the partition.
 	Lag int64
-	// Buffered is how many records this node holds.
+	// Buffered is the number of the partition's records that this node holds in memory.
 	Buffered int
-	// Stopped is why the partition waits for an operator; nil if it doesn't. It is a [Rejection], or the
-	// source's error.
+	// Stopped is the reason why the partition has stopped and needs an operator, or nil if it is
+	// running. It is a [Rejection] or an error from the source.
 	Stopped error
-	// Stalled says what the oldest record has waited for, if it has waited for 30 s.
+	// Stalled is set if the same record has been the partition's oldest unfinished one for 30 s. It
+	// describes what that record is waiting for.
 	Stalled error
-	// Skippable says that one record has stopped or stalled the partition.
+	// Skippable reports whether a specific record has stopped or stalled the partition, so that
+	// [Feed.Skip] applies.
 	Skippable bool
-	// Offset is the offset of that record, for [Feed.Skip].
+	// Offset is the offset of the record that has stopped or stalled the partition, to pass to
+	// [Feed.Skip]. It is valid only if Skippable is true.
 	Offset int64
 }
 

@@ -28,8 +28,9 @@ func (c colocator) run() {
 	}
 }
 
-// moveShards asks for the shards that are elsewhere. A refusal, as for a node that is being drained, only costs
-// network hops.
+// moveShards asks sharding to move the shards that belong to this node's partitions to this node. A
+// move may be refused, for example while the node is being drained. That is harmless, because the
+// records then only take an extra network hop.
 func (c colocator) moveShards(ctx context.Context) {
 	hosted, shards := c.entities.Shards(), c.entities.Config().Shards
 	for _, a := range c.all() {

@@ -36,7 +36,7 @@ func (p *partition) reportCondition(ctx *actor.Context) {
 	p.setCondition(stopped, stalled, offset)
 }
 
-// obstacle returns what the oldest record waits for.
+// obstacle returns an error that explains why the partition's oldest record isn't finished yet.
 func (p *partition) obstacle() error {
 	l := p.window.oldestLane()
 	switch {

@@ -14,15 +14,18 @@ import (
 )
 
 var (
-	// ErrSkip is what [Config].Decode returns for a record that concerns no entity. The record counts as done.
+	// ErrSkip can be returned by [Config].Decode to ignore a record. The record is sent to no
+	// entity, and is committed normally.
 	ErrSkip = errors.New("skip the record")
-	// ErrTemporary marks a failure that isn't the record's fault. Wrap it in an error of [Config].Decode or
-	// in an entity's actor.Failure, and the record is tried again. Timeouts, dead letters, open circuit
-	// breakers, network errors and errors of stores need no mark.
+	// ErrTemporary marks a failure that isn't the record's fault. If an error from [Config].Decode
+	// or an entity's actor.Failure wraps it, the record is retried. Timeouts, dead letters, open
+	// circuit breakers, network errors and store errors count as temporary without it.
 	ErrTemporary = relay.ErrTemporary
-	// ErrPermanent marks a failure as the record's fault, even if it wraps a timeout or a network error, as that of a dead
-	// address does. The record is rejected. An error that also wraps [ErrTemporary] is temporary. The marks
-	// projection.Outage and projection.Permanent have the same effects as these two errors.
+	// ErrPermanent marks a failure as the record's fault, so that the record is rejected. It
+	// applies even if the error also wraps a timeout or a network error, for example because the
+	// record names an address that no longer exists. If an error wraps both ErrPermanent and
+	// [ErrTemporary], it is temporary. projection.Permanent is equivalent to wrapping ErrPermanent,
+	// and projection.Outage to wrapping ErrTemporary.
 	ErrPermanent = errclass.ErrPermanent
 )
 
@@ -43,70 +46,83 @@ func (r Rejection) Error() string {
 // Unwrap returns the cause.
 func (r Rejection) Unwrap() error { return r.Cause }
 
-// Config says which records go to which entities. Name, Source and Decode are required.
+// Config specifies where a feed reads records, and how it turns them into messages for entities.
+// Name, Source and Decode are required.
 type Config[M any] struct {
-	// Name identifies the feed: 1 to 64 letters, digits, - and _, the same on all nodes. Entities store their
-	// positions under the name. So after a rewind of the group they skip what they have handled, and under a
-	// new name they handle every record again.
+	// Name identifies the feed: 1 to 64 letters, digits, - and _, the same on all nodes. Entities
+	// store their positions in the partitions under this name. If the consumer group is rewound,
+	// they therefore skip the records that they have already handled. Under a new name, they would
+	// handle every record again.
 	Name string
-	// Source reads the records. One feed has it to itself.
+	// Source reads the records from the broker. It must not be shared with another feed.
 	Source Source
-	// Decode makes the entity's message from a record. An error or a panic rejects the record, unless the
-	// error is [ErrSkip] or temporary; see [ErrTemporary]. Decode runs concurrently for different partitions,
-	// and delays only its own partition. It must not change the record.
+	// Decode converts a record into the message for its entity. An error or a panic rejects the
+	// record, unless the error is [ErrSkip] or temporary; see [ErrTemporary]. Decode runs
+	// concurrently for different partitions, so a slow call delays only its own partition. It must
+	// not modify the record.
 	Decode func(r *Record) (M, error)
-	// EntityID returns the id of a record's entity. Default: the record's key. It must be pure.
+	// EntityID returns the id of the entity that receives a record. Default: the record's key. It
+	// must be a pure function of its arguments.
 	EntityID func(r *Record, msg M) string
-	// DeadLetter stores rejected records durably. It is repeated until it returns nil, and only then are the
-	// records committed. It runs concurrently for different partitions, and must return when ctx ends. Default
-	// nil: a rejected record stops its partition.
+	// DeadLetter stores rejected records durably. It is retried until it returns nil, and only then
+	// are the records committed. It runs concurrently for different partitions, and must return
+	// when ctx is done. Default nil: a rejected record stops its partition.
 	DeadLetter func(ctx context.Context, rejected []Rejection) error
 	// Colocate moves shards to the nodes that read their records. Default: shards stay where they are.
 	Colocate Colocation
 
-	// BufferRecords is how many records of a partition may lie between its oldest unconfirmed record and
-	// its newest fetched record before the partition is paused. Default 65,536. The last fetch may exceed
-	// it. A higher value lets other keys continue longer while an entity is slow, but takes more memory.
+	// BufferRecords is the number of buffered records at which a partition is paused. It counts all
+	// records from the oldest unconfirmed one to the newest fetched one. Default 65,536. The last
+	// fetch may exceed it. A higher value lets other entities continue for longer while one entity
+	// is slow, but uses more memory.
 	BufferRecords int
-	// BufferBytes is the same limit for the size of those records. Default 16 MiB.
+	// BufferBytes is the total size of buffered records at which a partition is paused. Default
+	// 16 MiB.
 	BufferBytes int
 	// Parallelism is how many entities handle records of one partition at a time. Default 256. Lower it to
 	// protect a store that the entities share.
 	Parallelism int
-	// Timeout is how long an entity may take for a record, and the broker for a commit or for dead
-	// letters, before the attempt is repeated. Default 10 s, at least 1 s. With a lower value, records
-	// that were lost with a node are sent again sooner.
+	// Timeout is how long the feed waits for an entity to confirm a record, for a commit, or for
+	// DeadLetter, before it retries. Default 10 s, at least 1 s. With a lower value, records that
+	// were lost in a node's crash are resent sooner.
 	Timeout time.Duration
 	// Backoff is the delay before the next attempt after a temporary failure. Default 100 ms to 10 s.
 	Backoff actor.Backoff
-	// PanicsMax is how often an entity may fail on one record before the record is rejected. Default 10; negative means no
-	// limit, so the record holds up its partition until the entity is fixed. Failures of the entity's start or recovery, and
-	// failures with a temporary error, don't count. An error of the application in actor.Context.Fail may be an outage, so it
-	// counts only if PanicsMax is set, the error wraps [ErrPermanent], or another entity confirms a record meanwhile.
+	// PanicsMax is how many times an entity may fail on one record before the record is rejected.
+	// Default 10; negative means no limit, so the record holds up its partition until the entity is
+	// fixed.
+	//
+	// Failures during the entity's start or recovery don't count, nor do failures with a temporary
+	// error. An error that the application passes to actor.Context.Fail may be caused by an outage
+	// rather than by the record. It therefore counts only if PanicsMax is set explicitly, if the
+	// error wraps [ErrPermanent], or if another entity has confirmed a record since the previous
+	// failure.
 	PanicsMax int
 	// CommitEvery is the time between commits. Default 1 s. With a higher value, more records are read
 	// again after a crash.
 	CommitEvery time.Duration
-	// DrainTimeout is how long the fetched records of a partition may take to finish when the partition is
-	// revoked or the feed stops. Default 2 s. The next owner reads the remaining records again. A higher
-	// value delays rebalances, and extends actor.PhaseServiceRequestsDone if it doesn't fit into that phase.
+	// DrainTimeout is how long the feed keeps processing already fetched records when their
+	// partition is revoked or the feed stops. Default 2 s. The partition's next owner reads the
+	// unfinished records again. A higher value delays rebalances, and extends the shutdown phase
+	// actor.PhaseServiceRequestsDone if that phase is too short.
 	DrainTimeout time.Duration
-	// LagMax is the lag of a partition, in records, above which the node's health reports it. Default
-	// 100,000; negative means never.
+	// LagMax is the lag of a partition, in records, above which the node reports a health problem.
+	// Default 100,000; negative means never.
 	LagMax int64
 }
 
-// Colocation says that shard s has the entities of partition s modulo Partitions. The node that is assigned
-// a partition of Topic moves those shards to itself. If producers partition differently, records take a
-// network hop, and nothing else changes.
+// Colocation moves shards to the node that reads their records, to save a network hop. It assumes
+// that the records for shard s are in partition s % Partitions of Topic. If producers partition the
+// records differently, the feed still works correctly, but the hop isn't saved.
 type Colocation struct {
-	// Topic is the topic that the shards follow.
+	// Topic is the topic whose partition assignment determines where the shards are moved.
 	Topic string
 	// Partitions is the topic's number of partitions. The number of shards must be a multiple of it.
 	Partitions int
 }
 
-// settings are the fields of a config that don't depend on the type of the messages, with their defaults.
+// settings holds the fields of a [Config] that don't depend on the message type, with defaults
+// applied.
 type settings struct {
 	name                               string
 	source                             Source

@@ -21,16 +21,18 @@ import (
 // reportEvery is the time between updates of the feed's health conditions.
 const reportEvery = time.Second
 
-// Feed is this node's part of a feed. Make it with [Start]. All methods are safe for concurrent use.
+// Feed is this node's member of a feed's consumer group. Create one with [Start]. All methods are
+// safe for concurrent use.
 type Feed struct {
 	m          *member
-	left       actor.Latch // the source has returned permanently
+	left       actor.Latch // opens when Source.Run has returned for the last time
 	removeTask func() bool
 }
 
-// Start makes this node a member of the source's group, and passes the records of its partitions to the
-// entities. It doesn't block: reading begins when the node is Up, and outages of the broker are retried. The feed
-// ends with its node, in actor.PhaseServiceRequestsDone, or with [Feed.Stop].
+// Start joins this node to the source's consumer group, and delivers the records of the assigned
+// partitions to entities. It doesn't block: reading begins when the node is Up, and is retried
+// during outages of the broker. The feed runs until [Feed.Stop] is called, or until the node's
+// shutdown reaches actor.PhaseServiceRequestsDone.
 func Start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Config[M]) (*Feed, error) {
 	f, err := start(cl, entities, cfg)
 	if err != nil {
@@ -126,16 +128,17 @@ func (f *Feed) run(up *actor.Latch, background []func()) {
 // Running returns the feeds that run on a system, sorted by name.
 func Running(sys *actor.System) []*Feed { return started.All[*Feed](sys) }
 
-// Stop finishes the fetched records within [Config].DrainTimeout, commits, and leaves the group. It returns an
-// error if the commit fails or ctx ends first. No record is lost then: the next owner reads some records again.
+// Stop processes the already fetched records for up to [Config].DrainTimeout, commits, and leaves
+// the consumer group. It returns an error if the commit fails or ctx is done first. Even then no
+// record is lost: each partition's next owner merely reads some records again.
 func (f *Feed) Stop(ctx context.Context) error {
 	err := f.stop(ctx)
 	f.removeTask()
 	return err
 }
 
-// stopWithNode is the feed's task in the shutdown. If Config.DrainTimeout leaves the phase no time for the commit, the feed
-// extends the phase.
+// stopWithNode stops the feed during the node's shutdown. It extends the shutdown phase if
+// Config.DrainTimeout would leave no time for the final commit.
 func (f *Feed) stopWithNode(context.Context) error {
 	m := f.m
 	timeout := m.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)
@@ -175,12 +178,13 @@ func (f *Feed) stop(ctx context.Context) error {
 	return nil
 }
 
-// Resume tries a stopped partition again. It does nothing to a partition that is running, and fails if the
-// partition isn't assigned to this node.
+// Resume restarts a stopped partition, retrying the record or read that stopped it. It does nothing
+// if the partition is running, and fails if the partition isn't assigned to this node.
 func (f *Feed) Resume(ctx context.Context, p Partition) error { return f.resume(ctx, p, resume{}) }
 
-// Skip gives up the record at which a partition of this node has stopped or stalled (see [PartitionStats]), and
-// continues after the record. It fails for any other offset. A stalled record may have had its effect.
+// Skip discards the record that has stopped or stalled the partition p on this node, and continues
+// with the next record. offset must be that record's offset, as reported in [PartitionStats];
+// otherwise Skip fails. A stalled record may already have taken effect.
 func (f *Feed) Skip(ctx context.Context, p Partition, offset int64) error {
 	return f.resume(ctx, p, resume{skip: true, offset: offset})
 }
@@ -196,23 +200,25 @@ func (f *Feed) resume(ctx context.Context, p Partition, request resume) error {
 	return nil
 }
 
-// Stats has the figures of a feed on this node.
+// Stats holds the statistics of a feed on this node.
 type Stats struct {
 	// Name is the name of the feed.
 	Name string
-	// Confirmed counts the records that entities have handled, and Duplicates those that they had handled before.
+	// Confirmed counts the records that entities have handled. Duplicates counts the records that
+	// entities have ignored because they had handled them before.
 	Confirmed, Duplicates uint64
-	// Skipped counts the records of [ErrSkip] and [Feed.Skip], and DeadLetters those stored as dead letters.
+	// Skipped counts the records that were skipped with [ErrSkip] or [Feed.Skip]. DeadLetters
+	// counts the records that were stored as dead letters.
 	Skipped, DeadLetters uint64
 	// Retries counts temporary failures.
 	Retries uint64
-	// Broker is why the broker can't be used at present; nil if it can.
+	// Broker is the error that currently prevents reading from or committing to the broker, or nil.
 	Broker error
 	// Partitions are the partitions that are assigned to this node, sorted.
 	Partitions []PartitionStats
 }
 
-// Stats returns the current figures. It doesn't block.
+// Stats returns the feed's current statistics on this node. It doesn't block.
 func (f *Feed) Stats() Stats {
 	m, c := f.m, &f.m.counters
 	s := Stats{
@@ -228,7 +234,8 @@ func (f *Feed) Stats() Stats {
 	return s
 }
 
-// report tells the doctor the feed's faults.
+// report publishes the problems in s (a broker outage, and stopped or lagging partitions) as health
+// conditions for the doctor.
 func (f *Feed) report(s Stats) {
 	var stopped, lagging []error
 	for _, p := range s.Partitions {
@@ -248,7 +255,8 @@ func (f *Feed) report(s Stats) {
 	board.Set(condition.FeedLagging, f.m.name, summary(lagging))
 }
 
-// summary returns the first fault, and says how many others there are.
+// summary condenses the errors of several partitions into the first error and their total number.
+// It returns nil if faults is empty.
 func summary(faults []error) error {
 	switch len(faults) {
 	case 0:

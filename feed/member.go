@@ -14,12 +14,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// member is the [Sink] of a feed. It has the partitions that are assigned to this node, and commits their
-// progress.
+// member implements [Sink]. It tracks the partitions that are assigned to this node, and commits
+// their progress.
 type member struct {
 	*shared
 	to   destination
-	life *ending.Context // ends when the feed has finished its work, or the node has ended
+	life *ending.Context // cancelled when the feed or its node has stopped
 
 	mu          sync.Mutex
 	assigned    map[Partition]*assignment
@@ -30,11 +30,14 @@ type member struct {
 	commitFault error
 }
 
-// assignment is a partition for as long as this node has it.
+// assignment holds the buffer and the actor of a partition while the partition is assigned to this
+// node.
 type assignment struct {
 	*buffer
-	pid      actor.PID
-	draining bool // guarded by the member's lock
+	pid actor.PID
+	// draining is set once the partition accepts no new records, because it is revoked or the feed
+	// is stopping. It is guarded by member.mu.
+	draining bool
 }
 
 func newMember(s *shared, to destination) *member {
@@ -74,13 +77,15 @@ func (m *member) assign(id Partition) error {
 			m.assigned[id] = &assignment{buffer: b, pid: pid}
 			m.partitions.Add(1)
 		}
-		if !errors.Is(err, actor.ErrNameTaken) { // by an actor of an earlier feed, which is still stopping
+		// An earlier feed's actor that is still stopping may have the name.
+		if !errors.Is(err, actor.ErrNameTaken) {
 			return err
 		}
 	}
 }
 
-// active returns the assignment of a partition that takes records, or nil.
+// active returns the assignment of the partition id, or nil if the partition isn't assigned or is
+// being drained.
 func (m *member) active(id Partition) *assignment {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,14 +117,14 @@ func (m *member) Deliver(f Fetch) {
 	if a == nil {
 		return
 	}
-	room := a.fill(f)
+	hasCapacity := a.fill(f)
 	if len(f.Records) > 0 {
 		a.post(a.pid, f)
 	}
-	if room != nil {
-		ctx, cancel := m.limit(m.life, roomWait)
+	if hasCapacity != nil {
+		ctx, cancel := m.limit(m.life, capacityWait)
 		defer cancel()
-		_ = m.sys.Wait(ctx, room) // the buffer knows the outcome
+		_ = m.sys.Wait(ctx, hasCapacity) // pauseIfFull checks whether capacity was freed
 		a.pauseIfFull()
 	}
 }
@@ -130,7 +135,8 @@ func (m *member) Revoke(partitions ...Partition) {
 	}
 }
 
-// finish lets partitions finish their records, commits, and ends the assignments.
+// finish gives up the partitions in some gracefully: it waits up to DrainTimeout for their fetched
+// records to be processed, commits, and then stops their actors.
 func (m *member) finish(ctx context.Context, some []*assignment) error {
 	if len(some) == 0 {
 		return nil
@@ -149,6 +155,7 @@ func (m *member) finish(ctx context.Context, some []*assignment) error {
 	for _, a := range some {
 		_ = m.sys.Wait(draining, &a.drained) // the next owner reads the rest
 	}
+	// End the assignments only after the commit, which ignores partitions that have ended.
 	defer m.end(some)
 	return m.commit(ctx)
 }
@@ -197,6 +204,8 @@ func (m *member) commit(parent context.Context) error {
 	previous := m.lastCommit
 	m.lastCommit = ended
 	m.mu.Unlock()
+	// Even if this commit times out while waiting, the next one must still wait for the previous
+	// one, because calls of Source.Commit must not overlap.
 	defer previous.Notify(func() { ended.Open() })
 	if err := m.sys.Wait(ctx, previous); err != nil {
 		return fmt.Errorf("commit: %w", err)
@@ -247,7 +256,8 @@ func (m *member) keepCommitting() {
 	}
 }
 
-// keepReading runs the source until the feed ends.
+// keepReading calls Source.Run until the feed stops. If Run returns early, all partitions count as
+// lost, and Run is called again after a backoff.
 func (m *member) keepReading() {
 	random := m.sys.Rand("feed/" + m.name)
 	for failures := 0; m.life.Err() == nil; failures++ {

@@ -40,10 +40,12 @@ func (p *partition) tryAgain() {
 
 func (p *partition) restart() {
 	p.window.restart()
-	p.oldest, p.unread = -1, p.unread && p.ambiguous // the records in flight come back as duplicates
+	// Records that were in flight are resent, so duplicates are expected.
+	p.oldest, p.unread = -1, p.unread && p.ambiguous
 }
 
-// skip gives up the rejected record at which the partition has stopped, or the record at which it has stalled.
+// skip discards the record at offset, which must be the record that has stopped or stalled the
+// partition.
 func (p *partition) skip(ctx *actor.Context, offset int64) error {
 	w := p.window
 	r, stopped := w.stoppedAt()
@@ -70,7 +72,10 @@ func (p *partition) skip(ctx *actor.Context, offset int64) error {
 	return nil
 }
 
-// stopAtAmbiguity stops a partition whose entity takes records for duplicates although the group has never read them.
+// stopAtAmbiguity stops the partition because the entity of l has reported duplicates among records
+// that the consumer group has never read. Either the group is new, and they really are duplicates,
+// or the topic was recreated, and ignoring them would lose data. Without topic ids, only an
+// operator can tell which.
 func (p *partition) stopAtAmbiguity(ctx *actor.Context, l *lane) {
 	w := p.window
 	w.confirm(l, 0)

@@ -21,26 +21,30 @@ import (
 )
 
 const (
-	// maxDeadLetters is how many records one call of Config.DeadLetter gets.
+	// maxDeadLetters is the maximum number of records in one call of Config.DeadLetter.
 	maxDeadLetters = 256
-	// A partition looks at its oldest record every checkEvery, and reports a record that has been the oldest
-	// for stalledAfter.
+	// A partition checks its oldest unfinished record every checkEvery. If the same record stays
+	// the oldest for stalledAfter, the partition is reported as stalled.
 	checkEvery   = 5 * time.Second
 	stalledAfter = 30 * time.Second
-	// decodeSlice is the time after which a turn decodes no further record, so that the decoded records are sent,
-	// and answers and a stop are seen.
+	// decodeSlice limits how long a partition's actor decodes records without a break. During the
+	// break, it sends the decoded records, and handles replies and requests to stop.
 	decodeSlice = 10 * time.Millisecond
 )
 
-// destination is the entities of a feed, without the type of their messages.
+// destination holds the non-generic functions with which a partition decodes records and addresses
+// their entities.
 type destination struct {
-	decode func(r *Record) (msg any, id string, err error) // id is empty unless Config.EntityID is set
+	// decode converts a record into a message. id is the result of Config.EntityID, or empty if
+	// that isn't set.
+	decode func(r *Record) (msg any, id string, err error)
 	byKey  bool
 	check  func(id string) error
 	ref    func(id string) actor.PID
 }
 
-// Messages to a partition's actor. Fetch, answered, drain and decodeMore come through the inbox.
+// Messages to a partition's actor. Fetch, answered, drain and decodeMore are queued in buffer.inbox
+// instead of the actor's mailbox.
 type (
 	answered struct {
 		lane   *lane
@@ -54,7 +58,7 @@ type (
 	drain            struct{}
 )
 
-// partition is the actor that takes the records of an assigned partition to their entities.
+// partition is the actor that delivers the records of one assigned partition to their entities.
 type partition struct {
 	*buffer
 	to     destination
@@ -62,27 +66,36 @@ type partition struct {
 
 	window   *window
 	topicID  string
-	log      string // see relay.Batch
+	log      string // name under which entities store their position; see logID
 	draining bool
-	// unread is Fetch.Unread for a topic without an id, and ambiguous says that the partition has stopped because of it.
+	// unread is set if the topic has no id and the consumer group had never read this partition, so
+	// no duplicates are expected. ambiguous is set if the partition has stopped because an entity
+	// reported duplicates anyway; see stopAtAmbiguity.
 	unread, ambiguous bool
-	// deadLettersAtOnce is halved after a failure, because a slow store may never finish many within the timeout.
+	// deadLettersAtOnce is the current batch size for Config.DeadLetter. It is halved after a
+	// failure, because a slow store may never finish a large batch within the timeout.
 	deadLettersAtOnce int
-	confirmations     uint64 // records that the entities have handled
+	confirmations     uint64 // number of records that entities have handled so far
 
 	gate       crashloop.Gate // keeps a record from crashing one node after another as it is decoded
 	firstFetch time.Time
 
-	decoding, storing attempts // of the next undecoded record, and of dead letters
-	oldest            int64    // the seq of the oldest record at the last check
-	oldestSince       time.Time
-	isStalled         bool
-	stoppedSeq        int64 // of the rejection that was last logged, plus 1
+	// decoding and storing hold the retry state of decoding the next record and of storing dead
+	// letters, respectively.
+	decoding, storing attempts
+	// oldest is the window's sequence number of the oldest unfinished record at the last check for
+	// a stall, or -1.
+	oldest      int64
+	oldestSince time.Time
+	isStalled   bool
+	// stoppedSeq is 1 plus the sequence number of the rejected record that was last logged as
+	// stopping the partition, or 0. It prevents logging the same stop twice.
+	stoppedSeq int64
 }
 
-// attempts is the state of work that is retried.
+// attempts holds the retry state of one operation.
 type attempts struct {
-	busy     bool // running, or in a backoff
+	busy     bool // the operation is running, or waiting for its retry
 	failures int
 	cause    error
 }
@@ -97,7 +110,8 @@ func (p *partition) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop ends the waits for the partition. An assignment that outlives its actor is stopped.
+// PostStop wakes whoever waits for the partition to drain. If the actor stops without having been
+// drained, it reports the partition as stopped.
 func (p *partition) PostStop(*actor.Context) {
 	if !p.draining {
 		p.setCondition(fmt.Errorf("partition %v: its actor has ended; restart the node", p.id), nil, -1)
@@ -106,7 +120,8 @@ func (p *partition) PostStop(*actor.Context) {
 	p.drained.Open()
 }
 
-// Receive changes the window, and carries out what follows.
+// Receive applies the queued messages and the current one, and then does all the decoding and
+// sending that has become possible.
 func (p *partition) Receive(ctx *actor.Context) {
 	for _, msg := range p.takeInbox() {
 		switch m := msg.(type) {
@@ -136,6 +151,8 @@ func (p *partition) Receive(ctx *actor.Context) {
 	p.work(ctx)
 }
 
+// work does everything that the partition's state allows: it decodes and sends records, advances
+// the offset to commit, and stores dead letters. It stops the actor once a drain is complete.
 func (p *partition) work(ctx *actor.Context) {
 	w := p.window
 	backlog := p.decodeSlice(ctx)
@@ -189,8 +206,8 @@ func logID(feed string, p Partition, topicID string) string {
 	return string(sum[:16])
 }
 
-// decodeSlice routes records until all are decoded, a record has to be tried again, or the time of the turn is
-// used up. It reports the last case.
+// decodeSlice decodes records and queues them for their entities, until none is left, one has to be
+// retried, or its time slice is used up. It returns true only in the last case.
 func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
 	for until := p.sys.Clock().Now().Add(decodeSlice); !p.decoding.busy && p.window.undecoded() != nil && p.gate.Pass(); {
 		if !p.sys.Clock().Now().Before(until) {
@@ -213,10 +230,10 @@ func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
 	return false
 }
 
-// describeUndecoded returns the records that wait to be decoded, and whether a former owner of the
-// partition may have tried them.
+// describeUndecoded describes the next records to decode, for crash-loop protection. repeated
+// reports whether a previous owner of the partition may already have tried to decode them.
 func (p *partition) describeUndecoded() (_ crashloop.Batch, repeated bool) {
-	const maxRecords = 4096 // a crash blames all of them
+	const maxRecords = 4096 // after a crash, all records in the batch are suspects
 	var offsets []int64
 	for w, seq := p.window, p.window.decoded; seq < w.end && len(offsets) < maxRecords; seq++ {
 		if e := w.at(seq); !e.done {
@@ -230,7 +247,9 @@ func (p *partition) describeUndecoded() (_ crashloop.Batch, repeated bool) {
 	}, p.sys.Clock().Now().Sub(p.firstFetch) < crashloop.ReplayFor
 }
 
-// decodeSome returns a temporary error of the user's functions. If they panic, the record stays undecoded.
+// decodeSome decodes records until none is available or the time until is reached. It stops early
+// and returns the error if Config.Decode fails temporarily. If the application's code panics, the
+// current record stays undecoded, so the caller can reject it.
 func (p *partition) decodeSome(until time.Time) error {
 	w := p.window
 	for r := w.undecoded(); r != nil && p.gate.Pass(); r = w.undecoded() {
@@ -265,7 +284,7 @@ func (p *partition) decodeSome(until time.Time) error {
 
 func (p *partition) laneOf(r *Record, id string) (*lane, error) {
 	if p.to.byKey {
-		if l := p.window.lanes[string(r.Key)]; l != nil { // without a copy of the key
+		if l := p.window.lanes[string(r.Key)]; l != nil { // this form of lookup doesn't allocate a string
 			return l, nil
 		}
 		id = string(r.Key)
@@ -288,6 +307,9 @@ func (p *partition) send(self actor.PID, l *lane, items []relay.Item) {
 	relay.Send(p.sys, p.to.ref(l.id), relay.Batch{Log: p.log, Items: items}, p.timeout, func(r relay.Result) { p.post(self, answered{l, r}) })
 }
 
+// answered handles the result r of the batch that was sent to the entity of l. It marks the
+// confirmed records as finished, and then continues with, retries or rejects the entity's next
+// record.
 func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	w := p.window
 	if !w.has(l) {
@@ -317,6 +339,7 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	case l.panics == p.panicsMax:
 		w.rejectFirst(l, fmt.Errorf("entity %q has failed on it %d times: %w", l.id, l.panics, r.Err))
 	case unsendable && sent > 1:
+		// Any record of the batch may be the unsendable one, so resend them one at a time.
 		l.singly = sent
 		w.proceed(l)
 	case unsendable:
@@ -331,15 +354,18 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	}
 }
 
-// isCrash reports whether an entity has failed, perhaps because of its record. A persistent entity reports a panic in
-// Evolve, and events that its store refuses, before it fails.
+// isCrash reports whether err means that the entity crashed, possibly because of the record. That
+// includes the errors that a persistent entity replies with just before it fails: a panic in
+// Evolve, and events that its store refuses.
 func isCrash(err error) bool {
 	_, panicked := errors.AsType[*actor.PanicError](err)
 	return (panicked || errors.Is(err, relay.ErrPanicked) || errors.Is(err, persistence.ErrInvalid)) && !clusterclass.Of(err).Blameless()
 }
 
-// blamesRecord reports whether the crash of an entity counts towards Config.PanicsMax. With the default limit, an
-// entity's own error needs evidence that it is no outage: another entity has confirmed a record since the last failure.
+// blamesRecord reports whether an entity's crash counts towards Config.PanicsMax. If PanicsMax
+// isn't set and the entity failed with an ordinary error rather than a panic, the cause may be an
+// outage. Such a crash counts only if another entity has confirmed a record since the previous
+// failure.
 func (p *partition) blamesRecord(l *lane, crash error) bool {
 	if p.panicsMaxSet || !errors.Is(crash, relay.ErrNoPanic) || errors.Is(crash, ErrPermanent) {
 		return true
@@ -347,10 +373,13 @@ func (p *partition) blamesRecord(l *lane, crash error) bool {
 	return l.failures > 0 && l.confirmations != p.confirmations
 }
 
-// isUnsendable reports whether a batch was dropped for its content. A type that isn't registered is the
-// program's fault, and another release may decode what a node can't.
+// isUnsendable reports whether err means that a batch can never be sent, because a message is too
+// large or can't be encoded. An unregistered type doesn't count, because that is a bug in the
+// application and not in the record. Nor does a failure to decode at the receiver, which another
+// release may fix.
 func isUnsendable(err error) bool {
-	dropped, ok := err.(*actor.DeadLetterError) // not a dead letter that has made the entity fail
+	// No unwrapping: a wrapped dead letter is the entity's own failure.
+	dropped, ok := err.(*actor.DeadLetterError)
 	if !ok || dropped.Answer {
 		return false
 	}

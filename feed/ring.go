@@ -6,21 +6,24 @@ import (
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
-// entry is a record in a window. It repeats what batches need, because the records of an entity lie far apart
-// in memory.
+// entry is a buffered record with its processing state. It duplicates the fields that are needed to
+// build a batch, because one entity's records are scattered in memory and slow to access.
 type entry struct {
 	record *Record
-	msg    any // nil until the record is decoded
+	msg    any // the decoded message; nil until the record is decoded
 	at     relay.Position
 	size   int32
 	traced bool
 	done   bool
 }
 
-// ring is a queue of entries, numbered by their seq, that reuses its memory. The zero value is empty.
+// ring is a growable ring buffer of entries. Entries are addressed by a sequence number, seq, that
+// counts them in the order of arrival. The zero value is empty.
 type ring struct {
-	slots     []entry // the length is 0 or a power of two
-	base, end int64   // the seq of the oldest entry, and of the next entry to be added
+	slots []entry // backing array, whose length is 0 or a power of two
+	// base is the sequence number of the oldest entry, and end is the number that the next entry
+	// will have.
+	base, end int64
 }
 
 func (r *ring) len() int { return int(r.end - r.base) }
@@ -38,7 +41,7 @@ func (r *ring) reserve(n int) {
 	}
 }
 
-// push adds an entry for which there is room.
+// push appends e. The caller must have made space with reserve.
 func (r *ring) push(e entry) {
 	*r.at(r.end) = e
 	r.end++

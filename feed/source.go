@@ -10,46 +10,55 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Source is one member of a consumer group of a broker. The broker divides the partitions among the
-// members, and stores the group's progress. Module kafka has a Source for Kafka; package feedtest
-// tests other implementations. The interface never gains a method.
+// Source connects a feed to a broker, as one member of a consumer group. The broker divides the
+// partitions among the members, and stores the group's progress. Module kafka provides a Source for
+// Kafka, and package feedtest has conformance tests for other implementations. No methods will ever
+// be added to this interface.
 type Source interface {
-	// Run joins the group, and passes assignments and records to sink until ctx ends. Then it leaves
-	// the group and returns nil. It retries temporary failures itself, and names them with
-	// [Sink.Report]. If it returns an error, its partitions count as lost, and it is called again after
-	// a backoff. Calls never overlap, and sink isn't used after Run has returned.
+	// Run joins the consumer group, and passes assignments and records to sink until ctx is done.
+	// It then leaves the group and returns nil. Run must retry temporary failures itself, and
+	// report them with [Sink.Report]. If it returns an error, its partitions count as lost, and the
+	// feed calls it again after a backoff. Calls never overlap. The source must not use sink after
+	// Run has returned.
 	Run(ctx context.Context, sink Sink) error
-	// Commit stores the progress, so that the next owner of each partition begins after it. It returns
-	// when the broker has acknowledged all of it, or ctx has ended. Calls don't overlap each other,
-	// but run beside Run, also while Run is in [Sink.Revoke].
+	// Commit stores progress at the broker, so that the next owner of each partition starts after
+	// the given offset. It returns when the broker has acknowledged all offsets, or ctx is done.
+	// Calls of Commit never overlap each other, but they are concurrent with Run, even while Run is
+	// blocked in [Sink.Revoke].
 	Commit(ctx context.Context, progress []Progress) error
-	// SetPaused stops or continues the reading of an assigned partition, without losing records. One more
-	// fetch may be delivered after a pause. A new assignment of the partition isn't paused. SetPaused
-	// must neither block nor call the sink; it may be called from within a method of the sink.
+	// SetPaused pauses or resumes reading the assigned partition p, without losing records. The
+	// source may deliver one more fetch after a pause. If the partition is assigned anew, it starts
+	// unpaused. SetPaused must neither block nor call the sink, because it may be called from
+	// within a method of the sink.
 	SetPaused(p Partition, paused bool)
 }
 
-// Sink is the feed as its [Source] sees it. Its methods are safe for concurrent use, but the calls
-// about one partition must not overlap, except for fetches without records. Only Troupe implements Sink, which may gain methods.
+// Sink is the interface through which a [Source] passes assignments and records to the feed. Its
+// methods are safe for concurrent use, but calls that concern the same partition must not overlap,
+// except for fetches without records. Only Troupe implements Sink, and may add methods to it.
 type Sink interface {
-	// System returns the node's system. A source that is to run in the simulator takes its clock and
-	// its goroutines from there.
+	// System returns the node's actor system. To run in the simulator, a source must use that
+	// system's clock and executor.
 	System() *actor.System
-	// Assign says that this member has got the partitions, and reads them from the committed progress.
+	// Assign reports that the broker has assigned partitions to this member. The source must read
+	// them from their committed offsets.
 	Assign(partitions ...Partition)
-	// Deliver passes on the next records of an assigned partition. It blocks for at most 100 ms; if the
-	// feed then has no room, it pauses the partition. The feed keeps the records: don't reuse their memory.
+	// Deliver passes the next records of an assigned partition to the feed. If the feed's buffer is
+	// full, Deliver blocks for up to 100 ms, and then pauses the partition. The feed retains the
+	// records, so the source must not reuse their memory.
 	Deliver(f Fetch)
-	// Revoke says that the partitions are about to go to another member. It blocks, for at most
-	// [Config].DrainTimeout and [Config].Timeout, while the feed finishes records and commits.
+	// Revoke reports that partitions are about to be assigned to another member. It blocks while
+	// the feed finishes their records and commits, for at most [Config].DrainTimeout plus
+	// [Config].Timeout.
 	Revoke(partitions ...Partition)
-	// Lose says that other members may have the partitions already. Nothing more is committed for them.
+	// Lose reports that partitions may already belong to other members. The feed drops them at
+	// once, and commits nothing more for them.
 	Lose(partitions ...Partition)
 	// Fail stops a partition that can't be read without an operator's decision, for example because
 	// unread records were deleted. The feed pauses the partition until [Feed.Resume].
 	Fail(p Partition, cause error)
-	// Report says why the broker can't be used at present. nil says that it works: report that once Run has
-	// reached the broker, and after each outage.
+	// Report informs the feed of the broker's health. Pass the error while the broker can't be
+	// used. Pass nil once Run has connected to the broker, and again after each outage.
 	Report(err error)
 
 	sealed()
@@ -72,22 +81,25 @@ func comparePartitions(a, b Partition) int {
 
 // Record is an entry of a partition.
 type Record struct {
-	// Partition is where the record is from.
+	// Partition is the partition that the record was read from.
 	Partition Partition
 	// Offset is the record's place in the partition. Offsets grow, and may have gaps.
 	Offset int64
-	// Epoch never decreases within a partition, and grows whenever the broker may reuse offsets, as after
-	// the loss of a leader's last records. It is Kafka's leader epoch. It is 0 for a broker that never
-	// reuses offsets.
+	// Epoch distinguishes records that have the same offset. It never decreases within a partition,
+	// and must increase whenever the broker may reuse offsets, for example after losing a leader's
+	// last records. For Kafka, it is the leader epoch. It is 0 for a broker that never reuses
+	// offsets.
 	Epoch int32
-	// Control marks an entry that only takes an offset, such as the end of a transaction. It is
-	// committed, but not decoded.
+	// Control marks an entry that occupies an offset but carries no data, such as a transaction
+	// marker. It is committed, but not decoded.
 	Control bool
 	// Key is the record's key; nil if it has none.
 	Key []byte
-	// Value is the record's content; nil in a tombstone.
+	// Value is the record's content. It is nil in a record that marks its key as deleted (a Kafka
+	// tombstone).
 	Value []byte
-	// Headers are the record's headers. The trace in traceparent and tracestate continues in the entity.
+	// Headers are the record's headers. The trace context in the headers traceparent and tracestate
+	// is passed on to the entity.
 	Headers []Header
 	// Time is the record's timestamp.
 	Time time.Time
@@ -111,7 +123,7 @@ func (r *Record) Header(key string) []byte {
 	return nil
 }
 
-// size is about the memory that a record takes.
+// size estimates the bytes of memory that r uses.
 func (r *Record) size() int {
 	n := 128 + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
@@ -120,31 +132,35 @@ func (r *Record) size() int {
 	return n
 }
 
-// Fetch is the next records of a partition.
+// Fetch is a batch of consecutive records that a [Source] has read from one partition.
 type Fetch struct {
-	// Partition is where the records are from.
+	// Partition is the partition that the records were read from.
 	Partition Partition
-	// TopicID tells a topic from an earlier topic with its name, whose offsets were the same. It must be
-	// equal for all members. It is empty if the broker has no such id.
+	// TopicID distinguishes the topic from a deleted topic that had the same name and used the same
+	// offsets. All members of the group must report the same value. It is empty if the broker has
+	// no such id.
 	TopicID string
 	// Records are in the order of their offsets. A fetch without records only updates End.
 	Records []Record
-	// End is the offset after the last record that the partition has for readers, or 0 if that is
-	// unknown. The lag is computed from End, so keep reporting it while the partition is paused.
+	// End is the offset that follows the partition's last readable record, or 0 if that is unknown.
+	// The lag is computed from End, so keep reporting it while the partition is paused.
 	End int64
-	// Unread says that the group had no progress in the partition when this assignment began. It matters only without a
-	// TopicID: if an entity has then handled a record's offset before, the topic may be new, and the partition stops.
+	// Unread indicates that the consumer group had no committed offset for the partition when this
+	// assignment began. It matters only if TopicID is empty. If an entity then reports that it has
+	// already handled a record's offset, the topic may have been recreated, so the feed stops the
+	// partition.
 	Unread bool
 }
 
-// Progress says that a record and all earlier records of its partition are done.
+// Progress is a position to commit. It identifies a record that is finished, along with all earlier
+// records of its partition.
 type Progress struct {
-	// Partition is the record's partition.
+	// Partition is the partition whose progress is committed.
 	Partition Partition
-	// TopicID is that of the record's [Fetch].
+	// TopicID is the [Fetch].TopicID with which the last finished record was delivered.
 	TopicID string
-	// Offset is the record's offset. Reading continues after it.
+	// Offset is the offset of the last finished record. Reading continues after it.
 	Offset int64
-	// Epoch is the record's epoch.
+	// Epoch is the [Record].Epoch of the last finished record.
 	Epoch int32
 }

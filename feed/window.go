@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
-// A batch has at most batchRecords records. It ends with the record that takes it to batchBytes.
+// A batch for one entity has at most batchRecords records. No more records are added once its size
+// has reached batchBytes.
 const (
 	batchRecords = relay.BatchItems
 	batchBytes   = relay.BatchBytes
@@ -18,7 +19,8 @@ const (
 
 const (
 	traceHeader = "traceparent"
-	// traceMax is the length up to which a trace includes the header tracestate.
+	// traceMax is the maximum combined length of the headers traceparent and tracestate. Above it,
+	// tracestate is omitted.
 	traceMax = 255
 )
 
@@ -31,47 +33,59 @@ func (r *Record) trace() actor.Trace {
 	return actor.Trace(string(parent) + " " + string(state))
 }
 
-// window has the records of a partition from the oldest one that isn't done, and decides which of them may be
-// sent. It is a pure value. A record's seq is its number in the order of arrival.
+// window holds a partition's records from the oldest unfinished one onwards, and decides which of
+// them may be sent. It does no I/O. Records are identified by seq, their number in the order of
+// arrival.
 //
-// An entity that confirms a record skips all earlier records from then on. So a record is sent only when every
-// earlier record that may belong to its entity is confirmed, or stored as a dead letter.
+// Once an entity has confirmed a record, it treats all earlier records as duplicates. A record may
+// therefore reach its entity only when every earlier record that may belong to that entity is
+// confirmed or stored as a dead letter.
 type window struct {
 	parallelism int
-	stops       bool // a rejection stops the partition
+	stops       bool // a rejected record stops the partition (no DeadLetter is set)
 
 	ring
-	decoded int64 // the seq of the next record to decode
+	decoded int64 // sequence number of the next record to decode
 	newest  relay.Position
-	begun   bool // newest is set
+	begun   bool // at least one record has been added, so newest is valid
 
-	lanes    map[string]*lane
-	ready    []*lane // have records to send
-	parked   []*lane // have records behind the barrier
-	held     []*lane // wait for the operator; see stopAtAmbiguity
+	lanes   map[string]*lane
+	ready   []*lane // per-entity queues that are ready to send a batch
+	blocked []*lane // per-entity queues blocked by an earlier rejected record
+	// held lists the per-entity queues that wait for an operator because the topic may have been
+	// recreated; see stopAtAmbiguity.
+	held     []*lane
 	inFlight int
-	rejected []rejection // wait to be stored as dead letters, or for the operator
-	barrier  int64       // no record from this seq on is sent
+	// rejected holds the rejected records that wait to be stored as dead letters, or for an
+	// operator.
+	rejected []rejection
+	// barrier is the sequence number of the first rejected record that blocks all later records
+	// from being sent. It is math.MaxInt64 if there is none.
+	barrier int64
 }
 
-// lane has the unconfirmed records of one entity. At most one batch of a lane is in flight.
+// lane is the queue of one entity's unconfirmed records. It has at most one batch in flight.
 type lane struct {
-	id       string
-	seqs     []int64
-	sent     int   // records of the batch in flight
-	singly   int   // records to send alone, to find the one that can't be sent or isn't confirmed
-	failures int   // attempts in a row without progress
-	panics   int   // of the entity on the first record
-	cause    error // of the last failure
+	id   string
+	seqs []int64
+	sent int // number of records in the batch that is in flight
+	// singly is the number of records to send one at a time, in order to find the one that made a
+	// batch fail.
+	singly   int
+	failures int   // consecutive failed attempts without a confirmed record
+	panics   int   // how often the entity has crashed on its oldest record
+	cause    error // error of the latest failed delivery attempt
 	resent   bool  // a batch has ended early, so the entity may have handled more than it has confirmed
 
-	confirmations uint64 // those of the partition at the entity's last answer
+	// confirmations is the partition's total of confirmed records at the time of this entity's last
+	// answer. It reveals whether other entities have made progress since.
+	confirmations uint64
 }
 
 type rejection struct {
 	Rejection
 	seq  int64
-	lane *lane // nil: the record's entity is unknown
+	lane *lane // queue of the record's entity; nil if the entity is unknown
 }
 
 func newWindow(parallelism int, stops bool) *window {
@@ -80,7 +94,8 @@ func newWindow(parallelism int, stops bool) *window {
 
 func (r *Record) position() relay.Position { return relay.Position{Epoch: r.Epoch, Offset: r.Offset} }
 
-// add appends records. Those that the source has delivered before are done at once.
+// add appends records to the window. Control records, and records that the source has delivered
+// before, are marked as finished immediately.
 func (w *window) add(records []Record) {
 	w.reserve(len(records))
 	for i := range records {
@@ -107,14 +122,15 @@ func (w *window) undecoded() *Record {
 	return nil
 }
 
-// open adds a lane for an entity that has none.
+// open creates the queue for the entity id, which must not have one yet.
 func (w *window) open(id string) *lane {
 	l := &lane{id: id}
 	w.lanes[id], w.ready = l, append(w.ready, l)
 	return l
 }
 
-// route appends the decoded record to its lane.
+// route stores msg as the decoded form of the next undecoded record, and appends that record to l,
+// its entity's queue.
 func (w *window) route(l *lane, msg any) {
 	e := w.at(w.decoded)
 	e.msg, e.traced = msg, e.record.Header(traceHeader) != nil
@@ -122,7 +138,7 @@ func (w *window) route(l *lane, msg any) {
 	w.decoded++
 }
 
-// ignore makes the undecoded record done.
+// ignore marks the next undecoded record as finished, without sending it to an entity.
 func (w *window) ignore() { w.at(w.decoded).done = true }
 
 func (w *window) rejectUndecoded(cause error) {
@@ -132,12 +148,14 @@ func (w *window) rejectUndecoded(cause error) {
 
 func (w *window) reject(seq int64, l *lane, cause error) {
 	w.rejected = append(w.rejected, rejection{Rejection{w.at(seq).record, cause}, seq, l})
+	// A record whose entity is unknown could belong to any entity, so it blocks all later records.
 	if l == nil || w.stops {
 		w.barrier = min(w.barrier, seq)
 	}
 }
 
-// next returns a lane and the batch to send, or nil. The caller reports the outcome with confirm.
+// next returns the next batch to send and the entity's queue that it comes from, or nil if nothing
+// can be sent now. The caller must report the outcome with confirm.
 func (w *window) next() (*lane, []relay.Item) {
 	for len(w.ready) > 0 && w.inFlight < w.parallelism {
 		l := w.ready[0]
@@ -150,7 +168,7 @@ func (w *window) next() (*lane, []relay.Item) {
 			bytes += int(w.at(l.seqs[l.sent]).size)
 		}
 		if l.sent == 0 {
-			w.parked = append(w.parked, l)
+			w.blocked = append(w.blocked, l)
 			continue
 		}
 		w.inFlight++
@@ -171,11 +189,12 @@ func (w *window) items(seqs []int64) []relay.Item {
 	return items
 }
 
-// has reports whether a lane is still part of the window.
+// has reports whether l is still the current queue of its entity. Replies and timers for a replaced
+// queue must be ignored.
 func (w *window) has(l *lane) bool { return w.lanes[l.id] == l }
 
-// confirm ends the batch of a lane, of which the first n records are done. The caller continues with proceed or
-// rejectFirst.
+// confirm records that the batch in flight for l has been answered, and that its first n records
+// are finished. The caller must later call proceed or rejectFirst.
 func (w *window) confirm(l *lane, n int) {
 	w.inFlight--
 	l.sent = 0
@@ -192,7 +211,7 @@ func (w *window) finish(l *lane, n int) {
 	}
 }
 
-// proceed lets a lane send its next batch.
+// proceed makes l ready to send its next batch, or removes l if it has no records left.
 func (w *window) proceed(l *lane) {
 	if len(l.seqs) == 0 {
 		delete(w.lanes, l.id)
@@ -201,10 +220,12 @@ func (w *window) proceed(l *lane) {
 	}
 }
 
-// rejectFirst rejects the first record of a lane. The lane waits.
+// rejectFirst rejects the oldest record in l. The entity's other records wait until the rejection
+// is resolved.
 func (w *window) rejectFirst(l *lane, cause error) { w.reject(l.seqs[0], l, cause) }
 
-// stored says that the first n rejected records are dead letters.
+// stored records that the first n rejected records are now stored as dead letters, and unblocks the
+// records that waited for them.
 func (w *window) stored(n int) {
 	for _, r := range w.rejected[:n] {
 		if r.lane == nil {
@@ -218,7 +239,7 @@ func (w *window) stored(n int) {
 	if i := slices.IndexFunc(w.rejected, func(r rejection) bool { return r.lane == nil }); i >= 0 {
 		w.barrier = w.rejected[i].seq // undecoded records are rejected in order
 	}
-	w.ready, w.parked = append(w.ready, w.parked...), nil
+	w.ready, w.blocked = append(w.ready, w.blocked...), nil
 }
 
 // stoppedAt returns the rejection that has stopped the partition.
@@ -229,38 +250,40 @@ func (w *window) stoppedAt() (rejection, bool) {
 	return slices.MinFunc(w.rejected, func(a, b rejection) int { return cmp.Compare(a.seq, b.seq) }), true
 }
 
-// drop gives up the oldest record, which is being retried, and keeps the other lanes and the rejections. It reports false if the record
-// is rejected.
+// drop discards the oldest record, which is being retried, without disturbing other entities or
+// pending rejections. If that record is itself rejected, drop does nothing and returns false.
 func (w *window) drop() bool {
 	if slices.ContainsFunc(w.rejected, func(r rejection) bool { return r.seq == w.base }) {
 		return false
 	}
 	w.at(w.base).done = true
-	if l := w.oldestLane(); l != nil { // a new lane ignores the answer and the backoff of the old lane
+	// Replace the lane, so that its pending answer or retry timer is ignored.
+	if l := w.oldestLane(); l != nil {
 		if l.sent > 0 {
 			w.inFlight--
 		}
 		isOld := func(other *lane) bool { return other == l }
-		w.ready, w.parked = slices.DeleteFunc(w.ready, isOld), slices.DeleteFunc(w.parked, isOld)
+		w.ready, w.blocked = slices.DeleteFunc(w.ready, isOld), slices.DeleteFunc(w.blocked, isOld)
 		w.lanes[l.id] = &lane{id: l.id, seqs: l.seqs[1:], resent: true}
 		w.proceed(w.lanes[l.id])
 	}
 	return true
 }
 
-// restart decodes and sends all records again that aren't done. Batches in flight no longer count.
+// restart resets the window so that all unfinished records are decoded and sent again. Answers to
+// the batches now in flight will be ignored.
 func (w *window) restart() {
-	w.lanes, w.ready, w.parked, w.held, w.inFlight = map[string]*lane{}, nil, nil, nil, 0
+	w.lanes, w.ready, w.blocked, w.held, w.inFlight = map[string]*lane{}, nil, nil, nil, 0
 	w.decoded, w.rejected, w.barrier = w.base, nil, math.MaxInt64
 }
 
-// trimmed is what has left a window.
+// trimmed summarises the finished records that were removed from a partition's window.
 type trimmed struct {
 	records, bytes int
-	last           relay.Position // the latest among the records
+	last           relay.Position // highest position among the removed records
 }
 
-// trim removes the records before the oldest one that isn't done.
+// trim removes the finished records at the front of the window, and returns a summary of them.
 func (w *window) trim() (t trimmed) {
 	for ; w.len() > 0 && w.at(w.base).done; t.records++ {
 		e := w.at(w.base)
@@ -281,7 +304,8 @@ func (w *window) abandon() trimmed {
 	return w.trim()
 }
 
-// oldestLane returns the lane of the oldest record, or nil.
+// oldestLane returns the per-entity queue that holds the window's oldest record, or nil if no queue
+// does.
 func (w *window) oldestLane() *lane {
 	for l := range maps.Values(w.lanes) { //det:ok only one lane matches
 		if len(l.seqs) > 0 && l.seqs[0] == w.base {

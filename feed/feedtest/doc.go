@@ -1,3 +1,4 @@
-// Package feedtest supports tests of feeds and their sources. A [Topic] is a broker in memory, for testing
-// entities with a feed. [Run] is the conformance kit for implementations of feed.Source.
+// Package feedtest supports tests of feeds and their sources. [Topic] is an in-memory broker for
+// testing entities with a feed. [Run] runs the conformance tests for an implementation of
+// feed.Source.
 package feedtest

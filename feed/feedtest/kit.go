@@ -17,20 +17,23 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// Broker is what the conformance kit needs of a broker: an empty topic with the partitions 0 and 1, and a new
-// consumer group that starts at the first record.
+// Broker gives the conformance tests access to the broker under test. It must provide an empty
+// topic with the partitions 0 and 1, and a new consumer group that starts at the first record.
 type Broker struct {
 	// Topic is the name of the topic.
 	Topic string
-	// NewSource returns a new member of the group. Two members must get one partition each.
+	// NewSource returns a new member of the consumer group. When two members are running, the
+	// broker must assign one partition to each.
 	NewSource func() feed.Source
 	// Append adds a record to a partition, and returns when the broker has stored it. Keys and values may be nil.
 	Append func(partition int32, key, value []byte, headers ...feed.Header)
-	// Timeout is how long the kit waits for anything. Default 2 minutes; it only ends a test that fails.
+	// Timeout limits each wait in the conformance tests. Default 2 minutes; only a failing test
+	// waits that long.
 	Timeout time.Duration
 }
 
-// Run tests that a broker's sources keep the contract of [feed.Source]. open is called once for each subtest.
+// Run tests that an implementation of [feed.Source] fulfils the interface's contract. It calls open
+// once for each subtest, to obtain a fresh topic and group.
 func Run(t *testing.T, open func(t *testing.T) Broker) {
 	for _, c := range checks() {
 		t.Run(c.name, func(t *testing.T) {
@@ -69,7 +72,7 @@ func (c check) on(b Broker) error {
 	return cmp.Or(err, t.await("nothing", func() bool { return true }), sys.Stop(context.Background()))
 }
 
-// join runs a source.
+// join runs source in the background, and returns the sink that records its calls.
 func (t *trial) join(source feed.Source) *recorder {
 	r := &recorder{trial: t, source: source, cancel: ending.New(), ended: &actor.Latch{}, running: true, assigned: map[int32]bool{}, logs: map[int32]*partitionLog{}}
 	t.members = append(t.members, r)
@@ -101,7 +104,8 @@ func (t *trial) limit() (_ context.Context, cancel func() bool) {
 	return ctx, t.sys.Clock().AfterFunc(cmp.Or(t.Timeout, 2*time.Minute), func() { ctx.End(actor.ErrTimeout) }).Stop
 }
 
-// await waits until holds, which runs under the lock, returns true.
+// await waits until holds, which is called with t.mu held, returns true. It fails if a source
+// violates its contract, or after the timeout; what describes the condition for that error.
 func (t *trial) await(what string, holds func() bool) error {
 	ctx, cancel := t.limit()
 	defer cancel()
@@ -118,7 +122,8 @@ func (t *trial) await(what string, holds func() bool) error {
 	}
 }
 
-// expect waits for the last of the values, and checks that the partition has had exactly these since its assignment.
+// expect waits until the last value in want has been delivered. It then checks that partition has
+// delivered exactly want since it was assigned.
 func (r *recorder) expect(partition int32, want ...string) (log partitionLog, err error) {
 	var got []string
 	last := want[len(want)-1]
@@ -178,7 +183,7 @@ func (t *trial) commit() error {
 	if err := r.source.Commit(ctx, []feed.Progress{progress}); err != nil {
 		return fmt.Errorf("commit: %w", err)
 	}
-	r.source.SetPaused(progress.Partition, true) // it ends with the assignment
+	r.source.SetPaused(progress.Partition, true) // the pause must not carry over to the next assignment
 	if err := r.stop(); err != nil {
 		return err
 	}

@@ -11,29 +11,30 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// recorder is the sink of one source under test. It records what arrives, and which rules are broken.
+// recorder is the [feed.Sink] for one source under test. It records the source's assignments and
+// records, and any violation of the contract.
 type recorder struct {
-	feed.Sink // nil; for its unexported method
+	feed.Sink // always nil; embedded to supply Sink's unexported method
 	*trial
 	source feed.Source
 	cancel *ending.Context
 	ended  *actor.Latch
 
-	// The trial's lock guards the rest.
+	// running is true until Source.Run returns. trial.mu guards it and the fields below.
 	running  bool
-	healthy  bool // the last report was nil
+	healthy  bool // the source's latest call of Sink.Report passed nil
 	assigned map[int32]bool
-	logs     map[int32]*partitionLog // since the last assignment
+	logs     map[int32]*partitionLog // each partition's deliveries since it was last assigned
 }
 
 type partitionLog struct {
-	records []feed.Record // without control records
+	records []feed.Record // the delivered records, except for control records
 	last    feed.Progress
-	fetches int // with records
+	fetches int // number of delivered fetches that contained records
 	end     int64
 }
 
-// trial is one check of the kit.
+// trial holds the state of one running conformance test.
 type trial struct {
 	Broker
 	sys *actor.System
@@ -44,7 +45,8 @@ type trial struct {
 	members   []*recorder
 }
 
-// update changes the recorded state, and wakes the check.
+// update calls change with the lock held, and then wakes the test so that it re-evaluates the
+// condition it is waiting for.
 func (r *recorder) update(change func()) {
 	r.mu.Lock()
 	if !r.running {
@@ -133,7 +135,8 @@ func (r *recorder) Fail(p feed.Partition, cause error) {
 
 func (r *recorder) Report(err error) { r.update(func() { r.healthy = err == nil }) }
 
-// values returns the values that a partition has had since it was assigned. The caller holds the lock.
+// values returns the record values that partition has delivered since it was assigned. The caller
+// must hold r.mu.
 func (r *recorder) values(partition int32) (values []string) {
 	if r.assigned[partition] {
 		for _, record := range r.logs[partition].records {
@@ -143,7 +146,7 @@ func (r *recorder) values(partition int32) (values []string) {
 	return values
 }
 
-// has reports whether a value has arrived. The caller holds the lock.
+// has reports whether partition has delivered a record with value. The caller must hold r.mu.
 func (r *recorder) has(partition int32, value string) bool {
 	return slices.Contains(r.values(partition), value)
 }

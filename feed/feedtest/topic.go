@@ -13,18 +13,20 @@ import (
 )
 
 const (
-	// pollEvery is the time between two visits of a member that has nothing to read.
+	// pollEvery is how often a source with nothing to read polls the in-memory broker.
 	pollEvery = 50 * time.Millisecond
-	// sessionTimeout is the silence after which a member is evicted.
+	// sessionTimeout is how long a member may go without polling before it is evicted from its
+	// consumer group.
 	sessionTimeout = 5 * time.Second
-	// maxFetch is how many records of a partition one fetch has.
+	// maxFetch is the maximum number of records in one fetch.
 	maxFetch = 1000
 )
 
 var errDown = errors.New("the broker is down")
 
-// Topic is a broker in memory with one topic. Its members use the clocks of their systems, so it also works in
-// virtual time and in the simulator, whose scripts must stop their feeds or call StaysBusy. It is safe for concurrent use.
+// Topic is an in-memory broker with a single topic. It is safe for concurrent use. Its sources use
+// the clocks of their actor systems, so it also works in virtual time and in the simulator. Because
+// the sources poll continuously, a simulator script must stop its feeds or call StaysBusy.
 type Topic struct {
 	name string
 
@@ -35,20 +37,22 @@ type Topic struct {
 	down       bool
 }
 
-// group is a consumer group. Partition p is meant for member p modulo the members, who gets it once it is free.
+// group is a consumer group. Partition p is assigned to members[p % len(members)], once its
+// previous owner has released it.
 type group struct {
 	members   []*member
 	owners    map[int32]*member
 	committed map[int32]int64
 }
 
-// member is a source of the topic. The topic's lock guards it.
+// member is the [feed.Source] of a [Topic]. Its fields are guarded by Topic.mu.
 type member struct {
 	topic *Topic
 	group *group
 
-	seen   time.Time
-	next   map[int32]int64 // of the partitions that the member believes it has
+	seen time.Time
+	// next holds the next offset to read in each partition that the member believes it owns.
+	next   map[int32]int64
 	paused map[int32]bool
 }
 
@@ -57,7 +61,8 @@ func NewTopic(name string, partitions int) *Topic {
 	return &Topic{name: name, logs: make([][]feed.Record, max(1, partitions)), groups: map[string]*group{}}
 }
 
-// Append adds a record to a partition, taken modulo the number of partitions, and returns the record's offset.
+// Append adds a record to the given partition, and returns the record's offset. partition is taken
+// modulo the number of partitions.
 func (t *Topic) Append(partition int, key, value []byte, headers ...feed.Header) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,11 +129,12 @@ func (t *Topic) SetDown(down bool) {
 	t.down = down
 }
 
-// visit is what a member learns from the broker.
-type visit struct {
+// pollResult holds the assignment changes and the records that a member receives from one poll of
+// the broker.
+type pollResult struct {
 	lost, revoked, assigned []feed.Partition
 	fetches                 []feed.Fetch
-	more                    bool // there may be more to read
+	more                    bool // more records may be available, so poll again at once
 	err                     error
 }
 
@@ -136,7 +142,7 @@ func (m *member) Run(ctx context.Context, sink feed.Sink) error {
 	sys := sink.System()
 	defer m.leave()
 	for ctx.Err() == nil {
-		v := m.visit(sys.Clock().Now())
+		v := m.poll(sys.Clock().Now())
 		sink.Report(v.err)
 		sink.Lose(v.lost...)
 		sink.Assign(v.assigned...)
@@ -146,18 +152,18 @@ func (m *member) Run(ctx context.Context, sink feed.Sink) error {
 		sink.Revoke(v.revoked...)
 		m.release(v.revoked)
 		if !v.more {
-			_ = await.Sleep(ctx, sys, pollEvery) // the loop looks at ctx
+			_ = await.Sleep(ctx, sys, pollEvery) // the loop's condition checks ctx
 		}
 	}
 	return nil
 }
 
-func (m *member) visit(now time.Time) (v visit) {
+func (m *member) poll(now time.Time) (v pollResult) {
 	t, g := m.topic, m.group
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.down {
-		return visit{err: errDown}
+		return pollResult{err: errDown}
 	}
 	m.seen = now
 	if !slices.Contains(g.members, m) {
@@ -168,12 +174,12 @@ func (m *member) visit(now time.Time) (v visit) {
 	}
 	g.members = slices.DeleteFunc(g.members, func(other *member) bool { return now.Sub(other.seen) > sessionTimeout })
 	for p := range int32(len(t.logs)) {
-		m.visitPartition(p, &v)
+		m.pollPartition(p, &v)
 	}
 	return v
 }
 
-func (m *member) visitPartition(p int32, v *visit) {
+func (m *member) pollPartition(p int32, v *pollResult) {
 	t, g := m.topic, m.group
 	if !slices.Contains(g.members, g.owners[p]) {
 		delete(g.owners, p)
