@@ -10,18 +10,24 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// change is a command that changes the progress, and waits for the running task to end.
+// change is a queued Pause, Resume, Rewind or Skip command. These commands modify the stored
+// progress, so they wait until the running task has finished.
 type change struct {
 	command Command
 	who     actor.PID
-	accept  bool // it decides about progress that the store has refused, see call.accept
-	delayed bool // see retry
+	// accept is set if the command overrides a failed check of the stored progress, such as a
+	// Resume after the filter has changed. It is copied to call.accept.
+	accept bool
+	// delayed is set once the command has bypassed the backoff after a failure. After further
+	// failures it waits for the backoff.
+	delayed bool
 }
 
-// maxChanges limits how many changes may wait.
+// maxChanges is the maximum number of operator commands in a projection's queue.
 const maxChanges = 1000
 
-// request queues an operator's command, and ends the pause after a failure.
+// request queues an operator's command. It cancels any backoff, so that the command runs as soon as
+// the current task has finished.
 func (p *projection) request(ctx *actor.Context, command Command) {
 	c := change{command: command, who: ctx.Sender()}
 	if len(p.changes) >= maxChanges {
@@ -32,7 +38,8 @@ func (p *projection) request(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case Pause:
 		p.halt.paused = false
-		if p.halt.unclaimed && p.halt.kind != haltInUse && len(p.changes) == 0 { // the record may be another projection's
+		// The stored record may belong to another projection, so keep the pause in memory.
+		if p.halt.unclaimed && p.halt.kind != haltInUse && len(p.changes) == 0 {
 			p.halt.pause, p.status.Paused = true, true
 			p.answer(ctx, c, nil)
 			return
@@ -50,7 +57,7 @@ func (p *projection) request(ctx *actor.Context, command Command) {
 	ctx.CancelKey(pauseTimer)
 }
 
-// answer replies to the operator.
+// answer replies to the sender of c with err, or with the projection's status if err is nil.
 func (p *projection) answer(ctx *actor.Context, c change, err error) {
 	p.show(ctx)
 	switch {
@@ -68,14 +75,16 @@ func (p *projection) dequeue() change {
 	return c
 }
 
-// refuseChange refuses the first change, because the store has refused the claim.
+// refuseChange removes the first queued operator command, if any, and answers it with the reason
+// why the store has refused the projection's claim.
 func (p *projection) refuseChange(ctx *actor.Context) {
 	if len(p.changes) > 0 {
 		p.answer(ctx, p.dequeue(), fmt.Errorf("%w: %s", persistence.ErrInvalid, p.halt.text))
 	}
 }
 
-// applyChange stores the first change, and finds out the lag that results.
+// applyChange starts a task that stores the effect of the first queued operator command. The task
+// then peeks at the next event, so that the reply reports the new lag.
 func (p *projection) applyChange(ctx *actor.Context) {
 	cfg, from := p.cfg, p.status.Progress
 	to := from
@@ -88,7 +97,8 @@ func (p *projection) applyChange(ctx *actor.Context) {
 	case Resume:
 		to.Paused = false
 	case Rewind:
-		if len(p.claimed.witnesses) > 0 { // the operator has decided about events that are lost
+		// By rewinding, the operator accepts that the journal may have lost handled events.
+		if len(p.claimed.witnesses) > 0 {
 			p.claimed.witnesses, p.changes[0].accept = nil, true
 		}
 		to = Progress{Offset: m.After, Paused: p.halt.pause || from.Paused && !p.halt.paused}
@@ -105,7 +115,8 @@ func (p *projection) applyChange(ctx *actor.Context) {
 		if err := cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to); err != nil {
 			return err
 		}
-		c, cancel := context.WithCancel(c) // a pause doesn't need the journal
+		// Limit the peek: a Pause must succeed even if the journal is down.
+		c, cancel := context.WithCancel(c)
 		defer cancel()
 		defer r.sys.Clock().AfterFunc(persistence.PollEvery*2, cancel).Stop()
 		unread = r.peek(c, t)
@@ -132,7 +143,7 @@ func (p *projection) applyChange(ctx *actor.Context) {
 	})
 }
 
-// changed records a change that is stored.
+// changed updates the projection's state after an operator's command has stored the progress to.
 func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 	switch command.(type) {
 	case Resume:
@@ -149,7 +160,8 @@ func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 	}
 }
 
-// skipOnRequest skips the failing event, if it is the one that the operator means.
+// skipOnRequest executes the Skip command at the front of the queue. It refuses the command unless
+// at is the position of the event that currently fails.
 func (p *projection) skipOnRequest(ctx *actor.Context, at persistence.Position) {
 	c, f := p.dequeue(), p.failures.event
 	switch {

@@ -12,37 +12,49 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// claimed is what a projection has learned from its last claim.
+// claimed holds information about the journal and the progress store that a projection collected
+// during its last call of [Offsets.Claim].
 type claimed struct {
 	source     source
-	schema     string        // of the journal
-	table      progressTable // where SQLOffsets has found the progress
+	schema     string        // PostgreSQL schema of the journal
+	table      progressTable // table in which SQLOffsets found the progress
 	witnesses  []scan.Witness
 	atMostOnce bool
-	again      bool // see errUnclaimed
+	// again is set once a read has forced a new claim because the journal reported an unexpected id
+	// ([errUnclaimed]).
+	again bool
 }
 
-// call connects a projection with the targets and stores of this package during one task. It travels in the
-// context, and so passes through targets that wrap them. Other stores ignore it.
+// call carries extra arguments and results between a projection and this package's targets and
+// progress stores during one task. It is passed in the context, so it also works through wrappers
+// that the application adds. Other stores ignore it.
 type call struct {
 	claimed
-	whole string // see projection
-	// node is set during the claim of a projection with twoJournals.
+	whole string // projection's name without the suffix of a part
+	// node identifies the node's default store. It is set only during the claim of a projection
+	// whose entities have a separate journal; see [twoJournals].
 	node nodeJournal
-	// accept says that an operator has decided: Claim doesn't check the source, and Save replaces it.
+	// accept makes Claim skip the check that the stored progress belongs to this journal, filter
+	// and number of parts, and makes Save record the current ones. An operator's Resume or Rewind
+	// can set it.
 	accept bool
-	// hold reserves the name in a store, and issued checks an offset. Both are nil outside of a claim.
+	// hold reserves the projection's name in store, so that no other instance on this node uses it.
+	// issued returns an error unless the journal can continue after an offset. Both are nil except
+	// during a claim.
 	hold   func(store any) error
 	issued func(context.Context, persistence.Offset) error
-	// unbound is set by a store that can't record the source.
+	// unbound is the reason why the store can't record the journal, filter and number of parts with
+	// the progress. It is nil if the store can.
 	unbound error
-	// consumed is set by AtMostOnce before it calls the handler.
+	// consumed is set by AtMostOnce after it has saved the progress and before it calls the
+	// handler. From then on the batch is never repeated.
 	consumed atomic.Bool
 }
 
 type callKey struct{}
 
-// callOf returns the call of a context; an empty one if a program calls the store itself.
+// callOf returns the [call] in ctx. If there is none, because the application is calling the store
+// directly, it returns an empty call.
 func callOf(ctx context.Context) *call {
 	if c, ok := ctx.Value(callKey{}).(*call); ok {
 		return c
@@ -54,16 +66,16 @@ func (p *projection) newCall() *call {
 	return &call{claimed: p.claimed, whole: p.whole, accept: len(p.changes) > 0 && p.changes[0].accept}
 }
 
-// claim reads the progress and shuts out older instances.
+// claim starts a task that reads the stored progress and fences instances with an older epoch.
 func (p *projection) claim(ctx *actor.Context) {
 	cfg, node, path := p.cfg, p.node, p.self.Path()
 	hold := func(store any) error {
-		return p.running.hold(&holder{nameKey{store, cfg.Name, cfg.Epoch}, path, &p.ended})
+		return p.running.hold(&reservation{nameKey{store, cfg.Name, cfg.Epoch}, path, &p.ended})
 	}
 	var progress Progress
 	p.run(ctx, func(c context.Context, t *task) (err error) {
 		journal := t.call.source.Journal
-		if id, schema := identify(c, cfg.Journal); id != "" { // a journal that is down is still the same
+		if id, schema := identify(c, cfg.Journal); id != "" { // keep the known id if the journal is down
 			journal, t.call.schema = id, schema
 		}
 		t.call.witnesses = nil
@@ -99,7 +111,9 @@ func (p *projection) claim(ctx *actor.Context) {
 		}
 		p.moveTo(progress)
 		p.cursor.checked = false
-		p.unsure = p.unsure || progress.Paused // a peek ends the report of an earlier failure
+		// For a paused projection, force a peek, whose success clears an earlier failure from the
+		// status.
+		p.unsure = p.unsure || progress.Paused
 		if a := p.failures.pending; a != nil {
 			p.failures.pending = nil
 			p.resolveFailure(ctx, *a)
@@ -108,7 +122,9 @@ func (p *projection) claim(ctx *actor.Context) {
 	})
 }
 
-// foreignStore returns the pointer that stands for a program's own store of progress, or nil.
+// foreignStore returns a pointer that identifies the progress store behind t, so that the
+// projection can reserve its name in a store that the application has implemented. It returns nil
+// for SQLOffsets, which reserves names itself, and for stores without a unique address.
 func foreignStore(t Target) Offsets {
 	var store Offsets = t
 	switch t := t.(type) {
@@ -120,13 +136,15 @@ func foreignStore(t Target) Offsets {
 	if _, own := store.(*SQLOffsets); own || store == nil {
 		return nil
 	}
-	if t := reflect.TypeOf(store); t.Kind() != reflect.Pointer || t.Elem().Size() == 0 { // pointers to nothing may be equal
+	// Distinct zero-size values may share an address.
+	if t := reflect.TypeOf(store); t.Kind() != reflect.Pointer || t.Elem().Size() == 0 {
 		return nil
 	}
 	return store
 }
 
-// replacedError is a refused claim that names the epoch of the newer instance.
+// replacedError is the error of a claim that was fenced. It carries the epoch of the newer
+// instance.
 type replacedError struct {
 	error
 	by actor.Epoch
@@ -134,10 +152,12 @@ type replacedError struct {
 
 func (e replacedError) Unwrap() error { return e.error }
 
-// claimFailed handles an error of Claim, which is never a handler's.
+// claimFailed halts the projection, stops its actor or schedules a retry, depending on the error of
+// Claim. Claim doesn't call the handler, so ErrFenced here always means that this instance was
+// replaced.
 func (p *projection) claimFailed(ctx *actor.Context, err error) {
 	if inUse, ok := errors.AsType[inUseError](err); ok {
-		p.stop(ctx, halt{kind: haltInUse, text: "stopped: " + inUse.Error(), unclaimed: true, holder: inUse.by})
+		p.stop(ctx, halt{kind: haltInUse, text: "stopped: " + inUse.Error(), unclaimed: true, reservation: inUse.by})
 		p.refuseChange(ctx)
 		return
 	}

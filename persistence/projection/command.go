@@ -13,13 +13,13 @@ import (
 // [WaitFor] or [CatchUp].
 type Command interface{ isCommand() }
 
-// Pause stops the projection from handling events until it gets a [Resume], even if it is
-// moved or restarted in between. The answer comes when the current batch is done.
+// Pause stops the projection from handling events until it receives a [Resume], even if it is moved
+// or restarted in between. The projection replies after it has finished the current batch.
 type Pause struct{ actor.Returns[Status] }
 
-// Resume ends a [Pause], and makes a projection that has stopped try again; see
-// [Config.StopAfter]. A projection that has stopped because its filter has changed continues from its
-// stored offset with the new filter.
+// Resume continues a projection after a [Pause], and makes a projection that has stopped at a
+// failing event try again; see [Config.StopAfter]. A projection that has stopped because its filter
+// has changed continues from its stored offset with the new filter.
 type Resume struct{ actor.Returns[Status] }
 
 // Rewind makes the projection continue after an offset; with the zero Offset it handles all
@@ -44,18 +44,20 @@ type Skip struct {
 	At persistence.Position
 }
 
-// GetStatus asks how the projection is doing.
+// GetStatus asks a projection for its current [Status].
 type GetStatus struct{ actor.Returns[Status] }
 
-// WaitFor is answered when the projection has handled an event. A program that has changed
-// something and wants to read its own write waits for the last event of its command, see
-// persistence.ReplyAt. The context of the ask limits the wait.
+// WaitFor asks the projection to reply once it has handled the event At. To read its own writes, a
+// program waits for the last event that its command stored; see persistence.ReplyAt. The context of
+// the ask limits the wait.
 //
-// If the filter doesn't select the event, the answer comes when the selected events before it are handled.
-// For an event that was deleted, such as an earlier durable state, it waits for the next one of that id.
+// If the filter doesn't select the event, the projection replies once it has handled the selected
+// events before it. If the event was deleted, as earlier versions of a durable state are, the
+// projection replies once it has handled all events committed so far, which include any that
+// replaced the deleted one.
 type WaitFor struct {
 	actor.Returns[Status]
-	// At is the position of the event.
+	// At is the persistence id and sequence number of the event to wait for.
 	At persistence.Position
 }
 
@@ -64,42 +66,49 @@ type WaitFor struct {
 // the wait.
 type CatchUp struct{ actor.Returns[Status] }
 
-// Status says how a projection is doing.
+// Status describes a projection's progress, its lag and any current failure.
 type Status struct {
 	Progress
-	// Handled and Skipped count stored events since the projection started on its node.
+	// Handled and Skipped are the numbers of stored events that the projection has handled and
+	// skipped since it started on its current node.
 	Handled, Skipped uint64
-	// Behind is how old the oldest event is that the projection hasn't handled, whatever the reason;
-	// 0 if it has handled all. While the journal or the progress can't be read, nobody knows, and
-	// Behind is the time since they last could.
+	// Behind is the age of the oldest event that the projection hasn't handled, whatever the
+	// reason, or 0 if it has handled all events. While the journal or the progress can't be read,
+	// that age is unknown, and Behind is the time since they were last readable.
 	Behind time.Duration
-	// Stopped says that the projection waits for an operator: it has given up at an event (see
-	// [Config.StopAfter]), its progress doesn't fit, or its name is in use. Trouble says what to do.
+	// Stopped reports whether the projection is waiting for an operator. That happens if it has
+	// given up at an event (see [Config.StopAfter]), if its stored progress doesn't match its
+	// journal, filter or number of parts, or if its name is in use. Trouble explains what to do.
 	Stopped bool
-	// Trouble says why the last events couldn't be handled; empty if they could.
+	// Trouble describes the problem that currently keeps the projection from handling events. It is
+	// empty if there is none.
 	Trouble string
 	// Failing is the event that can't be handled; zero if there is none.
 	Failing persistence.Position
-	// Temporary says that Failing is probably a good event, which should not be skipped: the handler's error is an
-	// outage, or the event has a type that this release doesn't know.
+	// Temporary reports that the event named by Failing is probably valid and should not be
+	// skipped: either the handler's error is an outage, or this release of the program doesn't know
+	// the event's type.
 	Temporary bool
-	// Missed counts how often, since it started on its node, the projection has found that events of a
-	// persistence id were deleted before it had read them. It is a lower bound. The log names an id.
-	// Replaced durable states don't count. With a tag in the filter, every id counts whose deleted events had any
-	// tag.
+	// Missed counts the times that the projection found events of a persistence id deleted before
+	// it had read them, since it started on its current node. It is a lower bound, and the log
+	// names one affected id. Replaced versions of durable states don't count. If the filter has a
+	// tag, every id whose deleted events had any tag counts.
 	Missed uint64
 }
 
 // Internal messages.
 type (
-	// checkJournal says that there may be new events, or that a pause after a failure is over.
+	// checkJournal wakes the projection when the journal may have new events, or when a backoff has
+	// elapsed.
 	checkJournal struct{}
-	// pollJournal says that it is time to look for events without a notification.
+	// pollJournal is the periodic tick on which the projection checks for events that it wasn't
+	// notified of.
 	pollJournal struct{}
-	// tooLong says that a task has exceeded its time limit.
+	// tooLong is the timer message that arrives when a task has exceeded Config.HandleTimeout.
 	tooLong   struct{ task *task }
 	taskEnded struct{ task *task }
-	// locateAgain repeats the search for the offset that somebody waits for.
+	// locateAgain makes the projection retry looking up the offset that a WaitFor or CatchUp
+	// request waits for.
 	locateAgain struct{ search *search }
 )
 
@@ -130,7 +139,7 @@ type Skipped struct {
 	Name string
 	// Event is the skipped event. Its Value is nil if it couldn't be decoded.
 	Event Event
-	// Err is the reason.
+	// Err is the error that prevented the event from being handled.
 	Err error
 }
 

@@ -23,24 +23,26 @@ type Config struct {
 	// sagas, durable producers and remembered entities store for themselves. To split the work among
 	// several actors, see persistence.Filter.Part.
 	Filter persistence.Filter
-	// Adapters translate stored events that aren't of today's types. Give the projection the
-	// ones of the entities whose events it reads. Default nil: nothing is translated.
+	// Adapters convert stored events of older types to the current types. Use the same adapters as
+	// the entities whose events the projection reads. Default nil: nothing is translated.
 	Adapters *persistence.Adapters
 	// Target handles the events.
 	Target Target
-	// Epoch is the epoch of the grant under which the projection runs. It shuts out earlier
-	// instances. Leave it zero only if the program has a single process.
+	// Epoch is the epoch of the singleton or sharded daemon that runs the projection. It prevents
+	// earlier instances from storing progress. Leave it zero only if the program has a single
+	// process.
 	Epoch actor.Epoch
 	// BatchMax is the largest number of stored events handled at once. Default 500, and 1 with
-	// [AtMostOnce]. A higher value needs fewer transactions; with a lower one, less is repeated
-	// after a failure, or lost.
+	// [AtMostOnce]. A higher value needs fewer transactions. With a lower value, a failure repeats
+	// fewer events, or with AtMostOnce loses fewer.
 	BatchMax int
-	// HandleTimeout is how long handling a batch may take. Then the handler's context ends, and the
-	// batch is tried again once the handler has returned. With [InTransaction] on PostgreSQL, it is also
-	// how long a node that has vanished keeps its locks. Default 30 s.
+	// HandleTimeout is the time limit for handling one batch. When it expires, the handler's
+	// context is cancelled, and the batch is retried once the handler has returned. With
+	// [InTransaction] on PostgreSQL, it also limits how long the transaction of a vanished node
+	// keeps its locks. Default 30 s.
 	HandleTimeout time.Duration
-	// Retry is the pause after the first failure, and the limit to which it grows. Default
-	// 100 ms and 30 s.
+	// Retry is the backoff after failures: the first delay, and the maximum to which the delay
+	// grows. Default 100 ms and 30 s.
 	Retry actor.Backoff
 	// SkipAfter is how many times an event is tried before it is skipped and published as
 	// [Skipped]. Default 0: never skip; the projection stays at the event until handling it
@@ -49,28 +51,32 @@ type Config struct {
 	// An outage doesn't count as a try: a network error, a timeout, an open circuit breaker, or a temporary error of a
 	// database or of Troupe's own components. [Outage] and [Permanent] overrule this rule.
 	SkipAfter int
-	// StopAfter is how many times an event is tried before the projection stops there, until it
-	// gets a [Resume] or starts again, on this node or another. [Stopped] names it. Choose so many
-	// that a short outage of the target doesn't stop it: with the default Retry, the tenth try
-	// comes after about a minute. Default 0: it never stops. Temporary errors, such as those of the network, don't count
-	// as tries unless they are marked with [Permanent].
+	// StopAfter is how many times an event is tried before the projection stops at that event. The
+	// projection stays stopped until it receives a [Resume] or is restarted on any node, and
+	// [Stopped] reports it. Choose enough tries to outlast a short outage of the target: with the
+	// default Retry, the tenth try happens after about a minute. Default 0: it never stops.
+	// Temporary errors, such as network errors, don't count as tries unless they are marked with
+	// [Permanent].
 	StopAfter int
-	// OnSkip, if it is set, is called before an event is skipped, to store it for later. If it
-	// returns an error, the event isn't skipped but tried again. After a crash it may get the
-	// same event twice.
+	// OnSkip is an optional function that is called before an event is skipped, so that the program
+	// can save the event for later. If it returns an error, the event is retried instead of
+	// skipped. After a crash it may be called twice for the same event.
 	OnSkip func(ctx context.Context, s Skipped) error
-	// BatchBytes ends a batch after the event with which the stored payloads reach this size. Default
-	// 4 MiB. A batch takes about twice as much memory, because its events are also decoded.
+	// BatchBytes limits the total size of the stored payloads in a batch. The event that reaches
+	// the limit is still included. Default 4 MiB. A batch uses about twice as much memory, because
+	// its events are also decoded.
 	BatchBytes int
-	// StopTimeout is how long a projection whose actor stops waits for the batch in flight. Then the
-	// handler's context ends. Default 4 s. A higher value delays hand-offs, and must stay below
-	// actor.Config.StopTimeout. With [AtMostOnce], a hand-over first waits for the batch for its own timeout.
+	// StopTimeout is how long a stopping projection waits for the current batch before it cancels
+	// the handler's context. Default 4 s. A higher value delays hand-offs, and must stay below
+	// actor.Config.StopTimeout. With [AtMostOnce], a hand-over first waits for the batch until the
+	// hand-over's own timeout expires.
 	StopTimeout time.Duration
 	// StartAt makes a new projection begin with the first selected event whose time is StartAt or later.
 	// It has no effect once progress is stored. Default zero: it begins with the first event.
 	StartAt time.Time
-	// StartAtEnd makes a new projection leave out the events that the journal has when the projection
-	// first reads it; [CatchUp] is answered after that. It has no effect once progress is stored.
+	// StartAtEnd makes a new projection ignore the events that are already in the journal at its
+	// first read. [CatchUp] is answered only after that read. StartAtEnd has no effect once
+	// progress is stored.
 	StartAtEnd bool
 }
 

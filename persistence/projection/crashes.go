@@ -13,11 +13,14 @@ import (
 
 // This file keeps an event from crashing one host after another; see package crashloop.
 
-// errBlamedBatch makes a projection read a batch again, event by event.
+// errBlamedBatch reports that a batch contains events that are suspected of crashing a node. The
+// projection then reads the batch again, one event at a time.
 var errBlamedBatch = errors.New("some events of the batch were in progress when a host crashed")
 
-// isGuarded reports whether the next batch has to pass the guard. AtMostOnce repeats no event. The
-// projection of a courier runs no code of the program, and its delay would hold up all receivers.
+// isGuarded reports whether the next batch must be checked by the crash-loop guard. Two kinds of
+// projection are exempt. AtMostOnce never repeats an event, so it can't cause a loop. A courier's
+// projection runs no application code, and delaying it would delay the durable messages of all
+// receivers.
 func (p *projection) isGuarded() bool {
 	return p.guard.Active() && !p.claimed.atMostOnce && p.cfg.Filter.Tag != outbox.Tag
 }
@@ -30,8 +33,10 @@ func (p *projection) isReplaying(now time.Time) bool {
 	return !p.caughtUp && (p.firstHandled.IsZero() || now.Sub(p.firstHandled) < crashloop.ReplayFor)
 }
 
-// announce waits until the other members know that this node handles a batch. The attempt may be
-// nil. An error means that the batch must not be handled now; see [projection.postponed].
+// announce tells the other cluster members that this node is about to handle b, so that they can
+// blame the batch if the node crashes, and waits until they know. repeated indicates that the
+// events may have been attempted before. The returned attempt may be nil. After an error, the batch
+// must not be handled now; see [projection.postponed].
 func (r reader) announce(ctx context.Context, b batch, repeated bool) (*crashloop.Attempt, error) {
 	guard, name := crashloop.Of(r.sys), "projection "+r.cfg.Name
 	item, n := guard.Split(crashloop.Batch{
@@ -50,13 +55,14 @@ func (r reader) announce(ctx context.Context, b batch, repeated bool) (*crashloo
 	}
 	announced := guard.Begin(item, repeated)
 	if announced != nil {
-		_ = r.sys.Wait(ctx, announced.Announced()) // a cancelled task can't enter the target anyway
+		_ = r.sys.Wait(ctx, announced.Announced()) // a cancelled task can't call the target anyway
 	}
 	return announced, nil
 }
 
-// postponed handles an error of [reader.announce], and reports whether err is one. A delay doesn't
-// count towards SkipAfter or StopAfter, because the event may be harmless.
+// postponed reports whether err is an error of [reader.announce], which holds back batches that are
+// suspected of crashing nodes. If so, it arranges for b to be retried, later or one event at a
+// time. The delay doesn't count towards SkipAfter or StopAfter, because the event may be harmless.
 func (p *projection) postponed(ctx *actor.Context, b batch, err error) bool {
 	if errors.Is(err, errBlamedBatch) {
 		p.failures.singles, p.mayHaveEvents = b.stored, true

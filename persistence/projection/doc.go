@@ -37,12 +37,12 @@
 //   - Give each projection a name that never changes, and run it only once: as a singleton, a
 //     sharded daemon, or an actor of a program's only process. Pass the epoch of the singleton or
 //     daemon to the projection.
-//   - Handlers must return when their context ends. A handler that never returns blocks its
+//   - Handlers must return when their context is cancelled. A handler that never returns blocks its
 //     projection, and the status reports the blockage.
 //
 // # Tour
 //
-// [New] makes the actor; a [Target] handles the events. The actor accepts [Pause], [Resume],
+// [New] creates the actor; a [Target] handles the events. The actor accepts [Pause], [Resume],
 // [Rewind], [Skip], [GetStatus], [CatchUp] and [WaitFor]. WaitFor lets a program read its own
 // writes, by waiting until the projection has handled them. [Running] returns the projections of a
 // node.
@@ -61,11 +61,11 @@
 // node keeps for up to 5 s and 8 MiB. Each projection still stores its own progress. While most new events
 // are of interest to none of the projections, each reads on its own with its filter.
 //
-// # One dead address
+// # When only one destination is down
 //
 // A refused connection may mean that the whole target is down, or that one customer's webhook is dead. Only the
-// handler can know, so the projection waits at the event. To go on without the event, mark the error with [Permanent]
-// and set [Config.SkipAfter], or send [Skip]. [Status.Trouble] and the log name both ways.
+// handler can know, so the projection waits at the event. To continue without the event, mark the error with [Permanent]
+// and set [Config.SkipAfter], or send [Skip]. [Status.Trouble] and the log describe both options.
 //
 // # Limits
 //
@@ -79,5 +79,29 @@
 //     projection's commits. The database of troupe.Node.DB is set up in that way.
 package projection
 
-// Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, outage.go, crashes.go, change.go, wait.go, hold.go, notice.go,
-// claim.go, source.go, second.go, witness.go, config.go, target.go, records.go, sql.go, sql_table.go, command.go, running.go, share.go.
+// # Design
+//
+// A projection must pass every selected event to its target in order, although handlers fail or
+// hang, instances move between nodes, and journals are restored from backups.
+//
+// The actor (type projection) does no I/O on its own turns. It runs one task at a time on another
+// goroutine, and projection.next chooses the next one. A task claims the progress (reads it and
+// fences older instances), reads and handles a batch, or stores an operator's command. A task that
+// has called the handler is never abandoned, so handler calls don't overlap. Each write of the
+// progress is a compare-and-swap. A failed write may have taken effect, so the projection claims
+// again and uses the stored progress to decide what happened. A batch that the handler has rejected
+// is repeated one event at a time to find the event at fault.
+//
+// The stores in this package also record the source of the progress: the journal, the filter and
+// the number of parts. A claim that finds another source halts the projection until an operator
+// intervenes. The Offsets interface has no parameters for this data, so it travels in the context
+// (type call). Likewise, a scan.Scan in the context limits a read of the journal and reports how
+// far the read got.
+//
+// Projections that have caught up share a tail, which caches the newest events of their journal.
+// Whenever the tail can't serve a projection, that projection reads the journal itself.
+//
+// The actor's state needs no lock. tails.mu is acquired before tail.mu, and neither is held while
+// events are read or handled.
+//
+// Start reading with projection.go, then task.go and failure.go.

@@ -8,9 +8,12 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// excerpt is the part of a tail's pages that one read of a projection gets. Its fields are those of a [batch].
+// excerpt is the result of one read that was served from the shared cache of recent events (see
+// [tail]). Its fields have the same meaning as in [batch].
 type excerpt struct {
-	events   []persistence.Envelope // shared with other projections
+	// events holds the selected events. Their payloads and tags are shared with other projections
+	// and must not be modified.
+	events   []persistence.Envelope
 	reached  persistence.Offset
 	more     bool
 	held     time.Time
@@ -18,21 +21,25 @@ type excerpt struct {
 	notifies bool
 	stale    bool
 	position tailPosition
-	// confirmed says that the reader's offset is known to belong to the history of the pages.
+	// confirmed is set if the reader's offset is known to be valid in the journal from which the
+	// pages were cached. Otherwise the journal must be asked, because a restore may have lost that
+	// offset.
 	confirmed bool
 }
 
-// maxSharedHold is how long a projection reports an event that waits behind the horizon as its own, although
-// only another member may select that event.
+// maxSharedHold is how long a projection keeps using shared reads while a committed event is held
+// back by an earlier open transaction. The event counts as lag, but may match only another
+// projection's filter, so after this time the projection reads with its own filter.
 const maxSharedHold = time.Second
 
-// excerpt returns what the pages have for a reader. It reports false if they can't replace a read of the journal.
+// excerpt returns the cached events that follow r's cursor and match its filter. It returns false
+// if the cache can't give the same result as a read of the journal.
 func (t *tail) excerpt(r reader) (excerpt, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	from, filter, last := r.from.offset, r.cfg.Filter, t.last()
 	switch {
-	case last == nil || last.Journal != r.journal || t.outdates(r.from):
+	case last == nil || last.Journal != r.journal || t.isOutdated(r.from):
 		return excerpt{}, false
 	case from.Before(t.pages[0].after) || last.end().Before(from):
 		return excerpt{}, false
@@ -68,8 +75,8 @@ func (t *tail) excerpt(r reader) (excerpt, bool) {
 	return e, true
 }
 
-// mayHaveMissed reports whether events that a filter selects may have been deleted before the page was read. Only
-// the journal knows their tags.
+// mayHaveMissed reports whether events that f selects may have been deleted before the page was
+// read. It ignores f.Tag, because the page doesn't record the tags of deleted events.
 func (p *page) mayHaveMissed(f persistence.Filter) bool {
 	f.Tag = ""
 	return len(p.Deleted) >= scan.DeletedMax ||

@@ -39,7 +39,7 @@ func TestATailServesNoOffsetThatTheJournalHasLost(t *testing.T) {
 		}
 		id, _ := identify(ctx, journal)
 		shared := &tail{journal: journal}
-		shared.setMembers([]*member{{}, {}})
+		shared.setSubscribers([]*subscriber{{}, {}})
 		served := func(after uint64) int {
 			e, ok := shared.serve(ctx, reader{sys: sys, journal: id, most: 10, from: cursor{offset: persistence.Offset{Commit: after}}})
 			if !ok {
@@ -60,7 +60,7 @@ func TestOnlyAShortHoldIsReportedToAllMembers(t *testing.T) {
 	}
 	require.True(t, served(persistence.Filter{Kind: "pen"}, 0))
 	require.False(t, served(persistence.Filter{Kind: "pen"}, maxSharedHold))
-	require.True(t, served(persistence.Filter{}, maxSharedHold), "the member selects all that the tail does")
+	require.True(t, served(persistence.Filter{}, maxSharedHold), "the subscriber selects all that the tail does")
 }
 
 func TestATailIsBounded(t *testing.T) {
@@ -81,7 +81,9 @@ func TestATailIsBounded(t *testing.T) {
 }
 
 func TestTheCoverSelectsWhatAnyMemberSelects(t *testing.T) {
-	cover := func(a, b persistence.Filter) persistence.Filter { return coverOf([]*member{{filter: a}, {filter: b}}) }
+	cover := func(a, b persistence.Filter) persistence.Filter {
+		return coverOf([]*subscriber{{filter: a}, {filter: b}})
+	}
 	pens := persistence.Filter{Kind: "pen"}
 	require.Equal(t, pens.Part(0, 2), cover(pens.Part(1, 4), pens.Part(0, 4)))
 	require.Equal(t, pens, cover(pens.Part(3, 4), pens.Part(0, 4)))

@@ -10,56 +10,71 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// failures is what has gone wrong since the last success.
+// failures records a projection's failures since its last success.
 type failures struct {
-	count   int                // in a row
-	text    string             // of the last one
-	singles int                // how many events to handle one by one, because one of them has failed
-	event   *attempt           // the event that fails; nil: none is known to
-	tries   int                // of that event
-	pending *attempt           // waits for the next claim, see resolveFailure
-	ahead   persistence.Offset // the offset that the journal has refused
+	count int    // number of consecutive failures
+	text  string // error text of the latest failure
+	// singles is the number of events still to be handled one at a time, in order to find the event
+	// that made a batch fail.
+	singles int
+	event   *attempt // latest attempt at the failing event; nil if none is known
+	tries   int      // failed tries of the failing event, excluding outages
+	// pending is a failed attempt whose outcome is unknown until the stored progress has been read
+	// again; see [projection.resolveFailure].
+	pending *attempt
+	ahead   persistence.Offset // offset that the journal rejected with ErrOffsetAhead
 }
 
 // forgetEvent forgets the failing event and its tries.
 func (f *failures) forgetEvent() { f.event, f.tries = nil, 0 }
 
-// attempt is a batch that has failed.
+// attempt describes a failed attempt to read, handle or skip a batch.
 type attempt struct {
 	batch
-	from     Progress
-	err      error
-	consumed bool // AtMostOnce has stored the progress and begun to handle the batch
-	skipping bool // the failure was in skipping the event; err is why it is skipped
+	from Progress
+	err  error
+	// consumed is set if AtMostOnce had already stored the progress and called the handler, so the
+	// batch won't be repeated.
+	consumed bool
+	// skipping is set if the step that failed was skipping the event. err then holds the original
+	// error that led to the skip.
+	skipping bool
 }
 
-// temporary reports whether an outage or a rollout can explain the failure.
+// temporary reports whether the attempt failed because of an outage or an unregistered event type,
+// which is expected during a rolling upgrade.
 func (a attempt) temporary() bool {
 	return isOutage(a.err) || errors.Is(a.err, codec.ErrUnregistered)
 }
 
-// halt is why a projection waits for an operator.
+// halt describes why a projection has stopped handling events and waits for an operator. The zero
+// value means that it hasn't stopped.
 type halt struct {
 	kind      haltKind
 	text      string
-	unclaimed bool    // the store has refused the claim
-	pause     bool    // an operator has paused it while unclaimed; stored with the decision
-	paused    bool    // the projection has stored a pause of its own, so that it stays stopped
-	holder    *holder // haltInUse only
+	unclaimed bool // set if the progress store refused the projection's claim
+	// pause is set if an operator sent Pause while the claim was refused. The pause can't be stored
+	// then, so a later Rewind stores it.
+	pause bool
+	// paused is set if the projection has paused itself in the store, so that it stays stopped
+	// after a restart. A Rewind removes such a pause.
+	paused      bool
+	reservation *reservation // for haltInUse, the other instance that uses the name
 }
 
 type haltKind uint8
 
 const (
 	notHalted  haltKind = iota
-	haltEvent           // see Config.StopAfter
-	haltAhead           // the journal never issued the offset
+	haltEvent           // an event has failed Config.StopAfter times
+	haltAhead           // the journal never issued the stored offset
 	haltFilter          // the progress belongs to another filter
 	haltSource          // the progress belongs to another journal or number of parts
-	haltInUse           // another instance on this node has the name
+	haltInUse           // another instance on this node uses the same name
 )
 
-// stop makes the projection wait for an operator.
+// stop halts event handling for the reason h, and logs the reason if it is new. The actor keeps
+// running, so that an operator can send it commands.
 func (p *projection) stop(ctx *actor.Context, h halt) {
 	if h.text != p.halt.text {
 		ctx.Log().Error().Str("projection", p.cfg.Name).Msg("projection " + h.text)
@@ -71,17 +86,20 @@ func (p *projection) stop(ctx *actor.Context, h halt) {
 	}
 }
 
+// ahead returns the halt for a projection whose stored offset is ahead of its journal.
 func ahead(err error) halt {
 	return halt{kind: haltAhead, text: fmt.Sprintf("stopped until it is rewound, because its target may show events that the journal doesn't have: %v", err)}
 }
 
-// readFailed handles a failure before the target was called. b has the event at fault, if that is known.
+// readFailed handles an error that occurred while reading or decoding events, before the target was
+// called. b contains the event that caused the error, if that event is known.
 func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 	p.mayHaveEvents, p.cursor.window = true, 0
 	p.leaveTail()
 	switch {
 	case errors.Is(err, errUnclaimed):
-		p.known, p.cursor.plain = false, p.claimed.again // a journal that keeps changing its id gets no scans
+		// Stop using scans if the journal's id has changed more than once.
+		p.known, p.cursor.plain = false, p.claimed.again
 		p.claimed.again = true
 	case b.stored > 0 && b.last.Name == "": // corrupt: only an operator may skip it
 		p.failures.event = &attempt{batch: b, err: err}
@@ -91,13 +109,18 @@ func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 	case !errors.Is(err, persistence.ErrOffsetAhead):
 		p.known = false
 		p.retry(ctx, err)
-	case p.cursor.offset != p.status.Offset: // only events that the filter doesn't select may be lost
+	// The journal rejected the cursor, which is past the stored offset. No event in between was
+	// selected, so go back to the stored offset.
+	case p.cursor.offset != p.status.Offset:
 		p.cursor.offset = p.status.Offset
-	case p.failures.ahead != p.status.Offset: // the stored progress may have gone back with the journal
+	// The stored progress may have been restored together with the journal, so read it again before
+	// halting.
+	case p.failures.ahead != p.status.Offset:
 		p.failures.ahead, p.known = p.status.Offset, false
 	default:
 		p.stop(ctx, ahead(err))
-		// Other journals may accept the offset again once their counter has passed it.
+		// A journal without an id may accept the offset again once its counter has passed it. Store
+		// a pause, so that a restart doesn't silently continue from there.
 		if p.claimed.source.Journal == "" && !p.status.Paused {
 			p.halt.paused = true
 			p.changes = append(p.changes, change{command: Pause{}})
@@ -105,9 +128,9 @@ func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 	}
 }
 
-// applyFailed handles a failure of the target. The error doesn't tell what has happened: the progress
-// may have been stored nevertheless, and ErrFenced or ErrConflict may come from the handler. So the
-// progress is claimed again, and then resolveFailure decides.
+// applyFailed records a failure of the target and forces a new claim. The error alone doesn't show
+// what happened: the progress may have been stored anyway, and ErrFenced or ErrConflict may come
+// from the handler. After the claim, [projection.resolveFailure] determines the outcome.
 func (p *projection) applyFailed(a attempt) {
 	p.failures.pending, p.known, p.mayHaveEvents = &a, false, true
 	if a.stored > 0 {
@@ -115,7 +138,9 @@ func (p *projection) applyFailed(a attempt) {
 	}
 }
 
-// resolveFailure decides about the pending failure, given the progress that the store has.
+// resolveFailure determines the outcome of the failed attempt a from the progress that a new claim
+// has just read. The batch may have succeeded after all, been lost under AtMostOnce, conflicted
+// with another instance, or need a retry.
 func (p *projection) resolveFailure(ctx *actor.Context, a attempt) {
 	_, own := errors.AsType[storeError](a.err)
 	moved, arrived := p.status.Progress != a.from, p.status.Offset == a.reached
@@ -166,7 +191,8 @@ func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 	}
 }
 
-// retry reports a failure, and pauses. An operator's change doesn't wait for the pause.
+// retry logs err unless it repeats the previous failure, and starts the backoff before the next
+// attempt. A queued operator command bypasses the backoff once.
 func (p *projection) retry(ctx *actor.Context, err error) {
 	f := &p.failures
 	f.count++
@@ -196,7 +222,8 @@ func (p *projection) recovered(ctx *actor.Context) {
 	p.failures = failures{singles: p.failures.singles}
 }
 
-// skipped reports events that weren't handled and don't come again.
+// skipped logs, counts and publishes the events of a as [Skipped]. They weren't handled and won't
+// be retried.
 func (p *projection) skipped(ctx *actor.Context, a attempt) {
 	ctx.Log().Error().Str("projection", p.cfg.Name).Str("id", a.last.PersistenceID).Uint64("event", a.last.Seq).Int("events", a.stored).Err(a.err).
 		Msg("event skipped")

@@ -9,13 +9,15 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// HoldDeletions makes the actors of a system keep the events that a filter may select until the projection behind ref has handled
-// them. Call it on every node with such actors, before they start.
+// HoldDeletions delays the deletion of events that filter may select until the projection behind
+// ref has handled them. It affects the persistent actors of sys, so call it on every node that runs
+// such actors, before they start.
 //
-// It applies to persistence.Config.DeleteEvents, to earlier durable states and to the effect Delete. While the projection is behind,
-// these succeed as usual, and the node removes the data when the projection has caught up. If the node ends before that, the
-// actor's next recovery or snapshot takes over; package troupe starts an entity whose erasure is incomplete.
-// The node's health reports deletions that wait.
+// It applies to persistence.Config.DeleteEvents, to earlier versions of durable states and to the
+// Delete effect. While the projection is behind, these operations succeed as usual, and the node
+// removes the data once the projection has caught up. If the node stops before that, the actor's
+// next recovery or snapshot resumes the deletion; package troupe starts any entity whose erasure is
+// incomplete. Waiting deletions appear in the node's health report.
 func HoldDeletions(sys *actor.System, name string, filter persistence.Filter, ref actor.Ref[Command]) error {
 	gate, err := retention.Of(sys)
 	if err != nil {

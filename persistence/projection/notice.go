@@ -10,23 +10,31 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// notices are conditions that an operator should know of, although nothing fails.
+// notices tracks conditions that cause no error but are reported to the operator: events held back
+// by an open transaction, a competing instance, and events deleted before they were read.
 type notices struct {
-	heldAt    time.Time // the time of the event that waits behind the horizon
-	heldSince time.Time // when the projection first saw that event
+	// heldAt is the timestamp of the first committed event that can't be read until an earlier
+	// transaction finishes.
+	heldAt time.Time
+	// heldSince is when the projection first noticed the event that an open transaction is holding
+	// back.
+	heldSince time.Time
 	heldLong  bool
 
-	rivalAt     time.Time // when somebody else last changed the progress
-	rivalAgain  bool      // and not for the first time within noticeFor
+	rivalAt time.Time // when another instance last changed the stored progress
+	// rivalAgain is set if another instance has changed the stored progress twice within noticeFor.
+	rivalAgain  bool
 	rivalLogged time.Time
 
 	missedLogged time.Time
 }
 
 const (
-	// maxHeld is how long an event may wait behind the horizon before that counts as trouble.
+	// maxHeld is how long an open transaction may hold back a committed event before Status.Trouble
+	// reports it.
 	maxHeld = 10 * time.Second
-	// noticeFor is how long a notice lasts, and the shortest time between two equal lines in the log.
+	// noticeFor is how long Status.Trouble reports a competing instance, and the minimum interval
+	// between repetitions of a log message.
 	noticeFor = time.Minute
 
 	heldText  = "committed events wait for an earlier transaction that writes to the journal's events and hasn't ended; in PostgreSQL, find it in pg_stat_activity"
@@ -43,7 +51,8 @@ func (n notices) trouble(now time.Time) string {
 	return ""
 }
 
-// due reports whether a line may be logged again, and if so notes that it is.
+// due rate-limits a log message that was last written at *logged. It reports whether the message
+// may be written again, and if so sets *logged to now.
 func due(logged *time.Time, now time.Time) bool {
 	if !logged.IsZero() && now.Sub(*logged) < noticeFor {
 		return false
@@ -52,7 +61,8 @@ func due(logged *time.Time, now time.Time) bool {
 	return true
 }
 
-// heldBack records the time of the first event that waits behind the horizon; zero for none.
+// heldBack records at, the timestamp of the first committed event that an open transaction holds
+// back, or zero if there is none. It logs a warning once the same event has waited for maxHeld.
 func (p *projection) heldBack(ctx *actor.Context, at time.Time) {
 	n := &p.notices
 	switch {
@@ -64,7 +74,9 @@ func (p *projection) heldBack(ctx *actor.Context, at time.Time) {
 	}
 }
 
-// noteConflict records that somebody else has changed the progress. Once is normal when a part moves.
+// noteConflict records and logs that another instance has changed the stored progress. A single
+// conflict is normal when a part of a shared projection moves to another worker; repeated conflicts
+// are logged as errors.
 func (p *projection) noteConflict(ctx *actor.Context) {
 	n, now := &p.notices, ctx.Now()
 	n.rivalAt, n.rivalAgain = now, !n.rivalAt.IsZero() && now.Sub(n.rivalAt) < noticeFor
@@ -78,7 +90,8 @@ func (p *projection) noteConflict(ctx *actor.Context) {
 
 // missed reports events that were deleted before the projection had read them.
 func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
-	// A courier's own records are no events. A courier misses no message, because deletions wait for messages.
+	// Ignore a courier's bookkeeping records, which aren't application events. A courier's own
+	// projection misses nothing, because deletions wait until the durable messages are delivered.
 	deleted = slices.DeleteFunc(slices.Clone(deleted), func(e scan.Event) bool { return p.cfg.Filter.Tag == outbox.Tag || outbox.IsOwnID(e.ID) })
 	p.status.Missed += uint64(len(deleted))
 	if len(deleted) > 0 && due(&p.notices.missedLogged, ctx.Now()) {

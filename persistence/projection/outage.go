@@ -12,8 +12,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// isOutage reports whether a handler's error says nothing about its event. An event may be why the handler exceeds
-// Config.HandleTimeout, and why a write of the handler is refused, so those count as tries unless the network has failed.
+// isOutage reports whether a handler's error is a temporary failure unrelated to the event, and so
+// doesn't count as a try. Exceeding Config.HandleTimeout, ErrFenced and ErrConflict can all be
+// caused by the event, so they aren't outages unless the network has failed.
 func isOutage(err error) bool {
 	switch {
 	case errors.Is(err, errclass.ErrTemporary):
@@ -27,7 +28,8 @@ func isOutage(err error) bool {
 	return errclass.Of(err).Temporary() && !refused && !errors.Is(err, errLate)
 }
 
-// isUnreachable reports whether a handler's error says that an address hasn't answered.
+// isUnreachable reports whether a handler's error indicates that a remote service didn't respond: a
+// network error, an open circuit breaker, or a timeout other than Config.HandleTimeout.
 func isUnreachable(err error) bool {
 	_, open := errors.AsType[*breaker.OpenError](err)
 	timeout := errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errLate)
@@ -41,8 +43,9 @@ func isKnownOutage(err error) bool {
 	return errors.Is(err, errclass.ErrTemporary) || ofJournal || ofActor || outage.Database(err)
 }
 
-// outageAdvice returns what follows the error of an event at which the projection waits. A known outage gets no advice,
-// because skipping would lose a good event.
+// outageAdvice returns a suffix for the text of err that tells the operator how to skip the event,
+// in case only this event's destination is unreachable. It returns "" for other errors and for
+// known outages, where skipping would lose a valid event.
 func (c Config) outageAdvice(event persistence.Position, err error) string {
 	if !isUnreachable(err) || isKnownOutage(err) {
 		return ""

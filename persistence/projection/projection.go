@@ -19,42 +19,52 @@ import (
 // The actor stops when an instance with a newer epoch replaces it.
 func New(cfg Config) actor.Receiver[Command] { return &projection{cfg: cfg, whole: cfg.Name} }
 
-// projection is the actor. It runs one task at a time on a goroutine of the executor:
-// claiming its progress, handling a batch, or storing an operator's change. On its own turns
-// it decides what comes next.
+// projection is the actor that [New] returns. It runs one task at a time on a separate goroutine:
+// claiming its progress, handling a batch, or storing an operator's command. On its own turns it
+// processes the result and chooses the next task.
 type projection struct {
 	cfg   Config
-	whole string // the name that was given to New or NewShare
-	parts int    // Share.Parts, or 0
+	whole string // name given to New or NewShare, without a part's suffix
+	parts int    // total number of parts (Share.Parts); 0 if not shared
 
 	random  *rand.Rand
 	self    actor.PID
 	running *instances
-	ended   actor.Latch             // see holder
-	member  *member                 // its place in the tail of its journal
-	node    persistence.ReadJournal // see twoJournals; nil: there is only cfg.Journal
+	// ended opens when the actor has stopped and its handler has returned. Another instance may
+	// then use the projection's name.
+	ended      actor.Latch
+	subscriber *subscriber // subscription to the shared cache of recent events
+	// node is the node's default store if the entities have a separate journal, and otherwise nil;
+	// see [twoJournals].
+	node persistence.ReadJournal
 
-	status        Status // only the progress and the counters: see report
-	known         bool   // status.Progress is up to date with the store
+	// status holds the progress and the counters. [projection.report] computes the other fields of
+	// Status on demand.
+	status Status
+	// known is set while status.Progress is known to match the store. Clearing it forces a new
+	// claim.
+	known         bool
 	claimed       claimed
 	cursor        cursor
 	savedAt       time.Time
-	polling       time.Duration // the period of the timer
+	polling       time.Duration // current interval at which the journal is polled
 	task          *task
-	mayHaveEvents bool // there may be new events
+	mayHaveEvents bool // set if the journal may have unread events
 
-	since  time.Time // the time of the oldest event that isn't handled; zero: there is none
-	unsure bool      // since is the time when that could no longer be read
+	since time.Time // timestamp of the oldest unhandled event; zero if none
+	// unsure is set if the timestamp of the oldest unhandled event is unknown, for example after a
+	// failed read. The field since is then only an estimate.
+	unsure bool
 
 	guard        *crashloop.Guard
 	firstHandled time.Time // when this instance handled its first event; zero before that
-	caughtUp     bool      // this instance has reached the end of the journal
+	caughtUp     bool      // set once this instance has reached the journal's end
 
 	failures  failures
 	halt      halt
 	notices   notices
 	changes   []change
-	skipping  change // the Skip that the task carries out; zero: none
+	skipping  change // Skip command that is being executed; zero if none
 	waiting   []waiter
 	searching []*search
 }
@@ -82,16 +92,17 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 func (p *projection) subscribe(ctx *actor.Context, journal persistence.ReadJournal) {
 	p.unsubscribe()
 	p.cfg.Journal = journal
-	p.member = tailsOn(ctx.System()).join(journal, p.cfg.Filter, ctx.Self())
+	p.subscriber = tailsOn(ctx.System()).join(journal, p.cfg.Filter, ctx.Self())
 }
 
 func (p *projection) unsubscribe() {
-	if p.member != nil {
-		p.member.leave()
+	if p.subscriber != nil {
+		p.subscriber.leave()
 	}
 }
 
-// PostStop lets the batch in flight finish, answers those who wait, and unsubscribes from the journal.
+// PostStop unsubscribes from the journal, lets the current batch finish, and answers all pending
+// requests.
 func (p *projection) PostStop(ctx *actor.Context) {
 	p.unsubscribe()
 	p.drain(ctx)
@@ -104,11 +115,11 @@ func (p *projection) PostStop(ctx *actor.Context) {
 func (p *projection) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case checkJournal:
-		p.member.woken.Store(false)
+		p.subscriber.woken.Store(false)
 		p.mayHaveEvents = true
 	case pollJournal:
-		p.member.woken.Store(false)
-		p.member.poll(ctx.Now(), p.polling)
+		p.subscriber.woken.Store(false)
+		p.subscriber.poll(ctx.Now(), p.polling)
 		p.mayHaveEvents = true
 	case tooLong:
 		p.timedOut(ctx, m.task)
@@ -130,10 +141,11 @@ func (p *projection) Receive(ctx *actor.Context, command Command) {
 	p.show(ctx)
 }
 
-// show makes [Running] return the current status.
+// show publishes the current status in the registry that [Running] reads.
 func (p *projection) show(ctx *actor.Context) {
 	e := entry{Instance{p.cfg.Name, actor.Narrow[Command](p.self), p.report(ctx)}, lag{p.since, p.task}}
-	_ = started.Put(ctx.System(), registryKey(p.cfg.Name, p.self), e) // after an error, only Running misses this status
+	// An error only leaves Running with an older status.
+	_ = started.Put(ctx.System(), registryKey(p.cfg.Name, p.self), e)
 }
 
 func (p *projection) report(ctx *actor.Context) Status {
@@ -146,13 +158,15 @@ func (p *projection) report(ctx *actor.Context) Status {
 	return lag{p.since, p.task}.in(s, ctx.Now())
 }
 
-// pauseTimer is the key of the pause after a failure, or after a batch.
+// pauseTimer is the key of the timer that delays the next task, either as backoff after a failure
+// or to let events accumulate after a batch.
 const pauseTimer = "pause"
 
-// idlePollEvery replaces persistence.PollEvery while nothing happens and the journal notifies of all commits.
+// idlePollEvery is the polling interval of an idle projection whose journal notifies it of the
+// commits of all processes. Otherwise the interval is persistence.PollEvery.
 const idlePollEvery = time.Second
 
-// poll sets how often the projection looks for events without a notification.
+// poll sets the interval at which the projection polls the journal for new events.
 func (p *projection) poll(ctx *actor.Context, every time.Duration) {
 	if p.polling != every {
 		p.polling = every
@@ -160,8 +174,11 @@ func (p *projection) poll(ctx *actor.Context, every time.Duration) {
 	}
 }
 
+// next starts the next task, unless a task is running or the projection is in a backoff. A claim
+// takes priority, because every write needs the current progress. Operator commands come next, so
+// that a backlog of events can't delay them.
 func (p *projection) next(ctx *actor.Context) {
-	if by := p.halt.holder; by != nil && by.ended.IsOpen() {
+	if by := p.halt.reservation; by != nil && by.ended.IsOpen() {
 		p.halt = halt{}
 	}
 	switch {
@@ -183,7 +200,8 @@ func (p *projection) next(ctx *actor.Context) {
 	}
 }
 
-// peek looks for the first event that waits for the end of a pause.
+// peek starts a task that reads the next event without handling it, so that a paused projection can
+// report its lag.
 func (p *projection) peek(ctx *actor.Context) {
 	r := p.sharingReader(ctx, 1)
 	p.run(ctx, func(c context.Context, t *task) error { return r.peek(c, t) }, func(t *task, err error) {
@@ -198,25 +216,27 @@ func (p *projection) peek(ctx *actor.Context) {
 	})
 }
 
-// peeked records the lag that a batch shows which isn't handled.
+// peeked updates the projection's lag from b, a batch that was read but not handled.
 func (p *projection) peeked(ctx *actor.Context, b batch) {
 	if b.stored > 0 {
 		p.since, p.unsure = b.first, false
-		p.leaveTail() // the events may be deleted during the pause
+		p.leaveTail() // cached events may be deleted while the projection is paused
 		return
 	}
-	p.passed(ctx, b)
+	p.advance(ctx, b)
 }
 
 const (
-	// gatherFor is the pause after a batch if more events have come meanwhile. Without it, a
-	// projection under load would spend its time on transactions with few events each.
+	// gatherFor is the delay after a batch during which new events have arrived. It lets more
+	// events accumulate; otherwise a projection under load would spend its time on many small
+	// transactions.
 	gatherFor = 10 * time.Millisecond
-	// saveEvery limits how often the progress is stored past events that the filter doesn't select.
+	// saveEvery is the minimum interval between writes of the progress when the projection has only
+	// passed over events that its filter doesn't select.
 	saveEvery = time.Second
 )
 
-// handle reads a batch of events and gives them to the target.
+// handle starts a task that reads the next batch of events and passes it to the target.
 func (p *projection) handle(ctx *actor.Context) {
 	most := p.cfg.batchMax(p.claimed.atMostOnce)
 	if p.failures.singles > 0 {
@@ -243,8 +263,8 @@ func (p *projection) handle(ctx *actor.Context) {
 			return err
 		case !t.enter():
 			return context.Canceled
-		case len(b.events) == 0: // the filter or the adapters have dropped them all
-			return ofStore(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))
+		case len(b.events) == 0: // the filter or the adapters have dropped every event
+			return asStoreError(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))
 		}
 		return cfg.Target.Apply(c, cfg.Name, cfg.Epoch, b.events, from, to)
 	}, func(t *task, err error) {
@@ -280,17 +300,18 @@ func (p *projection) handled(ctx *actor.Context, b batch) {
 	if b.store {
 		p.status.Offset, p.savedAt = b.reached, ctx.Now()
 	}
-	p.passed(ctx, b)
+	p.advance(ctx, b)
 	p.release(ctx)
 }
 
-// passed moves the cursor to the end of a batch.
-func (p *projection) passed(ctx *actor.Context, b batch) {
+// advance moves the cursor to the end of b, and updates the lag, the polling interval and the
+// operator's notices from that read.
+func (p *projection) advance(ctx *actor.Context, b batch) {
 	p.cursor = cursor{
 		offset: b.reached, window: b.window, idle: b.reached == p.cursor.offset && b.held.IsZero(),
 		plain: p.cursor.plain || b.plain, checked: true, tail: b.tail,
 	}
-	p.member.follows.Store(b.tail.follows)
+	p.subscriber.follows.Store(b.tail.follows)
 	p.mayHaveEvents = p.mayHaveEvents || b.more || b.stale
 	switch {
 	case !b.more:
@@ -302,7 +323,7 @@ func (p *projection) passed(ctx *actor.Context, b batch) {
 	default:
 		p.unsure = true
 	}
-	if p.cursor.idle && b.notifies && p.member.tail.notified() {
+	if p.cursor.idle && b.notifies && p.subscriber.tail.notified() {
 		p.poll(ctx, idlePollEvery)
 	} else {
 		p.poll(ctx, persistence.PollEvery)
@@ -311,13 +332,15 @@ func (p *projection) passed(ctx *actor.Context, b batch) {
 	p.missed(ctx, b.deleted)
 }
 
-// leaveTail makes the projection read the journal itself, until it has caught up again.
+// leaveTail makes the projection read the journal directly instead of using the shared cache, until
+// it has caught up again.
 func (p *projection) leaveTail() {
 	p.cursor = p.cursor.alone()
-	p.member.follows.Store(false)
+	p.subscriber.follows.Store(false)
 }
 
-// moveTo adopts progress that the store has.
+// moveTo sets the projection's progress to a value that was read from or written to the store. If
+// the offset differs, it resets the cursor and forgets the failing event.
 func (p *projection) moveTo(progress Progress) {
 	if progress.Offset != p.status.Offset {
 		p.cursor = cursor{offset: progress.Offset, plain: p.cursor.plain}

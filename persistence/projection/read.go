@@ -15,47 +15,59 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// cursor is how far a projection has read. It is at the stored offset or beyond; the filter selects no
-// event in between.
+// cursor is a projection's read position in the journal. It may be ahead of the stored offset, but
+// only by events that the filter doesn't select.
 type cursor struct {
-	offset  persistence.Offset
-	window  int  // see scan.Request
-	idle    bool // see scan.Request
-	plain   bool // the journal distorts scans, and gets none
-	checked bool // the journal has the witnesses
+	offset persistence.Offset
+	window int  // number of events that the next read should inspect
+	idle   bool // set if the previous read found no new events
+	// plain is set if reads must not use a scan.Scan, because a wrapper around the journal makes
+	// the scan's results unreliable.
+	plain bool
+	// checked is set once a read has verified that the journal hasn't lost recently handled events;
+	// see witness.go.
+	checked bool
 	tail    tailPosition
 }
 
-// alone returns the cursor for a read of the projection's own. If the tail has served the projection, a failed read
-// may have gone unnoticed, so the witnesses are checked as after a claim.
+// alone returns c prepared for a direct read of the journal, bypassing the shared cache. If c came
+// from the cache, the projection may not have noticed a failed read, so the direct read checks
+// again that the journal hasn't lost handled events.
 func (c cursor) alone() cursor {
 	c.checked = c.checked && c.tail.generation == 0
 	c.tail = tailPosition{}
 	return c
 }
 
-// beginning is before all events, like the zero offset, but doesn't mark a projection as new.
+// beginning returns an offset before all events. Unlike the zero offset, it doesn't mark the
+// projection as new, so Config.StartAt and Config.StartAtEnd aren't applied again.
 func beginning() persistence.Offset { return persistence.Offset{Index: 1} }
 
-// batch is the result of one read.
+// batch is the result of one read of the journal.
 type batch struct {
-	stored int                  // how many events were read
-	first  time.Time            // the time of the first of them
-	last   persistence.Envelope // the last of them
-	events []Event              // what they mean today, see persistence.Adapters
+	stored int                  // number of stored events read, before adapters are applied
+	first  time.Time            // timestamp of the first event read
+	last   persistence.Envelope // last stored event read
+	events []Event              // decoded events, after adapters are applied
 
-	reached  persistence.Offset // all selected events up to here are in the batch
-	more     bool               // there may be events after reached
-	held     time.Time          // see scan.Result
+	reached persistence.Offset // offset up to which all selected events have been read
+	more    bool               // set if the read may have stopped before the journal's end
+	// held is the timestamp of the first committed event that an open transaction holds back, or
+	// zero if there is none.
+	held     time.Time
 	deleted  []scan.Event
 	window   int
 	plain    bool
 	notifies bool
 	tail     tailPosition
-	stale    bool // the journal may have got events since the tail read it
+	// stale is set if the batch came from the shared cache, and the journal may have received
+	// events since the cache was filled.
+	stale bool
 
-	seeked bool // reached is where a new projection starts
-	store  bool // reached becomes the stored progress
+	// seeked is set if this read found a new projection's starting offset for Config.StartAt or
+	// Config.StartAtEnd.
+	seeked bool
+	store  bool // set if the batch's end offset must be saved as the progress
 }
 
 func (b batch) position() persistence.Position {
@@ -70,41 +82,48 @@ func (b batch) String() string {
 	return last
 }
 
-// reader makes one read, outside of the actor's turns.
+// reader holds a copy of the projection state needed for one read of the journal, so that the read
+// can run on another goroutine.
 type reader struct {
-	cfg       Config
-	sys       *actor.System
-	from      cursor
-	journal   string // the id with which the progress was claimed
-	most      int
-	seeking   bool // a new projection looks for its start, see Config.StartAt
+	cfg     Config
+	sys     *actor.System
+	from    cursor
+	journal string // id that the journal had when the progress was claimed
+	most    int
+	// seeking is set while a new projection is looking for its starting offset; see Config.StartAt
+	// and Config.StartAtEnd.
+	seeking   bool
 	witnesses []scan.Witness
-	tail      *tail // nil: the reader doesn't share
+	tail      *tail // shared cache of recent events; nil for a direct read
 }
 
 func (p *projection) reader(ctx *actor.Context, most int) reader {
 	return reader{p.cfg, ctx.System(), p.cursor, p.claimed.source.Journal, most, p.seeking(), p.claimed.witnesses, nil}
 }
 
-// sharingReader returns a reader that takes its events from the journal's tail if it can.
+// sharingReader returns a reader for up to most events. The reader uses the shared cache of recent
+// events if the projection has caught up and is eligible for it.
 func (p *projection) sharingReader(ctx *actor.Context, most int) reader {
 	r := p.reader(ctx, most)
 	if r.from.tail.follows && r.from.checked && !r.from.plain && !r.seeking {
-		r.tail = p.member.tail
+		r.tail = p.subscriber.tail
 	}
 	return r
 }
 
 func (p *projection) seeking() bool { return p.cfg.startsLate() && p.status.Offset.IsZero() }
 
-// maxSeek is how many events one read drops on its way to the start, if the journal doesn't drop them.
+// maxSeek is the maximum number of events that one read discards while looking for a new
+// projection's starting offset. It matters for journals that can't skip those events themselves.
 const maxSeek = 16_384
 
-// errUnclaimed makes a projection claim its progress again, now that its journal has said which one it is.
+// errUnclaimed reports that a read returned a different journal id than the one known at the claim.
+// The projection claims again, so that its progress is checked against the new id.
 var errUnclaimed = errors.New("the journal has identified itself only after the progress was claimed")
 
-// read reads and decodes the events after the cursor. It ends before an event that can't be read or
-// decoded. If that is the first one, read returns the error, and a batch of that event if it is known.
+// read reads and decodes the events after the cursor. It stops before an event that can't be read
+// or decoded. If that is the first event, read returns the error, together with a batch of only
+// that event if the event can be identified.
 func (r reader) read(ctx context.Context) (batch, error) {
 	if r.tail != nil {
 		if e, ok := r.tail.serve(ctx, r); ok {
@@ -154,7 +173,8 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 			}
 		}
 		b.reached = e.Offset
-		// A journal that obeys the scan ends by itself, and then says what it has covered.
+		// Don't break off if the journal obeys the scan's limits. It stops by itself, and only then
+		// reports how far it has read.
 		obeys := s.Yielded == received && received <= s.Events
 		if full := b.stored >= r.most || bytes >= s.Bytes || received-b.stored >= maxSeek; full && !obeys {
 			b.more, b.plain = true, s.Diverted
@@ -203,8 +223,8 @@ func (r reader) peek(ctx context.Context, t *task) error {
 	return err
 }
 
-// decode returns what a stored event means to the handler. A system event means nothing, unless the filter names the
-// event's id, kind or tag.
+// decode returns the values that the handler receives for the stored event e. It returns no values
+// for Troupe's own system events, unless the filter specifies an id, a kind or a tag.
 func (r reader) decode(e persistence.Event) ([]any, error) {
 	f := r.cfg.Filter
 	if f.Tag == outbox.Tag && e.Name == persistence.HandledName { // the projection reads for a courier
@@ -217,7 +237,8 @@ func (r reader) decode(e persistence.Event) ([]any, error) {
 	return r.cfg.Adapters.Decode(r.sys.Scope(), e)
 }
 
-// A batch that has fewEvents is likely to fill up, and reserves memory for up to maxReserve events at once.
+// A batch that has reached fewEvents events is likely to fill up, so [batch.add] then allocates
+// capacity for up to maxReserve events at once.
 const fewEvents, maxReserve = 32, 1024
 
 func (b *batch) add(r reader, e persistence.Envelope) error {
@@ -238,8 +259,10 @@ func (b *batch) add(r reader, e persistence.Envelope) error {
 	return nil
 }
 
-// before returns what was read before an error. If that is nothing, it returns the error, with a batch of
-// the event at fault unless that has no offset.
+// before returns the result of a read that failed with err at the event fault. If b already has
+// events, it returns them without an error, and the next read starts at fault. Otherwise it returns
+// err, with a batch of only fault if that event's offset is known. A cancelled read returns only
+// err.
 func (b batch) before(ctx context.Context, fault persistence.Envelope, err error) (batch, error) {
 	switch {
 	case ctx.Err() != nil:
@@ -253,8 +276,8 @@ func (b batch) before(ctx context.Context, fault persistence.Envelope, err error
 	return batch{stored: 1, first: fault.Time, last: fault, events: []Event{{Envelope: fault}}, reached: fault.Offset}, err
 }
 
-// identify returns the id and the schema of a journal; empty if the journal doesn't tell. Troupe's own
-// journals need no I/O for that; others read their first event.
+// identify returns the id and the PostgreSQL schema of j, or empty strings if j doesn't report
+// them. Troupe's own journals answer without I/O; with other journals the call reads one event.
 func identify(ctx context.Context, j persistence.ReadJournal) (id, schema string) {
 	s := &scan.Scan{}
 	for range j.Events(scan.With(ctx, s), persistence.Filter{}, persistence.Offset{}) {
@@ -266,7 +289,8 @@ func identify(ctx context.Context, j persistence.ReadJournal) (id, schema string
 	return s.Journal, s.Schema
 }
 
-// issued returns an error, which may wrap persistence.ErrOffsetAhead, unless a reader can continue after an offset.
+// issued checks that j can be read from the offset after. The error wraps
+// persistence.ErrOffsetAhead if the journal never issued that offset.
 func issued(ctx context.Context, j persistence.ReadJournal, f persistence.Filter, after persistence.Offset) error {
 	s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: 1, Skip: true}}
 	for _, err := range j.Events(scan.With(ctx, s), f, after) {

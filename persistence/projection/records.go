@@ -9,32 +9,37 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Record is what a [RecordStore] keeps for one projection.
+// Record is the state of one projection in a [RecordStore].
 type Record struct {
-	// Version counts the changes. 0 means that there was none.
+	// Version is incremented by each write of the record. It is 0 for a record that was never
+	// written.
 	Version uint64
-	// Progress is how far the projection has got.
+	// Progress is the projection's offset and whether it is paused.
 	Progress Progress
-	// Fence is the epoch of the newest instance.
+	// Fence is the epoch of the newest instance of the projection. Instances with an older epoch
+	// may not write.
 	Fence actor.Epoch
 	// Source describes the journal, the filter and the parts that Progress belongs to. It is UTF-8, and opaque to the store.
 	Source string
 }
 
-// RecordStore keeps one [Record] for each name, in a database with compare-and-swap. Implementations must be safe for concurrent use.
+// RecordStore keeps one [Record] for each projection name, in a database that supports
+// compare-and-swap. Implementations must be safe for concurrent use.
 type RecordStore interface {
 	// Get returns the record of a name, or the zero Record. It reflects every Swap that has returned without an error.
 	Get(ctx context.Context, name string) (Record, error)
-	// List returns the records whose names begin with a prefix. Only the claims of projections without progress call it.
+	// List returns the records whose names begin with prefix. It is called only when a projection
+	// claims a record that has no offset or no Source yet.
 	List(ctx context.Context, prefix string) (map[string]Record, error)
-	// Swap stores next if the stored version is the one before next.Version, and reports whether it has done so. After an
-	// error, the swap may or may not have happened.
+	// Swap stores next if the stored record has version next.Version-1, and reports whether it did.
+	// After an error, the swap may or may not have happened.
 	Swap(ctx context.Context, name string, next Record) (bool, error)
 }
 
-// NewOffsets returns the [Offsets] in a store. Like [Memory] and [SQLOffsets], and unlike other implementations, they stop a
-// projection whose progress belongs to another journal, filter or number of parts. Call it once for each store: a
-// system recognizes two projections with the same name only if they have the same Offsets.
+// NewOffsets returns an [Offsets] that keeps its records in store. Like [Memory] and [SQLOffsets],
+// and unlike custom implementations, it stops a projection whose progress belongs to another
+// journal, filter or number of parts. Call NewOffsets once for each store: an actor system detects
+// two projections with the same name only if they use the same Offsets value.
 func NewOffsets(store RecordStore) Offsets { return &recordOffsets{store} }
 
 type recordOffsets struct{ store RecordStore }
@@ -43,7 +48,7 @@ type recordOffsets struct{ store RecordStore }
 func (o *recordOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
 	c := callOf(ctx)
 	return o.change(ctx, name, epoch, func(r Record) (record, error) {
-		source, err := c.admit(ctx, o, name, r.record(), func() (map[string]record, error) { return o.family(ctx, c.whole) })
+		source, err := c.checkRecord(ctx, o, name, r.record(), func() (map[string]record, error) { return o.family(ctx, c.whole) })
 		return record{r.Progress, source}, err
 	})
 }
@@ -59,10 +64,12 @@ func (o *recordOffsets) Save(ctx context.Context, name string, epoch actor.Epoch
 	return err
 }
 
-// maxSwaps is how often a change is repeated after concurrent changes.
+// maxSwaps is the maximum number of compare-and-swap attempts for one update of a record.
 const maxSwaps = 32
 
-// change replaces a record with what decide makes of it, and returns the new progress. An empty source keeps the recorded source.
+// change replaces the named record with the result of decide, and returns the new progress. It
+// retries if the record was modified concurrently, and fails if epoch is fenced. If decide returns
+// an empty source, the stored Source is kept.
 func (o *recordOffsets) change(ctx context.Context, name string, epoch actor.Epoch, decide func(Record) (record, error)) (Progress, error) {
 	for range maxSwaps {
 		old, err := o.store.Get(ctx, name)

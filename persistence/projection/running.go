@@ -15,51 +15,55 @@ import (
 type Instance struct {
 	// Name is the name of the projection, see [Config.Name].
 	Name string
-	// Ref leads to its actor.
+	// Ref is the ref of the projection's actor.
 	Ref actor.Ref[Command]
-	// Status is its latest status. The actor may be a little further; ask it with
-	// [GetStatus] if that matters.
+	// Status is the status that the projection last published. It may be slightly out of date; send
+	// [GetStatus] for the current one.
 	Status Status
 }
 
-// instances are the projections of a system that use a name in a store of progress.
+// instances tracks the names that an actor system's projections have reserved in their progress
+// stores, in order to detect two projections with the same name.
 type instances struct {
-	mu      sync.Mutex
-	holders []*holder
+	mu           sync.Mutex
+	reservations []*reservation
 }
 
-// holder is an instance that uses a name in a store of progress.
-type holder struct {
+// reservation records that a projection instance on this node uses a name in a progress store.
+type reservation struct {
 	key   nameKey
 	path  string
 	ended *actor.Latch // opens when the actor has stopped and its handler has returned
 }
 
-// nameKey is what only one instance may use at a time. Instances with different epochs are left to fencing.
+// nameKey identifies a progress record that only one instance on a node may use at a time. It
+// includes the epoch, because fencing already separates instances with different epochs.
 type nameKey struct {
-	store any // a comparable value that stands for the store
+	store any // comparable value that identifies the progress store
 	name  string
 	epoch actor.Epoch
 }
 
-// inUseError says that another instance on this node has the name.
-type inUseError struct{ by *holder }
+// inUseError reports that another instance on this node uses the same projection name in the same
+// progress store.
+type inUseError struct{ by *reservation }
 
 func (e inUseError) Error() string {
 	return fmt.Sprintf("its name is in use by %s, which stores its progress in the same place; give each projection a name of its own, "+
 		"or wait until the handler of that instance has returned if it has stopped", e.by.path)
 }
 
-// hold reserves a name until h has ended.
-func (i *instances) hold(h *holder) error {
+// hold reserves h.key until h.ended opens. It returns an [inUseError] if another running instance
+// has reserved the same key.
+func (i *instances) hold(h *reservation) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.holders = slices.DeleteFunc(i.holders, func(o *holder) bool { return o.ended.IsOpen() })
-	switch at := slices.IndexFunc(i.holders, func(o *holder) bool { return o.key == h.key }); {
+	i.reservations = slices.DeleteFunc(i.reservations, func(o *reservation) bool { return o.ended.IsOpen() })
+	switch at := slices.IndexFunc(i.reservations, func(o *reservation) bool { return o.key == h.key }); {
 	case at < 0:
-		i.holders = append(i.holders, h)
-	case i.holders[at].ended != h.ended:
-		return inUseError{i.holders[at]}
+		i.reservations = append(i.reservations, h)
+	case i.reservations[at].ended != h.ended:
+		return inUseError{i.reservations[at]}
 	}
 	return nil
 }
@@ -69,13 +73,14 @@ type entry struct {
 	lag lag
 }
 
-// lag is what it takes to tell how far a projection is behind, at any time and outside its turns.
+// lag holds the data from which any goroutine can compute Status.Behind without asking the
+// projection's actor.
 type lag struct {
-	since time.Time // of the oldest event that isn't handled; zero: there is none
-	task  *task     // nil: none is running
+	since time.Time // timestamp of the oldest unhandled event; zero if none
+	task  *task     // the projection's running task, or nil
 }
 
-// in returns s with the lag at a time.
+// in returns s with Behind computed for the time now.
 func (l lag) in(s Status, now time.Time) Status {
 	since := l.since
 	if l.task != nil {
@@ -98,8 +103,8 @@ func instancesOn(sys *actor.System) *instances {
 	return i
 }
 
-// Running returns the projections that run on a system, sorted by name. It doesn't ask them,
-// so it doesn't block.
+// Running returns the projections that run on sys, sorted by name. It reads their last published
+// statuses instead of asking the actors, so it doesn't block.
 func Running(sys *actor.System) []Instance {
 	now := sys.Clock().Now()
 	entries := started.All[entry](sys)
@@ -111,9 +116,9 @@ func Running(sys *actor.System) []Instance {
 	return all
 }
 
-// Stopped returns an error that names the projections of a system which wait for an operator,
-// see [Status.Stopped]; nil if none has. It doesn't block. A program can make it one of the health
-// checks of its node.
+// Stopped returns an error that names the projections of sys that are waiting for an operator (see
+// [Status.Stopped]), or nil if there are none. It doesn't block, so a program can use it as a
+// health check.
 func Stopped(sys *actor.System) error {
 	var errs []error
 	for _, one := range Running(sys) {
@@ -124,5 +129,6 @@ func Stopped(sys *actor.System) error {
 	return errors.Join(errs...)
 }
 
-// registryKey sorts by name, and keeps apart the instances that have the same name.
+// registryKey returns an instance's key in the registry of running projections. Keys sort by name,
+// and include the PID to distinguish instances with the same name.
 func registryKey(name string, self actor.PID) string { return name + "\x00" + self.String() }

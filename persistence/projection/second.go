@@ -7,30 +7,38 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// twoJournals is the Config.Journal that package troupe passes for entities with a journal of their own. The projection
-// reads the entities' journal, and keeps its progress where the projections of the node's store keep theirs.
+// twoJournals is implemented by the Config.Journal that package troupe passes when an entity type
+// uses a journal other than the node's default store. The projection reads the entities' journal,
+// but stores its progress in the same place as the projections of the default store.
 //
-// Up to release 0.4, such a projection read the node's store, so its stored progress may belong to that store.
+// Up to release 0.4, such a projection read the default store, so its stored offset may refer to
+// that store.
 type twoJournals interface {
 	EntityAndNodeJournal() (entities, node persistence.ReadJournal)
 }
 
-// nodeJournal identifies the node's store. It is zero without twoJournals.
+// nodeJournal identifies the journal of the node's default store. It is set only if the projection
+// reads a different journal; see [twoJournals].
 type nodeJournal struct{ id, schema string }
 
-// has reports whether progress belongs to the node's store.
+// has reports whether progress with the source s was recorded while reading the node's default
+// store.
 func (n nodeJournal) has(s source) bool { return n.id != "" && s.Journal == n.id }
 
-// nodeProgress is the error of a claim that has found progress of the node's store.
+// nodeProgress is the error of a claim that finds progress recorded for the node's default store,
+// although the projection reads a separate journal.
 type nodeProgress struct{ record }
 
 func (nodeProgress) Error() string { return "the progress belongs to the node's store" }
 
-// errSameJournal makes a projection read the node's store, which the entities' journal only wraps.
+// errSameJournal reports that the entities' journal is only a wrapper around the node's default
+// store. The projection then reads that store directly.
 var errSameJournal = errors.New("the journal of the entities is the node's store")
 
-// claimBeside claims the progress of a projection with twoJournals. Progress of the node's store is replaced
-// by that of a new projection, if that store never had an event of the entities: then no event was handled.
+// claimBeside claims the progress of a projection whose entities use a journal other than node, the
+// node's default store. If the stored progress refers to node, and node never had an event of these
+// entities, then nothing was handled yet and the progress is reset. If node has such events, the
+// claim is refused.
 func (c *call) claimBeside(ctx context.Context, cfg Config, node persistence.ReadJournal) (Progress, error) {
 	c.node.id, c.node.schema = identify(ctx, node)
 	if c.node.has(c.source) {
@@ -61,7 +69,8 @@ func (c *call) claimBeside(ctx context.Context, cfg Config, node persistence.Rea
 		"which is ProjectionConfig.Projection", id)
 }
 
-// startOver replaces progress with that of a new projection. It fails if another instance has changed the progress.
+// startOver resets the stored offset to that of a new projection, and keeps the paused flag. It
+// fails if the stored progress is no longer from.
 func (c *call) startOver(ctx context.Context, cfg Config, from Progress) (Progress, error) {
 	c.accept = true
 	defer func() { c.accept = false }()
@@ -72,7 +81,8 @@ func (c *call) startOver(ctx context.Context, cfg Config, from Progress) (Progre
 	return to, cfg.Target.Save(ctx, cfg.Name, cfg.Epoch, from, to)
 }
 
-// anyID returns a persistence id of a kind that has had an event, or "".
+// anyID returns any persistence id of the given kind that has stored an event in j, or "" if there
+// is none.
 func anyID(ctx context.Context, j persistence.ReadJournal, kind string) (string, error) {
 	r, ok := j.(persistence.IDReader)
 	if !ok {
@@ -93,7 +103,7 @@ func sameStart(ctx context.Context, a, b persistence.ReadJournal, id string) (bo
 	return inA.Offset == inB.Offset, errors.Join(errA, errB)
 }
 
-// firstEvent returns the zero Envelope if the filter selects no event.
+// firstEvent returns the first event in j that f selects, or the zero Envelope if there is none.
 func firstEvent(ctx context.Context, j persistence.ReadJournal, f persistence.Filter) (persistence.Envelope, error) {
 	for e, err := range j.Events(ctx, f, persistence.Offset{}) {
 		return e, err

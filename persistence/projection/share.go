@@ -11,22 +11,24 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Share says which part of a projection a worker handles, so that many workers can share it:
-// those of a sharding.StartDaemon, for instance. The number of workers may change; each part
-// keeps its progress and goes on with the worker that gets it.
+// Share specifies which parts of a projection one worker handles, when the projection is divided
+// among several workers, such as those of sharding.StartDaemon. The number of workers may change:
+// each part has its own progress, from which its new worker continues.
 type Share struct {
-	// Parts is the number of parts, 1 to persistence.SliceCount. It limits how many workers have
-	// something to do. It must never change: the parts stop if their progress was stored for another number.
+	// Parts is the number of parts into which the projection is divided, 1 to
+	// persistence.SliceCount. Workers beyond this number stay idle. It must never change: the parts
+	// stop if their progress was stored for another number.
 	Parts int
-	// Index is the number of the worker, from 0 to Count-1.
+	// Index is the number of this worker, from 0 to Count-1, and Count is the total number of
+	// workers.
 	Index, Count int
 }
 
-// Of returns the index of the worker that handles the events of a persistence id. It can be asked
-// to [WaitFor] them.
+// Of returns the index of the worker that handles the events of the persistence id. Send [WaitFor]
+// requests for those events to that worker.
 func (s Share) Of(id string) int { return s.worker(s.part(id)) }
 
-// part returns the part with the slice of id, see persistence.Filter.Part.
+// part returns the index of the part that contains the persistence id; see persistence.Filter.Part.
 func (s Share) part(id string) int {
 	return ((persistence.SliceOf(id)+1)*s.Parts - 1) / persistence.SliceCount
 }
@@ -50,19 +52,20 @@ func (s Share) check(cfg Config) error {
 	return fmt.Errorf("%w: projection %q: %s", persistence.ErrInvalid, cfg.Name, what)
 }
 
-// NewShare returns an actor that runs a share of a projection. Each part is a projection of its own
-// with the name "Name-part"; [Running] has those of a node. The actor itself answers only [WaitFor],
-// for the events that it handles, and [CatchUp], with the status of its last part.
+// NewShare returns an actor that runs the parts of a projection that s assigns to one worker. Each
+// part is a separate projection, named cfg.Name followed by "-" and the part's number; [Running]
+// lists the parts on a node. The actor itself accepts only [WaitFor], for the events of its parts,
+// and [CatchUp], which it answers with the status of the last part to catch up.
 //
-// The parts need no epoch. If one runs twice for a moment, only one instance can store its
-// progress: with [InTransaction] every event still has its effect once.
+// The parts need no epoch. If a part briefly runs twice, only one instance can store the progress
+// of each batch, so with [InTransaction] every event still takes effect once.
 func NewShare(cfg Config, s Share) actor.Receiver[Command] { return &sharing{cfg: cfg, share: s} }
 
 type sharing struct {
 	cfg   Config
 	share Share
 	parts map[int]actor.Ref[Command]
-	// catching are the senders of CatchUp that have no answer yet.
+	// catching holds the CatchUp requests that haven't been answered yet.
 	catching []*search
 }
 
@@ -88,16 +91,17 @@ func (s *sharing) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop answers those who wait.
+// PostStop fails the pending CatchUp requests.
 func (s *sharing) PostStop(ctx *actor.Context) {
 	for _, c := range s.catching {
 		c.refuse(ctx, errEnded)
 	}
 }
 
-// Receive passes a [WaitFor] or a [CatchUp] on.
+// Receive forwards a [WaitFor] to the part that handles its event, and a [CatchUp] to all of this
+// worker's parts.
 func (s *sharing) Receive(ctx *actor.Context, command Command) {
-	access.Turn(ctx).Release() // waiting changes nothing
+	access.Turn(ctx).Release() // a wait has no effect, so it is always safe to retry
 	switch m := command.(type) {
 	case WaitFor:
 		s.wait(ctx, m)

@@ -14,24 +14,26 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// source is what progress belongs to. It is stored as JSON, so the names of the fields must not change.
+// source identifies the journal, the filter and the number of parts for which a projection's
+// progress is valid. It is stored with the progress as JSON, so the field names must not change.
 type source struct {
-	Journal string `json:"journal,omitempty"` // its id; empty: it has none
+	Journal string `json:"journal,omitempty"` // id of the journal; empty if it reports none
 	selection
-	Parts int `json:"parts,omitempty"` // Share.Parts, or 0
+	Parts int `json:"parts,omitempty"` // total number of parts; 0 if not shared
 }
 
-// selection is a filter in a normal form.
+// selection is the normalised form of a persistence.Filter, which is stored and compared to detect
+// a changed filter.
 type selection struct {
 	ID     string `json:"id,omitempty"`
 	Kind   string `json:"kind,omitempty"`
 	Tag    string `json:"tag,omitempty"`
-	Slices [2]int `json:"slices"` // the first and the last
+	Slices [2]int `json:"slices"` // first and last slice that the filter selects
 }
 
 func newSource(journal string, f persistence.Filter, parts int) source {
 	first, last := f.Slices()
-	valid := func(s string) string { return string([]rune(s)) } // as JSON stores it
+	valid := func(s string) string { return string([]rune(s)) } // replace invalid UTF-8, as JSON does
 	return source{journal, selection{valid(f.ID), valid(f.Kind), valid(f.Tag), [2]int{first, last}}, parts}
 }
 
@@ -40,29 +42,36 @@ func encode[T source | selection | witnessedSource](v T) string {
 	return string(text)
 }
 
-// sameJournal reports whether two sources may have the same journal.
+// sameJournal reports whether s and o may refer to the same journal: their ids are equal, or one is
+// unknown.
 func (s source) sameJournal(o source) bool {
 	return s.Journal == o.Journal || s.Journal == "" || o.Journal == ""
 }
 
-// sameWhole reports whether two sources may select the same events, apart from their slices.
+// sameWhole reports whether s and o may be parts of the same projection: their journals and filters
+// match, ignoring the slices.
 func (s source) sameWhole(o source) bool {
 	o.Slices = s.Slices
 	return s.sameJournal(o) && s.selection == o.selection
 }
 
-// record is what a store has for a name. It is zero for a name that the store doesn't know.
+// record is the stored progress of one projection, together with its encoded [source]. It is zero
+// for a projection that the store doesn't know.
 type record struct {
 	progress Progress
-	source   string // empty: not recorded, as by earlier releases
+	// source is the JSON description of the journal, filter and number of parts. It is empty if
+	// none was recorded, as in earlier releases.
+	source string
 }
 
-// bound returns the source, if one is recorded.
+// bound decodes the journal, filter and number of parts that are stored in r. ok is false if none
+// are recorded.
 func (r record) bound() (s source, ok bool) {
 	return s, json.Unmarshal([]byte(r.source), &s) == nil
 }
 
-// refusal is the error of a claim whose progress doesn't fit the projection.
+// refusal is the error of a claim that finds stored progress which doesn't match the projection's
+// journal, filter or number of parts.
 type refusal struct {
 	halt     halt
 	progress Progress
@@ -74,7 +83,8 @@ func (r record) refuse(kind haltKind, format string, args ...any) error {
 	return &refusal{halt{kind: kind, text: "stopped: " + fmt.Sprintf(format, args...)}, r.progress}
 }
 
-// recorded returns the source that a change of the progress must record; empty to keep the recorded one.
+// recorded returns the encoded [source] and witnesses that Save must store with the progress, or ""
+// if the stored value should stay unchanged.
 func (c *call) recorded() string {
 	if !c.accept && len(c.witnesses) == 0 {
 		return ""
@@ -82,10 +92,12 @@ func (c *call) recorded() string {
 	return encode(witnessedSource{c.source, c.witnesses})
 }
 
-// admit decides whether the calling projection may continue from the record of its name in a store. It returns
-// the source to record, or an empty string to keep the recorded one. family returns at least the records
-// whose names begin with c.whole.
-func (c *call) admit(ctx context.Context, store any, name string, r record, family func() (map[string]record, error)) (string, error) {
+// checkRecord reserves the projection's name in store, and checks that the stored record r matches
+// the projection's journal, filter and number of parts. It returns the encoded source to store, or
+// "" to keep the stored one. family must return at least the records whose names begin with
+// c.whole; they reveal a changed number of parts.
+func (c *call) checkRecord(ctx context.Context, store any, name string, r record, family func() (map[string]record, error)) (string, error) {
+	// The application is calling Claim directly, so there is no projection to compare with.
 	if c.hold == nil {
 		return "", nil
 	}
@@ -133,8 +145,9 @@ func (c *call) admit(ctx context.Context, store any, name string, r record, fami
 const partsText = "its progress was stored for %d parts, but it has %d, so events would be skipped or handled twice. " +
 	"Restore the number of parts, or rebuild the target under a new name"
 
-// otherParts returns the number of parts for which progress is stored under c.whole, if the caller has
-// another number; otherwise 0.
+// otherParts detects a change in a projection's number of parts. If the records in all show that
+// the projection c.whole has stored progress with a different number of parts than it has now,
+// otherParts returns that stored number. Otherwise it returns 0.
 func (c *call) otherParts(name string, all map[string]record) int {
 	own := c.source
 	_, exists := all[name]
@@ -155,7 +168,8 @@ func (c *call) otherParts(name string, all map[string]record) int {
 		}
 		count, highest, unrecorded = count+1, max(highest, part), unrecorded || begun && s.Parts == 0
 	}
-	// Earlier releases recorded no number, but each part has stored a row when it started.
+	// Earlier releases didn't record the number of parts. Each part stored a row when it started,
+	// so count the rows instead.
 	if own.Parts > 0 && unrecorded && (count != own.Parts || highest >= own.Parts) {
 		return count
 	}

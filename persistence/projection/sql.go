@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Epochs are stored as text that sorts in their order. progressTable.sql adapts the statements.
+// SQL statements for the progress table. [progressTable.sql] substitutes the table's real name. The
+// fence column holds an epoch, as text that sorts in epoch order.
 const (
 	createTable = `CREATE TABLE troupe_projection (
 	name   VARCHAR(255) PRIMARY KEY,
@@ -34,15 +35,14 @@ const (
 	updateSource = "UPDATE troupe_projection SET source = $1 WHERE name = $2 AND fence <= $3"
 )
 
-// InTransaction returns a target in a PostgreSQL or SQLite database. handle writes in a
-// transaction that also stores the projection's progress, so each event takes effect
-// exactly once. [SQLOffsets] says where the progress is. handle must neither commit nor roll
-// back.
+// InTransaction returns a target in a PostgreSQL or SQLite database. handle writes in a transaction
+// that also stores the projection's progress, so each event takes effect exactly once. handle must
+// neither commit nor roll back. See [SQLOffsets] for the table that holds the progress.
 func InTransaction(db *sql.DB, handle func(ctx context.Context, tx *sql.Tx, events []Event) error) Target {
 	return (&SQLOffsets{DB: db}).InTransaction(handle)
 }
 
-// InTransaction is the function [InTransaction] with the settings of o.
+// InTransaction is like the function [InTransaction], but uses the database and schema of o.
 func (o *SQLOffsets) InTransaction(handle func(ctx context.Context, tx *sql.Tx, events []Event) error) Target {
 	return inTransaction{o, handle}
 }
@@ -55,9 +55,9 @@ type inTransaction struct {
 func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	table, err := t.tableOf(ctx, name)
 	if err != nil {
-		return ofStore(err)
+		return asStoreError(err)
 	}
-	interrupted, committing := true, false // a failure before the handler is never that of an event
+	interrupted, committing := true, false // a failure before the handler runs is never an event's fault
 	err = t.writer.Transact(ctx, t.DB, sqltable.Options{KeepIsolation: true}, func(tx *sql.Tx) error {
 		// The progress is saved first, because this locks the row: an older instance that is
 		// still running has either committed, or finds itself shut out.
@@ -69,29 +69,32 @@ func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch
 		return err
 	})
 	if interrupted || committing && sqltable.CommitInterrupted(err) {
-		return ofStore(err)
+		return asStoreError(err)
 	}
 	return err
 }
 
-// SQLOffsets stores the progress of projections in a PostgreSQL or SQLite database. If a
-// PostgreSQL database also has the projection's journal, new progress is in the journal's schema, in the table
-// projection, which the journal's migrations make. Elsewhere it is in the table
-// troupe_projection, which is created if it is missing. Progress that exists stays in its table. A
-// SQLOffsets must not be copied.
+// SQLOffsets stores the progress of projections in a PostgreSQL or SQLite database. If the
+// projection's journal is in the same PostgreSQL database, a new projection uses the table
+// "projection" in the journal's schema, which the journal's migrations create. Otherwise it uses
+// the table "troupe_projection", which is created if it is missing. Existing progress is never
+// moved to another table. A SQLOffsets must not be copied.
 type SQLOffsets struct {
 	// DB is the database. It must stay open as long as projections use it.
 	DB *sql.DB
-	// Schema is the schema in PostgreSQL whose table projection has the progress, see
+	// Schema is the PostgreSQL schema whose table "projection" holds the progress; see
 	// postgres.Config.Schema. Default: that of the projection's journal.
 	Schema string
 
-	table   sqltable.Table
-	writer  sqltable.Writer
-	located atomic.Pointer[sync.Map] // a pointer keeps the struct comparable
+	table  sqltable.Table
+	writer sqltable.Writer
+	// located maps each claimed projection name to its progressTable. It is a pointer so that
+	// SQLOffsets stays comparable.
+	located atomic.Pointer[sync.Map]
 }
 
-// tables returns the progressTable of each name that was claimed.
+// tables returns the map from claimed projection names to their progressTable, and creates it on
+// first use.
 func (o *SQLOffsets) tables() *sync.Map {
 	if o.located.Load() == nil {
 		o.located.CompareAndSwap(nil, new(sync.Map))
@@ -117,7 +120,7 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 		db    *sql.DB
 		table string
 	}
-	source, err := c.admit(ctx, store{o.DB, table.name}, name, r.record, func() (map[string]record, error) {
+	source, err := c.checkRecord(ctx, store{o.DB, table.name}, name, r.record, func() (map[string]record, error) {
 		all := map[string]record{}
 		return all, table.each(ctx, o.DB, ofFamily, c.whole, func(name string, r row) { all[name] = r.record })
 	})
@@ -128,6 +131,8 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 		if _, err = tx.ExecContext(ctx, table.sql(claimRow), name, fence); err != nil {
 			return err
 		}
+		// Read the row again: another instance may have saved progress or claimed it since the
+		// first read.
 		if r, err = table.row(ctx, tx, name); err != nil {
 			return err
 		}
@@ -151,7 +156,8 @@ func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, f
 		return err
 	}
 	query, args := table.update(ctx, name, epoch, from, to)
-	if rows, err := o.writer.Exec(ctx, o.DB, query, args...); err != nil || rows == 1 { // one round trip; a refusal is explained below
+	// Normally one round trip is enough. If no row matched, the transaction below finds out why.
+	if rows, err := o.writer.Exec(ctx, o.DB, query, args...); err != nil || rows == 1 {
 		return err
 	}
 	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error { return table.save(ctx, tx, name, epoch, from, to) })
@@ -161,7 +167,7 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// row is a row of the table; zero if there is none.
+// row is one projection's row in the progress table. It is zero if the row doesn't exist.
 type row struct {
 	record
 	fence  string
@@ -173,7 +179,7 @@ func (t progressTable) row(ctx context.Context, db querier, name string) (found 
 	return found, err
 }
 
-// each calls f for the rows that meet a condition with one parameter.
+// each calls f for every row that matches the SQL condition, in which $1 is bound to arg.
 func (t progressTable) each(ctx context.Context, db querier, condition, arg string, f func(name string, r row)) (err error) {
 	rows, err := db.QueryContext(ctx, t.sql(selectRows+condition), arg)
 	if err != nil {
@@ -193,7 +199,8 @@ func (t progressTable) each(ctx context.Context, db querier, condition, arg stri
 	return rows.Err()
 }
 
-// bind records the source of the progress, unless source is empty or the table has no place for it.
+// bind writes source to the named projection's row. It does nothing if source is empty or the table
+// has no source column.
 func (t progressTable) bind(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch, source string) (err error) {
 	if source != "" && t.hasSource {
 		_, err = tx.ExecContext(ctx, t.sql(updateSource), source, name, sortable(epoch))
@@ -201,7 +208,8 @@ func (t progressTable) bind(ctx context.Context, tx *sql.Tx, name string, epoch 
 	return err
 }
 
-// update returns the statement that changes the progress, and its source if the call has one to record.
+// update returns the SQL statement that replaces the progress from with to, unless epoch is fenced.
+// The statement also sets the source column if the [call] in ctx has a new value for it.
 func (t progressTable) update(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) (query string, args []any) {
 	args = []any{int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
 		int64(from.Offset.Commit), int64(from.Offset.Index), from.Paused}

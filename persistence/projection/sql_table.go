@@ -12,12 +12,14 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// ownTable is the table of a database without a journal.
+// ownTable is the name of the progress table that SQLOffsets creates in a database that doesn't
+// contain the journal.
 const ownTable = "troupe_projection"
 
 type progressTable struct {
-	name      string
-	hasSource bool // tables of earlier releases lack the column
+	name string
+	// hasSource is set if the table has the source column, which tables of earlier releases lack.
+	hasSource bool
 }
 
 func (t progressTable) sql(statement string) string {
@@ -28,7 +30,8 @@ func (t progressTable) sql(statement string) string {
 	return strings.Replace(strings.Replace(statement, "{source}", source, 1), ownTable, t.name, 1)
 }
 
-// tableOf returns the table in which a name was claimed.
+// tableOf returns the progress table in which the named projection was claimed, or the default
+// table if it hasn't been claimed.
 func (o *SQLOffsets) tableOf(ctx context.Context, name string) (progressTable, error) {
 	if t := callOf(ctx).table; t.name != "" {
 		return t, nil
@@ -40,10 +43,11 @@ func (o *SQLOffsets) tableOf(ctx context.Context, name string) (progressTable, e
 	return progressTable{name: found}, err
 }
 
-// locate returns the table for the progress of a name.
+// locate finds the progress table for a claim of the named projection. If the table lacks the
+// source column and the column can't be added, locate records the reason in call.unbound.
 func (o *SQLOffsets) locate(ctx context.Context, name string) (t progressTable, err error) {
 	c := callOf(ctx)
-	if c.hold == nil { // no projection calls
+	if c.hold == nil { // called by the application, not by a projection
 		return o.tableOf(ctx, name)
 	}
 	postgres, err := o.writer.Postgres(ctx, o.DB)
@@ -66,13 +70,14 @@ func (o *SQLOffsets) locate(ctx context.Context, name string) (t progressTable, 
 	if t.name == ownTable {
 		cause = o.addSource(ctx, postgres)
 	}
-	if t, err = o.describe(ctx, t.name, postgres); err == nil && !t.hasSource { // another node may have been faster
+	// Check again: another node may have added the column.
+	if t, err = o.describe(ctx, t.name, postgres); err == nil && !t.hasSource {
 		c.unbound = fmt.Errorf("the table %s lacks the column \"source TEXT\": %w", t.name, cause)
 	}
 	return t, err
 }
 
-// describe finds out which columns a table has.
+// describe returns the progressTable for table, after querying whether it has the source column.
 func (o *SQLOffsets) describe(ctx context.Context, table string, postgres bool) (progressTable, error) {
 	query := "SELECT count(*) > 0 FROM pragma_table_info($1) WHERE name = 'source'"
 	if postgres {
@@ -83,10 +88,11 @@ func (o *SQLOffsets) describe(ctx context.Context, table string, postgres bool) 
 	return t, err
 }
 
-// addSource expands a table of an earlier release, whose statements name their columns and so keep working.
+// addSource adds the source column to a progress table that an earlier release created. Nodes of
+// that release keep working, because their statements list their columns explicitly.
 func (o *SQLOffsets) addSource(ctx context.Context, postgres bool) error {
 	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) (err error) {
-		if postgres { // other projections wait behind this statement
+		if postgres { // limit the wait, because other projections queue behind ALTER TABLE
 			_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '1s'")
 		}
 		if err == nil {
@@ -105,9 +111,9 @@ func (o *SQLOffsets) usable(ctx context.Context, schema, table, privilege string
 	return name, err
 }
 
-// home returns the table for progress in the schema of a journal; empty if the journal is in
-// another database.
-func (o *SQLOffsets) home(ctx context.Context, id, schema string) (string, error) {
+// journalTable returns the name of the progress table in the schema of the journal with the given
+// id. It returns "" if that journal is in another database or the user lacks access.
+func (o *SQLOffsets) journalTable(ctx context.Context, id, schema string) (string, error) {
 	journal, err := o.usable(ctx, schema, "journal", "SELECT")
 	if err != nil || journal == "" {
 		return "", err
@@ -120,15 +126,16 @@ func (o *SQLOffsets) home(ctx context.Context, id, schema string) (string, error
 	return o.usable(ctx, schema, "projection", "INSERT")
 }
 
-// choose returns the table in PostgreSQL that has the caller's progress, or else its home. Earlier releases
-// didn't know the journal's schema. They used ownTable if it existed, and else the default schema; a row
-// stays there, where their processes find it.
+// choose returns the PostgreSQL table that already holds the named projection's progress, or else
+// the progress table in the journal's schema. Several tables are searched because earlier releases
+// used ownTable if it existed, and otherwise the default schema. Rows are never moved, so that
+// nodes of those releases still find them.
 func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, error) {
-	home, err := o.home(ctx, c.source.Journal, c.schema)
-	named := "" // the home that the progress got while the config named the journal of the entities
+	journalTable, err := o.journalTable(ctx, c.source.Journal, c.schema)
+	named := "" // table used if Config.Journal once named the entities' journal directly
 	if err == nil && c.node.id != "" {
-		named = home
-		home, err = o.home(ctx, c.node.id, c.node.schema)
+		named = journalTable
+		journalTable, err = o.journalTable(ctx, c.node.id, c.node.schema)
 	}
 	if err != nil {
 		return "", err
@@ -141,12 +148,12 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 	if err := o.DB.QueryRowContext(ctx, "SELECT CASE WHEN to_regclass($1) IS NULL THEN '' ELSE $1 END", ownTable).Scan(&own); err != nil {
 		return "", err
 	}
-	candidates := []string{home, own, standard}
-	if home == standard {
+	candidates := []string{journalTable, own, standard}
+	if journalTable == standard {
 		candidates = candidates[1:]
 	}
 	candidates = append(candidates, named)
-	first := "" // with a row that may be the caller's
+	first := "" // first table with a row that may belong to this projection
 	for _, candidate := range slices.DeleteFunc(candidates, func(name string) bool { return name == "" }) {
 		t, err := o.describe(ctx, candidate, true)
 		if err != nil {
@@ -163,7 +170,7 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 			continue
 		}
 		foreign := false
-		if candidate == standard && home != standard && home != "" {
+		if candidate == standard && journalTable != standard && journalTable != "" {
 			if foreign, err = c.foreign(ctx, r.record); err != nil {
 				return "", err
 			}
@@ -173,12 +180,13 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 		}
 	}
 	if first == "" {
-		return home, nil
+		return journalTable, nil
 	}
 	return first, nil
 }
 
-// foreign reports whether a record in the schema of another journal belongs to that journal.
+// foreign reports whether r, which was found in another journal's schema, belongs to a projection
+// of that other journal rather than to the calling projection.
 func (c *call) foreign(ctx context.Context, r record) (bool, error) {
 	if s, bound := r.bound(); bound {
 		return !s.sameJournal(c.source) && !c.node.has(s), nil

@@ -12,50 +12,66 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// tail has the newest events of a journal, for the projections of a system that have caught up with that journal.
+// tail caches the newest events of a journal, so that the projections of an actor system that have
+// caught up can share one read.
 //
-// The first member that needs news reads one page for all, before it calls its handler. The other members take their
-// events from memory. The tail waits for no member, and is only a cache: whenever it can't give a member exactly
-// what a read of the member's own would, or anything fails, the member reads the journal itself.
+// The first subscriber that needs new events reads one page for all subscribers, before it calls
+// its handler. The others take their events from memory. The tail never waits for a subscriber. If
+// it can't return exactly the result of a direct read, or anything fails, the subscriber reads the
+// journal itself.
 type tail struct {
 	journal     persistence.ReadJournal
-	unsubscribe func() // nil: the journal doesn't notify
+	unsubscribe func() // cancels the journal's notifications; nil if it sends none
 
-	mu      sync.Mutex
-	members []*member          // never changed in place; replaced under the mutex of tails too
-	cover   persistence.Filter // of all pages
-	pages   []page             // without gaps, oldest first
-	// generation grows when the pages are dropped. Within a generation each page was read from the end of the
-	// previous one, so the journal has confirmed that all belong to one history.
+	mu sync.Mutex
+	// Subscribers lists the projections that use this cache. The slice is never modified in place.
+	// Replacing it requires both tails.mu and tail.mu.
+	subscribers []*subscriber
+	// cover is the filter with which pages are read. It selects every event that any subscriber
+	// selects.
+	cover persistence.Filter
+	pages []page // cached results of consecutive reads, oldest first
+	// generation is incremented whenever all cached pages are dropped. Within a generation, each
+	// page was read from the end offset of the previous one, so the journal has confirmed that no
+	// restore has invalidated the earlier pages.
 	generation uint64
-	// version grows when the journal may have new events.
+	// version is incremented whenever the journal may have new events. A page that was read at an
+	// older version may not reach the journal's end.
 	version     uint64
 	polledAt    time.Time
-	reading     *flight // nil: no page is being read
+	reading     *pageRead // page read in progress, or nil
 	pausedUntil time.Time
 }
 
-// tailPosition is how a cursor relates to the tail.
+// tailPosition records whether a projection may use the shared cache of recent events, and which
+// generation of that cache it last read.
 type tailPosition struct {
-	follows    bool   // the projection has caught up, and its journal passes filters on unchanged
-	generation uint64 // of the pages from which the offset stems; 0: from a read of the projection's own
+	// follows is set if the projection may use the shared cache: it has caught up, and no wrapper
+	// around its journal alters filters.
+	follows bool
+	// generation is the tail.generation of the cached pages that the projection last read, or 0 if
+	// it last read the journal directly.
+	generation uint64
 }
 
-// page is the result of one read of a tail.
+// page is the cached result of one journal read that several projections share.
 type page struct {
 	scan.Result
-	after     persistence.Offset
-	events    []persistence.Envelope
-	bytes     int
-	version   uint64    // when the read began
-	at        time.Time // when the read began
-	heldSince time.Time // when the tail first saw Held
+	after   persistence.Offset
+	events  []persistence.Envelope
+	bytes   int
+	version uint64    // value of tail.version when the page's read began
+	at      time.Time // time at which the page's read began
+	// heldSince is when the tail first noticed the event that an open transaction is holding back
+	// (Result.Held).
+	heldSince time.Time
 }
 
 func (p *page) end() persistence.Offset { return persistence.Offset(p.Reached) }
 
-// flight is the read of a page.
-type flight struct {
+// pageRead is a shared journal read in progress. One projection performs it, and others wait for
+// done.
+type pageRead struct {
 	request    scan.Request
 	cover      persistence.Filter
 	generation uint64
@@ -65,46 +81,51 @@ type flight struct {
 }
 
 const (
-	// Limits of one page.
+	// pageEvents and pageBytes limit the number of events and the payload bytes of one cached page.
 	pageEvents, pageBytes = 500, 1 << 20
-	// Limits of all pages of a tail. A member that is further behind reads alone.
+	// These constants limit the pages, events, payload bytes and age of a tail's whole cache. A
+	// projection that is further behind reads the journal itself.
 	tailPages, tailEvents, tailBytes, tailAge = 256, 4096, 8 << 20, 5 * time.Second
-	// maxFlight is how long after its beginning members wait for the read of a page.
-	maxFlight = time.Second
-	// readCost is about how many events cost the database as much as one more read.
+	// maxPageWait is how long projections wait for another projection's shared read, measured from
+	// the start of that read.
+	maxPageWait = time.Second
+	// readCost estimates the fixed cost of one database query, as the number of events that cost as
+	// much to fetch.
 	readCost = 100
-	// tailPause is how long the members read alone after sharing has failed, or has cost more than it saved.
+	// tailPause is how long shared reads are suspended after one has failed, or has cost more than
+	// it saved.
 	tailPause = 2 * time.Second
 )
 
 func (t *tail) notified() bool { return t.unsubscribe != nil }
 
-// notify is called by the journal.
+// notify wakes all subscribed projections. The journal calls it when events have been committed.
 func (t *tail) notify() {
 	for _, m := range t.expire() {
 		m.wake()
 	}
 }
 
-// expire notes that the journal may have new events, and returns the members.
-func (t *tail) expire() []*member {
+// expire records that the journal may have events newer than the cached ones, and returns the
+// subscribers.
+func (t *tail) expire() []*subscriber {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.version++
-	return t.members
+	return t.subscribers
 }
 
-func (t *tail) setMembers(members []*member) {
+func (t *tail) setSubscribers(subscribers []*subscriber) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	cover := coverOf(members)
-	if cover != t.cover || len(members) < 2 {
+	cover := coverOf(subscribers)
+	if cover != t.cover || len(subscribers) < 2 {
 		t.drop()
 	}
-	t.members, t.cover = members, cover
+	t.subscribers, t.cover = subscribers, cover
 }
 
-// drop begins a new generation. The caller holds mu.
+// drop discards all cached pages and starts a new generation. The caller holds mu.
 func (t *tail) drop() {
 	t.pages = nil
 	t.generation++
@@ -115,9 +136,9 @@ func (t *tail) serve(ctx context.Context, r reader) (excerpt, bool) {
 	now := r.sys.Clock().Now()
 	switch f, own := t.prepare(r.from, now); {
 	case own:
-		t.fly(ctx, f, r.journal)
+		t.readPage(ctx, f, r.journal)
 	case f != nil:
-		if !await.Within(ctx, r.sys, &f.done, f.began.Add(maxFlight).Sub(now)) {
+		if !await.Within(ctx, r.sys, &f.done, f.began.Add(maxPageWait).Sub(now)) {
 			return excerpt{}, false
 		}
 	}
@@ -128,12 +149,14 @@ func (t *tail) serve(ctx context.Context, r reader) (excerpt, bool) {
 	return e, ok
 }
 
-// prepare returns the read that a cursor has to wait for, or nil. own says that the caller must carry out that read.
-func (t *tail) prepare(from cursor, now time.Time) (f *flight, own bool) {
+// prepare returns the shared read that a projection at from must wait for, or nil if the cache is
+// recent enough or can't be used. If own is true, the read is new and the caller must perform it
+// with readPage.
+func (t *tail) prepare(from cursor, now time.Time) (f *pageRead, own bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.trim(now)
-	if len(t.members) < 2 || now.Before(t.pausedUntil) || t.outdates(from) {
+	if len(t.subscribers) < 2 || now.Before(t.pausedUntil) || t.isOutdated(from) {
 		return nil, false
 	}
 	request := scan.Request{After: scan.Offset(from.offset), Events: pageEvents, Bytes: pageBytes, Window: from.window, Idle: from.idle}
@@ -141,7 +164,7 @@ func (t *tail) prepare(from cursor, now time.Time) (f *flight, own bool) {
 	case last == nil:
 	case from.offset.Before(last.end()), from.offset == last.end() && last.version == t.version:
 		return nil, false
-	case last.More: // the members have worked off a backlog alone
+	case last.More: // the cache fell behind, and the subscribers have read on directly
 		t.drop()
 	default:
 		request.After, request.Idle = last.Reached, last.end() == last.after && last.Held.IsZero()
@@ -149,12 +172,13 @@ func (t *tail) prepare(from cursor, now time.Time) (f *flight, own bool) {
 	if t.reading != nil {
 		return t.reading, false
 	}
-	t.reading = &flight{request: request, cover: t.cover, generation: t.generation, version: t.version, began: now}
+	t.reading = &pageRead{request: request, cover: t.cover, generation: t.generation, version: t.version, began: now}
 	return t.reading, true
 }
 
-// outdates reports whether a cursor stems from pages that were dropped. The caller holds mu.
-func (t *tail) outdates(c cursor) bool {
+// isOutdated reports whether c was read from a generation of cached pages that has since been
+// dropped. The caller holds mu.
+func (t *tail) isOutdated(c cursor) bool {
 	return c.tail.generation != 0 && c.tail.generation != t.generation
 }
 
@@ -166,7 +190,8 @@ func (t *tail) last() *page {
 	return &t.pages[len(t.pages)-1]
 }
 
-// trim drops the pages beyond the limits, except that the newest one may have any size. The caller holds mu.
+// trim evicts the oldest pages until the cache is within its size and age limits. The newest page
+// is exempt from the size limits. The caller holds mu.
 func (t *tail) trim(now time.Time) {
 	events, bytes := 0, 0
 	for i := len(t.pages) - 1; i >= 0; i-- {
@@ -183,11 +208,14 @@ func (t *tail) trim(now time.Time) {
 	}
 }
 
-// fly reads a page from the journal with the given id, and adds the page to the tail.
-func (t *tail) fly(ctx context.Context, f *flight, journal string) {
-	var read *page // nil: the read has failed
+// readPage performs the shared read f and caches the result. It discards the result if the
+// journal's id differs from journal, or a wrapper has altered the filter or the events.
+func (t *tail) readPage(ctx context.Context, f *pageRead, journal string) {
+	var read *page // stays nil if the read fails
 	defer f.done.Open()
-	defer func() { t.land(f, read, ctx.Err() != nil) }() // also after a panic of the journal
+	// Deferred so that it also runs if the journal panics. It runs before done opens, so the
+	// waiters find the page.
+	defer func() { t.finishRead(f, read, ctx.Err() != nil) }()
 	s := &scan.Scan{Request: f.request}
 	p := page{after: persistence.Offset(s.After), version: f.version, at: f.began, heldSince: f.began}
 	last := p.after
@@ -203,8 +231,10 @@ func (t *tail) fly(ctx context.Context, f *flight, journal string) {
 	}
 }
 
-// land ends a flight. p is nil if the read has failed. The members then learn the cause from their own reads.
-func (t *tail) land(f *flight, p *page, cancelled bool) {
+// finishRead completes the shared read f by adding p to the cache. If the read failed, p is nil and
+// the cache is dropped; each projection then sees the error in its own direct read. A wasteful
+// read, or a failure other than cancellation, suspends sharing for tailPause.
+func (t *tail) finishRead(f *pageRead, p *page, cancelled bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.reading = nil
@@ -225,15 +255,16 @@ func (t *tail) land(f *flight, p *page, cancelled bool) {
 	}
 }
 
-// wasteful reports whether the events that no member selects have cost more than the reads that the page saves.
-// The caller holds mu.
+// wasteful reports whether a separate, filtered read for each subscriber would have been cheaper
+// than the shared page p, because too many of its events match no subscriber's filter. The caller
+// holds mu.
 func (t *tail) wasteful(p *page) bool {
-	saved, unwanted := readCost*(len(t.members)-1), 0
+	saved, unwanted := readCost*(len(t.subscribers)-1), 0
 	if len(p.events) <= saved {
 		return false
 	}
 	for _, e := range p.events {
-		if !slices.ContainsFunc(t.members, func(m *member) bool { return m.filter.Matches(e.Event) }) {
+		if !slices.ContainsFunc(t.subscribers, func(m *subscriber) bool { return m.filter.Matches(e.Event) }) {
 			unwanted++
 		}
 	}

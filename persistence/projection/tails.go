@@ -11,9 +11,10 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// tails has a [tail] for each journal that the projections of a system read.
+// tails holds one cache of recent events ([tail]) for each journal that an actor system's
+// projections read.
 type tails struct {
-	mu  sync.Mutex // taken before the mutex of a tail
+	mu  sync.Mutex // guards the list of tails; acquired before tail.mu
 	all []*tail
 }
 
@@ -25,19 +26,23 @@ func tailsOn(sys *actor.System) *tails {
 	return t
 }
 
-// member is a projection as its tail sees it.
-type member struct {
+// subscriber is one projection's subscription to a [tail], the shared cache of a journal's recent
+// events.
+type subscriber struct {
 	tails  *tails
 	tail   *tail
 	filter persistence.Filter
 	actor  actor.PID
 
-	woken   atomic.Bool // a checkJournal from the tail is in the mailbox
-	follows atomic.Bool // see tailPosition
+	// woken is set while a wake-up message is in the projection's mailbox, so that no second one is
+	// sent.
+	woken   atomic.Bool
+	follows atomic.Bool // set while the projection is caught up and may use the cache
 }
 
-// join adds a projection to the tail of its journal. The tail subscribes to the journal for all its members.
-func (ts *tails) join(journal persistence.ReadJournal, filter persistence.Filter, pid actor.PID) *member {
+// join subscribes the projection pid to the tail of journal, and creates the tail if necessary. The
+// tail registers once for the journal's notifications and passes them on to all its subscribers.
+func (ts *tails) join(journal persistence.ReadJournal, filter persistence.Filter, pid actor.PID) *subscriber {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	shareable := reflect.ValueOf(journal).Comparable()
@@ -49,22 +54,23 @@ func (ts *tails) join(journal persistence.ReadJournal, filter persistence.Filter
 		}
 		at, ts.all = len(ts.all), append(ts.all, t)
 	}
-	m := &member{tails: ts, tail: ts.all[at], filter: filter, actor: pid}
-	m.tail.setMembers(append(slices.Clone(m.tail.members), m))
+	m := &subscriber{tails: ts, tail: ts.all[at], filter: filter, actor: pid}
+	m.tail.setSubscribers(append(slices.Clone(m.tail.subscribers), m))
 	return m
 }
 
-// leave removes the member, and with the last member the tail. It may be repeated.
-func (m *member) leave() {
+// leave unsubscribes m from its tail, and removes the tail if m was the last subscriber. It is
+// idempotent.
+func (m *subscriber) leave() {
 	ts, t := m.tails, m.tail
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	at := slices.Index(t.members, m)
+	at := slices.Index(t.subscribers, m)
 	if at < 0 {
 		return
 	}
-	t.setMembers(slices.Delete(slices.Clone(t.members), at, at+1))
-	if len(t.members) > 0 {
+	t.setSubscribers(slices.Delete(slices.Clone(t.subscribers), at, at+1))
+	if len(t.subscribers) > 0 {
 		return
 	}
 	ts.all = slices.DeleteFunc(ts.all, func(other *tail) bool { return other == t })
@@ -73,14 +79,16 @@ func (m *member) leave() {
 	}
 }
 
-func (m *member) wake() {
+func (m *subscriber) wake() {
 	if !m.woken.Swap(true) {
 		m.actor.Tell(checkJournal{})
 	}
 }
 
-// poll makes the member's poll that of all members that follow the tail, unless another member has just polled.
-func (m *member) poll(now time.Time, every time.Duration) {
+// poll marks the cache as out of date and wakes the other projections that use it, so that one poll
+// of the journal serves them all. It does nothing if any subscriber has polled within roughly the
+// interval every.
+func (m *subscriber) poll(now time.Time, every time.Duration) {
 	t := m.tail
 	t.mu.Lock()
 	since := now.Sub(t.polledAt)
@@ -99,15 +107,16 @@ func (m *member) poll(now time.Time, every time.Duration) {
 	}
 }
 
-// coverOf returns the narrowest filter that selects all that the members select.
-func coverOf(members []*member) (cover persistence.Filter) {
+// coverOf returns the narrowest filter that selects every event that any of the subscribers
+// selects.
+func coverOf(subscribers []*subscriber) (cover persistence.Filter) {
 	common := func(a, b string) string {
 		if a != b {
 			return ""
 		}
 		return a
 	}
-	for i, m := range members {
+	for i, m := range subscribers {
 		f := m.filter
 		if i > 0 {
 			_, last := f.Slices()

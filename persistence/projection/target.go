@@ -12,43 +12,48 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Event is a stored event, decoded. If an adapter makes several events of a stored one, they
-// come one after another, with the same Envelope.
+// Event is a decoded event from the journal. If an adapter splits a stored event into several
+// events, they are delivered consecutively with the same Envelope.
 type Event struct {
 	persistence.Envelope
-	// Value is what the payload means today.
+	// Value is the decoded payload, after [Config.Adapters] have converted it to a current type.
 	Value any
 }
 
-// Progress is how far a projection has got.
+// Progress is the stored state of a projection: its offset in the journal, and whether it is
+// paused.
 type Progress struct {
 	// Offset is the offset up to which all selected events are handled.
 	Offset persistence.Offset
-	// Paused projections handle no events, even after they were moved or restarted.
+	// Paused reports whether the projection is paused. A paused projection handles no events, even
+	// after a move or a restart.
 	Paused bool
 }
 
 // Offsets stores the progress of projections. Implementations must be safe for concurrent
 // use.
 type Offsets interface {
-	// Claim returns the progress of the named projection, the zero Progress for a new one,
-	// and shuts out all instances with an older epoch. If the caller is one of those, the
-	// error wraps persistence.ErrFenced.
+	// Claim returns the progress of the named projection, or the zero Progress for a new one, and
+	// fences all instances with an older epoch. If a newer epoch has already claimed the
+	// projection, the error wraps persistence.ErrFenced.
 	Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error)
-	// Save replaces the stored progress. Errors wrap persistence.ErrFenced if a newer epoch
-	// has claimed the projection, and persistence.ErrConflict if the stored progress isn't
-	// from.
+	// Save replaces the stored progress, which must equal from, with to. The error wraps
+	// persistence.ErrFenced if a newer epoch has claimed the projection, and
+	// persistence.ErrConflict if the stored progress differs from the expected value.
 	Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error
 }
 
-// OffsetsProvider is an optional interface of a store whose driver has no SQL. A node keeps the progress of projections
-// without a transaction there, also if it has a SQL database beside the store.
+// OffsetsProvider is an optional interface for non-SQL stores that can hold the progress of
+// projections. A node uses it for the projections that don't run in a SQL transaction, even if the
+// node also has a SQL database.
 type OffsetsProvider interface {
-	// Offsets returns the progress in the store's database, which can be used until the store is closed. nil means none.
+	// Offsets returns an [Offsets] backed by the store's database, or nil if the store provides
+	// none. The result is usable until the store is closed.
 	Offsets() Offsets
 }
 
-// Target is what a projection keeps up to date.
+// Target is the destination of a projection's events, such as a table or another service, together
+// with the store for the projection's progress.
 type Target interface {
 	Offsets
 	// Apply handles events and then stores the progress. It returns the same errors as
@@ -56,9 +61,9 @@ type Target interface {
 	Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error
 }
 
-// AtLeastOnce returns a target without transactions: handle gets the events, up to
-// [Config.BatchMax] at once, and then the offset is saved. After a failure in between,
-// handle gets the same events again, so handling an event twice must do no harm.
+// AtLeastOnce returns a target that needs no transactions. It passes up to [Config.BatchMax] events
+// to handle, and then saves the offset in offsets. After a failure between these steps, handle
+// receives the same events again, so it must be idempotent.
 func AtLeastOnce(offsets Offsets, handle func(ctx context.Context, events []Event) error) Target {
 	return atLeastOnce{offsets, handle}
 }
@@ -72,46 +77,48 @@ func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, 
 	if err := t.handle(ctx, events); err != nil {
 		return err
 	}
-	return ofStore(t.Save(ctx, name, epoch, from, to))
+	return asStoreError(t.Save(ctx, name, epoch, from, to))
 }
 
-// Outage marks a handler's error as an outage of its target, which says nothing about the events. The
-// projection reports the error and retries the batch with backoff, but doesn't count a try, so an outage
-// never leads to [Config.SkipAfter] or [Config.StopAfter]. A feed retries such an error too. Outage(nil) is nil.
-func Outage(err error) error { return ofStore(err) }
+// Outage marks a handler's error as an outage of the target, for which the events aren't to blame.
+// The projection reports the error and retries the batch with backoff, but the failure never counts
+// towards [Config.SkipAfter] or [Config.StopAfter]. A feed also retries such an error. Outage(nil)
+// is nil.
+func Outage(err error) error { return asStoreError(err) }
 
-// Permanent marks a handler's error as the fault of its event, even if the error looks like an outage, as that of a dead
-// address does. The failure counts towards [Config.SkipAfter] and [Config.StopAfter], and a feed rejects the record. An error
-// that also has the mark [Outage] is an outage. Permanent(nil) is nil.
+// Permanent marks a handler's error as caused by the event, even if it looks like an outage, such
+// as a refused connection to one customer's webhook. The failure counts towards [Config.SkipAfter]
+// and [Config.StopAfter], and a feed rejects the record. If an error is also marked with [Outage],
+// that mark takes precedence. Permanent(nil) is nil.
 func Permanent(err error) error { return errclass.Mark(err, errclass.ErrPermanent) }
 
-// storeError is a failure to store the progress, or an [Outage]. It says nothing about the events, so it
-// doesn't count as a try.
+// storeError wraps a failure to store the progress, or an error marked with [Outage]. The events
+// aren't to blame, so it doesn't count towards SkipAfter or StopAfter.
 type storeError struct{ error }
 
 func (e storeError) Unwrap() error { return e.error }
 
-// Is gives the error its class.
+// Is makes a storeError match errclass.ErrTemporary.
 //
 //lint:ignore SA1032 the error matches whatever the mark matches
 func (storeError) Is(target error) bool { return errors.Is(errclass.ErrTemporary, target) }
 
-func ofStore(err error) error {
+func asStoreError(err error) error {
 	if err == nil {
 		return nil
 	}
 	return storeError{err}
 }
 
-// AtMostOnce returns a target for effects that must not be repeated, such as letters: the progress
-// is saved first, and then handle gets the event. If handle fails, takes longer than
-// [Config.HandleTimeout] or ends with its node, the event doesn't come again. The failures are
-// published as [Skipped]; what a crash has cut short isn't. An orderly stop waits for
-// handle, see [Config.StopTimeout].
+// AtMostOnce returns a target for effects that must not be repeated, such as sending letters. It
+// saves the progress first, and then passes the event to handle. If handle fails, exceeds
+// [Config.HandleTimeout] or is interrupted by a crash of the node, the event isn't retried. Failed
+// events are published as [Skipped], but events lost in a crash are not. A graceful stop waits for
+// handle; see [Config.StopTimeout].
 //
-// handle gets one stored event at a time. A higher [Config.BatchMax] takes fewer transactions,
-// but a failure costs the whole batch. An event that can't be decoded never gets to handle, and
-// holds the projection up.
+// By default, handle receives one stored event at a time. A higher [Config.BatchMax] needs fewer
+// transactions, but a failure then loses the whole batch. An event that can't be decoded is never
+// passed to handle, and blocks the projection.
 func AtMostOnce(offsets Offsets, handle func(ctx context.Context, events []Event) error) Target {
 	return atMostOnce{offsets, handle}
 }
@@ -128,7 +135,7 @@ func (t atMostOnce) Claim(ctx context.Context, name string, epoch actor.Epoch) (
 
 func (t atMostOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	if err := t.Save(ctx, name, epoch, from, to); err != nil {
-		return ofStore(err)
+		return asStoreError(err)
 	}
 	callOf(ctx).consumed.Store(true)
 	return t.handle(ctx, events)
@@ -153,7 +160,7 @@ func (m *Memory) Claim(ctx context.Context, name string, epoch actor.Epoch) (Pro
 		return Progress{}, err
 	}
 	all := m.records()
-	source, err := callOf(ctx).admit(ctx, m, name, all[name], func() (map[string]record, error) { return all, nil })
+	source, err := callOf(ctx).checkRecord(ctx, m, name, all[name], func() (map[string]record, error) { return all, nil })
 	if err != nil {
 		return Progress{}, err
 	}
@@ -163,7 +170,8 @@ func (m *Memory) Claim(ctx context.Context, name string, epoch actor.Epoch) (Pro
 	return p, m.put(name, epoch, p, source)
 }
 
-// check refuses an instance that was replaced.
+// check returns an error that wraps persistence.ErrFenced if an epoch newer than epoch has claimed
+// the named projection.
 func (m *Memory) check(name string, epoch actor.Epoch) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -193,7 +201,8 @@ func (m *Memory) Save(ctx context.Context, name string, epoch actor.Epoch, from,
 	return m.put(name, epoch, to, callOf(ctx).recorded())
 }
 
-// put stores the progress, and its source unless that is empty.
+// put stores p for the named projection, unless epoch is fenced. An empty source keeps the stored
+// source. The caller holds mu.
 func (m *Memory) put(name string, epoch actor.Epoch, p Progress, source string) error {
 	r := m.all[name]
 	if epoch.Older(r.fence) {

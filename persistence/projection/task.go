@@ -15,19 +15,20 @@ import (
 	"github.com/troupe-go/troupe/internal/sqltable"
 )
 
-// task is work on a goroutine of the executor. Only one runs at a time. A task that takes too long is
-// cancelled. If it has entered the target, the projection waits for its end; otherwise it is abandoned, and
-// can't enter any more.
+// task is a unit of a projection's I/O, which runs outside the actor's turns. A projection has one
+// task at a time, and cancels it after Config.HandleTimeout. If the task has already called the
+// target (see [task.enter]), the projection waits for it to return, so that handler calls never
+// overlap. Otherwise the task is abandoned and may no longer call the target.
 type task struct {
 	call   *call
-	batch  atomic.Pointer[batch] // what the task has read; nil: nothing yet
+	batch  atomic.Pointer[batch] // batch that the task has read; nil until then
 	stage  atomic.Int32
 	cancel actor.Latch
 	done   actor.Latch
-	err    error       // valid once done is open
-	unseen atomic.Bool // the actor has stopped, and needs no taskEnded
+	err    error       // result of the task; valid once done is open
+	unseen atomic.Bool // set if the actor has stopped, so no taskEnded is sent
 
-	// Only the actor uses these.
+	// The following fields are used only by the actor, never by the task's goroutine.
 	timer actor.TimerHandle
 	late  bool
 	then  func(*task, error)
@@ -39,11 +40,13 @@ const (
 	abandoned
 )
 
-// enter reports whether the task may call the target.
+// enter marks the task as calling the target, after which it can't be abandoned. It returns false
+// if the task was already abandoned; the task must then not call the target.
 func (t *task) enter() bool   { return t.stage.CompareAndSwap(preparing, entered) }
 func (t *task) entered() bool { return t.stage.Load() == entered }
 
-// abandon cancels a task that hasn't entered the target, and reports whether it has done so.
+// abandon cancels the task unless it has begun to call the target, and reports whether it cancelled
+// the task.
 func (t *task) abandon() bool {
 	if !t.stage.CompareAndSwap(preparing, abandoned) {
 		return false
@@ -52,14 +55,18 @@ func (t *task) abandon() bool {
 	return true
 }
 
-// errLate marks a task that has exceeded Config.HandleTimeout. The limit follows its text.
+// errLate marks the error of a task that has exceeded Config.HandleTimeout. Its text is incomplete,
+// because the wrapping error appends the timeout.
 var errLate = errors.New("not done within")
 
-// holdsFor is how long a task holds up a hand-over, which waits for the results of actor.Go. So the callers that wait for a
-// short task get their answers, and only Config.StopTimeout limits a long task; see drain.
+// holdsFor is the longest time for which a task delays the hand-over of its projection to another
+// node. A hand-over waits for pending actor.Go calls, so [projection.run] keeps one pending for up
+// to this long. A short task can then finish and its callers get their replies, while a long task
+// is left to Config.StopTimeout.
 const holdsFor = 250 * time.Millisecond
 
-// run starts work. then gets its result on a turn of the actor.
+// run starts a task that executes work on another goroutine. The callback then is called with the
+// result on a later turn of the actor.
 func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) error, then func(*task, error)) {
 	ctx.Detach() // the task doesn't belong to the ask that happens to start it
 	t := &task{call: p.newCall(), then: then, err: callback.ErrGoexit}
@@ -87,7 +94,8 @@ func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) e
 	})
 }
 
-// do calls work, and opens done.
+// do runs work with a context that t.cancel cancels, stores its error or panic in t.err, and opens
+// t.done.
 func (t *task) do(c context.Context, work func(context.Context, *task) error) {
 	defer t.done.Open()
 	defer contain.PanicAs(&t.err)
@@ -97,7 +105,7 @@ func (t *task) do(c context.Context, work func(context.Context, *task) error) {
 	t.err = work(context.WithValue(c, callKey{}, t.call), t)
 }
 
-// finish passes on the result of a task, unless the task was abandoned.
+// finish calls the completion callback of t with its result, unless the task was abandoned.
 func (p *projection) finish(ctx *actor.Context, t *task) {
 	if p.task != t {
 		return
@@ -131,10 +139,12 @@ func (p *projection) timedOut(ctx *actor.Context, t *task) {
 	ctx.Log().Warn().Str("projection", p.cfg.Name).Msg(p.failures.text)
 }
 
-// cancelledWait is how long a stopping projection waits for a handler whose context has ended.
+// cancelledWait is how long a stopping projection waits for the handler to return after cancelling
+// its context.
 const cancelledWait = 500 * time.Millisecond
 
-// drain lets the running task finish when the actor stops, and reports what is lost.
+// drain waits up to Config.StopTimeout for the running task when the actor stops, and then cancels
+// it. It logs any batch that wasn't handled.
 func (p *projection) drain(ctx *actor.Context) {
 	if a := p.failures.pending; a != nil {
 		p.reportUnfinished(ctx, *a)
@@ -147,6 +157,8 @@ func (p *projection) drain(ctx *actor.Context) {
 		p.ended.Open()
 		return
 	}
+	// Keep the name reserved until the handler returns, even if that is after the actor has
+	// stopped. Otherwise a restarted instance could call the handler concurrently.
 	t.done.Notify(func() { p.ended.Open() })
 	err := fmt.Errorf("not done within StopTimeout, %v, when the projection stopped", p.cfg.stopTimeout())
 	if await.Within(context.Background(), ctx.System(), &t.done, p.cfg.stopTimeout()) {

@@ -14,24 +14,27 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// waiter is an actor that waits until an offset is handled.
+// waiter is a WaitFor or CatchUp request that is answered when the projection reaches the offset
+// at.
 type waiter struct {
 	at persistence.Offset
 	*search
 }
 
-// search is a waiter whose offset isn't known yet.
+// search is a pending WaitFor or CatchUp request. It becomes a [waiter] once the offset that it
+// waits for has been looked up.
 type search struct {
-	event *persistence.Position // nil: the end of the journal
+	event *persistence.Position // event that a WaitFor waits for; nil for CatchUp
 	who   actor.PID
-	until time.Time // when the caller gives up; zero: unknown
+	until time.Time // deadline of the caller's ask; zero if unknown
 	tries int
 }
 
 const (
-	// maxWaiters limits how many actors may wait for events.
+	// maxWaiters is the maximum number of pending WaitFor and CatchUp requests of one projection.
 	maxWaiters = 10_000
-	// maxSearches is how often an event is looked for that a journal has stored but doesn't yield yet.
+	// maxSearches is the maximum number of attempts to look up an awaited event that is stored but
+	// not yet visible to the journal's readers.
 	maxSearches = 240
 )
 
@@ -39,7 +42,7 @@ var errNotYet = fmt.Errorf("%w: the journal doesn't yield it yet", persistence.E
 
 // wait answers the sender when an event has been handled, or all events if event is nil.
 func (p *projection) wait(ctx *actor.Context, event *persistence.Position) {
-	access.Turn(ctx).Release() // waiting changes nothing
+	access.Turn(ctx).Release() // a wait has no effect, so it is always safe to retry
 	s := &search{event: event, who: ctx.Sender()}
 	s.until, _ = ctx.Deadline()
 	now := ctx.Now()
@@ -62,7 +65,9 @@ func (s *search) refuse(ctx *actor.Context, err error) {
 
 var errEnded = fmt.Errorf("%w: this instance of the projection has stopped; ask its successor", persistence.ErrUnavailable)
 
-// dismiss refuses a wait, unless the projection only moves to a node with less load. Then the next instance answers.
+// dismiss fails the pending request because the projection's actor is stopping. If the projection
+// is only moving to a less loaded node, it instead forwards the request through the parent actor to
+// the next instance.
 func (s *search) dismiss(ctx *actor.Context) {
 	switch manager := ctx.Parent(); {
 	case !spread.Of(ctx.System()).IsMoving(manager):
@@ -74,7 +79,8 @@ func (s *search) dismiss(ctx *actor.Context) {
 	}
 }
 
-// dismiss answers all callers of a projection whose actor stops.
+// dismiss fails or forwards all pending requests and operator commands when the projection's actor
+// stops.
 func (p *projection) dismiss(ctx *actor.Context) {
 	for _, w := range p.waiting {
 		w.dismiss(ctx)
@@ -90,7 +96,8 @@ func (p *projection) dismiss(ctx *actor.Context) {
 	p.waiting, p.searching, p.changes, p.skipping = nil, nil, nil, change{}
 }
 
-// locate finds the offset that the projection must reach before it answers.
+// locate looks up, in the background, the offset that the projection must reach before it answers
+// the request s, and then adds s to the waiters.
 func (p *projection) locate(ctx *actor.Context, s *search) {
 	l := locator{p.cfg.Journal, p.cfg.Filter, p.status.Offset, p.cursor.plain}
 	actor.Go(ctx, func(c context.Context) (persistence.Offset, error) {
@@ -112,7 +119,7 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 		p.waiting = append(p.waiting, waiter{at, s})
 		p.release(ctx)
 		if len(p.waiting) > 0 {
-			p.member.tail.expire() // no notification may have come for the awaited event
+			p.subscriber.tail.expire() // no notification may have come for the awaited event
 			p.mayHaveEvents = true
 			p.next(ctx)
 		}
@@ -120,14 +127,14 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 	})
 }
 
-// release answers the waiters whose offset is handled.
+// release answers the WaitFor and CatchUp requests whose offsets the projection has reached.
 func (p *projection) release(ctx *actor.Context) {
 	reached := p.status.Offset
 	switch {
 	case len(p.waiting) == 0 || !p.known || p.halt.kind != notHalted && p.halt.kind != haltEvent:
-		return // the offset of another history proves nothing
+		return // the offset may be outdated, or belong to another journal or filter
 	case !p.seeking():
-	case ctx.Now().Before(p.cfg.StartAt): // nothing is stored until then
+	case ctx.Now().Before(p.cfg.StartAt): // no progress is stored before StartAt
 		reached = p.cursor.offset
 	default:
 		return
@@ -142,12 +149,13 @@ func (p *projection) release(ctx *actor.Context) {
 	})
 }
 
-// locator finds offsets, outside of the actor's turns.
+// locator looks up the offset that a WaitFor or CatchUp request must wait for. It holds a copy of
+// the projection's state, so that it can run on another goroutine.
 type locator struct {
 	journal persistence.ReadJournal
 	filter  persistence.Filter
 	handled persistence.Offset
-	plain   bool // see cursor
+	plain   bool // set if a journal wrapper makes scan.Scan unreliable
 }
 
 // end returns an offset that the projection reaches once it has handled all committed events.
@@ -164,12 +172,13 @@ func (l locator) end(ctx context.Context) (persistence.Offset, error) {
 		end, received = e.Offset, received+1
 	}
 	if s.Distorted(received, scan.Offset(end)) {
-		return end, errNotYet // the projection's next read finds that too
+		return end, errNotYet // the projection's next read detects this too, and disables scans
 	}
 	return slices.MaxFunc([]persistence.Offset{end, persistence.Offset(s.Reached), persistence.Offset(s.Newest)}, persistence.Offset.Compare), nil
 }
 
-// event returns an offset that the projection reaches once it has handled the selected events up to one.
+// event returns an offset that the projection reaches once it has handled all selected events up to
+// and including the given event.
 func (l locator) event(ctx context.Context, event persistence.Position) (persistence.Offset, error) {
 	at, err := l.journal.OffsetOf(ctx, event.ID, event.Seq)
 	if err != nil {
@@ -191,7 +200,8 @@ func (l locator) event(ctx context.Context, event persistence.Position) (persist
 	return l.lastSelected(ctx, event.ID, at)
 }
 
-// wasStored returns an error unless the journal once had an event that it doesn't have now.
+// wasStored checks an event that is missing from the journal. It returns nil if the event was
+// stored and later deleted, and an error that wraps persistence.ErrInvalid if it never existed.
 func (l locator) wasStored(ctx context.Context, event persistence.Position) (err error) {
 	var highest uint64
 	if r, ok := l.journal.(persistence.EventReader); ok {
@@ -210,8 +220,9 @@ func (l locator) wasStored(ctx context.Context, event persistence.Position) (err
 	return err
 }
 
-// lastSelected returns the offset of the last selected event up to an event of id. It is for journals with
-// which the progress doesn't move past other events.
+// lastSelected returns the offset of the last event that the filter selects up to at, which is the
+// offset of an event of id. It is needed for journals without scan support: there the progress
+// advances only to selected events, so it might never reach at.
 func (l locator) lastSelected(ctx context.Context, id string, at persistence.Offset) (persistence.Offset, error) {
 	last, readable := l.handled, false
 	for e, err := range l.journal.Events(ctx, persistence.Filter{ID: id}, l.handled) {

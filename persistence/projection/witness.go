@@ -8,20 +8,28 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// In PostgreSQL, offsets follow the order in which transactions began, but a restore loses those that committed last.
-// So the event at a projection's offset may survive while an earlier one is lost. Each writer of a journal commits
-// in order, so if any handled event is lost, the last handled event of its writer is lost too. A projection stores
-// such events as witnesses with its progress, and has the journal check them after each claim.
+// This file detects that a restore of the journal has lost events that a projection has already
+// handled. Checking the projection's offset isn't enough: in PostgreSQL, offsets follow the order
+// in which transactions began, but a restore loses those that committed last. The event at the
+// offset may therefore survive while an earlier one is lost.
+//
+// Each writer of a journal commits in order, so if any handled event is lost, the last handled
+// event of the same writer is lost too. A projection stores these last events, called witnesses,
+// with its progress. After each claim, the journal checks that they still exist.
 
-// The lanes stand for the writers, which a reader doesn't know. A node has lanesPerNode writers by default. With other
-// numbers a lane mixes writers, which the second witness of a lane makes up for in part.
+// A projection remembers the last events that it handled from each journal writer (its witnesses).
+// Events don't name their writer, so they are grouped into lanes by node and slice, on the
+// assumption that a node has the default of lanesPerNode writers. With another number, a lane mixes
+// writers; keeping two witnesses per lane partly compensates for that.
 const (
 	lanesPerNode     = 4
 	witnessesPerLane = 2
 	maxWitnesses     = 64
 )
 
-// witnessed returns the witnesses after a batch, newest first.
+// witnessed merges a batch of events into the witness list before, and returns the new list, newest
+// first. Witnesses are the last handled commits of each journal writer, which are used to detect a
+// restore.
 func witnessed(before []scan.Witness, events []Event) []scan.Witness {
 	var all []scan.Witness
 	perLane := map[uint16]int{}
@@ -43,13 +51,16 @@ func witnessed(before []scan.Witness, events []Event) []scan.Witness {
 	return all
 }
 
-// witnessedSource is the stored form of a source with witnesses. Earlier releases ignore the witnesses.
+// witnessedSource is the JSON value that is stored with the progress: the [source], and recently
+// handled events (witnesses) for detecting a restore. Earlier releases ignore the witnesses.
 type witnessedSource struct {
 	source
 	Witnesses []scan.Witness `json:"witnesses,omitempty"`
 }
 
-// witnesses returns those of a record. An earlier release may have rewound the progress without removing them.
+// witnesses returns the recently handled events that r lists for detecting a restore. It omits
+// events beyond r's offset, because an earlier release may have rewound the progress without
+// removing them.
 func (r record) witnesses() []scan.Witness {
 	var s witnessedSource
 	_ = json.Unmarshal([]byte(r.source), &s) // a record without a source has none
