@@ -14,26 +14,29 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
-// calendar is a cron expression in a time zone. The library matches wall-clock times, which it is
-// given as times in UTC; calendar maps them to instants.
+// calendar is a cron expression in a time zone. The cron library sees only wall-clock times,
+// represented as UTC; calendar converts between those and real instants.
 type calendar struct {
 	wall *cron.SpecSchedule
 	zone *time.Location
 }
 
 const (
-	// maxCron and maxZone are lengths in bytes with which an envelope fits into maxHead.
+	// maxCron and maxZone limit the length in bytes of a cron expression and a zone name, so that a
+	// reminder's metadata always fits into the first maxHead bytes of its payload.
 	maxCron = 400
 	maxZone = 64
-	// searchYears is the longest wait for a fifth Monday in February, or any other date that exists.
+	// searchYears is how far ahead the next match of a cron expression is searched. It covers the
+	// rarest possible dates, such as a fifth Monday in February.
 	searchYears = 41
-	// allHours has a bit for each hour of the day.
+	// allHours is the hour bit mask of a cron expression that matches all 24 hours.
 	allHours = 1<<24 - 1
 )
 
 const cronForm = `want five fields (minute, hour, day of month, month, day of week) as in "0 9 * * MON-FRI", or a name such as "@daily"`
 
-// parseCalendar accepts the zone in front of the expression too, as in "CRON_TZ=Asia/Tokyo 0 9 * * *".
+// parseCalendar parses a cron expression for the named time zone. The zone may also be given as a
+// prefix of the expression, as in "CRON_TZ=Asia/Tokyo 0 9 * * *".
 func parseCalendar(expression, zone string) (c calendar, err error) {
 	if len(expression) > maxCron || len(zone) > maxZone {
 		return c, fmt.Errorf("Cron has %d bytes and Zone %d; want at most %d and %d", len(expression), len(zone), maxCron, maxZone)
@@ -65,7 +68,8 @@ func parseCalendar(expression, zone string) (c calendar, err error) {
 	return c, nil
 }
 
-// errNoZones marks the error for a zone on a system that has no time zones at all. The name may be valid.
+// errNoZones marks a failure to load a time zone on a machine without a time zone database. The
+// zone's name may well be valid.
 var errNoZones = errors.New("the system has no time zones")
 
 func loadZone(name string) (*time.Location, error) {
@@ -82,20 +86,22 @@ func loadZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// next returns the first occurrence after a time, or the zero time if there is none. It handles daylight saving time (DST).
+// next returns the first occurrence later than after, or the zero time if there is none.
 //
-// An expression that matches every hour follows the clock: it has no occurrences in a skipped hour, and
-// has them again in a repeated one. For any other expression, skipped times come once, at the change,
-// and repeated times come only the first time.
+// At a daylight saving change, an expression that matches every hour follows the clock: it has no
+// occurrences in a skipped hour, and matches in both passes of a repeated hour. For any other
+// expression, times in a skipped hour occur once, at the moment of the change, and times in a
+// repeated hour occur only in the first pass.
 func (c calendar) next(after time.Time) time.Time {
 	hourly := c.wall.Hour&allHours == allHours
-	for { // over the periods in which the zone has one offset
+	for { // one iteration for each period with a constant UTC offset
 		begins := after.Add(time.Nanosecond)
 		start, end := begins.In(c.zone).ZoneBounds()
 		offset := c.offset(begins)
 		from := after.Add(offset) // wall-clock time
 		if !hourly && !start.IsZero() {
-			// The clock has shown all times before this one in the previous period.
+			// shown is the last wall-clock time of the previous period. Searching from there finds
+			// skipped times and ignores repeated ones.
 			shown := start.Add(c.offset(start.Add(-time.Nanosecond)) - time.Nanosecond)
 			if begins.Equal(start) || shown.After(from) {
 				from = shown
@@ -106,7 +112,7 @@ func (c calendar) next(after time.Time) time.Time {
 			return match
 		}
 		switch at := match.Add(-offset); {
-		case at.Before(begins): // in the skipped time
+		case at.Before(begins): // the match is in a skipped hour
 			return begins.UTC()
 		case end.IsZero() || at.Before(end):
 			return at
@@ -132,7 +138,8 @@ type calendars struct {
 	parsed calendarCache
 }
 
-// calendarCache hides a generic LRU cache from the packages that name a [Service].
+// calendarCache is the interface of the LRU cache of parsed calendars. It keeps the cache's generic
+// type out of [Service], so that packages which use a Service needn't instantiate it.
 type calendarCache interface {
 	Get(key [2]string) (calendar, bool)
 	Add(key [2]string, parsed calendar) (evicted bool)

@@ -9,30 +9,33 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Config configures the reminders of one type of entities. Name and Store are required, and
-// Message for most types of messages. All nodes must have the same Name, Role and Workers.
+// Config configures the reminders of one entity type. Name and Store are required. Message is
+// required too, unless a [Delivery] is itself a valid M. All nodes must use the same Name, Role and
+// Workers.
 type Config[M any] struct {
 	// Name is the type of the entities, such as "invoice": 1 to 40 letters, digits, - and _.
 	// The reminders are stored under it, so it must never change.
 	Name string
-	// Role is the role of the nodes that deliver. Default: the role of the entities whose sharding has
-	// the same Name, or else all nodes.
+	// Role is the role of the nodes that deliver the reminders. Default: the role of the entities
+	// whose sharding has the same Name, or else all nodes.
 	Role string
-	// Store has the reminders. All nodes must use the same one.
+	// Store is where the reminders are stored. All nodes must use the same store.
 	Store Store
-	// Message makes the message that an entity gets. It must be pure, and the message must
-	// contain the ID of the delivery if the entity is to recognize repetitions. Default: the
-	// [Delivery] itself, if M allows that.
+	// Message converts a [Delivery] into the message that the entity receives. It must be a pure
+	// function. Include the delivery's ID in the message if the entity needs to recognise
+	// duplicates. Default: the [Delivery] itself, if M allows that.
 	Message func(d Delivery) M
-	// Workers is how many actors share the work, 1 to 1024. Default 8. With more, more nodes
-	// take part; each reads the store every ten seconds, even if nothing is due.
+	// Workers is the number of actors in the cluster that deliver the reminders, 1 to 1024. Default
+	// 8. More workers spread the work over more nodes, but each worker reads the store every ten
+	// seconds, even if nothing is due.
 	Workers int
-	// InFlightMax is how many deliveries of one worker may be under way. Default 100. With
-	// more, entities that don't answer hold up fewer others; with fewer, a flood of reminders
-	// after a pause is gentler to the entities. Their values take up to 8 MiB together.
+	// InFlightMax is the maximum number of concurrent deliveries of one worker. Default 100. With a
+	// higher limit, unresponsive entities delay fewer other reminders. With a lower limit, a
+	// backlog after an outage puts less load on the entities. The values of a worker's concurrent
+	// deliveries are also limited to 8 MiB in total.
 	InFlightMax int
-	// Retry is the pause after the first failed delivery of a reminder, and the limit to
-	// which it grows. Default 1 s and 5 minutes.
+	// Retry is the backoff after failed deliveries of a reminder: the first delay, and the maximum
+	// to which the delay grows. Default 1 s and 5 minutes.
 	Retry actor.Backoff
 }
 
@@ -40,7 +43,8 @@ type Config[M any] struct {
 // persistence.ErrInvalid.
 func (c Config[M]) Validate() error { return c.settings().validate() }
 
-// settings returns the config with a Message that has its default, if M allows the default.
+// settings converts c to its non-generic form. If Message is nil and a Delivery is a valid M, it
+// sets Message to a function that returns the Delivery itself.
 func (c Config[M]) settings() settings {
 	s := settings{Name: c.Name, Role: c.Role, Store: c.Store, Workers: c.Workers, InFlightMax: c.InFlightMax, Retry: c.Retry}
 	if message := c.Message; message != nil {
@@ -53,7 +57,8 @@ func (c Config[M]) settings() settings {
 
 func plainMessage(d Delivery) any { return d }
 
-// settings is a [Config] without the type of its messages. Its methods are compiled once.
+// settings is the non-generic form of [Config], so that its methods aren't compiled again for each
+// message type.
 type settings Config[any]
 
 func (c settings) workers() int     { return cmp.Or(c.Workers, 8) }
@@ -64,10 +69,11 @@ func (c settings) retry() actor.Backoff {
 	return c.Retry
 }
 
-// nameMax leaves room for what package sharding puts around the name.
+// nameMax is the maximum length of Config.Name in bytes. It is short because package sharding
+// embeds the name in longer names.
 const nameMax = 40
 
-// validate is [Config.Validate].
+// validate implements [Config.Validate].
 func (c settings) validate() error {
 	what := ""
 	switch {

@@ -79,12 +79,12 @@
 //
 // # Tour
 //
-// [New] makes a [Service] for one type of entities, which the entities use to set and cancel
+// [New] creates a [Service] for one entity type, which the entities use to set and cancel
 // reminders. [Service.Start] starts the deliveries. The work is spread over a number of workers
 // (see sharding.StartDaemon), each for a part of the entities. A worker reads the earliest few
 // reminders, delivers the due reminders, and sleeps until the next reminder is due.
 //
-// Before a worker delivers an occurrence, it marks the record. The mark fixes Missed for all
+// Before a worker delivers an occurrence, it marks the record as begun. The mark fixes Missed for all
 // attempts, and tells [Service.Set] to move the occurrence to a separate record before Set
 // overwrites the reminder.
 //
@@ -96,5 +96,25 @@
 // Package remindertest checks a [Store] of your own.
 package reminder
 
-// Read reminder.go, config.go, service.go, effect.go, entries.go, worker.go, failing.go, health.go, table.go, envelope.go, calendar.go, store.go,
-// memory.go, sql.go, sql_table.go, sql_update.go; then internal/core, which decides what is delivered when.
+// # Design
+//
+// Reminders must survive the loss of every node, and there may be too many to keep in memory. The
+// store is therefore the only complete schedule. A Service writes a reminder and then notifies the
+// responsible worker. Workers also poll, so a lost notification only causes a delay.
+//
+// Each worker is an actor that performs the I/O for a core.Scheduler, a state machine that decides
+// what to read, write and deliver. An occurrence passes through three steps: it is marked as begun
+// in the store, it is delivered with an ask, and the outcome is stored. Both writes are conditional
+// on the record's revision and due time, so a late write can't overwrite a reminder that was set
+// again.
+//
+// A Store only keeps opaque records. Type table implements the other features on top of it. Data
+// for which Record has no field, such as a cron expression, is stored in an envelope at the start
+// of the payload. If a reminder is replaced during a delivery, the unconfirmed occurrence is first
+// copied to a separate key, and the new reminder waits for it. Each reminder that an effect sets
+// has a record of its own, named by a unique token.
+//
+// A worker's state belongs to its actor. The health report and the cache of parsed calendars are
+// shared by a node's workers, and each has its own mutex.
+//
+// Start reading with service.go, then worker.go and internal/core/scheduler.go.

@@ -12,11 +12,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
-// Of returns the reminders of an event-sourced entity, for persistence.Config.Reminders. The entity can then set
-// reminders together with its events; see persistence.Effect.Remind. Its message must embed the [Delivery].
+// Of returns the value for persistence.Config.Reminders of the event-sourced entity with the given
+// id. The entity can then set reminders atomically with its events; see persistence.Effect.Remind.
+// The message that [Config.Message] returns must embed the [Delivery].
 //
-// Only effects change those reminders: [Service.Set] and [Service.Cancel] don't affect them, even under the same name.
-// [Service.List] shows them, along with any that an effect has left behind when it failed.
+// Only effects can change such reminders: [Service.Set] and [Service.Cancel] don't affect them,
+// even under the same name. [Service.List] includes them, along with any that a failed effect has
+// left in the store.
 func (s *Service[M]) Of(entity string) persistence.Reminders {
 	return s.untyped.of(entity)
 }
@@ -25,14 +27,16 @@ func (s *service) of(entity string) persistence.Reminders {
 	return remind.Wrap(effectRows{s, entity})
 }
 
-// effectRows has the reminders that the effects of an entity have set. The name and the revision of each record
-// are its token, and its envelope has the name of the reminder.
+// effectRows stores the reminders that one event-sourced entity sets through its effects. Each
+// record uses a unique token as both its Name and its Revision. The name that the application chose
+// is stored in the record's [envelope].
 type effectRows struct {
 	service *service
 	entity  string
 }
 
-// A token is one of these prefixes, the sequence number, a colon and an ordinary revision.
+// A reminder that an effect sets is identified by a token. The token consists of one of these
+// prefixes, the entity's sequence number, a colon and an ordinary revision.
 const (
 	oncePrefix      = "troupe-once:"
 	repeatingPrefix = "troupe-repeating:"

@@ -6,8 +6,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/reminderlist"
 )
 
-// entries lists the reminders of an entity for operators. Unlike [Service.List], it decodes no values, counts failed
-// deliveries, and includes the last occurrence of a replaced reminder.
+// entries lists an entity's reminders for operator tools. Unlike [Service.List], it doesn't decode
+// values, reports the number of failed deliveries, and includes unconfirmed occurrences of
+// reminders that have been replaced.
 func (s *service) entries(ctx context.Context, entity string) ([]reminderlist.Entry, error) {
 	if !storable(entity) {
 		return nil, nil

@@ -10,15 +10,18 @@ import (
 )
 
 const (
-	// failingAfter is the number of failed deliveries in a row from which a reminder counts as failing.
+	// failingAfter is the number of consecutive failed deliveries after which a reminder is
+	// reported as failing.
 	failingAfter = 3
-	// maxFailing is where the count of a worker stops, and maxCause limits the text for each reminder, in bytes.
+	// maxFailing is the maximum number of failing reminders that one worker tracks. maxCause limits
+	// the error text kept for each of them, in bytes.
 	maxFailing = 2000
 	maxCause   = 400
 )
 
-// failing has the reminders of a worker that fail again and again. Any node may cancel a reminder, so only the store can
-// tell that a reminder is gone. The zero value is ready for use.
+// failing tracks the reminders of one worker whose deliveries fail repeatedly, for the doctor's
+// report. Any node may cancel a reminder, so the worker learns of a cancellation only by reading
+// the store. The zero value is ready for use.
 type failing struct {
 	all      map[occurrenceID]*failure
 	reads    int
@@ -34,20 +37,25 @@ type occurrenceID struct {
 func occurrenceOf(r Record) occurrenceID { return occurrenceID{r.Key, r.Revision, r.Due.UnixNano()} }
 
 type failure struct {
-	next     time.Time // the time of the next delivery, or later
-	lastRead int       // the number of the last read that has returned the reminder
-	number   int       // among the failures of the worker; 0 if only another worker has tried
-	text     string
+	next     time.Time // upper bound on the time of the next delivery attempt
+	lastRead int       // serial number of the last read that returned the reminder
+	// number is the serial number of the reminder's latest failure on this worker. It is 0 if the
+	// reminder has failed only on other workers.
+	number int
+	text   string
 }
 
-// failingSummary is what a worker reports about its failing reminders.
+// failingSummary summarises the reminders of one or more workers whose deliveries fail repeatedly.
 type failingSummary struct {
 	count   int
 	atLeast bool
-	last    string // describes the latest failure; empty if only other workers have tried
+	// last describes the latest failed delivery. It is empty if all failures happened on other
+	// workers.
+	last string
 }
 
-// track returns the entry of a reminder, or nil if there is no room.
+// track returns the entry for r's occurrence, and creates it if necessary. It returns nil if a new
+// entry would exceed maxFailing.
 func (f *failing) track(r Record) *failure {
 	id := occurrenceOf(r)
 	if f.all[id] == nil && len(f.all) < maxFailing {
@@ -59,7 +67,8 @@ func (f *failing) track(r Record) *failure {
 	return f.all[id]
 }
 
-// failed takes a delivery that wasn't confirmed.
+// failed records that a delivery of r has failed with cause. Failures are ignored until the
+// occurrence has failed failingAfter times.
 func (f *failing) failed(r Record, cause error) {
 	if r.Tries+1 < failingAfter {
 		return
@@ -72,7 +81,8 @@ func (f *failing) failed(r Record, cause error) {
 	}
 }
 
-// writing takes the outcomes of deliveries.
+// writing updates the failing reminders from changes that are about to be stored. It records the
+// next attempt of those that still fail, and forgets the others.
 func (f *failing) writing(changes []Change) {
 	if len(f.all) == 0 {
 		return
@@ -87,8 +97,9 @@ func (f *failing) writing(changes []Change) {
 	}
 }
 
-// read takes the first reminders of the store, of which most were requested, and forgets the failing reminders that should
-// have been among them.
+// read updates the failing reminders from a read of the store, and returns their summary. items are
+// the earliest reminders, and most is the number that was requested. A tracked reminder that should
+// be among items but isn't has been cancelled or replaced, and is forgotten.
 func (f *failing) read(items []core.Item, most int) (s failingSummary) {
 	f.reads++
 	for _, i := range items {
@@ -113,18 +124,19 @@ func (f *failing) read(items []core.Item, most int) (s failingSummary) {
 		}
 	}
 	if len(f.all) == 0 {
-		f.all = nil // a map keeps the memory of a burst
+		f.all = nil // free the memory, because maps don't shrink
 	}
 	s.count, s.atLeast = len(f.all), len(f.all) == maxFailing
 	return s
 }
 
-// plus returns the summary of two workers.
+// plus returns the combination of two workers' summaries.
 func (s failingSummary) plus(other failingSummary) failingSummary {
 	return failingSummary{s.count + other.count, s.atLeast || other.atLeast, cmp.Or(s.last, other.last)}
 }
 
-// err returns the fault for the doctor, or nil.
+// err returns an error that describes the failing reminders for the doctor, or nil if there are
+// none.
 func (s failingSummary) err() error {
 	count := fmt.Sprint(s.count)
 	if s.atLeast {

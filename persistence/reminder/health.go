@@ -7,17 +7,19 @@ import (
 	"sync"
 )
 
-// health has the errors of the store that keep the workers on this node from delivering, and the reminders that
-// fail again and again. The zero value is ready for use.
+// health collects the problems of this node's reminder workers: store errors that prevent
+// deliveries, and reminders that fail repeatedly. The zero value is ready for use.
 type health struct {
-	// report, if it isn't nil, gets the first error after each change.
+	// report, if not nil, is called whenever a worker updates its store error. It receives the
+	// error of the first failing worker, or nil if none is failing.
 	report func(error)
-	// reportFailing, if it isn't nil, gets the description of the failing reminders after each change.
+	// reportFailing, if not nil, is called whenever the summary of repeatedly failing reminders
+	// changes. It receives a description of them, or nil if there are none.
 	reportFailing func(error)
 
 	mu      sync.Mutex
-	failed  map[int]error          // by the first slice of the worker
-	failing map[int]failingSummary // likewise
+	failed  map[int]error          // store error of each worker, keyed by its first slice
+	failing map[int]failingSummary // each worker's failing reminders, keyed by its first slice
 }
 
 // setFailing records the failing reminders of a worker.
@@ -40,7 +42,8 @@ func (h *health) setFailing(worker Slices, s failingSummary) {
 	}
 }
 
-// set records the error of a worker; nil says that the store works or the worker has stopped.
+// set records a worker's store error. A nil err clears it, because the store works again or the
+// worker has stopped.
 func (h *health) set(worker Slices, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -64,9 +67,12 @@ func (h *health) first() error {
 	return h.failed[slices.Sorted(maps.Keys(h.failed))[0]]
 }
 
-// Err returns why the workers on this node can't read reminders or store deliveries, or nil. The doctor reports it
-// as reminder-store-down. It reflects their last attempts, which are about ten seconds apart at most. Deliveries that an entity
-// doesn't confirm are published as [Failed] instead, and reported as reminders-failing. Err doesn't block.
+// Err returns the store error that prevents this node's workers from reading reminders or recording
+// deliveries, or nil. The doctor reports this error as reminder-store-down. It reflects the
+// workers' latest store calls, which are at most about ten seconds apart. Err doesn't block.
+//
+// Deliveries that an entity doesn't confirm don't affect Err. They are published as [Failed], and
+// the doctor reports them as reminders-failing.
 func (s *Service[M]) Err() error { return s.untyped.err() }
 
 func (s *service) err() error {

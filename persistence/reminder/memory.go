@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Memory keeps reminders in memory: for tests, in which several nodes can share it. The zero
+// Memory is an in-memory [Store] for tests. Several nodes in one process can share it. The zero
 // Memory is ready for use. It must not be copied.
 type Memory struct {
 	mu    sync.Mutex
@@ -17,19 +17,22 @@ type Memory struct {
 }
 
 type schedule struct {
-	byName map[string]map[string]*Record // by entity, then by name
-	byTime [][]*Record                   // sorted, in blocks that aren't empty, so that a change moves few records
+	byName map[string]map[string]*Record // records, keyed by entity id and then by reminder name
+	// byTime holds the records in order of their next delivery. It is split into non-empty blocks,
+	// so that an insertion or removal moves few records.
+	byTime [][]*Record
 }
 
-// earlier puts reminders in the order of their next deliveries.
+// earlier compares two reminders by the time of their next delivery, and then by key.
 func earlier(a, b *Record) int {
 	return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Name, b.Name))
 }
 
-// maxBlock is the most records in a block of a schedule.
+// maxBlock is the maximum number of records in one block of schedule.byTime.
 const maxBlock = 256
 
-// find returns where a record is or belongs. The schedule must not be empty.
+// find returns the position in s.byTime at which r is stored or would be inserted. The schedule
+// must not be empty.
 func (s *schedule) find(r *Record) (block, at int) {
 	block, _ = slices.BinarySearchFunc(s.byTime[:len(s.byTime)-1], r, func(b []*Record, r *Record) int { return earlier(b[len(b)-1], r) })
 	at, _ = slices.BinarySearchFunc(s.byTime[block], r, earlier)
@@ -82,7 +85,8 @@ func (s *schedule) remove(key Key) bool {
 	return true
 }
 
-// use calls f with the reminders of a kind, unless ctx has ended.
+// use calls f with the reminders of kind while holding mu. If ctx is done, it returns ctx's error
+// instead.
 func (m *Memory) use(ctx context.Context, kind string, f func(s *schedule)) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -13,23 +13,24 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
-// Reminder is a message to an entity in the future.
+// Reminder describes a message to be delivered to an entity at a future time, once or repeatedly.
 type Reminder struct {
-	// Entity is the id of the entity that gets the reminder.
+	// Entity is the id of the entity that receives the reminder.
 	Entity string
-	// Name tells the reminders of an entity apart, 1 to 170 bytes.
+	// Name identifies the reminder among those of its entity. It must have 1 to 170 bytes.
 	Name string
 	// At is when the reminder is due. If that is in the past, it is delivered at once. With
 	// Cron, the first occurrence is the first match at or after At, and the default is now.
 	At time.Time
-	// Every is the time between two repetitions, at least a second, and so short that the second
-	// occurrence is before 2262. Default 0: none.
+	// Every is the interval at which the reminder repeats. It must be at least a second, and the
+	// second occurrence must fall before the year 2262. Default 0: none.
 	Every time.Duration
-	// Value comes with each delivery. Its type must be registered with the system's codec
-	// registry, and it may take up to 64 KiB when encoded. Default nil.
+	// Value is application data that is included in each delivery. Its type must be registered with
+	// the system's codec registry, and its encoding is limited to 64 KiB. Default nil.
 	Value any
-	// Cron repeats the reminder by the calendar, in place of Every. It has the five fields of a
-	// crontab, such as "0 9 * * MON-FRI" or "30 23 L * *", or is a name such as "@monthly".
+	// Cron is a calendar schedule on which the reminder repeats, as an alternative to Every. It is
+	// either the five fields of a crontab, such as "0 9 * * MON-FRI" or "30 23 L * *", or a name
+	// such as "@monthly".
 	Cron string
 	// Zone is the IANA time zone of Cron, such as "Europe/Berlin". Default "UTC".
 	Zone string
@@ -38,7 +39,8 @@ type Reminder struct {
 // maxID is the longest name of a reminder, and the longest id of an entity, in bytes.
 const maxID = 170
 
-// payloadMax is the longest encoded value in bytes. A worker reads many at once.
+// payloadMax is the maximum size of a reminder's encoded value in bytes. It is small because a
+// worker reads many reminders at once.
 const payloadMax = 64 << 10
 
 // check returns an error, which wraps persistence.ErrInvalid, for a reminder that can't be
@@ -66,55 +68,58 @@ func (r Reminder) check() error {
 	return fmt.Errorf("%w: %s", persistence.ErrInvalid, what)
 }
 
-// storable reports whether all databases store the text.
+// storable reports whether text is valid as an entity id or reminder name in every supported
+// database: 1 to maxID bytes of UTF-8 without NUL.
 func storable(text string) bool {
 	return text != "" && len(text) <= maxID && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// Delivery is what an entity gets when a reminder is due. Embed it in a message type of the
-// entity, and answer with [Done].
+// Delivery is the request that an entity receives when a reminder is due. Embed it in one of the
+// entity's message types, and reply with [Done].
 type Delivery struct {
 	actor.Returns[Done]
-	// ID identifies the occurrence. If a delivery is repeated, it has the same ID; no other
-	// has it.
+	// ID uniquely identifies this occurrence of the reminder. Retries and duplicates of the
+	// occurrence have the same ID.
 	ID string
 	// Name is the name of the reminder.
 	Name string
 	// Due is when the reminder was due.
 	Due time.Time
-	// Missed is how many later occurrences of a repeating reminder have also come due since
-	// then. They aren't delivered separately. If a delivery is repeated, it has the same Missed.
+	// Missed is the number of later occurrences of a repeating reminder that were also due when
+	// this delivery began. They aren't delivered separately. Retries and duplicates have the same
+	// Missed.
 	Missed int
 	// Tries is how many deliveries of this occurrence have failed before.
 	Tries int
-	// Value is the value of the reminder.
+	// Value is the [Reminder.Value] with which the reminder was set.
 	Value any
 }
 
 // Done confirms a [Delivery].
 type Done struct{}
 
-// Failed is published in the system of a worker (actor.Subscribe) when an entity hasn't
-// confirmed a delivery. It will be tried again.
+// Failed is published in the actor system of the delivering worker (see actor.Subscribe) when an
+// entity hasn't confirmed a delivery. The delivery will be retried.
 type Failed struct {
-	// Kind is the name of the service.
+	// Kind is the entity type, as given in [Config.Name].
 	Kind string
 	// Entity is the id of the entity.
 	Entity string
-	// Delivery is what the entity was sent. Its Value is nil if it couldn't be decoded.
+	// Delivery is the delivery that failed. Its Value is nil if it couldn't be decoded.
 	Delivery Delivery
-	// Err is the reason.
+	// Err is the reason why the delivery failed.
 	Err error
 }
 
 // The messages of a worker.
 type (
 	signal interface{ isSignal() }
-	// changed says that a reminder was set, and when it is due.
+	// changed notifies a worker that a reminder was set and is due at At.
 	changed struct{ At time.Time }
-	// tick says that the time for which a worker has slept is over.
+	// tick is the message of a worker's wake-up timer.
 	tick struct{ neededBy time.Time }
-	// expired says that a call of the store has taken too long.
+	// expired is the timer message that arrives when the store call with the given number has
+	// exceeded storeTimeout.
 	expired struct{ call int }
 )
 
@@ -122,7 +127,8 @@ func (changed) isSignal() {}
 func (tick) isSignal()    {}
 func (expired) isSignal() {}
 
-// NeededBy lets the idle node of a test postpone a tick that only reads the store again; see core.Scheduler.NeededBy.
+// NeededBy returns the latest time at which the tick must arrive. In tests, an idle node uses it to
+// postpone ticks that would only poll the store; see core.Scheduler.NeededBy.
 func (t tick) NeededBy() time.Time { return t.neededBy }
 
 // Register registers the messages of this package. [New] calls it. If you call it before

@@ -21,29 +21,32 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Service has the reminders of one type of entities, which take messages of type M. Make one
-// with [New]. All methods are safe for concurrent use.
+// Service sets, cancels and delivers the reminders of one entity type, whose entities accept
+// messages of type M. Create one with [New]. All methods are safe for concurrent use.
 type Service[M any] struct{ untyped service }
 
-// service is a [Service] without the type of its messages.
+// service is the non-generic implementation of [Service].
 type service struct {
 	cfg    settings
 	sys    *actor.System
 	count  *counter
 	table  *table
 	health health
-	daemon atomic.Value // a *sharding.Daemon[signal], which users needn't compile; nil: not started
+	// daemon holds the workers' *sharding.Daemon[signal], or nil before Start. It is untyped so
+	// that importing packages needn't instantiate that generic type.
+	daemon atomic.Value
 }
 
-// counter counts the reminders that were set through a system.
+// counter numbers the reminders that are set in one actor system. Together with the system's UID,
+// the number makes each revision unique.
 type counter struct{ atomic.Uint64 }
 
 // storeTimeout is how long a call of the store may take.
 const storeTimeout = 10 * time.Second
 
-// New returns the service for one type of entities. They can set reminders at once; for
-// deliveries, call [Service.Start] when their sharding has started. New fails if the config
-// is out of range.
+// New returns the reminder service for one entity type, or an error if cfg is invalid. Reminders
+// can be set immediately. To have them delivered, call [Service.Start] after the entities' sharding
+// has started.
 func New[M any](sys *actor.System, cfg Config[M]) (*Service[M], error) {
 	s := &Service[M]{}
 	if err := s.untyped.init(sys, cfg.settings()); err != nil {
@@ -68,9 +71,9 @@ func (s *service) init(sys *actor.System, cfg settings) error {
 	return err
 }
 
-// Start makes this node take part in the deliveries. entity returns the ref to an entity;
-// it is the method Ref of the entities' sharding, which must have started. Start doesn't
-// block. It fails for the same reasons as sharding.StartDaemon.
+// Start makes this node take part in delivering reminders. The function entity returns the ref for
+// an entity id; pass the Ref method of the entities' sharding, which must have started. Start
+// doesn't block. It fails for the same reasons as sharding.StartDaemon.
 func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref[M]) error {
 	return s.untyped.start(cl, func(id string) actor.PID { return entity(id).PID() })
 }
@@ -105,7 +108,8 @@ func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) e
 	return nil
 }
 
-// roleOfEntities returns the role of the sharding that has the name of the reminders, or "".
+// roleOfEntities returns the role of the sharded entity type named Config.Name, or "" if there is
+// none.
 func (s *service) roleOfEntities() string {
 	for _, region := range sharding.Regions(s.sys) {
 		if region.Name() == s.cfg.Name {
@@ -115,7 +119,8 @@ func (s *service) roleOfEntities() string {
 	return ""
 }
 
-// address calls functions of the user. If they panic, the delivery fails, not the worker.
+// address returns the receiver and the message for the delivery d to the entity id. Both come from
+// application functions, so a panic is returned as an error: it fails the delivery, not the worker.
 func (s *service) address(entity func(string) actor.PID, id string, d Delivery) (to actor.Ref[any], msg any, err error) {
 	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("make the message for %s: panic: %v", id, p.Value) })
 	return actor.Narrow[any](entity(id)), s.cfg.Message(d), nil
@@ -128,15 +133,15 @@ func slicesOf(worker, count int) Slices {
 
 func workerOf(slice, count int) int { return ((slice+1)*count - 1) / persistence.SliceCount }
 
-// Set stores a reminder in place of the one with the same entity and name, if there is one.
-// Once it has returned nil, the reminder will be delivered. If it fails, the reminder may or
-// may not be stored; call it again.
+// Set stores r, replacing any reminder with the same entity and name. Once Set has returned nil,
+// the reminder will be delivered. After an error, the reminder may or may not be stored; call Set
+// again.
 //
-// If the delivery of the replaced reminder has begun, that occurrence is still tried until it is
-// confirmed, and the new reminder comes after it. [Service.Cancel] ends both.
+// If a delivery of the replaced reminder has already begun, that occurrence is still retried until
+// it is confirmed, and the new reminder is delivered afterwards. [Service.Cancel] cancels both.
 //
-// Set blocks until the reminder is stored, ctx ends, or the store hasn't answered for 10 s.
-// Errors wrap persistence.ErrInvalid if the reminder is out of range.
+// Set blocks until the reminder is stored, ctx is done, or the store hasn't answered for 10 s. The
+// error wraps persistence.ErrInvalid if r is invalid.
 func (s *Service[M]) Set(ctx context.Context, r Reminder) error {
 	return s.untyped.set(ctx, r)
 }
@@ -157,17 +162,20 @@ func (s *service) set(ctx context.Context, r Reminder) error {
 	return nil
 }
 
-// notify tells the worker of an entity when it has to look at the store.
+// notify informs the worker responsible for entity that a reminder is due at the time at.
 func (s *service) notify(entity string, at time.Time) {
-	if d, ok := s.daemon.Load().(*sharding.Daemon[signal]); ok && d.Count() > 0 { // otherwise the worker sees it at its next look
+	// Otherwise the worker finds the reminder at its next poll.
+	if d, ok := s.daemon.Load().(*sharding.Daemon[signal]); ok && d.Count() > 0 {
 		d.Ref(workerOf(persistence.SliceOf(entity), d.Count())).Tell(changed{at})
 	}
 }
 
-// record returns a reminder in the form in which it is stored. effect is for its [envelope].
+// record validates r and converts it to its stored form, with a new revision. effect is the
+// reminder's name if an entity's effect is setting it, and otherwise empty.
 func (s *service) record(r Reminder, effect string) (Record, error) {
 	if r.Cron != "" && r.At.IsZero() {
-		r.At = s.sys.Clock().Now().Add(time.Nanosecond) // not the match that a handler may be called for right now
+		// Exclude a match at this instant, which may be the one being handled.
+		r.At = s.sys.Clock().Now().Add(time.Nanosecond)
 	}
 	err := r.check()
 	if err == nil && r.Cron != "" {
@@ -188,9 +196,9 @@ func (s *service) record(r Reminder, effect string) (Record, error) {
 	return envelope{cron: r.Cron, zone: r.Zone, effect: effect}.wrap(out), err
 }
 
-// Cancel removes a reminder, and ends the retries of one that it has replaced. Cancelling one
-// that doesn't exist does nothing. One that is being delivered may still arrive. Cancel blocks
-// like [Service.Set], and can be repeated.
+// Cancel removes the named reminder of entity, including any unconfirmed occurrence of an earlier
+// reminder that it has replaced. It does nothing if the reminder doesn't exist. A delivery that is
+// already in progress may still arrive. Cancel blocks like [Service.Set], and is safe to repeat.
 func (s *Service[M]) Cancel(ctx context.Context, entity, name string) error {
 	return s.untyped.cancel(ctx, entity, name)
 }
@@ -203,9 +211,9 @@ func (s *service) cancel(ctx context.Context, entity, name string) error {
 	return nil
 }
 
-// List returns the reminders of an entity, sorted by name. Their At is when they are due
-// next. If a Value can't be decoded, it is nil and the error says why. List blocks like
-// [Service.Set].
+// List returns the reminders of entity, sorted by name, with At set to their next due time. If a
+// reminder's Value can't be decoded, List returns that reminder with a nil Value, along with an
+// error. List blocks like [Service.Set].
 func (s *Service[M]) List(ctx context.Context, entity string) ([]Reminder, error) {
 	return s.untyped.list(ctx, entity)
 }
@@ -241,7 +249,7 @@ func (s *service) records(ctx context.Context, entity string) (records []Record,
 	return records, err
 }
 
-// call runs a call of the store with its time limit.
+// call runs work, which accesses the store, with a timeout of storeTimeout.
 func (s *service) call(ctx context.Context, work func(ctx context.Context) error) error {
 	ctx, end := limited(ctx, s.sys.Clock())
 	defer end()
@@ -252,7 +260,8 @@ func (s *service) call(ctx context.Context, work func(ctx context.Context) error
 	return err
 }
 
-// limited returns a context for one call of the store. The caller must call end.
+// limited returns a context for one store call, which is cancelled after storeTimeout. The caller
+// must call end to release it.
 func limited(ctx context.Context, clock actor.Clock) (limited context.Context, end func()) {
 	if _, turn := ctx.(*actor.Context); turn {
 		ctx = context.Background() // the actor can't stop before this returns, and other goroutines must not use its Context

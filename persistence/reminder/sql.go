@@ -14,34 +14,38 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// SQL keeps reminders in a PostgreSQL or SQLite database. If a PostgreSQL database also has the
-// journal, they are in the journal's schema, in the table reminder, which the journal's migrations
-// make. Elsewhere they are in the table troupe_reminder, which is created if it is missing. A SQL
-// must not be copied.
+// SQL is a [Store] in a PostgreSQL or SQLite database. If the journal is in the same PostgreSQL
+// database, reminders are stored in the table "reminder" in the journal's schema, which the
+// journal's migrations create. Otherwise they are stored in the table "troupe_reminder", which is
+// created if it is missing. A SQL must not be copied.
 //
-// Set Journal. Without it and without Schema, only a journal in the schema "troupe" is found, and a
-// [Service] refuses a database in which the user may write to several journals. A Service also returns an error if its
-// reminders belong to another journal, or are split between the two tables; docs/operate/databases.md shows how to move them.
+// Set Journal if you can. If neither Journal nor Schema is set, only a journal in the schema
+// "troupe" is found, and a [Service] refuses a database in which the user may write to several
+// journals. A Service also returns an error if its reminders belong to another journal, or are
+// split between the two tables; docs/operate/databases.md shows how to move them.
 //
-// With SQLite, use the pool of sqlite.Driver.OpenRuntimeDB. A pool of your own needs another file than that of the
-// journal, and connections that wait for locks (the parameter _pragma=busy_timeout(5000) of the driver modernc.org/sqlite).
+// With SQLite, use the pool of sqlite.Driver.OpenRuntimeDB. If you open your own pool, use a
+// different file from the journal's, and make its connections wait for locks (the parameter
+// _pragma=busy_timeout(5000) of the driver modernc.org/sqlite).
 type SQL struct {
 	// DB is the database. It must stay open as long as reminders are in use.
 	DB *sql.DB
-	// Journal is the store of the entities' events, such as a *postgres.Store. Reminders are kept
-	// apart from those that belong to another journal, or refused if they would share a table.
+	// Journal is the store of the entities' events, such as a *postgres.Store. Its ID selects the
+	// table, so that applications with different journals don't mix their reminders. If two
+	// journals would share reminders of one kind in the same table, calls for the second journal
+	// fail.
 	Journal interface{ ID() string }
-	// Schema names the schema of the journal in PostgreSQL, for a program that doesn't have the
-	// Journal. It takes precedence.
+	// Schema names the journal's schema in PostgreSQL, for a program that can't provide Journal. If
+	// both are set, Schema takes precedence.
 	Schema string
 
-	tables      atomic.Pointer[map[string]string] // by kind
+	tables      atomic.Pointer[map[string]string] // cached table name for each kind of reminder
 	own, owners sqltable.Table
 	writer      sqltable.Writer
 }
 
-// Times are Unix nanoseconds. The index has the slice, so that a worker finds its own
-// reminders without looking at the rows of the others.
+// SQL statements for the reminder table. Times are stored as Unix nanoseconds. The index includes
+// the slice, so that a worker finds its own reminders without reading other workers' rows.
 const (
 	createTable = `CREATE TABLE troupe_reminder (
 	kind     TEXT    NOT NULL,
@@ -65,7 +69,8 @@ ON CONFLICT (kind, entity, name) DO UPDATE SET revision = excluded.revision, eve
 	payload = excluded.payload, due_ns = excluded.due_ns, at_ns = excluded.at_ns, tries = excluded.tries`
 	cancelRow = "DELETE FROM troupe_reminder WHERE kind = $1 AND entity = $2 AND name = $3"
 
-	// selectRows takes the expression for the payload, and the rest of the condition.
+	// selectRows is a format string. Its arguments are the SQL expression for the payload and the
+	// rest of the WHERE clause.
 	selectRows = "SELECT entity, name, revision, every_ns, type, %s, coalesce(length(payload), 0), due_ns, at_ns, tries FROM troupe_reminder WHERE kind = $1 AND %s"
 	ofEntity   = "entity = $2"
 	byName     = "entity = $2 AND name IN ($3, $4)"
@@ -105,14 +110,14 @@ func (s *SQL) Next(ctx context.Context, kind string, in Slices, most int) ([]Rec
 	return s.records(ctx, first, kind, in.From, in.To, most)
 }
 
-// get returns the reminder with a key, and the one of the same entity with another name.
+// get reads up to two records of key.Entity in one query: those named key.Name and other.
 func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Record, error) {
 	return s.records(ctx, byName, kind, key.Entity, key.Name, other)
 }
 
-// heads is Next with only the beginnings of the payloads, because most reminders that a worker reads
-// aren't due, or are being delivered.
-func (s *SQL) heads(ctx context.Context, kind string, in Slices, most int) ([]head, error) {
+// heads is like Next, but reads only the first maxHead bytes of each payload. Most reminders that a
+// worker reads aren't due yet or are already being delivered, so their values aren't needed.
+func (s *SQL) heads(ctx context.Context, kind string, in Slices, most int) ([]partialRecord, error) {
 	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", maxHead), first, kind, in.From, in.To, most)
 }
 
@@ -124,7 +129,7 @@ func (s *SQL) records(ctx context.Context, condition, kind string, args ...any) 
 	return found, err
 }
 
-func (s *SQL) read(ctx context.Context, payload, condition, kind string, args ...any) (found []head, err error) {
+func (s *SQL) read(ctx context.Context, payload, condition, kind string, args ...any) (found []partialRecord, err error) {
 	query, err := s.sql(ctx, kind, fmt.Sprintf(selectRows, payload, condition))
 	if err != nil {
 		return nil, err
@@ -135,7 +140,7 @@ func (s *SQL) read(ctx context.Context, payload, condition, kind string, args ..
 	}
 	defer func() { err = errors.Join(err, rows.Close()) }()
 	for rows.Next() {
-		var h head
+		var h partialRecord
 		var due, at int64
 		if err := rows.Scan(&h.Entity, &h.Name, &h.Revision, &h.Every, &h.Type, &h.Payload, &h.size, &due, &at, &h.Tries); err != nil {
 			return nil, err

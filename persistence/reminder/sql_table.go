@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// ownTable has the reminders that aren't in the schema of a journal.
+	// ownTable is the name of the table for reminders that aren't stored in a journal's schema.
 	ownTable = "troupe_reminder"
 
 	// journalsSQL lists the schemas of journals, and whether the user may write their reminders and
@@ -24,7 +24,8 @@ const (
 FROM pg_namespace s JOIN pg_class r ON r.relnamespace = s.oid AND r.relname = 'reminder'
 	JOIN pg_class j ON j.relnamespace = s.oid AND j.relname = 'journal' ORDER BY s.nspname`
 
-	// The owners say which journal the reminders of a kind in ownTable belong to.
+	// The table troupe_reminder_owner records, for each kind of reminder in ownTable, the journal
+	// to which those reminders belong.
 	createOwners = "CREATE TABLE troupe_reminder_owner (kind TEXT NOT NULL PRIMARY KEY, journal TEXT NOT NULL)"
 	insertOwner  = "INSERT INTO troupe_reminder_owner (kind, journal) VALUES ($1, $2) ON CONFLICT (kind) DO NOTHING"
 	selectOwner  = "SELECT journal FROM troupe_reminder_owner WHERE kind = $1"
@@ -37,11 +38,13 @@ type journalSchema struct {
 
 func (j journalSchema) table() string { return j.quoted + ".reminder" }
 
-// byService is the key of a value in the contexts of a [Service]. A service delivers and removes
-// reminders, so it isn't given a table that is only a guess. Other callers get the default.
+// byService is the context key that marks store calls made by a [Service]. If the database has
+// several journals and none is configured, such calls fail, because the service might otherwise
+// deliver and remove another application's reminders. Other callers use the default table.
 type byService struct{}
 
-// sql returns a statement with the name of the table that has a kind of reminders.
+// sql returns statement with the table name replaced by that of the table that holds the reminders
+// of kind.
 func (s *SQL) sql(ctx context.Context, kind, statement string) (string, error) {
 	tables := map[string]string{}
 	if known := s.tables.Load(); known != nil {
@@ -54,7 +57,7 @@ func (s *SQL) sql(ctx context.Context, kind, statement string) (string, error) {
 		if name, certain, err = s.locate(ctx, kind); err != nil {
 			return "", fmt.Errorf("find the table of the reminders: %w", err)
 		}
-		if certain { // if two calls get here at once, one kind is looked up again
+		if certain { // a race may lose a cache entry, which only costs another lookup
 			tables = maps.Clone(tables)
 			tables[kind] = name
 			s.tables.Store(&tables)
@@ -63,7 +66,8 @@ func (s *SQL) sql(ctx context.Context, kind, statement string) (string, error) {
 	return strings.ReplaceAll(statement, ownTable, name), nil
 }
 
-// locate returns the table for a kind, and creates it if it is ownTable.
+// locate returns the table for the reminders of kind, and creates it if it is ownTable. certain is
+// false if the table is a guess among several journals, which must not be cached.
 func (s *SQL) locate(ctx context.Context, kind string) (table string, certain bool, err error) {
 	if s.DB == nil {
 		return "", false, fmt.Errorf("%w: SQL.DB is missing", persistence.ErrInvalid)
@@ -82,7 +86,8 @@ func (s *SQL) locate(ctx context.Context, kind string) (table string, certain bo
 	return table, certain, err
 }
 
-// choose returns the table in PostgreSQL.
+// choose selects the PostgreSQL table for the reminders of kind, using s.Schema, s.Journal or the
+// default schema, in that order. certain is false if it had to guess among several journals.
 func (s *SQL) choose(ctx context.Context, kind string) (table string, certain bool, err error) {
 	all, err := s.journals(ctx)
 	if err != nil {
@@ -125,7 +130,8 @@ func (s *SQL) journals(ctx context.Context) (all []journalSchema, err error) {
 	return all, rows.Err()
 }
 
-// ofJournal returns the table beside s.Journal, or ownTable if that journal is in another database.
+// ofJournal returns the reminder table in the schema of s.Journal, or ownTable if that journal is
+// in another database.
 func (s *SQL) ofJournal(ctx context.Context, kind string, all []journalSchema) (string, error) {
 	var same, unknown []journalSchema
 	for _, j := range all {
@@ -155,8 +161,9 @@ func (s *SQL) ofJournal(ctx context.Context, kind string, all []journalSchema) (
 	return same[0].table(), err
 }
 
-// inUse chooses between ownTable and the table in the default schema: the one that has reminders of the
-// kind. If neither has any, it takes ownTable if that exists, as earlier releases always do.
+// inUse returns whichever of ownTable and joint, the table in the default schema, contains
+// reminders of kind. It fails if both do. If neither does, it prefers ownTable if that exists, as
+// earlier releases do.
 func (s *SQL) inUse(ctx context.Context, kind, joint string) (string, error) {
 	exists, own, err := s.has(ctx, ownTable, kind)
 	if err != nil || !exists {
@@ -178,7 +185,8 @@ func splitError(kind, joint string) error {
 		persistence.ErrInvalid, kind, joint, ownTable)
 }
 
-// has reports whether a table exists that the user may read, and whether it has reminders of a kind.
+// has reports whether table exists and is readable by the database user, and whether it contains
+// reminders of kind.
 func (s *SQL) has(ctx context.Context, table, kind string) (exists, rows bool, err error) {
 	err = s.DB.QueryRowContext(ctx, "SELECT coalesce(has_table_privilege(to_regclass($1), 'SELECT'), false)", table).Scan(&exists)
 	if err == nil && exists {
@@ -187,7 +195,8 @@ func (s *SQL) has(ctx context.Context, table, kind string) (exists, rows bool, e
 	return exists, rows, err
 }
 
-// claim records that the reminders of a kind in ownTable belong to s.Journal, unless they belong to another.
+// claim records s.Journal as the owner of the reminders of kind in ownTable. It returns an error if
+// another journal already owns them.
 func (s *SQL) claim(ctx context.Context, kind string) error {
 	if err := s.owners.Make(ctx, s.DB, "troupe_reminder_owner", createOwners); err != nil {
 		return err

@@ -12,31 +12,36 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Changes are in a list of values, because a statement for each reminder takes many times as long.
+// SQL statements for [SQL.Update]. They take many changes as one VALUES list, because a separate
+// statement for each reminder is many times slower.
 const (
 	withChanges = "WITH was (entity, name, revision, due_ns, next_ns, at_ns, tries) AS (VALUES {changes})"
-	// changedRows are those to which the changes apply.
+	// changedRows joins each change with the row that has the same key, revision and due time.
 	changedRows = `FROM was CROSS JOIN troupe_reminder r
 	WHERE r.kind = $1 AND r.entity = was.entity AND r.name = was.name AND r.revision = was.revision AND r.due_ns = was.due_ns`
 	withFree = withChanges + ", free AS (SELECT was.* " + changedRows + "{lock})\n"
-	// skipLocked is for PostgreSQL. SQLite has no row locks.
+	// skipLocked makes PostgreSQL skip rows that another transaction has locked. SQLite has no row
+	// locks.
 	skipLocked = " FOR UPDATE OF r SKIP LOCKED"
 
 	removeRows = withFree + "DELETE FROM troupe_reminder WHERE kind = $1 AND (entity, name) IN (SELECT entity, name FROM free)"
-	// Without the last condition, SQLite reads all reminders of the kind if the list is long.
+	// updateRows applies the changes that keep their reminders. Its last condition is logically
+	// redundant, but without it SQLite scans all reminders of the kind when there are many changes.
 	updateRows = withFree + `UPDATE troupe_reminder AS t SET due_ns = free.next_ns, at_ns = free.at_ns, tries = free.tries FROM free
 WHERE t.kind = $1 AND t.entity = free.entity AND t.name = free.name AND (t.entity, t.name) IN (SELECT entity, name FROM was)`
-	// unchangedRows finds the rows that were skipped. A removal has -1 tries, which no row has.
+	// unchangedRows selects the rows whose changes haven't been applied, because the rows were
+	// locked. A removal is encoded with tries = -1, so it differs from any row that still exists.
 	unchangedRows = withChanges + " SELECT r.entity, r.name " + changedRows +
 		" AND (r.due_ns, r.at_ns, r.tries) <> (was.next_ns, was.at_ns, was.tries)"
 
-	maxRows = 100 // in one statement
+	maxRows = 100 // maximum number of changes in one statement
 )
 
-// lockedError says that Update has stored all changes except those of some records.
+// lockedError reports that Update has stored all changes except those for keys, whose rows another
+// transaction has locked.
 type lockedError struct{ keys []Key }
 
-// Error names one of the records.
+// Error reports the number of locked reminders, and names the first.
 func (e lockedError) Error() string {
 	return fmt.Sprintf("%d reminders are locked by other transactions, such as %q of %q; try again", len(e.keys), e.keys[0].Name, e.keys[0].Entity)
 }
@@ -107,7 +112,8 @@ func (s *SQL) transact(ctx context.Context, all []statement) (rows int64, err er
 	return rows, err
 }
 
-// skipped returns a lockedError if some changes apply to rows that don't have them.
+// skipped checks, after an update, whether any of the changes were skipped because their rows were
+// locked. If so, it returns a lockedError with their keys.
 func (s *SQL) skipped(ctx context.Context, kind string, changes []Change) error {
 	queries, err := s.statements(ctx, unchangedRows, kind, changes)
 	if err != nil {
@@ -134,7 +140,8 @@ func (s *SQL) skipped(ctx context.Context, kind string, changes []Change) error 
 	return nil
 }
 
-// statements fills changes into a statement, or into several if they are many.
+// statements expands the {changes} placeholder in the SQL template text. It returns one statement
+// for every maxRows changes.
 func (s *SQL) statements(ctx context.Context, text, kind string, changes []Change) (all []statement, err error) {
 	if text, err = s.sql(ctx, kind, text); err != nil {
 		return nil, err

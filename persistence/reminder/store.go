@@ -6,52 +6,54 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
-// What a [Store] keeps.
+// The types used in the [Store] interface.
 type (
-	// Record is a stored reminder: its [Key]; Revision, Every, Type and Payload, which
-	// change only when it is set again; and its [Occurrence].
+	// Record is a stored reminder. It consists of a [Key], the current [Occurrence], and the fields
+	// Revision, Every, Type and Payload, which change only when the reminder is set again.
 	Record = core.Record
-	// Key has the Entity and the Name of a reminder.
+	// Key identifies a reminder by its fields Entity and Name.
 	Key = core.Key
-	// Occurrence is one time at which a reminder is due: Due; At, when the next delivery is
-	// tried; and Tries, the number of those that have failed.
+	// Occurrence is one scheduled firing of a reminder. Its field Due is the scheduled time, At is
+	// the time of the next delivery attempt, and Tries is the number of failed attempts.
 	Occurrence = core.Occurrence
-	// Change has the outcome of a delivery: the Key, Revision and Due of a reminder, and
-	// Next, the [Occurrence] that follows.
+	// Change is a conditional update of a stored reminder, such as the outcome of a delivery. Its
+	// fields Key, Revision and Due must match the record, and Next is the [Occurrence] to store.
 	Change = core.Change
 )
 
-// Slices is a range of slices, both included. persistence.SliceOf returns the slice of an
-// entity.
+// Slices is an inclusive range of slices, the partitions into which entity ids are hashed.
+// persistence.SliceOf returns the slice of an entity.
 type Slices struct{ From, To int }
 
-// Store keeps reminders. The argument kind tells those of different services apart. The
-// methods block until they are done or ctx ends, and are safe for concurrent use. Each takes
-// effect as a whole or not at all, except Update. Every implementation must pass the
-// conformance kit of package remindertest.
+// Store is the storage backend for reminders. The argument kind is a service's [Config.Name], and
+// separates the reminders of different services. The methods block until they finish or ctx is
+// done, and are safe for concurrent use. All methods except Update are atomic. Every implementation
+// must pass the conformance tests in package remindertest.
 //
-// A store doesn't interpret records. Cron expressions are a part of Type and Payload, so a payload
-// can be up to 1 KiB longer than its value.
+// A store doesn't interpret records. Metadata such as a cron expression is encoded in Type and
+// Payload, so a payload can be up to 1 KiB longer than the encoded value.
 type Store interface {
-	// Set stores r in place of the reminder with its key.
+	// Set stores r, replacing any reminder with the same key.
 	Set(ctx context.Context, kind string, r Record) error
 	// Cancel removes a reminder and reports whether there was one.
 	Cancel(ctx context.Context, kind string, key Key) (bool, error)
 	// List returns the reminders of an entity, sorted by name.
 	List(ctx context.Context, kind, entity string) ([]Record, error)
-	// Next returns the first reminders by the time of their next delivery, At. It returns
-	// only those of entities in the given slices, and no more than most.
+	// Next returns the earliest reminders of the entities in the slices s, ordered by the time of
+	// their next delivery attempt (At). The parameter most limits their number.
 	Next(ctx context.Context, kind string, s Slices, most int) ([]Record, error)
-	// Update stores the outcomes of deliveries. Each change applies only to a reminder with
-	// its Key, Revision and Due; without one it has no effect, which is no error. If Next is
-	// the zero Occurrence, the reminder is removed. After an error some changes may be
+	// Update stores the outcomes of deliveries. Each change applies only to a reminder with the
+	// same Key, Revision and Due, and is silently ignored if there is none. If Next is the zero
+	// Occurrence, the reminder is removed. After an error, some of the changes may have been
 	// stored.
 	Update(ctx context.Context, kind string, changes []Change) error
 }
 
-// StoreProvider is an optional interface of a journal whose driver has no SQL. A node keeps the reminders of entities and
-// sagas there, also if it has a SQL database beside the journal.
+// StoreProvider is an optional interface for non-SQL journals that can also store reminders. A node
+// keeps the reminders of entities and sagas in that store, even if the node also has a SQL
+// database.
 type StoreProvider interface {
-	// Reminders returns the reminders in the journal's database, which can be used until the journal is closed. nil means none.
+	// Reminders returns a [Store] backed by the journal's database, or nil if the journal provides
+	// none. The result is usable until the journal is closed.
 	Reminders() Store
 }

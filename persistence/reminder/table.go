@@ -12,17 +12,19 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
-// table has the reminders of one kind in a [Store].
+// table gives access to the reminders of one kind in a [Store].
 //
-// It reads less from a [SQL] than the interface allows. A type that embeds a SQL is used only through
-// the interface, because it may have replaced methods.
+// If the store is a *[SQL], table uses private methods that read less data than the Store interface
+// would. A type that embeds SQL is used only through the interface, because it may override
+// methods.
 type table struct {
 	kind      string
 	store     Store
 	calendars calendars
 }
 
-// item interprets a record whose whole payload has size bytes.
+// item decodes the metadata of r for the scheduler. size is the length of the full payload, of
+// which r may hold only a prefix.
 func (t *table) item(r Record, size int) core.Item {
 	i := core.Item{Record: r, Reminder: r.Key, Size: size}
 	e, _, err := unwrap(r)
@@ -52,7 +54,8 @@ func (t *table) firstMatch(r Reminder) (time.Time, error) {
 	return first, nil
 }
 
-// get returns the records under two keys of one entity. The Revision is empty if there is none.
+// get returns the records with the keys a and b, which must belong to the same entity. A missing
+// record is returned with an empty Revision.
 func (t *table) get(ctx context.Context, a, b Key) (first, second Record, err error) {
 	var found []Record
 	if s, ok := t.store.(*SQL); ok {
@@ -71,9 +74,10 @@ func (t *table) get(ctx context.Context, a, b Key) (first, second Record, err er
 	return first, second, err
 }
 
-// set stores r, and returns when a worker has to look at it. If the delivery of the reminder that r
-// replaces has begun, that occurrence is first copied to its [replacedKey]. fromNow says that
-// r is a calendar reminder without a start.
+// set stores r, and returns the time at which a worker next needs to process the reminder. If r
+// replaces a reminder whose delivery has begun, that occurrence is first copied to its
+// [replacedKey], so that it is still retried. fromNow indicates that r is a cron reminder without
+// an explicit start time.
 func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) (next time.Time, err error) {
 	current, replaced, err := t.get(ctx, r.Key, replacedKey(r.Key))
 	if err != nil {
@@ -81,8 +85,8 @@ func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) 
 	}
 	begun := current.Revision != "" && t.item(current, 0).Begun(now)
 	if current.Revision != "" && current.Every == r.Every && current.Type == r.Type && bytes.Equal(current.Payload, r.Payload) {
-		// Entities often set the same reminder at each start. That must neither double an occurrence
-		// that was marked ahead of its time, nor skip one that is overdue.
+		// Entities often set the same reminder at each start. That must neither duplicate an
+		// occurrence that was marked as begun ahead of its time, nor skip one that is overdue.
 		switch due := !current.Due.After(now); {
 		case due && fromNow:
 			return current.At, nil
@@ -96,7 +100,7 @@ func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) 
 		}
 	}
 	if begun {
-		if e, plain, err := unwrap(current); err == nil { // a damaged one is only replaced
+		if e, plain, err := unwrap(current); err == nil { // a damaged record is overwritten without a copy
 			e.replaced, plain.Key = r.Name, replacedKey(r.Key)
 			replaced = e.wrap(plain)
 			if err := t.store.Set(ctx, t.kind, replaced); err != nil {
@@ -112,8 +116,9 @@ func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) 
 	return next, t.store.Set(ctx, t.kind, r)
 }
 
-// cancel removes a reminder and the occurrence that it has replaced. The latter goes first, or its
-// retry could set the reminder again.
+// cancel removes a reminder, and any unconfirmed occurrence of the reminder that it replaced. That
+// occurrence is removed first; otherwise the entity could receive a retry of it and set the
+// reminder again.
 func (t *table) cancel(ctx context.Context, key Key) error {
 	for _, k := range []Key{replacedKey(key), key} {
 		if _, err := t.store.Cancel(ctx, t.kind, k); err != nil {
@@ -123,26 +128,28 @@ func (t *table) cancel(ctx context.Context, key Key) error {
 	return nil
 }
 
-// head is a record that may have only the beginning of its payload, which has size bytes.
-type head struct {
+// partialRecord is a record whose payload may be truncated. size is the length of the full payload.
+type partialRecord struct {
 	Record
 	size int
 }
 
-// heads is [Store.Next].
-func (t *table) heads(ctx context.Context, in Slices, most int) ([]head, error) {
+// heads is like [Store.Next], but may return only a prefix of each payload.
+func (t *table) heads(ctx context.Context, in Slices, most int) ([]partialRecord, error) {
 	if s, ok := t.store.(*SQL); ok {
 		return s.heads(ctx, t.kind, in, most)
 	}
 	records, err := t.store.Next(ctx, t.kind, in, most)
-	heads := make([]head, len(records))
+	heads := make([]partialRecord, len(records))
 	for i, r := range records {
-		heads[i] = head{r, len(r.Payload)}
+		heads[i] = partialRecord{r, len(r.Payload)}
 	}
 	return heads, err
 }
 
-// next returns the first reminders by time. It looks for the predecessors of those up to horizon.
+// next reads the earliest reminders in the given slices; the parameter most limits their number.
+// For each reminder that is due by horizon and has replaced another, it also looks up the replaced
+// occurrence, which must be delivered first.
 func (t *table) next(ctx context.Context, in Slices, most int, horizon time.Time) ([]core.Item, error) {
 	heads, err := t.heads(ctx, in, most)
 	if err != nil {
@@ -167,7 +174,8 @@ func (t *table) next(ctx context.Context, in Slices, most int, horizon time.Time
 	return items, nil
 }
 
-// whole returns the records of deliveries as they are stored now, up to the first error.
+// whole reads the current records of deliveries, with their full payloads. After an error, it
+// returns the records read so far.
 func (t *table) whole(ctx context.Context, deliveries []core.Delivery) (records []Record, err error) {
 	for _, d := range deliveries {
 		r, _, err := t.get(ctx, d.Key, d.Key)

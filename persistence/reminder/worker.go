@@ -16,46 +16,53 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
-// worker delivers the reminders of some slices. It carries out what a core.Scheduler
-// decides.
+// worker is the actor that delivers the reminders of a range of slices. It performs the reads,
+// writes and deliveries that its core.Scheduler requests.
 type worker struct {
 	*table
 	health      *health
 	slices      Slices
 	inFlightMax int
 	retry       actor.Backoff
-	// send asks an entity and passes on the outcome on a turn of the worker.
+	// send delivers d to an entity with an ask, and calls then with the result on a turn of the
+	// worker.
 	send func(ctx *actor.Context, entity string, d Delivery, then func(error))
 
 	scheduler *core.Scheduler
-	wake      time.Time // what the timer is set to
-	calls     int       // how many calls of the store have begun
-	reading   int       // the number of the call that reads; 0 for none
-	writing   int       // the same for the call that writes
-	written   func()    // handles the end of a write, once the read that overlaps it has ended
+	wake      time.Time // time for which the wake-up timer is set
+	calls     int       // number of store calls started, used to identify each call
+	reading   int       // serial number of the store read in progress; 0 if none
+	writing   int       // serial number of the store write in progress; 0 if none
+	// written passes the result of a finished write to the scheduler. It is deferred until an
+	// overlapping read has finished, because that read may return the records as they were before
+	// the write.
+	written   func()
 	storeDown bool
-	writeDown bool // a write has failed since the store went down
+	writeDown bool // set if a write has failed in the store's current outage
 	requested int  // how many reminders the latest read has asked for
 	failing   failing
 
-	guard    *crashloop.Guard
-	started  time.Time
-	attempts map[string]*crashloop.Attempt // the announced deliveries in flight, by Delivery.ID
+	guard   *crashloop.Guard
+	started time.Time
+	// attempts holds the deliveries in progress that are registered with the crash-loop guard,
+	// keyed by Delivery.ID.
+	attempts map[string]*crashloop.Attempt
 
-	logged   time.Time // when failed deliveries were logged last
-	unlogged int       // failed deliveries since then
+	logged   time.Time // when a failed delivery was last logged
+	unlogged int       // number of failed deliveries since the last log message
 }
 
 const (
-	// readEvery limits how long a worker doesn't know of a new reminder if the message about
-	// it was lost.
+	// readEvery is the maximum interval between a worker's reads of the store. It bounds the delay
+	// if the notification of a new reminder is lost.
 	readEvery = 10 * time.Second
-	// logEvery is the time between two messages in the log about failed deliveries.
+	// logEvery is the minimum interval between log messages about failed deliveries.
 	logEvery = time.Minute
-	// lead is how long before its time a delivery may be marked as begun, so that the write
-	// doesn't delay it.
+	// lead is how long before its due time an occurrence may be marked as begun in the store, so
+	// that this write doesn't delay the delivery.
 	lead = 100 * time.Millisecond
-	// maxInFlightBytes limits the encoded values of the deliveries that are under way.
+	// maxInFlightBytes limits the total size of the encoded values in one worker's concurrent
+	// deliveries.
 	maxInFlightBytes = 8 << 20
 )
 
@@ -65,7 +72,7 @@ type (
 	callTimer struct{ call int }
 )
 
-// PreStart takes the first look at the store.
+// PreStart creates the scheduler and starts the first read of the store.
 func (w *worker) PreStart(ctx *actor.Context) error {
 	w.guard, w.started, w.attempts = crashloop.Of(ctx.System()), ctx.Now(), map[string]*crashloop.Attempt{}
 	random := ctx.System().Rand("reminders " + w.kind)
@@ -77,12 +84,15 @@ func (w *worker) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// readInterval is up to a second below readEvery. Idle workers that read in step would keep several connections in use.
+// readInterval returns this worker's polling interval: readEvery minus a fixed jitter of up to a
+// second. If idle workers all polled at the same moment, they would keep several database
+// connections in use.
 func (w *worker) readInterval() time.Duration {
 	return readEvery - time.Duration(crc32.ChecksumIEEE(fmt.Append(nil, w.kind, w.slices))%1000)*time.Millisecond
 }
 
-// PostStop withdraws what the worker has reported.
+// PostStop clears the worker's health reports, and unregisters its deliveries from the crash-loop
+// guard.
 func (w *worker) PostStop(*actor.Context) {
 	w.health.set(w.slices, nil)
 	w.health.setFailing(w.slices, failingSummary{})
@@ -103,7 +113,7 @@ func (w *worker) Receive(ctx *actor.Context, msg signal) {
 	}
 }
 
-// step gives the scheduler an event and carries out what it decides.
+// step passes event to the scheduler and performs the resulting actions.
 func (w *worker) step(ctx *actor.Context, event any) {
 	now := ctx.Now()
 	if read, ok := event.(core.Read); ok {
@@ -112,14 +122,14 @@ func (w *worker) step(ctx *actor.Context, event any) {
 	todo := w.scheduler.Step(now, event)
 	if todo.Read > 0 {
 		w.requested = todo.Read
-		w.reading = w.ask(ctx, func(c context.Context) (any, error) {
+		w.reading = w.callStore(ctx, func(c context.Context) (any, error) {
 			items, err := w.next(c, w.slices, todo.Read, now.Add(2*lead))
 			return core.Read{Items: items}, err
 		})
 	}
 	if len(todo.Write) > 0 {
 		w.failing.writing(todo.Write)
-		w.writing = w.ask(ctx, func(c context.Context) (any, error) {
+		w.writing = w.callStore(ctx, func(c context.Context) (any, error) {
 			err := w.store.Update(c, w.kind, todo.Write)
 			if locked, ok := errors.AsType[lockedError](err); ok {
 				return core.Written{Locked: locked.keys}, nil
@@ -144,7 +154,8 @@ func (w *worker) step(ctx *actor.Context, event any) {
 	}
 }
 
-// load reads the values that were too large to come with their reminders, and delivers them.
+// load reads the full values of deliveries whose payloads were truncated by the first read, and
+// then delivers them.
 func (w *worker) load(ctx *actor.Context, large []core.Delivery) {
 	clock := ctx.System().Clock()
 	actor.Go(ctx, func(c context.Context) ([]Record, error) {
@@ -166,10 +177,11 @@ func (w *worker) load(ctx *actor.Context, large []core.Delivery) {
 	})
 }
 
-// ask calls the store on another goroutine, and returns the number of the call. Its result is an event
-// for the scheduler. An answer that comes too late is ignored, even if the process was frozen in the meantime:
-// another worker may have taken over and delivered what was read.
-func (w *worker) ask(ctx *actor.Context, work func(c context.Context) (any, error)) int {
+// callStore runs work on another goroutine, and returns the call's serial number. The result of
+// work is passed to the scheduler as an event. A result that arrives after storeTimeout counts as a
+// failure, even if the process was merely frozen: another worker may have taken over and delivered
+// those reminders.
+func (w *worker) callStore(ctx *actor.Context, work func(c context.Context) (any, error)) int {
 	w.calls++
 	call, begun, clock := w.calls, ctx.Now(), ctx.System().Clock()
 	ctx.AfterKey(callTimer{call}, storeTimeout, expired{call})
@@ -188,7 +200,7 @@ func (w *worker) ask(ctx *actor.Context, work func(c context.Context) (any, erro
 
 func (w *worker) answered(ctx *actor.Context, call int, event any, err error) {
 	ctx.CancelKey(callTimer{call})
-	switch call { // any other call was given up
+	switch call { // any other call has already timed out
 	case w.reading:
 		w.reading = 0
 		w.conclude(ctx, false, event, err)
@@ -202,7 +214,8 @@ func (w *worker) answered(ctx *actor.Context, call int, event any, err error) {
 	}
 }
 
-// conclude passes the result of a call of the store to the scheduler, and updates the health.
+// conclude passes the result of a store call to the scheduler, and updates the worker's health
+// report. wrote is true for a write and false for a read.
 func (w *worker) conclude(ctx *actor.Context, wrote bool, event any, err error) {
 	if err != nil {
 		if !w.storeDown {
@@ -214,7 +227,8 @@ func (w *worker) conclude(ctx *actor.Context, wrote bool, event any, err error) 
 		return
 	}
 	w.step(ctx, event)
-	// A store that is read-only or full answers reads, so the write that follows one decides.
+	// A read-only or full store still answers reads. After a failed write, wait for the result of
+	// the next write before reporting a recovery.
 	if undecided := w.writeDown && !wrote && w.writing != 0; w.storeDown && !undecided {
 		ctx.Log().Info().Str("reminders", w.kind).Msg("the store of the reminders works again")
 		w.storeDown, w.writeDown = false, false
@@ -222,7 +236,8 @@ func (w *worker) conclude(ctx *actor.Context, wrote bool, event any, err error) 
 	}
 }
 
-// deliver sends a reminder to its entity, unless there is a reason why it can't be sent.
+// deliver sends a due reminder to its entity, and reports the outcome to the scheduler. If obstacle
+// isn't nil or the value can't be decoded, the delivery fails without being sent.
 func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) {
 	d := Delivery{
 		ID:   due.Revision + "." + strconv.FormatInt(due.Due.UnixNano(), 36),
@@ -254,15 +269,17 @@ func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) 
 	w.send(ctx, due.Entity, d, then)
 }
 
-// sendGuarded is send that keeps a reminder from crashing one host after another. The entity's node
-// can't recognise a reminder, because the program chooses the message, so the worker does it here.
+// sendGuarded is like send, but uses the crash-loop guard to keep a reminder from crashing one node
+// after another. The worker has to do this because the application chooses the message type, so the
+// entity's node can't recognise a reminder.
 func (w *worker) sendGuarded(ctx *actor.Context, entity string, d Delivery, then func(error)) {
 	item := crashloop.Item{Source: "reminder " + d.ID, Name: fmt.Sprintf("reminder %q of entity %s/%s", d.Name, w.kind, entity)}
 	if delay := w.guard.Check(item); delay != nil {
 		then(delay)
 		return
 	}
-	// A former worker that crashed together with the entity couldn't count its try.
+	// Treat a reminder that was due before this worker started as a retry. A previous worker that
+	// crashed together with the entity couldn't record its attempt.
 	attempt := w.guard.Begin(item, d.Tries > 0 || d.Due.Before(w.started.Add(lead)))
 	if attempt == nil {
 		w.send(ctx, entity, d, then)
@@ -279,7 +296,7 @@ func (w *worker) sendGuarded(ctx *actor.Context, entity string, d Delivery, then
 	})
 }
 
-// failed publishes that a delivery has failed, and logs it, but not each one.
+// failed publishes f, and logs failed deliveries at most once per logEvery.
 func (w *worker) failed(ctx *actor.Context, f Failed) {
 	ctx.System().Publish(f)
 	w.unlogged++

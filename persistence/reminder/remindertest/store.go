@@ -16,11 +16,11 @@ import (
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
 
-// all are the slices of all entities.
+// all is the range of slices that covers every entity.
 var all = reminder.Slices{To: persistence.SliceCount - 1}
 
-// Store runs all checks. They use kinds that begin with "kit-", of which s must have no
-// reminders yet.
+// Store runs the conformance tests against s. The tests use reminder kinds that begin with "kit-",
+// and s must not yet contain reminders of those kinds.
 func Store(t *testing.T, s reminder.Store) {
 	for i, check := range []struct {
 		rule string
@@ -29,7 +29,7 @@ func Store(t *testing.T, s reminder.Store) {
 		{"reminders are kept whole, and replaced by name", keeps},
 		{"the next ones come in the order of their times", next},
 		{"an outcome applies only to the occurrence that was delivered", updates},
-		{"after many changes everything is as it should be", lasts},
+		{"after many changes everything is as it should be", matchesModel},
 		{"a context that has ended", ended},
 	} {
 		t.Run(check.rule, func(t *testing.T) { check.test(t, s, fmt.Sprint("kit-", i)) })
@@ -47,7 +47,8 @@ func ended(t *testing.T, s reminder.Store, kind string) {
 	}
 }
 
-// record returns a reminder that is due at a second. Its other fields depend on it.
+// record returns a test reminder that is due the given number of seconds after a fixed time. The
+// revision, payload and other fields are also derived from second.
 func record(entity, name string, second int) reminder.Record {
 	due := time.Date(2026, 3, 1, 12, 0, second, 123456789, time.UTC)
 	r := reminder.Record{Key: reminder.Key{Entity: entity, Name: name}, Revision: fmt.Sprintf("r%d", second),
@@ -136,7 +137,7 @@ func next(t *testing.T, s reminder.Store, kind string) {
 	wantRecords(t, "two parts", parts, nil, byTime...)
 }
 
-// outcome is a change of r.
+// outcome returns the Change that replaces r's occurrence with next.
 func outcome(r reminder.Record, next reminder.Occurrence) reminder.Change {
 	return reminder.Change{Key: r.Key, Revision: r.Revision, Due: r.Due, Next: next}
 }
@@ -177,8 +178,9 @@ func updates(t *testing.T, s reminder.Store, kind string) {
 	wantRecords(t, "after many outcomes", got, err, c)
 }
 
-// lasts compares the store with a map.
-func lasts(t *testing.T, s reminder.Store, kind string) {
+// matchesModel applies random operations to the store and to a map, and checks that both end up
+// with the same reminders.
+func matchesModel(t *testing.T, s reminder.Store, kind string) {
 	ctx, random, want := context.Background(), rand.New(rand.NewPCG(1, 1)), map[reminder.Key]reminder.Record{}
 	for i := range 60 {
 		r := record(fmt.Sprint("e", random.IntN(3)), fmt.Sprint(random.IntN(4)), i)

@@ -2,47 +2,54 @@ package core
 
 import "time"
 
-// Latest returns the last time that a reminder can have: stores keep nanoseconds in 64 bits.
+// Latest returns the latest time for which a reminder can be scheduled. The limit exists because
+// stores keep times as 64-bit Unix nanoseconds.
 func Latest() time.Time { return time.Date(2262, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-// Item is a record, and what its reader has found out about it.
+// Item is a stored reminder together with the metadata that the worker has decoded or looked up for
+// it.
 type Item struct {
 	Record
-	// Reminder is the key under which the reminder was set. It differs from Key if the record is
-	// the last occurrence of a reminder that was replaced during its delivery.
+	// Reminder is the key under which the application set the reminder. It differs from Key if the
+	// record is an unconfirmed occurrence that was moved because the reminder was set again.
 	Reminder Key
-	// Size is the length of the whole payload, of which the record may have only the beginning.
+	// Size is the length of the full payload. The Payload field may hold only a prefix.
 	Size int
-	// Calendar returns the first occurrence after a time, or the zero time if there is none. It
-	// is nil unless the reminder repeats by the calendar.
+	// Calendar returns the reminder's first occurrence later than after, or the zero time if there
+	// is none. It is nil unless the reminder has a cron expression.
 	Calendar func(after time.Time) time.Time
-	// Predecessor is when the reminder that this one has replaced is tried next; zero if there
-	// is none to wait for. Unchecked says that the reader hasn't looked.
+	// Predecessor is the time of the next delivery attempt of an unconfirmed occurrence that this
+	// reminder has replaced and must wait for. It is zero if there is none. Unchecked is set if
+	// there may be such an occurrence, but the worker hasn't looked it up.
 	Predecessor time.Time
 	Unchecked   bool
-	// Err says why the record can't be understood. Its delivery must fail.
+	// Err is the error from decoding the record's metadata. If it is set, the delivery must fail.
 	Err error
 }
 
 func (i Item) replaced() bool { return i.Key != i.Reminder }
 
-// Before an occurrence is delivered, the store gets a mark that the delivery has begun, and of how
-// many missed occurrences it stands for. The mark is At - Due modulo markUnit: 0 before the delivery,
-// and then 1 + Missed nanoseconds. In this form every Store keeps it, and releases that don't know it
-// see a delay of less than a millisecond.
+// Before an occurrence is delivered, a mark is stored that records that the delivery has begun and
+// how many missed occurrences it covers. The mark is encoded as (At - Due) modulo markUnit: 0
+// before the delivery, and afterwards 1 + Missed nanoseconds. Every Store preserves this encoding,
+// and older releases see only a delay of less than a millisecond.
 const (
 	markUnit = time.Millisecond
-	// maxMissed and maxCalendarMissed limit how many occurrences one delivery stands for. The
-	// next delivery has the rest. Occurrences in a calendar are counted one by one.
+	// maxMissed and maxCalendarMissed limit the missed occurrences that one delivery reports; the
+	// next delivery reports the rest. The limit for cron reminders is lower because their
+	// occurrences must be counted one by one.
 	maxMissed         = int(markUnit) - 2
 	maxCalendarMissed = 20_000
-	// skewMax is how far the clock of the node that made a mark may be ahead.
+	// skewMax is how far ahead the clock of another node may have been when that node marked a
+	// delivery as begun.
 	skewMax = time.Minute
 )
 
 func (o Occurrence) mark() time.Duration { return max(0, o.At.Sub(o.Due)%markUnit) }
 
-// scheduled returns the first time from at on that has the given mark, if its mark is left aside.
+// scheduled returns the value of At for a delivery attempt no earlier than at. It rounds the delay
+// since Due up to whole milliseconds and adds mark, which encodes whether the delivery has begun;
+// see markUnit.
 func (o Occurrence) scheduled(at time.Time, mark time.Duration) time.Time {
 	if at.After(Latest()) {
 		at = Latest()
@@ -54,11 +61,13 @@ func (o Occurrence) scheduled(at time.Time, mark time.Duration) time.Time {
 	return o.Due.Add(delay).Add(mark)
 }
 
-// tryAt returns when the next delivery is tried.
+// tryAt returns the time of the next delivery attempt: At without the nanoseconds that mark the
+// delivery as begun.
 func (o Occurrence) tryAt() time.Time { return o.At.Add(-o.mark()) }
 
-// Begun reports whether the delivery of the occurrence may have begun. A release that doesn't know
-// marks leaves a random one when it schedules a retry; it is recognized by an impossible count.
+// Begun reports whether the delivery of the occurrence may have begun, according to the mark in the
+// nanoseconds of At. Older releases leave arbitrary nanoseconds when they schedule a retry, so
+// Begun ignores a mark that claims more missed occurrences than are possible by now.
 func (i Item) Begun(now time.Time) bool {
 	missed := int(i.mark()) - 1
 	if missed <= 0 || i.Err != nil {
@@ -68,8 +77,8 @@ func (i Item) Begun(now time.Time) bool {
 	return possible == missed
 }
 
-// advance counts the occurrences after Due up to until, but no more than most. It also returns the
-// occurrence that follows them, or the zero time if there is none.
+// advance returns the number n of occurrences after Due and no later than until, capped at most.
+// next is the occurrence after those n, or the zero time if there is none.
 func (i Item) advance(most int, until time.Time) (n int, next time.Time) {
 	switch {
 	case i.Calendar != nil:
@@ -87,33 +96,36 @@ func (i Item) advance(most int, until time.Time) (n int, next time.Time) {
 	return n, next
 }
 
-// change returns the change to another occurrence, or to another state of this one.
+// change returns a Change that replaces i's current occurrence with next.
 func (i Item) change(next Occurrence) Change {
 	return Change{Key: i.Key, Revision: i.Revision, Due: i.Due, Next: next}
 }
 
-// begin is the change that precedes the first delivery of an occurrence.
+// begin returns the Change that marks the occurrence as begun and fixes its count of missed
+// occurrences. It is stored before the first delivery attempt.
 func (i Item) begin(now time.Time) Change {
 	missed, _ := i.advance(maxMissed, now)
 	return i.change(Occurrence{Due: i.Due, At: i.scheduled(i.tryAt(), time.Duration(missed+1)), Tries: i.Tries})
 }
 
-// postpone is the change that puts a reminder behind its predecessor.
+// postpone returns the Change that reschedules i to just after the next delivery attempt of the
+// unconfirmed occurrence that i has replaced.
 func (i Item) postpone() Change {
 	return i.change(Occurrence{Due: i.Due, At: i.scheduled(i.Predecessor.Add(time.Nanosecond), 0), Tries: i.Tries})
 }
 
-// Delivery is an occurrence that is due.
+// Delivery is a due occurrence of a reminder, to be sent to its entity.
 type Delivery struct {
 	Item
-	// Missed is how many later occurrences were due when the first try began. This delivery
-	// stands for them.
+	// Missed is the number of later occurrences that were already due when the first attempt began.
+	// They aren't delivered separately.
 	Missed int
 }
 
 func newDelivery(i Item) Delivery { return Delivery{Item: i, Missed: max(0, int(i.mark())-1)} }
 
-// done is the change after the entity has confirmed d.
+// done returns the Change to store after the entity has confirmed d. It schedules the next
+// occurrence, or removes the record if there is none.
 func (d Delivery) done() Change {
 	_, next := d.advance(d.Missed, Latest())
 	if next.IsZero() || d.replaced() {
@@ -122,7 +134,7 @@ func (d Delivery) done() Change {
 	return d.change(Occurrence{Due: next, At: next})
 }
 
-// again is the change after a delivery has failed.
+// again returns the Change that counts a failed delivery and schedules a retry for the time at.
 func (d Delivery) again(at time.Time) Change {
 	return d.change(Occurrence{Due: d.Due, At: d.scheduled(at, d.mark()), Tries: d.Tries + 1})
 }

@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
-// outcomes are the results of the latest deliveries, oldest first. If a reminder is replaced during
-// its delivery, the occurrence moves to another key, and the change that stores the result misses it.
-// The scheduler then finds the result here, and doesn't deliver the occurrence once more.
+// outcomes holds the results of recent deliveries, oldest first. If a reminder is replaced during
+// its delivery, the occurrence is moved to another key, so the update that stores the result
+// matches no record. When the scheduler later reads the moved occurrence, it applies the result
+// from this list instead of delivering again.
 type outcomes []outcome
 
 type outcome struct {
 	revision   string
 	due, ended time.Time
-	retry      Occurrence // zero: the entity has confirmed
+	retry      Occurrence // next attempt after a failure; zero if the entity confirmed
 }
 
-// Outcomes are kept for longer than it may take to replace a reminder.
+// These constants limit the list of recent delivery results. maxOutcomeAge exceeds the time that
+// replacing a reminder can take.
 const (
 	maxOutcomeAge = 30 * time.Second
 	maxOutcomes   = 1024
@@ -35,7 +37,8 @@ func (o *outcomes) expire(now time.Time) {
 	}
 }
 
-// missedBy returns the change that a replaced reminder has missed, if there is one.
+// missedBy reports whether i was moved to another key before the result of its latest delivery
+// could be stored. If so, it returns the Change that applies that result to i.
 func (o outcomes) missedBy(i Item) (Change, bool) {
 	if !i.replaced() {
 		return Change{}, false

@@ -4,7 +4,7 @@ import "time"
 
 // Key identifies a reminder among those of its kind.
 type Key struct {
-	// Entity is the id of the entity that gets the reminder.
+	// Entity is the id of the entity that receives the reminder.
 	Entity string
 	// Name is the name of the reminder among those of the entity.
 	Name string
@@ -14,8 +14,8 @@ type Key struct {
 type Occurrence struct {
 	// Due is when the entity wants to be reminded.
 	Due time.Time
-	// At is when the next delivery is tried: Due, or later if deliveries have failed. A store
-	// must keep its nanoseconds, which record whether the delivery has begun.
+	// At is the time of the next delivery attempt: Due, or later if deliveries have failed. A store
+	// must preserve its nanoseconds, which record whether the delivery has begun.
 	At time.Time
 	// Tries is how many deliveries of this occurrence have failed.
 	Tries int
@@ -24,7 +24,7 @@ type Occurrence struct {
 // Record is a reminder as it is stored.
 type Record struct {
 	Key
-	// Revision is different each time the reminder is set.
+	// Revision identifies this version of the reminder. It changes when the reminder is replaced.
 	Revision string
 	// Every is the time between two occurrences; 0 if there is only one.
 	Every time.Duration
@@ -35,13 +35,13 @@ type Record struct {
 	Occurrence
 }
 
-// Change is the outcome of a delivery. It applies to the reminder with this key only if the
-// revision and the time at which it is due are the same.
+// Change is a conditional update of a reminder, such as the outcome of a delivery. It applies only
+// if the stored record has the same Key, Revision and Due.
 type Change struct {
 	Key
 	Revision string
 	Due      time.Time
-	// Next takes the place of the occurrence. If it is the zero Occurrence, the reminder is
-	// done and is removed.
+	// Next replaces the record's current occurrence. If it is the zero Occurrence, the reminder is
+	// finished and its record is removed.
 	Next Occurrence
 }

@@ -7,77 +7,94 @@ import (
 
 // Config configures a [Scheduler].
 type Config struct {
-	// Slots is how many deliveries may be under way, or wait for their outcome to be stored.
+	// Slots is the maximum number of reminders that are being delivered or waiting for an update to
+	// be stored.
 	Slots int
-	// Bytes is the size of their payloads from which no further delivery starts.
+	// Bytes limits the total payload size of the deliveries in progress. No further delivery starts
+	// once it is reached.
 	Bytes int
-	// ReadEvery is the longest time between two reads, also while the store fails.
+	// ReadEvery is the maximum interval between two reads of the store, even while the store is
+	// failing.
 	ReadEvery time.Duration
-	// Lead is how long before its time an occurrence may be marked as begun. The scheduler wakes
-	// for that half as early, so that one write marks many.
+	// Lead is how long before its due time an occurrence may be marked as begun in the store. The
+	// scheduler wakes only Lead/2 before the earliest due time, so that one write can mark many
+	// occurrences.
 	Lead time.Duration
-	// Delay returns the pause after so many failures before the current one.
+	// Delay returns the backoff after a failed delivery or store call. failures is the number of
+	// consecutive failures before that one.
 	Delay func(failures int) time.Duration
 }
 
-// lockedFor is the pause before a change of a locked record is tried again.
+// lockedFor is the delay before retrying the update of a record that another transaction has
+// locked.
 const lockedFor = time.Second
 
-// Scheduler delivers the reminders of some slices. It keeps none in memory except those
-// under way: it reads the first ones from the store, and again when it has dealt with
-// them. An occurrence is marked as begun, delivered, and its outcome stored.
-// Make one with [New].
+// Scheduler decides when one worker reads, delivers and updates reminders. It keeps only the
+// reminders in progress in memory: it reads the earliest ones from the store, processes them, and
+// reads again. Each occurrence is first marked as begun in the store, then delivered, and finally
+// updated with the outcome. Create a Scheduler with [New].
 type Scheduler struct {
 	cfg Config
 
-	held    map[Key]int // payload sizes of the reminders that are being delivered, or have a change that isn't stored yet
-	bytes   int         // their sum
-	changes []pending   // not stored yet
-	writing int         // how many of them are being stored; 0: no write is under way
-	locked  []pending   // not stored, because another transaction has locked their records
-	unlock  time.Time   // when these are tried again
+	// held contains the reminders that are being delivered or have an unwritten change, with their
+	// payload sizes. Reads ignore these reminders.
+	held    map[Key]int
+	bytes   int       // total payload size of the deliveries in progress
+	changes []pending // updates that haven't been stored yet, oldest first
+	// writing is the number of entries at the front of changes that are being written, or 0 if no
+	// write is in progress.
+	writing int
+	locked  []pending // updates whose records another transaction has locked
+	unlock  time.Time // when to retry the updates of locked records
 	recent  outcomes
-	// marks are those that were stored and not read back yet. They stand in if a store rounds times.
+	// marks holds the stored updates that mark occurrences as begun, until a read confirms them. If
+	// a store rounds times, it loses the mark in the nanoseconds of At, and this copy is used
+	// instead.
 	marks map[Key]Change
 
 	reading  bool
-	failures int       // of the store, in a row
+	failures int       // number of consecutive failed store calls
 	resume   time.Time // when the store is tried again after a failure
 
-	look bool      // some reminder may be due that isn't held
-	next time.Time // when the next one needs attention, as far as known; zero: none is known
-	read time.Time // when the last read began
+	needsRead bool // set if the store may hold a due reminder and must be read
+	// next is the earliest known time at which a reminder must be marked or delivered, or zero if
+	// none is known.
+	next time.Time
+	read time.Time // when the last read of the store began
 }
 
 // pending is a change that isn't stored yet.
 type pending struct {
 	Change
 	reminder Key
-	// marked is the reminder with the change, if the change is a mark. A mark is out of date if it
-	// isn't stored at once.
+	// marked is the updated reminder if this change marks its delivery as begun, and otherwise nil.
+	// Such a change is discarded instead of retried, because its count of missed occurrences
+	// becomes outdated.
 	marked *Item
 }
 
 // New returns a scheduler. Its first event must be a [Tick].
 func New(cfg Config) *Scheduler {
-	return &Scheduler{cfg: cfg, held: map[Key]int{}, marks: map[Key]Change{}, look: true}
+	return &Scheduler{cfg: cfg, held: map[Key]int{}, marks: map[Key]Change{}, needsRead: true}
 }
 
 // The events of a [Scheduler].
 type (
-	// Tick says that the time in [Actions.Wake] has come.
+	// Tick reports that the time requested in [Actions.Wake] has been reached.
 	Tick struct{}
-	// Changed says that a reminder was set, and when it is due.
+	// Changed reports that a reminder was set and is due at At.
 	Changed struct{ At time.Time }
 	// Read is the result of [Actions.Read], sorted by the times of the next deliveries.
 	Read struct{ Items []Item }
-	// Written says that [Actions.Write] is done, except for the records in Locked.
+	// Written reports that the changes in [Actions.Write] were stored, except for the records in
+	// Locked, which another transaction has locked.
 	Written struct{ Locked []Key }
-	// StoreFailed says that [Actions.Read] or [Actions.Write] has failed, or may have.
+	// StoreFailed reports that the store call for [Actions.Read] or [Actions.Write] has failed, or
+	// that its outcome is unknown.
 	StoreFailed struct{}
-	// Delivered says that an entity has confirmed a delivery.
+	// Delivered reports that an entity has confirmed a delivery.
 	Delivered struct{ Delivery }
-	// Failed says that a delivery wasn't confirmed.
+	// Failed reports that a delivery wasn't confirmed.
 	Failed struct {
 		Delivery
 		// NotBefore is the earliest time for the next attempt, or zero if only the backoff counts.
@@ -85,22 +102,24 @@ type (
 	}
 )
 
-// Actions is what the caller of [Scheduler.Step] must do.
+// Actions lists the work that the caller of [Scheduler.Step] must perform.
 type Actions struct {
-	// Read is how many reminders to read: those whose next deliveries come first, due or
-	// not. 0 means none. A read may begin during a write. The end of the write must then be
-	// reported after the end of the read, which may have seen the records before the write.
+	// Read is the number of reminders to read from the store, earliest first, whether or not they
+	// are due. 0 means no read. If a read overlaps a write, the caller must report the read's
+	// result first, because it may show the records as they were before the write.
 	Read int
-	// Write has changes to store.
+	// Write lists the changes to store.
 	Write []Change
-	// Deliver has deliveries for the entities. Each must end with Delivered or Failed.
+	// Deliver lists the deliveries to send. The caller must report the result of each as
+	// [Delivered] or [Failed].
 	Deliver []Delivery
-	// Wake is when a Tick must come, unless a later Step returns another time. Zero means
-	// that another event comes first.
+	// Wake is the time at which the caller must send a [Tick], unless a later Step returns another
+	// time. It is zero if the scheduler is waiting for another event instead.
 	Wake time.Time
 }
 
-// Step handles an event.
+// Step processes one event, such as a [Tick] or a [Read], and returns the actions that the caller
+// must perform.
 func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 	s.recent.expire(now)
 	switch e := event.(type) {
@@ -112,12 +131,12 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 	case Written:
 		s.written(now, e.Locked, &out)
 		s.writing, s.failures = 0, 0
-		s.look = true // a reminder may have been set again while it was held
+		s.needsRead = true // a reminder may have been set again while it was held
 	case StoreFailed:
 		if !s.reading {
 			s.changes, s.writing = s.withoutMarks(s.changes), 0
 		}
-		s.reading, s.look = false, true
+		s.reading, s.needsRead = false, true
 		s.resume = now.Add(min(s.cfg.Delay(s.failures), s.cfg.ReadEvery))
 		s.failures++
 	case Delivered:
@@ -132,16 +151,17 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 	return out
 }
 
-// NeededBy returns when the Tick for the time wake has to come if nobody changes the store without a [Changed]. The zero time
-// means never.
+// NeededBy returns how long the Tick requested for wake can be postponed, assuming that every new
+// reminder is reported with [Changed], so that polling is unnecessary. The result is the latest
+// acceptable time, or zero if no Tick is needed.
 func (s *Scheduler) NeededBy(wake time.Time) time.Time {
-	if s.busy() || s.look || len(s.held) > 0 || len(s.changes) > 0 {
+	if s.busy() || s.needsRead || len(s.held) > 0 || len(s.changes) > 0 {
 		return wake
 	}
 	return s.next
 }
 
-// expect notes that a reminder needs attention at a time.
+// expect makes the scheduler read the store no later than at.
 func (s *Scheduler) expect(at time.Time) {
 	if s.next.IsZero() || at.Before(s.next) {
 		s.next = at
@@ -158,17 +178,19 @@ func (s *Scheduler) release(reminder Key) {
 	delete(s.held, reminder)
 }
 
-// extra is how many locked records don't count against the slots.
+// extra returns the number of additional slots granted for records that other transactions have
+// locked, so that those records don't block other deliveries.
 func (s *Scheduler) extra() int { return min(len(s.locked), 4*s.cfg.Slots) }
 
-// full reports whether no further reminder can be held. There is another look when a change is stored.
+// full reports whether the reminders in progress have reached Config.Slots or Config.Bytes.
+// Reminders that are passed over meanwhile are read again after the next write.
 func (s *Scheduler) full() bool {
 	return len(s.held) >= s.cfg.Slots+s.extra() || s.bytes >= s.cfg.Bytes
 }
 
-// written releases the reminders whose changes are stored, and sets the locked ones aside. Those that
-// were marked and are due are delivered without another read, so that a backlog takes one read and one
-// write for each batch.
+// written processes a finished write. It frees the slots of the stored changes, and queues the
+// changes of the locked records for a retry. Due reminders that the write has marked as begun are
+// delivered without another read, so that a backlog needs only one read and one write per batch.
 func (s *Scheduler) written(now time.Time, locked []Key, out *Actions) {
 	for _, c := range s.changes[:s.writing] {
 		s.release(c.reminder)
@@ -190,7 +212,8 @@ func (s *Scheduler) written(now time.Time, locked []Key, out *Actions) {
 	s.changes = slices.Delete(s.changes, 0, s.writing)
 }
 
-// withoutMarks gives up the marks among changes. The next read makes new ones.
+// withoutMarks returns changes without those that mark a delivery as begun, and frees their slots.
+// The next read marks those reminders again.
 func (s *Scheduler) withoutMarks(changes []pending) []pending {
 	return slices.DeleteFunc(changes, func(c pending) bool {
 		if c.marked != nil {
@@ -200,11 +223,12 @@ func (s *Scheduler) withoutMarks(changes []pending) []pending {
 	})
 }
 
-// take delivers what is due among the reminders that were read, and marks what will be soon.
+// take processes the reminders that a read has returned. It delivers those that are due and marked
+// as begun, and queues that mark for those that are due within Config.Lead.
 func (s *Scheduler) take(now time.Time, items []Item, out *Actions) {
 	marks := s.marks
 	s.marks = map[Key]Change{}
-	var soon []Item // not marked
+	var soon []Item // due within Lead, and not yet marked as begun
 	for _, i := range items {
 		begun := i.Err != nil || i.Begun(now)
 		if m, ok := marks[i.Key]; ok && !begun && m.Revision == i.Revision && m.Due.Equal(i.Due) {
@@ -226,7 +250,7 @@ func (s *Scheduler) take(now time.Time, items []Item, out *Actions) {
 			s.expect(i.tryAt().Add(-s.cfg.Lead / 2))
 		case i.Predecessor.IsZero():
 			soon = append(soon, i)
-		case !i.At.After(i.Predecessor): // or else the predecessor is in this or an earlier read
+		case !i.At.After(i.Predecessor): // otherwise i already sorts after its predecessor
 			s.change(i, i.postpone(), nil)
 		}
 	}
@@ -249,7 +273,8 @@ func (s *Scheduler) deliver(i Item, out *Actions) {
 	out.Deliver = append(out.Deliver, newDelivery(i))
 }
 
-// change holds a reminder until a change is stored, if there is room.
+// change queues c for the next write, and reserves a slot for the reminder until then. It does
+// nothing if the reminder is already in progress or no slot is free.
 func (s *Scheduler) change(i Item, c Change, marked *Item) {
 	if _, held := s.held[i.Reminder]; !held && !s.full() {
 		s.hold(i.Reminder, 0)
@@ -259,14 +284,14 @@ func (s *Scheduler) change(i Item, c Change, marked *Item) {
 
 func (s *Scheduler) busy() bool { return s.reading || s.writing > 0 }
 
-// plan begins the next work of the store. There is only one write at a time, so that outcomes that
-// come in meanwhile are stored together.
+// plan adds the next store call and the wake-up time to out. Only one write runs at a time, so
+// outcomes that arrive in the meantime are batched into the next write.
 func (s *Scheduler) plan(now time.Time, out *Actions) {
 	if !s.busy() && len(s.locked) > 0 && !now.Before(s.unlock) {
-		s.changes, s.locked, s.look = append(s.changes, s.withoutMarks(s.locked)...), nil, true
+		s.changes, s.locked, s.needsRead = append(s.changes, s.withoutMarks(s.locked)...), nil, true
 	}
 	due := !s.next.IsZero() && !s.next.After(now)
-	s.look = s.look || due || now.Sub(s.read) >= s.cfg.ReadEvery
+	s.needsRead = s.needsRead || due || now.Sub(s.read) >= s.cfg.ReadEvery
 	switch {
 	case s.busy():
 	case now.Before(s.resume):
@@ -276,7 +301,7 @@ func (s *Scheduler) plan(now time.Time, out *Actions) {
 		for _, c := range s.changes {
 			out.Write = append(out.Write, c.Change)
 		}
-	case !s.look:
+	case !s.needsRead:
 		out.Wake = s.read.Add(s.cfg.ReadEvery)
 		if !s.next.IsZero() && s.next.Before(out.Wake) {
 			out.Wake = s.next
@@ -298,6 +323,6 @@ func (s *Scheduler) plan(now time.Time, out *Actions) {
 }
 
 func (s *Scheduler) beginRead(now time.Time, out *Actions) {
-	s.reading, s.look, s.next, s.read = true, false, time.Time{}, now
+	s.reading, s.needsRead, s.next, s.read = true, false, time.Time{}, now
 	out.Read = s.cfg.Slots + s.extra()
 }
