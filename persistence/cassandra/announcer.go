@@ -11,11 +11,12 @@ import (
 
 const beatEvery = time.Duration(tickets.BeatEvery) * time.Microsecond
 
-// announcer runs this process's [tickets.Writer]. It is safe for concurrent use.
+// announcer stores the tickets that announce this process's appends to readers. It drives a
+// [tickets.Writer] and executes its database operations. It is safe for concurrent use.
 type announcer struct {
 	clock   func() tickets.Time
 	execute func(context.Context, tickets.Operation) tickets.Input
-	running sync.WaitGroup // of operations
+	running sync.WaitGroup // database operations in progress
 
 	mu      sync.Mutex
 	writer  *tickets.Writer
@@ -27,22 +28,24 @@ func newAnnouncer(log tickets.Log, clock func() tickets.Time, execute func(conte
 	return &announcer{clock: clock, execute: execute, writer: tickets.NewWriter(log), callers: map[tickets.Key]chan<- tickets.Effect{}}
 }
 
-// now returns a time that is later than all of this process's tickets, and than all times that it has observed.
+// now returns a journal timestamp later than any that this process has used or observed.
 func (a *announcer) now() tickets.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.writer.Clock.Next(a.clock())
 }
 
-// observe makes this process's further tickets later than t.
+// observe advances the journal clock, so that this process's future appends are ordered after t.
 func (a *announcer) observe(t tickets.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.writer.Clock.Observe(a.clock(), min(t, tickets.TimeMax-tickets.TimeMax/4)) // a damaged time must not exhaust the offsets
+	// Cap t, so that a corrupt time can't exhaust the offsets.
+	a.writer.Clock.Observe(a.clock(), min(t, tickets.TimeMax-tickets.TimeMax/4))
 }
 
-// announce stores tickets, and returns them with their offsets, which rise in the given order. The
-// caller must call finish after its append, because readers wait until then.
+// announce stores the tickets in wanted, each of which announces an append, and returns them with
+// offsets that increase in the given order. The caller must call finish after its append, because
+// readers can't pass the tickets until then.
 func (a *announcer) announce(ctx context.Context, wanted []tickets.Ticket) (granted []tickets.Ticket, finish func(), err error) {
 	keys, answers := make([]tickets.Key, len(wanted)), make([]<-chan tickets.Effect, len(wanted))
 	for i, t := range wanted {
@@ -75,7 +78,8 @@ func awaitGrant(ctx context.Context, answer <-chan tickets.Effect) (persistence.
 	}
 }
 
-// flush lets readers see this process's finished appends before its next heartbeat.
+// flush makes this process's finished appends visible to readers now, instead of at the next
+// periodic heartbeat.
 func (a *announcer) flush(ctx context.Context) error {
 	_, answer := a.call(func(key tickets.Key) tickets.Input { return tickets.Flush{Key: key} })
 	select {
@@ -86,8 +90,11 @@ func (a *announcer) flush(ctx context.Context) error {
 	}
 }
 
-// call gives the writer a request, and returns where the answer arrives.
+// call passes a request with a new key to the writer, and returns the key and the channel that will
+// receive the answer.
 func (a *announcer) call(request func(tickets.Key) tickets.Input) (tickets.Key, <-chan tickets.Effect) {
+	// The channel is buffered because the answer is sent under mu, and the caller may have stopped
+	// waiting.
 	answer := make(chan tickets.Effect, 1)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -110,7 +117,8 @@ func (a *announcer) stepLocked(in tickets.Input) {
 	for _, e := range a.writer.Step(a.clock(), in) {
 		switch e := e.(type) {
 		case tickets.Operation:
-			a.running.Go(func() { a.step(a.execute(context.Background(), e)) }) // Close ends the session
+			// Close interrupts it by closing the session.
+			a.running.Go(func() { a.step(a.execute(context.Background(), e)) })
 		case tickets.Grant:
 			a.answer(e.Key, e)
 		case tickets.Refuse:
@@ -128,15 +136,17 @@ func (a *announcer) answer(key tickets.Key, e tickets.Effect) {
 	}
 }
 
-// beat runs until ctx ends.
+// beat triggers the writer's periodic heartbeats until ctx is done.
 func (a *announcer) beat(ctx context.Context) {
 	for pause(ctx, beatEvery) {
 		a.step(tickets.Tick{})
 	}
 }
 
-// leave withdraws the log, so that readers needn't wait for it. All appends must have finished.
+// leave deregisters this process as a writer, so that readers needn't wait for it. All appends must
+// have finished.
 func (a *announcer) leave() { a.step(tickets.Leave{}) }
 
-// wait waits for the operations that are under way. A log that has left begins no further operation.
+// wait blocks until the database operations in progress have finished. Call it after leave, when no
+// new ones start.
 func (a *announcer) wait() { a.running.Wait() }

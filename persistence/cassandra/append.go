@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// The statement of an append's first event also changes the head, and has the conditions.
+// CQL statements for an append, one for each event. The first event's statement also updates the
+// head, and carries the conditions of the whole batch.
 const (
 	appendFirstCQL = `UPDATE @history SET highest = ?, fence = ?, settled = ?, large = ?, ` + eventColumns + eventRow
 	appendCQL      = appendFirstCQL + ` IF highest = ? AND fence <= ? AND settled < ?`
@@ -20,7 +21,8 @@ const (
 	appendMoreCQL  = `UPDATE @history SET ` + eventColumns + eventRow
 )
 
-// permitBytes is the size for which an append takes one more permit.
+// permitBytes weights large appends against Config.WritesMax: an append takes one permit, plus one
+// for every permitBytes of its size.
 const permitBytes = 128 << 10
 
 // CheckAppendLimits implements [persistence.AppendChecker]: it refuses an append beyond [Config].AppendBytesMax.
@@ -32,7 +34,8 @@ func (s *Store) CheckAppendLimits(id string, events []persistence.Event) error {
 	return nil
 }
 
-// appendSize counts the id for each event, because each statement of the request repeats the id.
+// appendSize estimates the size in bytes of the request that appends events. It counts id once for
+// each event, because every statement repeats it.
 func appendSize(id string, events []persistence.Event) (size int) {
 	for i := range events {
 		size += len(id) + sizeOf(&events[i])
@@ -60,24 +63,28 @@ func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events
 	}))
 }
 
-// appending is one atomic write of events to an id.
+// appending holds the state of one atomic write of events to a persistence id, across its retries.
 type appending struct {
 	s  *Store
 	id string
-	// parts holds the events. Append has one part. Import has several if events of other ids lie
-	// between them, or if their epochs differ.
-	parts   []part
-	granted []tickets.Ticket // the ticket of each part; nil if they have yet to be announced
-	isNew   bool             // the id is expected to have no head
+	// parts holds the events to write, in runs with consecutive offsets. Append uses one run.
+	// Import uses several if events of other ids lie between them, or if their epochs differ.
+	parts []part
+	// granted holds the ticket, with the assigned offset, for each run of events. It is nil until
+	// the write has been announced.
+	granted []tickets.Ticket
+	isNew   bool // set if the persistence id is expected to have no head yet
 }
 
-// part is a non-empty run of events that share a ticket.
+// part is a non-empty run of one id's events that have the same epoch and are announced by one
+// ticket.
 type part struct {
 	epoch  actor.Epoch
 	events []persistence.Event
 }
 
-// headAfter returns the highest sequence number and the fence that the write leaves.
+// headAfter returns the highest sequence number and the epoch that the id's head will have after
+// the write.
 func (a *appending) headAfter() persistence.Head {
 	last := a.parts[len(a.parts)-1]
 	return persistence.Head{Highest: last.events[len(last.events)-1].Seq, Fence: last.epoch}
@@ -88,13 +95,15 @@ func (a *appending) run(ctx context.Context) error {
 	if err := s.journal.raiseStamp(ctx, a.headAfter().Fence.Cluster); err != nil {
 		return err
 	}
-	waiting, cancel := s.patience(ctx)
+	waiting, cancel := s.waitContext(ctx)
 	defer cancel()
 	release, err := a.acquirePermits(waiting)
 	if err != nil {
 		return s.waitError(ctx, err)
 	}
 	defer release()
+	// Index the id before its first event is stored, so that a crash can't leave an id with events
+	// unlisted. IDs filters out entries without events.
 	if a.parts[0].events[0].Seq == 1 {
 		if err := s.ids.add(ctx, a.id); err != nil {
 			return err
@@ -137,7 +146,8 @@ func (a *appending) acquirePermits(ctx context.Context) (release func(), err err
 	}, nil
 }
 
-// announce obtains the tickets, unless Import has supplied them.
+// announce stores the tickets that assign the events' offsets, unless Import has already done so.
+// The caller must call finish after the write.
 func (a *appending) announce(ctx context.Context) (finish func(), err error) {
 	if a.granted != nil {
 		return func() {}, nil
@@ -150,7 +160,9 @@ func (a *appending) announce(ctx context.Context) (finish func(), err error) {
 	return finish, err
 }
 
-// write appends the events. If they aren't stored and there is no error, the append needs new tickets.
+// write performs the conditional write, and reports whether the events were stored. If it returns
+// false and no error, the announced offsets are no longer usable, and the caller must announce the
+// append again.
 func (a *appending) write(ctx context.Context) (stored bool, err error) {
 	t := a.granted[0] // the write is atomic, so all tickets share the outcome of the first
 	for range maxSwaps {
@@ -175,7 +187,8 @@ func (a *appending) write(ctx context.Context) (stored bool, err error) {
 	return false, errContended("the head of " + a.id)
 }
 
-// wasStored ends the doubt about a ticket as a reader would.
+// wasStored determines whether the append announced by t, whose outcome is in doubt, has been
+// stored. If not, it also prevents a delayed attempt from succeeding later.
 func (a *appending) wasStored(ctx context.Context, t tickets.Ticket) (bool, error) {
 	r := &tickets.Resolution{Ticket: t, From: t.First, To: t.First}
 	switch err := a.s.resolve(ctx, r); {
@@ -213,10 +226,12 @@ func (a *appending) statements() (all []cql.Statement) {
 	return all
 }
 
-// Notify implements [persistence.Notifier]. It tells only of this store's appends.
+// Notify implements [persistence.Notifier]. It reports only appends made through this Store, not
+// those of other processes.
 func (s *Store) Notify(f func()) (stop func()) { return s.listeners.Notify(f) }
 
-// tellEvery limits how often listeners are told, because each of their reads takes several queries.
+// tellEvery is the minimum interval between notifications of new events, because each one makes the
+// listeners run several queries.
 const tellEvery = 20 * time.Millisecond
 
 func (s *Store) noteAppend() {
@@ -226,7 +241,8 @@ func (s *Store) noteAppend() {
 	}
 }
 
-// tellListeners runs until ctx ends.
+// tellListeners notifies the listeners after appends, at most once per tellEvery, until ctx is
+// done.
 func (s *Store) tellListeners(ctx context.Context) {
 	for {
 		select {

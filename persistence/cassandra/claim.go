@@ -10,9 +10,12 @@ import (
 )
 
 const (
-	// claimCQL also voids this process's tickets, whose appends may be in doubt.
+	// claimCQL writes a new epoch to the head. It also raises the settled column to the current
+	// time, so that this process's earlier appends that are in doubt can no longer succeed.
 	claimCQL = `UPDATE @history SET fence = ?, settled = ?, provisional = 0 WHERE id = ? IF fence <= ? AND settled < ?`
-	// fenceCQL is for a head that has voided those tickets already. Unlike claimCQL, it can't be outdated by a former owner's appends.
+	// fenceCQL replaces claimCQL if the head's settled column is already late enough to block this
+	// process's earlier appends. Unlike claimCQL, its condition still holds if a former owner
+	// appends concurrently.
 	fenceCQL      = `UPDATE @history SET fence = ?, provisional = 0 WHERE id = ? IF fence <= ? AND settled >= ?`
 	removeHeadCQL = `DELETE highest, fence, settled, provisional FROM @history WHERE id = ? IF provisional = ? AND highest = 0`
 )
@@ -46,6 +49,8 @@ func (s *Store) claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 		case outcome != cql.Applied:
 			h, err = s.readHeadSerially(ctx, id)
 		case h.Exists:
+			// Read the head again: the former owner may have appended before the new epoch was
+			// written.
 			h, err = s.readHead(ctx, id)
 			return h.Highest, err
 		default:
@@ -67,7 +72,8 @@ func claimOf(id string, epoch actor.Epoch, h tickets.Head, now tickets.Time) cql
 	return cql.New(fenceCQL, fence, id, fence, at)
 }
 
-// confirm is an append without events: it checks that epoch still owns id, and raises the fence to a newer epoch.
+// confirm implements an append without events. It fails if epoch is fenced, and claims id if epoch
+// is newer than the stored one.
 func (s *Store) confirm(ctx context.Context, id string, epoch actor.Epoch) error {
 	h, err := s.readHeadSerially(ctx, id)
 	if err == nil && h.Fence != epoch {
@@ -77,12 +83,14 @@ func (s *Store) confirm(ctx context.Context, id string, epoch actor.Epoch) error
 }
 
 const (
-	// maxReleases is how many heads may wait for their removal. Further heads stay, which costs only their space.
+	// maxReleases is the capacity of the queue of unused heads to remove. If the queue is full,
+	// further heads are left in place, which only costs space.
 	maxReleases = 1 << 14
 	releasers   = 4
 )
 
-// release is a claim that has created a head, and whose actor has stopped without storing anything.
+// release is a request to remove a head that a claim has created, because the actor has stopped
+// without storing anything.
 type release struct {
 	id    string
 	claim tickets.Time
@@ -100,9 +108,10 @@ func (s *Store) release(r release) {
 	}
 }
 
-// removeReleased removes heads until the store is closed. Whatever else has used a head since the claim has reset its column provisional.
+// removeReleased removes the unused heads queued in s.releases, until the store is closed. The
+// removal is conditional, so a head that has been used since its claim is kept.
 func (s *Store) removeReleased() {
-	ctx := context.Background() // Close ends the session
+	ctx := context.Background() // Close interrupts the statements by closing the session
 	for r := range s.releases {
 		unlock, _ := s.locks.lock(ctx, r.id)
 		_, _ = s.db.Swap(ctx, cql.New(removeHeadCQL, r.id, int64(r.claim))) // after a failure the head stays

@@ -15,48 +15,62 @@ import (
 
 // Config configures a [Store]. The zero value is fit for production.
 type Config struct {
-	// Timeout limits each statement together with its retries, and how long a write waits for other writes. Default 10 s. The first
-	// attempt gets an eighth of the time, which is how long a server that freezes delays a command. A large write gets a second more for each
-	// MiB and for each thousand events. Under overload, an attempt gets twice the average latency.
+	// Timeout limits each statement together with its retries, and how long a write waits for other
+	// writes. Default 10 s. The first attempt may take an eighth of Timeout, so a frozen server
+	// delays a command by that long. A large write is allowed an extra second for each MiB and for
+	// each thousand events. Under overload, an attempt may take twice the average latency.
 	Timeout time.Duration
-	// AppendBytesMax is the largest append in bytes: its payloads, names and tags, and 200 bytes for each event. Default 8 MiB. It must stay
-	// well below the servers' max_mutation_size and native_transport_max_frame_size, which are 16 MiB by default.
+	// AppendBytesMax is the maximum size of one append in bytes, counting its payloads, names and
+	// tags, plus the persistence id and 200 bytes for each event. Default 8 MiB. It must stay well
+	// below the servers' max_mutation_size and native_transport_max_frame_size, which are 16 MiB by
+	// default.
 	AppendBytesMax int
-	// WritesMax is how many appends are under way at once; further appends wait. A large append counts once more for each 128 KiB.
-	// Default 256. A higher value suits many servers or a slow network; with a lower value, readers lag less under overload.
+	// WritesMax is the maximum number of concurrent appends; further appends wait. A large append
+	// counts as one more for each 128 KiB. Default 256. A higher value suits many servers or a slow
+	// network; with a lower value, readers lag less under overload.
 	WritesMax int
-	// TrimEvery turns on automatic trimming: once in each period of this length, one of the processes
-	// that set it does the work of [Store.Trim] in the background. With 24 hours, which suits most
-	// services, a period begins at midnight UTC. It has no effect with Repair. Default 0: off.
+	// TrimEvery is the interval at which the index entries of deleted events are removed
+	// automatically. Once in each interval, one of the processes that set it does the work of
+	// [Store.Trim] in the background. With 24 hours, which suits most services, each interval
+	// begins at midnight UTC. It has no effect with Repair. Default 0: off.
 	TrimEvery time.Duration
-	// Owner identifies the cluster that the journal belongs to. The first owner to open the journal gets it; from then on no other
-	// owner can open it. Default empty: the caller may read every journal, and write to journals without an owner.
+	// Owner identifies the cluster that the journal belongs to. The journal records the first owner
+	// that opens it, and afterwards refuses all other owners. Default empty: the caller may read
+	// every journal, and write to journals without an owner.
 	Owner string
-	// TakeOverFrom is the owner from which Owner takes the journal over. Default empty: none. Processes of the former owner
-	// fail at their next append, and stop all other writes within a second. It has no effect on a journal of any other owner.
+	// TakeOverFrom names the journal's previous owner, in order to transfer the journal to Owner.
+	// Default empty: none. Processes of the previous owner fail at their next append, and stop all
+	// other writes within a second. It has no effect if the journal belongs to any other owner.
 	TakeOverFrom string
-	// Repair opens the journal for repairs (package persistence/repair). Open fails if another process is appending. It can't see a node that has
-	// appended nothing for ten seconds; if such a node writes to an id that was repaired, it is refused and reads the id again. An empty
-	// Owner stands for the journal's owner. Default false: Store.SetHead is refused.
+	// Repair opens the journal for repairs (package persistence/repair). Open then fails if another
+	// process is appending. It can't detect a node that has appended nothing for ten seconds; if
+	// such a node writes to a repaired id, the write is refused and the node reads the id again. If
+	// Owner is empty, the store acts as the journal's current owner. Default false: Store.SetHead
+	// is refused.
 	Repair bool
-	// ManualSchema forbids Open to create the keyspace or tables. An operator creates the tables with the script of [Schema]. Default false.
+	// ManualSchema prevents Open from creating the keyspace or tables. An operator must create the
+	// tables with the script that [Schema] returns. Default false.
 	ManualSchema bool
 	// TLS encrypts the connections. The URL's parameters for TLS take precedence over its fields. Default nil: the URL decides.
 	TLS *tls.Config
-	// Cluster adjusts the driver's settings, for example its AddressTranslator, Authenticator, Dialer or Logger. Afterwards, Open sets the
-	// consistency levels, the timeouts of statements, and the policies for retries and for the choice of servers. Default nil: no changes.
+	// Cluster is a function that adjusts the gocql driver's settings, for example its
+	// AddressTranslator, Authenticator, Dialer or Logger. Open then overrides the consistency
+	// levels, the statement timeouts, and the policies for retries and server selection. Default
+	// nil: no changes.
 	Cluster func(*gocql.ClusterConfig)
 	// OnChange is called with the error when the journal becomes unavailable, and with nil when it is available again. It may be nil.
 	// It is called again if an outage turns out to need an operator, as after a refused login.
 	// It must be quick and must not use the store.
 	OnChange func(err error)
-	// Now returns the time from which offsets are derived. It is called once, by Open. A wrong time affects no guarantee. Default time.Now.
+	// Now returns the starting time of the clock from which event offsets are derived. It is called
+	// once, by Open. The store's guarantees hold even if the time is wrong. Default time.Now.
 	Now func() time.Time
 }
 
 const (
 	maxOwner = 1024
-	// minAppendBytes admits the largest event.
+	// minAppendBytes is the lowest valid Config.AppendBytesMax. It fits one event of the maximum
+	// size.
 	minAppendBytes = persistence.PayloadMax + 16<<10
 )
 

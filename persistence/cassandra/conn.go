@@ -7,24 +7,28 @@ import (
 	"time"
 )
 
-// minSilence exceeds the interval of the driver's heartbeats, which a healthy server answers even during a slow statement.
+// minSilence is the minimum time for which a server must be silent before its connection is closed.
+// It exceeds the interval of the driver's heartbeats, which a healthy server answers even during a
+// slow statement.
 const minSilence = 8 * time.Second
 
-// watchedConn is a connection that ends when the server has been silent for too long after a request. After a partition, TCP would otherwise
-// wait for its next retransmission, which can be minutes away.
+// watchedConn is a connection that closes itself if the server sends nothing for maxSilence after a
+// request. After a network partition, TCP would otherwise wait for its next retransmission, which
+// can be minutes away.
 type watchedConn struct {
 	net.Conn
 	maxSilence time.Duration
 	forget     func() bool
 
 	mu       sync.Mutex
-	awaiting bool // the timer runs
+	awaiting bool // set while a response is expected and the timer is running
 	timer    *time.Timer
 }
 
-// watchConn returns a connection that also ends with ctx.
+// watchConn wraps conn so that it is closed when ctx is done, or when the server is silent for
+// maxSilence after a request.
 func watchConn(ctx context.Context, conn net.Conn, maxSilence time.Duration) net.Conn {
-	end := func() { _ = conn.Close() } // its reader reports the end
+	end := func() { _ = conn.Close() } // the pending Read reports the closure
 	c := &watchedConn{Conn: conn, maxSilence: maxSilence, forget: context.AfterFunc(ctx, end), timer: time.AfterFunc(maxSilence, end)}
 	c.timer.Stop()
 	return c

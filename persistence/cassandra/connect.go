@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 )
 
-// connect opens a session. It needs one of the URL's hosts, and returns when ctx ends.
+// connect opens a session, for which at least one of the URL's hosts must be reachable. It gives up
+// when ctx is done.
 func connect(ctx context.Context, at location, cfg Config, failures *failures) (*cql.Session, error) {
 	cluster := newCluster(at, cfg)
 	failures.next, cluster.ConnectObserver = cluster.ConnectObserver, failures
@@ -33,7 +34,7 @@ func connect(ctx context.Context, at location, cfg Config, failures *failures) (
 	return nil, failures.explainOpen(at, err)
 }
 
-// newCluster returns the driver's settings, with the program's changes.
+// newCluster returns the gocql driver's settings, after applying Config.Cluster.
 func newCluster(at location, cfg Config) *gocql.ClusterConfig {
 	cluster := gocql.NewCluster()
 	for _, a := range at.hosts { // the driver resolves the names again when it has lost all servers
@@ -54,7 +55,9 @@ func newCluster(at location, cfg Config) *gocql.ClusterConfig {
 	return cluster
 }
 
-// secure adds the credentials and TLS, unless the program has set its own.
+// secure configures the login and TLS in cluster, and checks that their files are readable. It
+// keeps an authenticator or dialer that Config.Cluster has set, and returns an error if the
+// settings conflict.
 func secure(cluster *gocql.ClusterConfig, at location, d *dialer) error {
 	ownLogin, ownDialer := cluster.Authenticator != nil || cluster.AuthProvider != nil, cluster.HostDialer != nil || cluster.SslOpts != nil
 	switch {
@@ -77,7 +80,8 @@ func secure(cluster *gocql.ClusterConfig, at location, d *dialer) error {
 	return at.tls.checkFiles()
 }
 
-// createSession gives the driver's start a context. A start that is abandoned ends in the background.
+// createSession calls cql.Connect, but returns early if ctx is done. The driver can't be cancelled,
+// so the attempt then continues in the background and its session is closed.
 func createSession(ctx context.Context, cluster gocql.ClusterConfig, keyspace string, timeout time.Duration, why cql.Explainer) (*cql.Session, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -13,7 +13,8 @@ import (
 const (
 	raiseDeletedCQL = `UPDATE @history SET deleted = ?, deleted_commit = ?, deleted_index = ?, fence = ? WHERE id = ?
 		IF fence <= ? AND highest >= ? AND deleted = ?`
-	// deleteEventsCQL has no lower bound, so that its tombstone replaces all earlier tombstones.
+	// deleteEventsCQL deletes an id's events up to a sequence number. The range has no lower bound,
+	// so its Cassandra tombstone supersedes those of earlier deletions.
 	deleteEventsCQL = `DELETE FROM @history WHERE id = ? AND section = 0 AND seq <= ?`
 )
 
@@ -57,7 +58,8 @@ func raiseDeleted(id string, h tickets.Head, next persistence.Head, newest persi
 	return cql.New(raiseDeletedCQL, to, int64(newest.Commit), int64(newest.Index), fence, id, fence, to, nullIfZero(h.DeletedTo))
 }
 
-// nullIfZero returns the value of a counter, whose column is null before its first change.
+// nullIfZero returns count as a CQL argument, with null for 0. Counter-like columns are null until
+// their first update, so conditions must compare them with null.
 func nullIfZero(count uint64) any {
 	if count == 0 {
 		return nil

@@ -18,9 +18,9 @@ const (
 	authenticatorSetting = "authenticator.class_name"
 )
 
-// Diagnose implements [persistence.Diagnoser]. It checks the replication of the journal and of the
-// logins, the settings of each server, and automatic trimming. Servers that refuse connections, or
-// whose settings can't be read, are findings of their own.
+// Diagnose implements [persistence.Diagnoser]. It checks the replication of the journal's keyspace
+// and of system_auth, the settings of each server, and automatic trimming. It also reports servers
+// that refuse connections or whose settings can't be read.
 func (s *Store) Diagnose(ctx context.Context) ([]persistence.Diagnosis, error) {
 	k, err := s.viewKeyspace(ctx, s.keyspace)
 	if err != nil {
@@ -50,8 +50,9 @@ func (s *Store) Diagnose(ctx context.Context) ([]persistence.Diagnosis, error) {
 	return all, nil
 }
 
-// needsLogin reports whether the servers authenticate clients. If the role may not read their
-// settings, they evidently do. If no server tells, a user in the URL decides.
+// needsLogin reports whether the servers authenticate clients, according to their settings. A
+// permission error while reading the settings also means yes. If no server has answered, it reports
+// whether the URL names a user.
 func (s *Store) needsLogin(servers []serverSettings) bool {
 	for _, one := range servers {
 		if class := one.values[authenticatorSetting]; class != "" || isUnauthorized(one.err) {
@@ -61,8 +62,9 @@ func (s *Store) needsLogin(servers []serverSettings) bool {
 	return s.hasUser
 }
 
-// diagnoseLogins checks the keyspace system_auth. Servers read it at a quorum of their own data centre
-// by default, so each data centre needs three replicas, as far as it has servers for them.
+// diagnoseLogins checks the replication of k, which must be the keyspace system_auth. By default, a
+// server verifies logins at a quorum of its own data centre, so each data centre needs three
+// replicas, or one on each server if it has fewer.
 func (k keyspaceSettings) diagnoseLogins() []persistence.Diagnosis {
 	wanted, _ := k.replicas()
 	for _, centre := range k.centres() {
@@ -128,14 +130,15 @@ func (k keyspaceSettings) diagnoseCentres() []persistence.Diagnosis {
 		Advice: "spread the replicas evenly over three data centres, or keep them all in one; stop all nodes, and run nodetool repair --full before and after ALTER KEYSPACE"}}
 }
 
-// serverSettings has settings of one server's cassandra.yaml, or why they are unknown.
+// serverSettings holds values from one server's cassandra.yaml, or the error from reading them.
 type serverSettings struct {
 	address string
 	values  map[string]string
 	err     error
 }
 
-// settingRule finds a dangerous value of any of some settings.
+// settingRule describes one check of the servers' configuration: the settings to read, the values
+// that are dangerous, and the finding to report.
 type settingRule struct {
 	code                string
 	names               []string
@@ -145,7 +148,7 @@ type settingRule struct {
 }
 
 func settingRules(appendBytesMax int) []settingRule {
-	needed := appendBytesMax + appendBytesMax/4 // with the keys, the timestamps and the state of Paxos
+	needed := appendBytesMax + appendBytesMax/4 // allow for keys, timestamps and Paxos state
 	return []settingRule{
 		{code: "commitlog-sync", names: []string{"commitlog_sync"}, losesData: true,
 			dangerous:   func(v string) bool { return v == "periodic" },
@@ -227,7 +230,8 @@ func diagnoseUnread(servers []serverSettings) []persistence.Diagnosis {
 	return []persistence.Diagnosis{{Code: "settings-unknown", Problem: "commitlog_sync and other settings can't be checked on " + abridge(causes), Advice: advice}}
 }
 
-// abridge joins the first items of a list, which may have an item for each server.
+// abridge joins the first four items and adds the number of omitted ones, so that messages stay
+// short in large clusters.
 func abridge(items []string) string {
 	const shown = 4
 	if len(items) <= shown {

@@ -12,7 +12,8 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// dialer opens the driver's connections, with the files for TLS as they are at that moment.
+// dialer opens the driver's connections. It rereads the TLS files for each connection, so
+// certificates can be replaced without a restart.
 type dialer struct {
 	tcp        gocql.Dialer
 	timeout    time.Duration
@@ -22,7 +23,7 @@ type dialer struct {
 	names      []string // the hosts of the URL that aren't IP addresses
 	failures   *failures
 
-	open context.Context // ends all connections
+	open context.Context // context whose cancellation closes all connections
 	end  context.CancelFunc
 }
 
@@ -41,7 +42,7 @@ func newDialer(at location, cfg Config, cluster *gocql.ClusterConfig, failures *
 	return d
 }
 
-// Disconnect ends all connections, and refuses new ones.
+// Disconnect closes all connections, and makes further dials fail.
 func (d *dialer) Disconnect() { d.end() }
 
 // DialHost implements gocql.HostDialer.
@@ -64,8 +65,9 @@ func (d *dialer) DialHost(ctx context.Context, host *gocql.HostInfo) (*gocql.Dia
 	return &gocql.DialedHost{Conn: conn}, nil
 }
 
-// dial verifies a server's certificate for a name of the URL or for the server's IP address, unless the configuration has a name. The
-// driver learns the servers from the cluster, and knows only their addresses.
+// dial connects to the server at address. With TLS and no configured server name, it accepts a
+// certificate for any host name in the URL or for ip. It can't require the server's own name,
+// because the driver discovers servers only by their IP addresses.
 func (d *dialer) dial(ctx context.Context, address, ip string) (net.Conn, error) {
 	config, err := d.tls.config(d.base)
 	switch {

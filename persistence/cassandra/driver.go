@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Driver is the [persistence.Driver] for Cassandra. It accepts the URLs of [Open]. It has no SQL, so a node needs a SQL database beside
-// the journal for reminders, sagas and SQL projections.
+// Driver is the [persistence.Driver] for Cassandra. It accepts the same URLs as [Open]. It provides
+// no SQL database, so a node that uses reminders, sagas or SQL projections needs a separate one.
 type Driver struct {
 	persistence.WithoutSQL
 	// Config configures the stores that the driver opens.

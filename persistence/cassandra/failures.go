@@ -15,13 +15,14 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// maxFailures limits the remembered addresses, because servers can change their addresses.
+// maxFailures limits the number of server addresses whose connection errors are remembered. Servers
+// can change their addresses, so the set would otherwise grow without bound.
 const maxFailures = 1024
 
-// failures remembers why the latest connection to each server has failed. The driver reconnects in
-// the background, and tells statements only that it has no connection.
+// failures remembers the latest connection error of each server. The driver reconnects in the
+// background and reports only "no connections" to statements, so the cause would otherwise be lost.
 type failures struct {
-	next      gocql.ConnectObserver // the program's; may be nil
+	next      gocql.ConnectObserver // the application's own observer, which is also called; or nil
 	encrypted bool
 	byAddress *lru.Cache[string, error]
 	opened    atomic.Bool // set once Open has stopped connecting
@@ -46,7 +47,8 @@ func (f *failures) ObserveConnect(c gocql.ObservedConnect) {
 	f.byAddress.Add(c.Host.ConnectAddressAndPort(), c.Err)
 }
 
-// duringOpen returns the failure of an address while Open is connecting, and nil afterwards.
+// duringOpen returns the last connection error of address, if any, while Open is still connecting.
+// Afterwards it always returns nil.
 func (f *failures) duringOpen(address string) error {
 	if f.opened.Load() {
 		return nil
@@ -55,7 +57,8 @@ func (f *failures) duringOpen(address string) error {
 	return err
 }
 
-// explainOpen returns the error of a session that couldn't be opened. cause is the driver's error.
+// explainOpen builds the error that Open returns when it can't connect, from the recorded
+// connection errors. cause is the driver's error, which is used if none were recorded.
 func (f *failures) explainOpen(at location, cause error) error {
 	switch worst, err := f.summarize(f.byAddress.Keys()); {
 	case err == nil:
@@ -67,8 +70,9 @@ func (f *failures) explainOpen(at location, cause error) error {
 	}
 }
 
-// explain is a cql.Explainer. Unlike the error of Open, its result never matches
-// persistence.ErrInvalid: callers would take that for a fault of their data, and stop retrying.
+// explain summarises the connection errors of hosts; it is the session's cql.Explainer. Unlike the
+// error of Open, its result never matches persistence.ErrInvalid, because callers would conclude
+// that their data is invalid and stop retrying.
 func (f *failures) explain(hosts ...*gocql.HostInfo) error {
 	var addresses []string
 	for _, host := range hosts {
@@ -78,7 +82,8 @@ func (f *failures) explain(hosts ...*gocql.HostInfo) error {
 	return err
 }
 
-// summarize returns one error for the failures of some addresses, or nil if none has failed.
+// summarize combines the connection errors of addresses into one error with advice, and returns
+// their highest severity. The error is nil if none of the addresses has failed.
 func (f *failures) summarize(addresses []string) (worst severity, _ error) {
 	var causes, advice []string
 	for _, address := range slices.Sorted(slices.Values(addresses)) {
@@ -115,12 +120,13 @@ type severity int
 const (
 	unreachable    severity = iota // the server may simply be down
 	refused                        // the login or TLS has failed, possibly only for the moment
-	refusedForGood                 // waiting is certain not to help
+	refusedForGood                 // a configuration error that retrying can't fix
 )
 
 const authAdvice = "the server can't check the login: start the servers that hold the keyspace system_auth, and give it three replicas in each data centre"
 
-// adviceFor returns the fix for a connection that has failed.
+// adviceFor returns advice for the operator on the connection error err, and its severity.
+// encrypted indicates that the store uses TLS.
 func adviceFor(err error, encrypted bool) (advice string, level severity) {
 	network, _ := errors.AsType[*net.OpError](err)
 	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)

@@ -8,18 +8,20 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// minFetchEvents is how many events a fetch reads at once, even for a smaller page, because the filter may drop some.
+// minFetchEvents is the minimum number of events to read at once. It applies even if the result
+// needs fewer, because the filter may drop some.
 const minFetchEvents = 16
 
-// fetching fills one page of events.
+// fetching holds the state of one read that fills a result page with the selected events between
+// two offsets.
 type fetching struct {
 	*Store
 	filter     persistence.Filter
 	after, end persistence.Offset
 	page       storekit.Page
 
-	events, bytes int  // the room that is left in the page
-	full          bool // also after an event that is corrupt
+	events, bytes int  // remaining capacity of the result page
+	full          bool // set once the result page is full or ends at a corrupt event
 }
 
 func (r *reader) fetch(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page storekit.Page) error {
@@ -31,7 +33,8 @@ func (r *reader) fetch(ctx context.Context, f persistence.Filter, after, end per
 	return x.fetchTickets(ctx, r.surveyed)
 }
 
-// fetchTickets adds the events of the selected tickets in pages.
+// fetchTickets reads the events that the tickets in pages announce, and adds those that match the
+// filter and the offset range to the result.
 func (x *fetching) fetchTickets(ctx context.Context, pages []tickets.Page) error {
 	var wanted []tickets.Resolution
 	for _, p := range pages {
@@ -55,7 +58,8 @@ func (x *fetching) fetchTickets(ctx context.Context, pages []tickets.Page) error
 	return nil
 }
 
-// nextBatch cuts off as many events as the page has room for. It may divide a ticket.
+// nextBatch splits wanted into a batch of reads that roughly fills the result page, and the rest.
+// The events of one ticket may be split between the two.
 func (x *fetching) nextBatch(wanted []tickets.Resolution) (batch []*tickets.Resolution, rest []tickets.Resolution) {
 	events, bytes := uint64(min(max(x.events, minFetchEvents), maxHistoryEvents)), min(x.bytes, storekit.PageBytes)
 	for len(wanted) > 0 && events > 0 && (bytes > 0 || len(batch) == 0) {
@@ -84,7 +88,9 @@ func (x *fetching) addResolved(r *tickets.Resolution) {
 	}
 }
 
-// reportDeletion reports the id's newest deleted event. With a tag, it reports an earlier deleted event too, because the newest event may lack the tag.
+// reportDeletion tells the reader that it has missed deleted events, if r covers the newest deleted
+// event of its id. If the filter has a tag, earlier deleted events are reported too, because the
+// newest may lack that tag.
 func (x *fetching) reportDeletion(r *tickets.Resolution) {
 	last := min(r.Head.DeletedTo, r.To)
 	if last < r.From {

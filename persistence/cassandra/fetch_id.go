@@ -7,11 +7,14 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// maxIDPages is the length of a range, in pages, from which a reader of one id no longer follows the tickets.
+// maxIDPages is the threshold, in pages of tickets, at which a read of one persistence id stops
+// scanning the journal's global order and reads the id's partition directly.
 const maxIDPages = 128
 
-// fetchID adds the events of the filter's id. A short range is read by its tickets, which writes nothing. For a long range, it is faster
-// to settle all of the id's tickets at once, and to read its partition. That leaves a head even for an id without events.
+// fetchID reads the events for a filter that selects one persistence id. For a short offset range
+// it follows the tickets, which normally needs no write. For a long range it is faster to block all
+// of the id's unfinished appends in that range with one write, and then read its partition
+// directly. That write creates a head even for an id without events.
 func (x *fetching) fetchID(ctx context.Context) error {
 	id := x.filter.ID
 	untagged := x.filter
@@ -33,7 +36,7 @@ func (x *fetching) fetchID(ctx context.Context) error {
 	return x.fetchPartition(ctx, id, h)
 }
 
-// nextPages returns the first maxIDPages pages of the range.
+// nextPages returns up to maxIDPages pages of tickets, from the offset x.after towards x.end.
 func (x *fetching) nextPages(ctx context.Context) (next []tickets.Page, err error) {
 	err = x.pages.scan(ctx, tickets.Time(x.after.Commit), func(p tickets.Page) (bool, error) {
 		if x.after.Before(p.End()) {
@@ -44,7 +47,9 @@ func (x *fetching) nextPages(ctx context.Context) (next []tickets.Page, err erro
 	return next, err
 }
 
-// fetchByTickets reads the rest of the range by its tickets, which have the offset of an event that is damaged or missing.
+// fetchByTickets reads the rest of the offset range by following the tickets. It is the fallback
+// when an id's partition has a corrupt or missing event, because only the ticket still has that
+// event's offset.
 func (x *fetching) fetchByTickets(ctx context.Context) error {
 	for !x.full && x.after.Before(x.end) {
 		next, err := x.nextPages(ctx)
@@ -86,8 +91,9 @@ func (x *fetching) fetchPartition(ctx context.Context, id string, h tickets.Head
 	return err
 }
 
-// firstAfter searches for the first event of an id after the reader's offset. It returns an earlier event, whose checksum shows
-// whether a damaged offset has misled the search.
+// firstAfter returns the sequence number at which to start reading id in order to get the events
+// after x.after. It uses a binary search on the stored offsets, and starts one event early, so that
+// this event's checksum reveals whether a corrupt offset has misled the search.
 func (x *fetching) firstAfter(ctx context.Context, id string, h tickets.Head) (uint64, error) {
 	low, high := h.DeletedTo+1, h.Highest+1
 	for low < high && !x.after.IsZero() {

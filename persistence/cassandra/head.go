@@ -11,27 +11,31 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// An id has a head if its fence isn't null. A comparison with null is false, so each write has one form for an id with a head, and one for
-// an id without.
+// CQL statements for the head of a persistence id. The head exists if its fence column isn't null.
+// An ordering comparison with null is false, so each conditional write needs one form for an
+// existing head and one for a missing head.
 const (
 	readHeadCQL   = `SELECT DISTINCT highest, deleted, fence, settled, provisional, deleted_commit, deleted_index, large, revision FROM @history WHERE id = ?`
 	createHeadCQL = `UPDATE @history SET highest = 0, fence = ?, settled = ?, provisional = ? WHERE id = ? IF fence = null`
 	voidCQL       = `UPDATE @history SET settled = ?, provisional = 0 WHERE id = ? IF settled < ?`
-	// To find the head, a server reads the partition up to its first live row. frontRowCQL puts a row before all others, so that the
-	// server needn't pass deleted events or read a large event.
+	// frontRowCQL inserts an empty row at the start of an id's partition. To return the head, a
+	// server reads up to the first live row; this row saves it from scanning deleted events or
+	// reading a large event.
 	frontRowCQL = `INSERT INTO @history (id, section, seq) VALUES (?, -1, 0)`
 	keepHeadCQL = `UPDATE @history SET provisional = 0 WHERE id = ? IF provisional > 0`
 )
 
-// getter is cql.Session.Get or GetSerial.
+// getter is the signature shared by cql.Session.Get and cql.Session.GetSerial.
 type getter func(ctx context.Context, st cql.Statement, dest ...any) (bool, error)
 
-// readHead returns the head of id. It has every write that was acknowledged, or that a serial read has seen.
+// readHead reads the head of id at QUORUM consistency. The result reflects every write that was
+// acknowledged, or that a serial read has seen.
 func (s *Store) readHead(ctx context.Context, id string) (tickets.Head, error) {
 	return s.getHead(ctx, id, s.db.Get)
 }
 
-// readHeadSerially returns the head of id after every write that has been accepted.
+// readHeadSerially reads the head of id at SERIAL consistency, which first completes any
+// conditional write that the replicas have accepted.
 func (s *Store) readHeadSerially(ctx context.Context, id string) (tickets.Head, error) {
 	return s.getHead(ctx, id, s.db.GetSerial)
 }
@@ -52,8 +56,9 @@ func (s *Store) getHead(ctx context.Context, id string, get getter) (h tickets.H
 	return h, nil
 }
 
-// settle makes sure that no append to id with a ticket up to a time can happen any more, and returns the head from then. Readers of any owner
-// may call it: it changes no event, and a writer whose ticket it voids takes a new ticket.
+// settle ensures that no append to id that was announced at or before t can still succeed, and
+// returns the resulting head. Even a process that doesn't own the journal may call it: no event
+// changes, and an affected writer simply announces its append again.
 func (s *Store) settle(ctx context.Context, id string, t tickets.Time) (tickets.Head, error) {
 	for range maxSwaps {
 		h, err := s.readHeadSerially(ctx, id)
@@ -94,7 +99,7 @@ func (s *Store) head(ctx context.Context, id string) (persistence.Head, error) {
 	return h.Head, err
 }
 
-// encodeEpoch returns bytes that Cassandra orders as epochs are ordered.
+// encodeEpoch encodes e so that Cassandra's bytewise comparison matches the order of epochs.
 func encodeEpoch(e actor.Epoch) []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, 24), e.Cluster)
 	b = binary.BigEndian.AppendUint64(b, e.Node)

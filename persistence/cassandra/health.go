@@ -10,21 +10,24 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// checkEvery is how often a store reads the journal's owner and time.
+// checkEvery is the interval of the store's health check, which reads the journal's owner and
+// latest timestamp.
 const checkEvery = time.Second
 
-// health is the result of the latest check.
+// health holds the result of the store's latest periodic health check.
 type health struct {
-	onChange func(err error) // may be nil
+	onChange func(err error) // callback from Config.OnChange, or nil
 
 	mu  sync.Mutex
 	err error
-	// advised holds the advice that onChange has received during the current outage.
+	// advised lists the configuration advice already reported during the current outage, so that
+	// each is reported once.
 	advised []string
 }
 
-// Err implements [persistence.DurableStore]. The store reads the journal at a quorum every second; a single write that fails
-// doesn't count, because other replicas may be available.
+// Err implements [persistence.DurableStore]. It returns the result of a quorum read that the store
+// performs every second. A single failed write doesn't affect it, because other replicas may be
+// available.
 func (s *Store) Err() error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -39,7 +42,8 @@ func (s *Store) Err() error {
 	return s.health.err
 }
 
-// checkHealth runs until ctx ends. It also lets this process's clock follow the fastest clock.
+// checkHealth checks the journal's availability and owner every checkEvery, until ctx is done. It
+// also advances this process's journal clock to the latest time that any writer has published.
 func (s *Store) checkHealth(ctx context.Context) {
 	for pause(ctx, checkEvery) {
 		top, err := s.readTop(ctx)
@@ -70,7 +74,7 @@ func (h *health) set(err error) {
 	}
 }
 
-// pause reports whether d has passed before ctx ended.
+// pause sleeps for d and returns true, or returns false as soon as ctx is done.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -9,9 +9,11 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 )
 
-// The ids are in a trie whose entries never move. A node is a partition for a prefix; it has the last bytes of its children in
-// section 0, and ids in section 1. An id is in the first node along its bytes that wasn't full when the id was added, so an id that
-// was added twice may be in two nodes. A node is listed in its parent before it gets its first row.
+// Persistence ids are indexed in a trie whose entries never move. Each trie node is a partition,
+// keyed by a prefix. Its section 0 lists the last byte of each child's prefix, and its section 1
+// lists ids. An id is stored in the node with the shortest matching prefix that wasn't full at the
+// time, so an id that was added twice may be in two nodes. A node is listed in its parent before
+// its first row is written.
 const (
 	childSection, idSection = 0, 1
 
@@ -22,18 +24,23 @@ const (
 )
 
 const (
-	// nodeIDs is how many ids make a node full. A node gets a few percent more, and those that are being added when it is found full.
+	// nodeIDs is the number of persistence ids at which a trie node counts as full. A node can
+	// exceed it by a few percent, because it is counted only occasionally, and by concurrent
+	// insertions.
 	nodeIDs = 4096
-	// countsPerNode is about how often a node is counted while it fills, however many processes fill it.
+	// countsPerNode is the expected number of times that a trie node's ids are counted while it
+	// fills. Insertions trigger a count at random, so this doesn't depend on the number of
+	// processes.
 	countsPerNode = 32
 	maxFullNodes  = 1 << 14
 )
 
-// idIndex lists every id that has had an event, and some that haven't.
+// idIndex is the sorted index of persistence ids. It contains every id that has stored an event,
+// and may contain others, such as an id whose first append failed.
 type idIndex struct {
 	db       *cql.Session
 	capacity int
-	full     *lru.Cache[string, struct{}] // by prefix
+	full     *lru.Cache[string, struct{}] // prefixes of the trie nodes that are known to be full
 }
 
 func newIDIndex(db *cql.Session) *idIndex {
@@ -41,10 +48,12 @@ func newIDIndex(db *cql.Session) *idIndex {
 	return &idIndex{db: db, capacity: nodeIDs, full: full}
 }
 
-// nodeKey returns the partition key of a prefix, which must not be empty.
+// nodeKey returns the partition key of the trie node for prefix. It prepends a slash because the
+// root's prefix is empty, and a partition key must not be.
 func nodeKey(prefix string) []byte { return []byte("/" + prefix) }
 
-// add lists an id. It takes one read and one write, unless it finds a node full or empty.
+// add inserts id into the index. That normally takes one read and one write, and more if it finds a
+// trie node full or has to create one.
 func (x *idIndex) add(ctx context.Context, id string) error {
 	for depth := 0; ; depth++ {
 		prefix, last := id[:depth], depth == len(id)
@@ -68,7 +77,8 @@ func (x *idIndex) add(ctx context.Context, id string) error {
 	}
 }
 
-// inspect reports the state of a node. A node with a child is full, so one process's count tells all processes.
+// inspect reports whether the trie node for prefix is empty or full. It counts the node's ids only
+// occasionally. A node with a child is known to be full, so other processes needn't count it again.
 func (x *idIndex) inspect(ctx context.Context, prefix string) (empty, full bool, err error) {
 	var section, count int
 	found, err := x.db.Get(ctx, cql.New(firstSectionCQL, nodeKey(prefix)), &section)
@@ -84,7 +94,8 @@ func (x *idIndex) inspect(ctx context.Context, prefix string) (empty, full bool,
 	return false, count >= x.capacity, err
 }
 
-// entries returns the entries of a section of a node, from one entry on.
+// entries returns up to limit entries from one section (children or ids) of the trie node for
+// prefix, in order, starting at from.
 func (x *idIndex) entries(ctx context.Context, prefix string, section int, from string, limit int) (all []string, err error) {
 	err = x.db.Read(ctx, cql.New(readEntriesCQL, nodeKey(prefix), section, notNull([]byte(from)), limit), func(rows cql.Rows) {
 		for entry := []byte(nil); rows.Scan(&entry); {

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// idsAtOnce limits a query for ids to about 1 MiB.
+// idsAtOnce is the maximum number of ids that one query reads, which keeps its result to about
+// 1 MiB.
 const idsAtOnce = 1000
 
 // IDs implements [persistence.IDReader]. It reads the head of each id that it returns.
@@ -40,7 +41,8 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]str
 	return ids, nil
 }
 
-// withEvents removes the ids whose first append has failed, or that a repair has removed.
+// withEvents returns those of ids that have stored an event, reusing the slice. The index also
+// contains ids whose first append failed, or that a repair has removed.
 func (s *Store) withEvents(ctx context.Context, ids []string) ([]string, error) {
 	err := forEach(ctx, len(ids), func(ctx context.Context, i int) error {
 		h, err := s.readHead(ctx, ids[i])
@@ -52,24 +54,26 @@ func (s *Store) withEvents(ctx context.Context, ids []string) ([]string, error) 
 	return slices.DeleteFunc(ids, func(id string) bool { return id == "" }), err
 }
 
-// listing is a walk through the index, which merges the ids of each node with those of its ancestors.
+// listing is a traversal of the trie of persistence ids in sorted order. It merges the ids of each
+// trie node with those of its ancestors.
 type listing struct {
 	index  *idIndex
 	prefix string
-	from   string // the least id that may still be visited
+	from   string // lower bound for the ids that remain to be visited
 	batch  int
 	visit  func(id string) (more bool, err error)
-	path   []*idCursor // from the root to the current node
+	path   []*idCursor // cursors of the trie nodes from the root to the current one
 }
 
-// idCursor is a position in the ids of a node.
+// idCursor is a buffered read position in the ids of one trie node.
 type idCursor struct {
 	node string
-	ids  []string // read and not yet visited; empty at the end
-	more bool     // the node may have further ids
+	ids  []string // ids read but not yet visited; empty when exhausted
+	more bool     // set if the trie node may have ids that aren't read yet
 }
 
-// node visits the ids of a node and of its descendants. It reports whether the walk goes on.
+// node visits the ids of the trie node for prefix and of its descendants. It reports whether the
+// traversal should continue.
 func (l *listing) node(ctx context.Context, prefix string) (bool, error) {
 	own := &idCursor{node: prefix}
 	if err := l.refill(ctx, own); err != nil {
@@ -98,13 +102,15 @@ func (l *listing) node(ctx context.Context, prefix string) (bool, error) {
 	return more, err
 }
 
-// concerns reports whether a node or its descendants may have ids to visit.
+// concerns reports whether the subtree with the prefix node can contain ids that match l.prefix and
+// aren't below l.from.
 func (l *listing) concerns(node string) bool {
 	matches := strings.HasPrefix(node, l.prefix) || strings.HasPrefix(l.prefix, node)
 	return matches && (node >= l.from || strings.HasPrefix(l.from, node))
 }
 
-// merge visits the least id of the nodes on the path, as long as due accepts that id. It reports whether the walk goes on.
+// merge visits the ids of the current trie node and its ancestors in ascending order, until due
+// returns false for the next id. It reports whether the traversal should continue.
 func (l *listing) merge(ctx context.Context, due func(id string) bool) (bool, error) {
 	for {
 		var least *idCursor
@@ -118,7 +124,7 @@ func (l *listing) merge(ctx context.Context, due func(id string) bool) (bool, er
 		}
 		id := least.ids[0]
 		least.ids = least.ids[1:]
-		if id >= l.from { // otherwise another node has had the id too
+		if id >= l.from { // otherwise it is a duplicate from another trie node
 			l.from = id + "\x00"
 			if more, err := l.visit(id); !more || err != nil {
 				return false, err

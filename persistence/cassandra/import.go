@@ -11,19 +11,21 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// maxImportEvents is how many events Import writes together. They may all belong to one id, and then
-// must fit into one conditional write.
+// maxImportEvents is the maximum number of events in one batch of Import. They may all belong to
+// one id, so that many must fit into one conditional write.
 const maxImportEvents = 1000
 
-// Import appends events of any persistence ids, so that readers get them in the given order. It
-// writes to the ids concurrently. Each event has its PersistenceID and Epoch, and is checked as by
-// [Store.Append], whose errors Import returns. Package persistence/repair copies journals with it.
+// Import appends events of any number of persistence ids, so that readers receive them in the given
+// order. Different ids are written concurrently. Each event must have its PersistenceID and Epoch
+// set. Import makes the same checks and returns the same errors as [Store.Append]. Package
+// persistence/repair uses it to copy journals.
 //
-// Import isn't atomic. It works in batches of up to 1,000 events, and finishes the current batch when
-// ctx ends. After any other failure, each id has all of its events of that batch or none. If a reader
-// gives up on this process in the middle of a batch, the unwritten events move to the batch's end.
+// Import isn't atomic. It works in batches of up to 1,000 events, and finishes the current batch if
+// ctx is cancelled. After any other failure, each id has all of its events of that batch or none.
+// If this process stalls for so long that a reader stops waiting for it, the batch's unwritten
+// events are ordered after the written ones.
 func (s *Store) Import(ctx context.Context, events []persistence.Event) error {
-	if err := s.admit(ctx); err != nil {
+	if err := s.beginWrite(ctx); err != nil {
 		return annotate("import", err)
 	}
 	defer s.writes.Done()
@@ -40,7 +42,8 @@ func (s *Store) Import(ctx context.Context, events []persistence.Event) error {
 	return nil
 }
 
-// importBatchSize returns how many of the first events form a batch: at least one.
+// importBatchSize returns the number of events, at least one, from the start of events that fit
+// into one batch.
 func (s *Store) importBatchSize(events []persistence.Event) int {
 	bytes := 0
 	for i := range events {
@@ -52,14 +55,15 @@ func (s *Store) importBatchSize(events []persistence.Event) int {
 	return len(events)
 }
 
-// importBatch relies on the fact that readers follow the tickets, not the writes. It announces all
-// tickets in order, and then stores each id's events with one write, in any order.
+// importBatch stores one batch of events. It first announces all of them, which fixes their offsets
+// in the given order. Each id's events can then be stored with one write, concurrently with the
+// other ids.
 func (s *Store) importBatch(ctx context.Context, events []persistence.Event) error {
 	appends, wanted, err := s.planImport(events)
 	if err != nil {
 		return err
 	}
-	waiting, cancel := s.patience(ctx)
+	waiting, cancel := s.waitContext(ctx)
 	defer cancel()
 	ids := slices.Sorted(maps.Keys(appends)) // a fixed order of locks keeps two imports from deadlocking
 	for _, id := range ids {
@@ -87,7 +91,8 @@ func (s *Store) importBatch(ctx context.Context, events []persistence.Event) err
 	return group.Wait()
 }
 
-// planImport checks a batch, and returns the append of each id and all tickets in their order.
+// planImport validates a batch of events. It returns one append for each persistence id, and the
+// tickets that announce the events in their original order.
 func (s *Store) planImport(events []persistence.Event) (appends map[string]*appending, wanted []tickets.Ticket, err error) {
 	appends = map[string]*appending{}
 	for len(events) > 0 {

@@ -8,10 +8,12 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// bucket is a partition of the table of pages: a minute, and one of its lanes. A log always writes to the same lane.
+// bucket is the partition key of the pages table, which records the order of appends. Each minute
+// has several partitions, called lanes, and a writer always uses the same lane.
 type bucket int64
 
-// lanes spreads the pages of a minute over the servers.
+// lanes is the number of partitions of the pages table for each minute. Several partitions spread
+// the writes over the servers.
 const lanes = 8
 
 func bucketOf(t tickets.Time, log tickets.Log) bucket {
@@ -20,12 +22,14 @@ func bucketOf(t tickets.Time, log tickets.Log) bucket {
 
 func (b bucket) minute() int64 { return int64(b / lanes) }
 
-// The index is a radix tree. A node of level 0 lists buckets, and a node of a higher level lists nodes. So readers skip any time without
-// pages in a few queries, and no node has more than 1<<fanoutBits rows.
+// The existing partitions (buckets) of the pages table are indexed in a radix tree. A tree node of
+// level 0 lists buckets, and higher nodes list other nodes. Readers can thus skip any period
+// without appends in a few queries, and no node has more than 1<<fanoutBits rows.
 const (
 	fanoutBits = 13
 	levels     = 3
-	lastBucket = bucket(1)<<(levels*fanoutBits) - 1 // beyond tickets.TimeMax
+	// Highest bucket that the tree can hold; after tickets.TimeMax.
+	lastBucket = bucket(1)<<(levels*fanoutBits) - 1
 
 	addBucketCQL    = `INSERT INTO @buckets (level, parent, child) VALUES (?, ?, ?)`
 	childrenCQL     = `SELECT child FROM @buckets WHERE level = ? AND parent = ? AND child >= ? LIMIT ?`
@@ -33,12 +37,15 @@ const (
 	childrenAtOnce  = 8 * lanes
 )
 
-// index lists the buckets that have pages. A bucket is listed before its first page is written.
+// index is the stored radix tree of the partitions (buckets) that exist in the pages table. A
+// bucket is added before its first page is written, so readers can't overlook a page.
 type index struct {
 	db *cql.Session
 
-	mu    sync.Mutex
-	added [levels]int64 // the children that this process has added last, plus 1
+	mu sync.Mutex
+	// added holds, for each tree level, 1 + the entry that this process wrote last, or 0 if none.
+	// It avoids writing the same entries for every page.
+	added [levels]int64
 }
 
 func (x *index) add(ctx context.Context, b bucket) error {
@@ -57,7 +64,7 @@ func (x *index) add(ctx context.Context, b bucket) error {
 	return nil
 }
 
-// direction is the order of a walk: forwards or backwards.
+// direction is the order, forwards or backwards in time, in which [index.walk] visits buckets.
 type direction int64
 
 const (
@@ -65,7 +72,8 @@ const (
 	backwards direction = -1
 )
 
-// walk calls visit with the buckets of each minute, beginning with the minute of a time, until visit returns false.
+// walk calls visit with the buckets of each minute that has any. It starts at the minute that
+// contains from, and proceeds in direction d until visit returns false.
 func (x *index) walk(ctx context.Context, from tickets.Time, d direction, visit func(minute []bucket) (bool, error)) error {
 	first := bucketOf(from, 0)
 	if d == backwards {
@@ -82,14 +90,15 @@ func (x *index) walk(ctx context.Context, from tickets.Time, d direction, visit 
 	return nil
 }
 
-// walker is one walk.
+// walker holds the parameters of one call of [index.walk].
 type walker struct {
 	*index
 	direction direction
 	visit     func(minute []bucket) (bool, error)
 }
 
-// node visits the buckets below the children of a node, from one child on. It reports whether the walk goes on.
+// node visits the buckets below the tree node identified by level and parent, starting at the child
+// from. It reports whether the walk should continue.
 func (w *walker) node(ctx context.Context, level int, parent, from int64) (bool, error) {
 	for {
 		children, err := w.children(ctx, level, parent, from)
@@ -120,7 +129,8 @@ func (w *walker) children(ctx context.Context, level int, parent, from int64) (c
 	return children, err
 }
 
-// withoutLastMinute cuts off a minute that may have further buckets.
+// withoutLastMinute removes the last minute's buckets from a truncated query result, because that
+// minute may be incomplete. The next query reads it in full.
 func withoutLastMinute(buckets []int64) []int64 {
 	last := bucket(buckets[len(buckets)-1]).minute()
 	for bucket(buckets[len(buckets)-1]).minute() == last {

@@ -25,32 +25,37 @@ const (
 	raiseStampCQL    = `UPDATE @journal SET stamp = ? WHERE key = 0 IF stamp < ?`
 )
 
-// enlistmentTimeouts is how long a process tries to get a log while other processes start, in units of Config.Timeout.
+// enlistmentTimeouts is how long Open keeps trying to allocate a writer number while competing with
+// other starting processes, as a multiple of Config.Timeout.
 const enlistmentTimeouts = 6
 
-// journalRow is this process's view of the row that identifies the journal.
+// journalRow caches the journal's metadata row, which holds its id, schema version and owner, and
+// tracks whether this process may write.
 type journalRow struct {
 	db       *cql.Session
 	id       string
-	caller   string      // the owner for which this process writes
-	log      tickets.Log // 0 for a process that may only read
-	tookOver bool        // the journal may have had another owner until now
+	caller   string      // owner name under which this process writes
+	log      tickets.Log // this process's unique writer number; 0 if read-only
+	tookOver bool        // set if this process may have changed the journal's owner
 
-	refusal  atomic.Pointer[error] // why this process may not write
-	stamp    atomic.Uint64         // that the row is known to have
+	refusal  atomic.Pointer[error] // reason why this process may not write; nil if it may
+	stamp    atomic.Uint64         // highest cluster stamp known to be stored in the journal
 	stamping *semaphore.Weighted
 }
 
-// journalValues is the content of the row. Its id is empty if there is no row.
+// journalValues holds the columns of the journal's metadata row. Its id is empty if the row doesn't
+// exist.
 type journalValues struct {
 	id, owner string
 	version   int
 	stamp     uint64
-	logs      int32 // the number of the last log
+	logs      int32 // last writer number allocated to a process
 }
 
-// openJournalRow creates the row if it is missing, checks the version and the owner, and gets this process a log. Processes that
-// start together contend for the row, so each of them retries after a random pause. A log whose swap was in doubt stays unused.
+// openJournalRow creates the journal's metadata row if it is missing, checks the schema version and
+// the owner, and allocates a unique writer number for this process. Processes that start together
+// compete for the row, so each retries after a random delay. A number whose allocation is in doubt
+// is never used.
 func openJournalRow(ctx context.Context, db *cql.Session, cfg Config) (*journalRow, error) {
 	j := &journalRow{db: db, caller: cfg.Owner, stamping: semaphore.NewWeighted(1)}
 	deadline := time.Now().Add(enlistmentTimeouts * cfg.timeout())
@@ -79,7 +84,9 @@ func (j *journalRow) tryOpen(ctx context.Context, cfg Config) (done bool, err er
 	return j.enlist(ctx, row, cfg)
 }
 
-// enlist reports false if another process has changed the row.
+// enlist checks the schema version and owner in row, and allocates the next writer number unless
+// this process is read-only. It returns false without an error if the row has changed concurrently,
+// and the caller must retry.
 func (j *journalRow) enlist(ctx context.Context, row journalValues, cfg Config) (bool, error) {
 	if row.version != schemaVersion {
 		return false, fmt.Errorf("%w: the journal has version %d of the schema, and this program knows version %d; run the release that has written the journal, or a later release",
@@ -117,10 +124,11 @@ func (j *journalRow) read(ctx context.Context) (row journalValues, err error) {
 	return row, err
 }
 
-// encodeStamp returns bytes that Cassandra orders as it would order unsigned numbers.
+// encodeStamp encodes stamp so that Cassandra's bytewise comparison matches unsigned numeric order.
 func encodeStamp(stamp uint64) []byte { return binary.BigEndian.AppendUint64(nil, stamp) }
 
-// checkOwner returns the last known reason why this process may not write.
+// checkOwner returns an error if this process is known to have no right to write, for example
+// because the journal has another owner. It does no I/O.
 func (j *journalRow) checkOwner() error {
 	if refusal := j.refusal.Load(); refusal != nil {
 		return *refusal
@@ -128,7 +136,9 @@ func (j *journalRow) checkOwner() error {
 	return nil
 }
 
-// verify reads the row, and returns an error unless this process may still write.
+// verify rereads the journal's metadata, and returns an error unless this process may still write.
+// Once it has found another owner, another schema version or a restored journal, all further writes
+// are refused.
 func (j *journalRow) verify(ctx context.Context) error {
 	row, err := j.read(ctx)
 	if err != nil {
@@ -147,7 +157,8 @@ func (j *journalRow) verify(ctx context.Context) error {
 	return j.checkOwner()
 }
 
-// raiseStamp records a cluster's stamp before any head has it.
+// raiseStamp raises the journal's highest cluster stamp to stamp. It must be called before an epoch
+// with that stamp is written, so that [Store.Stamp] covers every stored epoch.
 func (j *journalRow) raiseStamp(ctx context.Context, stamp uint64) error {
 	if stamp <= j.stamp.Load() {
 		return nil

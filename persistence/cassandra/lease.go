@@ -10,7 +10,8 @@ import (
 
 const readLeaseCQL = `SELECT version, owner, fencing_token, nanoseconds FROM @leases WHERE name = ?`
 
-// Leases implements [lease.StoreProvider]. The leases are independent of the journal's owner.
+// Leases implements [lease.StoreProvider]. A process can use the leases even if it doesn't own the
+// journal.
 func (s *Store) Leases() lease.Store {
 	return leases{s, newVersionedTable("leases", `owner = ?, fencing_token = ?, nanoseconds = ?`)}
 }

@@ -5,18 +5,20 @@ import (
 	"sync"
 )
 
-// locks has a lock for each persistence id that is in use. The zero value is ready for use.
+// locks provides a mutex for each persistence id, which exists only while it is held or awaited.
+// The zero value is ready for use.
 type locks struct {
 	mu   sync.Mutex
 	used map[string]*idLock
 }
 
 type idLock struct {
-	held  chan struct{} // has a value while the lock is held
-	users int           // the holder and those who wait
+	held  chan struct{} // contains one element while the lock is held
+	users int           // number of goroutines that hold or wait for the lock
 }
 
-// lock waits for the lock of id, behind all earlier callers.
+// lock acquires the lock for id, in order of arrival, and returns the function that releases it. It
+// fails if ctx is done first.
 func (l *locks) lock(ctx context.Context, id string) (unlock func(), err error) {
 	one := l.use(id)
 	select {

@@ -10,7 +10,7 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// login has the credentials of a URL.
+// login holds the credentials from the store's URL.
 type login struct{ user, password, passwordFile string }
 
 func (l login) check() error {
@@ -23,7 +23,8 @@ func (l login) check() error {
 	return nil
 }
 
-// authenticator is called for each new connection, so that a password can change without a restart.
+// authenticator returns the credentials for a new connection. It rereads the password file each
+// time, so that the password can change without a restart.
 func (l login) authenticator(*gocql.HostInfo) (gocql.Authenticator, error) {
 	if l.passwordFile != "" {
 		content, err := readParameterFile("password_file", l.passwordFile)
@@ -35,12 +36,13 @@ func (l login) authenticator(*gocql.HostInfo) (gocql.Authenticator, error) {
 	return gocql.PasswordAuthenticator{Username: l.user, Password: l.password}, nil
 }
 
-// fileError marks the error of a file that a parameter of the URL names.
+// fileError wraps an error from reading or parsing a password, key or certificate file that the URL
+// names.
 type fileError struct{ error }
 
 func (e fileError) Unwrap() error { return e.error }
 
-// fileMax is the size of the largest file with a password, a key or certificates.
+// fileMax is the maximum size in bytes of a password, key or certificate file.
 const fileMax = 4 << 20
 
 // readParameterFile reads the file that a parameter of the URL names. Errors omit the path, because it may be a misplaced secret.

@@ -19,10 +19,11 @@ const (
 	progressAtOnce   = 256
 )
 
-// Offsets implements [projection.OffsetsProvider]. Only the journal's owner can claim and save.
+// Offsets implements [projection.OffsetsProvider]. Its Claim and Save methods fail unless this
+// process owns the journal; see [Config].Owner.
 func (s *Store) Offsets() projection.Offsets { return s.offsets }
 
-// progressRecords is the table of the progress of projections.
+// progressRecords implements [projection.RecordStore] on the progress table.
 type progressRecords struct {
 	s     *Store
 	table versionedTable
@@ -84,7 +85,7 @@ func (p progressRecords) Swap(ctx context.Context, name string, next projection.
 }
 
 func (p progressRecords) swap(ctx context.Context, name string, next projection.Record) (bool, error) {
-	if err := p.s.admit(ctx); err != nil {
+	if err := p.s.beginWrite(ctx); err != nil {
 		return false, err
 	}
 	defer p.s.writes.Done()

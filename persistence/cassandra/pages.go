@@ -19,16 +19,18 @@ const (
 	lastPageCQL  = `SELECT time, log, tickets FROM @pages WHERE bucket = ? AND time <= ? ORDER BY time DESC, log DESC LIMIT 1`
 )
 
-// The queries of a lane grow from pagesFirst to maxPages pages, which have 4 MiB at most.
+// A scan of one partition reads pagesFirst pages with its first query, and doubles that number up
+// to maxPages, which is at most 4 MiB.
 const pagesFirst, maxPages = 16, 128
 
-// pages is the table of the pages of tickets.
+// pages accesses the table that records the order of all appends. Each row is a [tickets.Page], a
+// batch of append announcements.
 type pages struct {
 	db    *cql.Session
 	index index
 }
 
-// write stores a page, and lists its bucket.
+// write adds p's partition to the index, so that readers can find it, and then stores p.
 func (t *pages) write(ctx context.Context, p tickets.Page) error {
 	if err := t.index.add(ctx, bucketOf(p.Time, p.Log)); err != nil {
 		return err
@@ -36,13 +38,15 @@ func (t *pages) write(ctx context.Context, p tickets.Page) error {
 	return t.put(ctx, p)
 }
 
-// put stores a page. Of several versions of the page, the version with the fewest tickets wins.
+// put writes the row of p. The write's timestamp makes the version with the fewest tickets win, so
+// a delayed write can't bring back tickets that Trim has removed.
 func (t *pages) put(ctx context.Context, p tickets.Page) error {
 	timestamp := int64(p.Time) + math.MaxInt16 - int64(len(p.Tickets))
 	return t.db.Write(ctx, cql.New(writePageCQL, timestamp, p.Encode(), int64(bucketOf(p.Time, p.Log)), int64(p.Time), int32(p.Log)))
 }
 
-// scan calls visit with the pages from a time on, in order, until visit returns false.
+// scan calls visit for each page whose time is from or later, in offset order, until visit returns
+// false.
 func (t *pages) scan(ctx context.Context, from tickets.Time, visit func(tickets.Page) (bool, error)) error {
 	return t.index.walk(ctx, from, forwards, func(minute []bucket) (bool, error) {
 		all := make([]*lane, len(minute))
@@ -56,12 +60,12 @@ func (t *pages) scan(ctx context.Context, from tickets.Time, visit func(tickets.
 	})
 }
 
-// lane is a position in a bucket.
+// lane is a buffered read position in one partition of the pages table.
 type lane struct {
 	bucket bucket
-	pages  []tickets.Page // read and not yet visited
-	after  tickets.Page   // the last page that was read
-	limit  int            // of the next query; 0 after the last query
+	pages  []tickets.Page // pages that were read but not yet visited
+	after  tickets.Page   // last page read, after which the next query starts
+	limit  int            // row limit of the next query; 0 if no rows remain
 }
 
 func (t *pages) refill(ctx context.Context, l *lane) (err error) {
@@ -92,7 +96,8 @@ func (t *pages) merge(ctx context.Context, all []*lane, visit func(tickets.Page)
 	}
 }
 
-// last returns the end of the last page up to a time, and that page. The end is zero if there is no such page.
+// last returns the newest page whose time is at most upTo, and the offset of its last event. The
+// offset is zero if there is no such page.
 func (t *pages) last(ctx context.Context, upTo tickets.Time) (end persistence.Offset, last tickets.Page, err error) {
 	err = t.index.walk(ctx, upTo, backwards, func(minute []bucket) (bool, error) {
 		found := make([][]tickets.Page, len(minute))
@@ -143,7 +148,7 @@ func (t *pages) query(ctx context.Context, st cql.Statement) (found []tickets.Pa
 	return found, nil
 }
 
-// maxQueries is how many queries one call has under way.
+// maxQueries is the maximum number of queries that one call of forEach runs concurrently.
 const maxQueries = 32
 
 // forEach calls f for the numbers from 0 to count-1, concurrently, and returns the first error.

@@ -12,8 +12,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// The top and the seals have their values as their timestamps, so the highest value wins. A row has its beat as its timestamp, and
-// a deletion wins against a write with the same timestamp.
+// CQL statements for the register (the table of active writers) and the seals (writers that readers
+// have given up on). The columns top and seal are written with their value as the Cassandra
+// timestamp, so the highest value wins. A writer's row uses its heartbeat time as the timestamp,
+// and a deletion wins against a write with the same timestamp.
 const (
 	raiseTopCQL     = `UPDATE @register USING TIMESTAMP ? SET top = ? WHERE key = 0`
 	publishCQL      = `UPDATE @register USING TIMESTAMP ? SET beat = ?, promise = ? WHERE key = 0 AND log = ?`
@@ -24,7 +26,8 @@ const (
 	readSealCQL     = `SELECT seal FROM @seals WHERE log = ?`
 )
 
-// execute executes an operation of the protocol, and returns its result.
+// execute performs a database operation that a [tickets.Writer] has requested, and returns the
+// result as the writer's next input.
 func (s *Store) execute(ctx context.Context, op tickets.Operation) tickets.Input {
 	switch op := op.(type) {
 	case tickets.ReadTop:
@@ -36,7 +39,8 @@ func (s *Store) execute(ctx context.Context, op tickets.Operation) tickets.Input
 	return s.register.execute(ctx, op)
 }
 
-// readTop returns the register's top, unless this process may no longer write.
+// readTop returns the high-water mark of the times that writers have published. It first verifies
+// that this process may still write, and fails otherwise.
 func (s *Store) readTop(ctx context.Context) (tickets.Time, error) {
 	if err := s.journal.verify(ctx); err != nil {
 		return 0, err
@@ -46,30 +50,34 @@ func (s *Store) readTop(ctx context.Context) (tickets.Time, error) {
 	return tickets.Time(top), err
 }
 
-// register is the table of the open logs, and this process's [tickets.Watch] of that table.
+// register accesses the table in which active writers publish their heartbeats. It drives this
+// process's [tickets.Watch], which computes from them how far readers may read.
 type register struct {
 	db     *cql.Session
 	clock  func() tickets.Time
-	sealed atomic.Uint64 // how many silent logs this process has sealed
+	sealed atomic.Uint64 // number of times this process gave up on a silent writer
 
-	begun   atomic.Uint64       // the number of looks that have begun
-	looking *semaphore.Weighted // guards the following fields
+	begun   atomic.Uint64       // number of refreshes of the read limit started so far
+	looking *semaphore.Weighted // cancellable lock that guards watch, latest and number
 	watch   tickets.Watch
 	latest  tickets.Horizon
-	number  uint64 // of the look that has seen latest
+	number  uint64 // serial number of the refresh that produced the field latest
 }
 
 func newRegister(db *cql.Session, clock func() tickets.Time) *register {
 	return &register{db: db, clock: clock, looking: semaphore.NewWeighted(1)}
 }
 
-// look returns a horizon that was read after the call began. Concurrent calls share their reads.
+// look returns how far readers may read, based on a database read that started after the call did.
+// Concurrent calls share one read.
 func (r *register) look(ctx context.Context, request tickets.Look) (tickets.Horizon, error) {
 	before := r.begun.Load()
 	if err := r.looking.Acquire(ctx, 1); err != nil {
 		return tickets.Horizon{}, err
 	}
 	defer r.looking.Release(1)
+	// Reuse only a result whose read began after this call. An earlier read might not include the
+	// caller's own finished appends.
 	if r.number > before && request.Raise <= r.latest.Top {
 		return r.latest, nil
 	}
@@ -131,7 +139,8 @@ func (r *register) read(ctx context.Context) (result tickets.RegisterRead) {
 	return result
 }
 
-// sealAll makes every open log join again before its next append. A log of a former owner fails to join.
+// sealAll forces every active writer to register again before its next append. Registering checks
+// the journal's owner, so this stops the writers of a former owner.
 func (r *register) sealAll(ctx context.Context) error {
 	read := r.read(ctx)
 	if read.Err != nil {
@@ -140,7 +149,8 @@ func (r *register) sealAll(ctx context.Context) error {
 	return forEach(ctx, len(read.Rows), func(ctx context.Context, i int) error { return r.seal(ctx, read.Rows[i]) })
 }
 
-// awaitNoWriters waits until the logs of stopped processes are sealed, and fails if another process has an open log.
+// awaitNoWriters waits until no writer is registered, deregistering those whose heartbeats have
+// stopped. It fails if it sees a new heartbeat from any writer.
 func (r *register) awaitNoWriters(ctx context.Context) error {
 	first := map[tickets.Log]tickets.Time{}
 	for {

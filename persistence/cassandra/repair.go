@@ -9,7 +9,9 @@ import (
 )
 
 const (
-	// setHeadCQL keeps settled, on which readers have relied. So even the zero head leaves a row.
+	// setHeadCQL overwrites an id's head during a repair. It keeps the settled column, because
+	// readers rely on it to block appends that they have passed. Even setting the zero head
+	// therefore leaves a row.
 	setHeadCQL          = `UPDATE @history SET highest = ?, deleted = ?, fence = ?, deleted_commit = 0, deleted_index = 0 WHERE id = ? IF settled = ?`
 	deleteLaterCQL      = `DELETE FROM @history WHERE id = ? AND section = ? AND seq > ?`
 	countedEventsAtOnce = 10_000
@@ -57,7 +59,8 @@ func (s *Store) setHead(ctx context.Context, id string, next persistence.Head) e
 	return s.deleteUploads(ctx, id, next.Highest+1, persistence.SeqMax)
 }
 
-// countEvents counts the stored events after one number and up to another. It may stop at a gap.
+// countEvents counts the stored events of id with sequence numbers in (after, last]. It may stop
+// counting at a gap.
 func (s *Store) countEvents(ctx context.Context, id string, after, last uint64) (total uint64, err error) {
 	for after < last {
 		end := min(last, after+countedEventsAtOnce)

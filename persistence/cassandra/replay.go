@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// maxHistoryEvents is how many events one query reads. So many small events fit into a page.
+// maxHistoryEvents is the maximum number of events that one query reads. That many events of size
+// maxSmall fit into storekit.PageBytes.
 const maxHistoryEvents = storekit.PageBytes / maxSmall
 
 // Replay implements [persistence.EventReader].
@@ -33,7 +34,9 @@ func (s *Store) replayPage(ctx context.Context, id string, from, to uint64, most
 	return page, err
 }
 
-// readHistory returns a head, and a page of the events that it includes. The page has no gap: a missing event ends the page with its error.
+// readHistory returns the head of id and one page of its events with sequence numbers in [from,
+// to]; the parameter most limits their number. The result has no gaps: if an event is missing, the
+// last element carries an error for it.
 func (s *Store) readHistory(ctx context.Context, id string, from, to uint64, most int) (tickets.Head, []tickets.Event, error) {
 	h, err := s.readHead(ctx, id)
 	for serial := false; err == nil; serial = true {
@@ -56,7 +59,9 @@ func (s *Store) readHistory(ctx context.Context, id string, from, to uint64, mos
 	return h, nil, err
 }
 
-// readRun reads events from first on, up to last or to the size of a page. It stops before the first event that is missing.
+// readRun reads the consecutive events of id from first to last. If large is set, it stops at about
+// storekit.PageBytes. If an event is absent, it returns the events before it, and its sequence
+// number as missing.
 func (s *Store) readRun(ctx context.Context, id string, first, last uint64, large bool) (events []tickets.Event, missing uint64, err error) {
 	if large && last > first {
 		if last, err = s.lastOfPage(ctx, id, first, last); err != nil {
@@ -74,10 +79,12 @@ func (s *Store) readRun(ctx context.Context, id string, first, last uint64, larg
 	return events, 0, nil
 }
 
-// maxSizes is how many sizes lastOfPage reads at once. The servers read the payloads too, although they don't send them.
+// maxSizes is the maximum number of event sizes that lastOfPage queries at once. It is small
+// because the servers read the payloads too, although they don't send them.
 const maxSizes = 128
 
-// lastOfPage returns the event with which the events from first on fill a page.
+// lastOfPage returns the sequence number at which a read that starts at first should stop, so that
+// it returns about storekit.PageBytes at most. The result is no higher than last.
 func (s *Store) lastOfPage(ctx context.Context, id string, first, last uint64) (uint64, error) {
 	last = min(last, first+maxSizes-1)
 	err := s.db.Read(ctx, cql.New(readSizesCQL, id, int64(first), int64(last)), func(rows cql.Rows) {

@@ -18,17 +18,18 @@ const (
 	peerCentresCQL  = `SELECT data_center FROM system.peers_v2`
 )
 
-// keyspaceSettings is a keyspace in its cluster.
+// keyspaceSettings holds a keyspace's replication settings and the number of servers in each data
+// centre.
 type keyspaceSettings struct {
 	name        string
 	durable     bool
-	replication map[string]string // empty if the keyspace doesn't exist
+	replication map[string]string // replication options; empty if the keyspace doesn't exist
 	servers     map[string]int    // the number of servers in each data centre, whether they are up or down
 }
 
-// readKeyspace asks one server, so it needs no quorum. It counts the servers in the tables of the
-// ring, which list a server until it is removed. The driver's list would lack those that the program
-// has filtered out.
+// readKeyspace reads the named keyspace's settings from the single server s, so it needs no quorum.
+// It counts servers in Cassandra's system tables, which list a server until it is removed. The
+// driver's own list would omit servers that the application has filtered out.
 func readKeyspace(ctx context.Context, s server, name string) (keyspaceSettings, error) {
 	k := keyspaceSettings{name: name, servers: map[string]int{}}
 	for _, text := range []string{localCentreCQL, peerCentresCQL} {
@@ -47,7 +48,8 @@ func readKeyspace(ctx context.Context, s server, name string) (keyspaceSettings,
 	return k, rows.Close()
 }
 
-// viewKeyspace returns a keyspace as the first server that answers sees it.
+// viewKeyspace asks all servers for the named keyspace's settings, and returns the first successful
+// answer.
 func (s *Store) viewKeyspace(ctx context.Context, name string) (keyspaceSettings, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -84,14 +86,16 @@ func (k keyspaceSettings) serverCount() (total int) {
 	return total
 }
 
-// factor returns the number under a key of the replication, or 0 if there is none.
+// factor returns the replication factor stored under key, such as a data centre's name, or 0 if
+// there is none.
 func (k keyspaceSettings) factor(key string) int {
 	all, _, _ := strings.Cut(k.replication[key], "/") // transient replicas follow the slash
 	factor, _ := strconv.Atoi(all)
 	return factor
 }
 
-// replicas returns how many replicas the keyspace asks for, and for how many of those there are servers.
+// replicas returns the keyspace's total replication factor (wanted), and how many of those replicas
+// the existing servers can hold (actual).
 func (k keyspaceSettings) replicas() (wanted, actual int) {
 	for key := range k.replication { //det:ok a sum
 		servers := k.servers[key]
@@ -119,7 +123,8 @@ func (k keyspaceSettings) quorumProblem() string {
 		quorumOf(wanted), wanted, strings.Join(servers, ", "), actual)
 }
 
-// alterToFit returns the steps that give the keyspace up to three replicas in each data centre.
+// alterToFit returns instructions with which an operator can give the keyspace three replicas in
+// each data centre, or one per server where there are fewer.
 func (k keyspaceSettings) alterToFit() string {
 	factors := ""
 	for _, centre := range k.centres() {
@@ -148,9 +153,10 @@ func checkNewKeyspace(ctx context.Context, s server, name string, factor int) er
 	return nil
 }
 
-// blameReplication replaces the error of a statement with an error of the given kind if the keyspace
-// can never reach a quorum. The servers report that mistake in the same words as an outage. It also
-// names system_auth if that keyspace, and not the journal, lacks its replicas.
+// blameReplication improves the statement error cause if replication is at fault. If the keyspace
+// can't reach a quorum even with all servers up, which Cassandra reports like an outage, it returns
+// an explanation that wraps kind. If replicas of system_auth are down, it adds that to cause.
+// Otherwise it returns cause unchanged.
 func (s *Store) blameReplication(ctx context.Context, cause, kind error) error {
 	if isUnauthorized(cause) && strings.Contains(cause.Error(), "Cannot achieve consistency") {
 		return fmt.Errorf("%w: %w", cause, &misconfiguration{"the replicas of the role are down", authAdvice})

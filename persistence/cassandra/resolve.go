@@ -7,12 +7,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// resolve answers the queries of a resolution until it has ended.
+// resolve runs r's queries until it has determined whether its announced append was stored.
 func (s *Store) resolve(ctx context.Context, r *tickets.Resolution) error {
 	return s.resolveRun(ctx, []*tickets.Resolution{r})
 }
 
-// resolveRun resolves tickets of one id whose events follow each other. Their first queries are shared, and mostly suffice.
+// resolveRun is like [Store.resolve] for several appends of one id with consecutive sequence
+// numbers. They share one read of the events and, if needed, of the head, which is usually enough.
 func (s *Store) resolveRun(ctx context.Context, run []*tickets.Resolution) error {
 	id := run[0].Ticket.ID
 	events, err := s.readEvents(ctx, id, run[0].From, run[len(run)-1].To)
@@ -55,7 +56,8 @@ func (s *Store) complete(ctx context.Context, r *tickets.Resolution, sharedHead 
 	return nil
 }
 
-// resolveAll resolves tickets, which are in the order of their offsets.
+// resolveAll determines the outcomes of many announced appends concurrently, and reads their
+// events. all must be in offset order.
 func (s *Store) resolveAll(ctx context.Context, all []*tickets.Resolution) error {
 	var runs [][]*tickets.Resolution
 	latest := map[string]int{} // the index of each id's last run

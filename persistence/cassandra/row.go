@@ -25,9 +25,10 @@ const (
 )
 
 const (
-	// rowOverhead is about what the keys and the numbers of an event add to a request.
+	// rowOverhead estimates the bytes that an event's keys and fixed-size columns add to a request.
 	rowOverhead = 200
-	// maxSmall is the size of the largest event that doesn't make its id large; see tickets.Head.
+	// maxSmall is the size in bytes above which an event counts as large. Storing a large event
+	// sets tickets.Head.Large, which makes replays of that id check sizes first.
 	maxSmall = 4 << 10
 )
 
@@ -40,7 +41,8 @@ func sizeOf(e *persistence.Event) int {
 	return size
 }
 
-// eventArgs returns the arguments for eventColumns and eventRow. The event must have its id and epoch.
+// eventArgs returns the values for the placeholders in eventColumns and eventRow. e.PersistenceID
+// and e.Epoch must be set.
 func eventArgs(e persistence.Event, at persistence.Offset) []any {
 	tags := cql.Unset()
 	if len(e.Tags) > 0 {
@@ -52,13 +54,15 @@ func eventArgs(e persistence.Event, at persistence.Offset) []any {
 	}
 }
 
-// checksumOf covers the offset too, because readers recognize the events of a ticket by their offsets.
+// checksumOf returns the checksum of e and its offset at. The offset is included because readers
+// use it to match events to the append that announced them.
 func checksumOf(e persistence.Event, at persistence.Offset) int32 {
 	offset := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, 16), at.Commit), at.Index)
 	return int32(crc32.Update(e.Checksum(), crc32.IEEETable, offset))
 }
 
-// notNull avoids the tombstone that nil would write.
+// notNull returns b, or an empty slice if b is nil, because writing null would create a Cassandra
+// tombstone.
 func notNull(b []byte) []byte {
 	if b == nil {
 		return []byte{}
@@ -66,7 +70,8 @@ func notNull(b []byte) []byte {
 	return b
 }
 
-// nilIfEmpty returns the form in which every store returns an empty payload or list.
+// nilIfEmpty returns nil for an empty list, because all stores return empty payloads and tag lists
+// as nil.
 func nilIfEmpty[T any](list []T) []T {
 	if len(list) == 0 {
 		return nil
@@ -88,7 +93,8 @@ func decodeTime(nanoseconds int64) time.Time {
 	return time.Unix(0, nanoseconds).UTC()
 }
 
-// readEvents returns the stored events of id from one number to another. The caller bounds their size.
+// readEvents returns the stored events of id with sequence numbers in [from, to]. The caller must
+// choose a range that is small enough for one query.
 func (s *Store) readEvents(ctx context.Context, id string, from, to uint64) (events []tickets.Event, err error) {
 	err = s.db.Read(ctx, cql.New(readEventsCQL, id, int64(from), int64(to)), func(rows cql.Rows) {
 		for e, ok := scanEvent(rows, id); ok; e, ok = scanEvent(rows, id) {
@@ -120,7 +126,8 @@ func errMissing(id string, seq uint64) error {
 	return fmt.Errorf("%w: event %d of %q is missing; restore the journal from a backup", persistence.ErrCorrupt, seq, id)
 }
 
-// readOffset returns the offset of an event, or the zero Offset.
+// readOffset returns the offset of the event seq of id, or the zero Offset if that event isn't
+// stored.
 func (s *Store) readOffset(ctx context.Context, id string, seq uint64) (at persistence.Offset, err error) {
 	_, err = s.db.Get(ctx, cql.New(readOffsetCQL, id, int64(seq)), &at.Commit, &at.Index)
 	s.announcer.observe(tickets.Time(at.Commit))

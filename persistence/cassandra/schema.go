@@ -15,19 +15,21 @@ import (
 const (
 	hasKeyspaceCQL = `SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?`
 	listTablesCQL  = `SELECT table_name, read_repair, default_time_to_live FROM system_schema.tables WHERE keyspace_name = ? AND table_name IN ?`
-	// agreeEvery is how often Open looks whether the servers have the new tables.
+	// agreeEvery is the interval at which Open checks whether newly created tables have reached all
+	// servers.
 	agreeEvery = 100 * time.Millisecond
 )
 
-// schemaView is what one server has of the schema.
+// schemaView describes which parts of the journal's schema exist on one server.
 type schemaView struct {
 	hasKeyspace bool
 	missing     []table
-	unfit       error // the option of a table breaks a guarantee
+	unfit       error // set if a table has an option that is unsafe for the journal
 }
 
-// prepareSchema creates what is missing, and waits until every server that answers has all tables. After the timeout, most of
-// those servers suffice. It changes nothing if any server has all tables.
+// prepareSchema creates the missing keyspace and tables, and waits until every responding server
+// has all tables. After Config.Timeout, a majority of those servers is enough. It creates nothing
+// if any server already has all tables.
 func prepareSchema(ctx context.Context, db *cql.Session, at location, cfg Config) error {
 	views, err := viewSchemas(ctx, db, at.keyspace, cfg)
 	if err != nil {
@@ -56,7 +58,8 @@ func prepareSchema(ctx context.Context, db *cql.Session, at location, cfg Config
 	}
 }
 
-// viewSchemas returns the views of the servers that answer, the most complete view first. There is at least one.
+// viewSchemas returns the state of the schema on each responding server, the most complete first.
+// It fails if no server responds.
 func viewSchemas(ctx context.Context, db *cql.Session, keyspace string, cfg Config) ([]answer[schemaView], error) {
 	views := askServers(ctx, db, cfg.timeout()/2, func(ctx context.Context, s server) (schemaView, error) { return viewSchema(ctx, s, keyspace) })
 	var cause error
@@ -71,7 +74,7 @@ func viewSchemas(ctx context.Context, db *cql.Session, keyspace string, cfg Conf
 	return views, nil
 }
 
-// lacks counts what must be created.
+// lacks returns the number of missing tables, plus one if the keyspace is missing.
 func (v schemaView) lacks() int {
 	if !v.hasKeyspace {
 		return len(v.missing) + 1
@@ -111,7 +114,8 @@ func checkOptions(table, readRepair string, ttl int) error {
 	return nil
 }
 
-// completeSchema creates what a server lacks. All statements go to that server, so none of them waits for the others to agree.
+// completeSchema creates the keyspace and tables that are missing in view. It sends all statements
+// to that view's server, so that no statement has to wait for schema agreement among the servers.
 func completeSchema(ctx context.Context, view answer[schemaView], at location, cfg Config) error {
 	manual := cfg.ManualSchema || at.manualSchema
 	var statements []string

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 )
 
-// server is one server, for what differs between servers: their schema and their settings.
+// server addresses one particular Cassandra server, for data that can differ between servers, such
+// as the schema and the settings.
 type server struct {
 	db   *cql.Session
 	host *gocql.HostInfo
@@ -20,19 +21,20 @@ type server struct {
 
 func (s server) String() string { return s.host.ConnectAddressAndPort() }
 
-// run executes a statement on the server, once.
+// run executes a statement on this server, without retries.
 func (s server) run(ctx context.Context, text string, args ...any) *gocql.Iter {
 	return s.db.Driver().Query(text, args...).Consistency(gocql.One).SetHostID(s.host.HostID()).PageSize(0).IterContext(ctx)
 }
 
-// answer is what a server has answered, or why it hasn't.
+// answer holds one server's result or error from [askServers].
 type answer[T any] struct {
 	server server
 	value  T
 	err    error
 }
 
-// askServers asks all servers concurrently, and returns their answers in the order of their addresses.
+// askServers calls ask concurrently for every server, each with the timeout limit, and returns the
+// results sorted by address.
 func askServers[T any](ctx context.Context, db *cql.Session, limit time.Duration, ask func(context.Context, server) (T, error)) []answer[T] {
 	hosts := db.Driver().GetHosts()
 	answers := make([]answer[T], len(hosts))

@@ -8,8 +8,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// A snapshot is in the partition of its id, so that the fence refuses it atomically. The row of a large snapshot has no payload; its columns
-// offset_commit and offset_index have the time and the log of an upload.
+// CQL statements for snapshots. A snapshot is stored in its id's partition, so that one conditional
+// write can check the epoch and save it. The payload of a large snapshot is stored separately in
+// chunks; the columns offset_commit and offset_index then hold the key of those chunks (see
+// [upload]).
 const (
 	saveSnapshotCQL = `UPDATE @history SET offset_commit = ?, offset_index = ?, epoch = ?, name = ?, time = ?, payload = ?, size = ?, checksum = ?
 		WHERE id = ? AND section = 1 AND seq = ?`
@@ -45,7 +47,8 @@ func (s *Store) saveSnapshot(ctx context.Context, snap persistence.Snapshot) err
 	return err
 }
 
-// snapshotRow is a stored snapshot, whose payload may be in an upload.
+// snapshotRow is a snapshot's row in the history table. For a large snapshot, upload identifies the
+// separate chunks that hold the payload.
 type snapshotRow struct {
 	persistence.Snapshot
 	upload   upload
@@ -63,8 +66,9 @@ func (s *Store) writeSnapshot(ctx context.Context, row snapshotRow) error {
 	}, save)
 }
 
-// changeSnapshots executes statements if permit accepts the head. The write raises the head's revision, so an attempt that arrives late
-// can't undo a later call.
+// changeSnapshots executes statements that save or delete snapshots of id, unless permit returns an
+// error for the id's head. The write checks and increments the head's revision, so a delayed
+// attempt can't undo a later call.
 func (s *Store) changeSnapshots(ctx context.Context, id string, permit func(tickets.Head) error, statements ...cql.Statement) error {
 	read := s.readHead
 	return s.swapUntilApplied(id, func() (cql.Outcome, error) {
@@ -105,7 +109,8 @@ func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (pers
 	}
 }
 
-// readSnapshot returns the newest snapshot up to a number, which may be damaged.
+// readSnapshot returns the newest snapshot of id whose sequence number is at most toSeq. It doesn't
+// verify the checksum.
 func (s *Store) readSnapshot(ctx context.Context, id string, toSeq uint64) (row snapshotRow, err error) {
 	var uploaded, log, nanoseconds int64
 	var epoch []byte
@@ -129,7 +134,8 @@ func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq u
 	}))
 }
 
-// deleteSnapshots deletes the rows before the uploads, so that no snapshot lacks its payload.
+// deleteSnapshots deletes the snapshots of id in a range of sequence numbers. It deletes their rows
+// before their payload chunks, so that a failure can't leave a snapshot without its payload.
 func (s *Store) deleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
 	anyHead, deletion := func(tickets.Head) error { return nil }, cql.New(deleteSnapshotsCQL, id, int64(fromSeq), int64(toSeq))
 	if err := s.changeSnapshots(ctx, id, anyHead, deletion, cql.New(frontRowCQL, id)); err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// counters holds the statistics that the session and the register don't keep themselves.
+// counters holds the store's statistics on appends and trimming.
 type counters struct {
 	appendsWaiting, appendsRunning atomic.Int64
 	trimmed, trims, trimFailures   atomic.Uint64

@@ -36,7 +36,7 @@ type Store struct {
 	trims    trimSchedule
 
 	locks     locks
-	permits   *semaphore.Weighted // of appends
+	permits   *semaphore.Weighted // limits concurrent appends to Config.WritesMax
 	releases  chan release
 	announcer *announcer
 	register  *register
@@ -44,9 +44,9 @@ type Store struct {
 	quiet     atomic.Pointer[quietEnd]
 
 	listeners storekit.Listeners
-	appended  chan struct{} // has a value if the listeners must be told
+	appended  chan struct{} // signals that the listeners must be notified of an append
 
-	mu         sync.RWMutex // no write begins after closed is set
+	mu         sync.RWMutex // guards closed, so that no write starts after Close
 	closed     bool
 	writes     sync.WaitGroup
 	stop       context.CancelFunc
@@ -54,23 +54,29 @@ type Store struct {
 	closing    sync.Once
 }
 
-// Open connects to the servers of a URL, and opens the journal in its keyspace:
+// Open connects to the servers that url names, and opens the journal in its keyspace:
 //
 //	cassandra://[user[:password]@]host1[:port],host2[:port]/keyspace?parameter=value&...
 //
-// One host that answers suffices; the others are learned from the cluster. The default port is 9042. A password may be
-// percent-encoded; a % before two hexadecimal digits must be. The keyspace keeps its capitals only in double quotes. The parameters are:
+// One reachable host is enough; the others are discovered from the cluster. The default port is
+// 9042. Percent-encoding the password is optional, except that a literal % before two hexadecimal
+// digits must be written as %25. The keyspace name is converted to lower case unless it is in
+// double quotes. The parameters are:
 //
 //   - replication: creates a missing keyspace, with this many replicas in each data centre, unless
 //     the cluster has too few servers for a quorum of them;
 //   - manual_schema=true: see [Config].ManualSchema;
 //   - password_file: a file with the user's password;
-//   - tls=true: encrypts the connections, and verifies the servers. The following parameters imply it;
-//   - tls_ca: a PEM file with the authorities of the servers, in place of the system's;
-//   - tls_cert, tls_key: PEM files with a client certificate and its key, which may also be in the first file;
-//   - tls_server_name: the name that every server's certificate must have. Default: a host name of the URL, or the server's IP address.
+//   - tls=true: encrypts the connections, and verifies the servers. The following parameters imply
+//     it;
+//   - tls_ca: a PEM file with the certificate authorities to trust instead of the system's;
+//   - tls_cert, tls_key: PEM files with a client certificate and its key, which may also be in the
+//     first file;
+//   - tls_server_name: the name that every server's certificate must have. Default: a host name of
+//     the URL, or the server's IP address.
 //
-// The files are read for each new connection. Open creates missing tables, and returns when ctx ends. Its errors don't show the password.
+// The files are reread for each new connection. Open creates missing tables, and gives up when ctx
+// is done. Its errors never contain the password.
 func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	s, err := open(ctx, url, cfg)
 	if err != nil {
@@ -119,7 +125,9 @@ func (s *Store) prepare(ctx context.Context, at location) (err error) {
 	if err != nil && !errors.Is(err, persistence.ErrCorrupt) { // only readers need intact pages
 		return err
 	}
-	s.announcer.observe(newest.Time) // so that a claim voids the tickets of a predecessor with the same epoch
+	// Start after the newest announced append, so that a claim also blocks the unfinished appends
+	// of an earlier process with the same epoch.
+	s.announcer.observe(newest.Time)
 	switch {
 	case s.cfg.Repair:
 		return s.register.awaitNoWriters(ctx)
@@ -129,7 +137,8 @@ func (s *Store) prepare(ctx context.Context, at location) (err error) {
 	return nil
 }
 
-// processClock returns a clock that begins at a time, and ignores later changes of the system's time.
+// processClock returns a monotonic clock that begins at start and ignores later changes of the
+// system time.
 func processClock(start time.Time) func() tickets.Time {
 	began := time.Now()
 	seconds := min(max(start.Unix(), 1), int64(tickets.TimeMax/2/tickets.Second))
@@ -163,13 +172,16 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 	return row.stamp, nil
 }
 
-// Close waits for the writes that are under way, and closes the connections. It spends up to a quarter of [Config].Timeout on telling
-// readers that this process has ended, and on removing unused heads. It may be called more than once.
+// Close waits for the writes in progress, and closes the connections. In between, it spends up to a
+// quarter of [Config].Timeout on telling readers not to wait for this process, and on removing the
+// heads of ids that were claimed but stored nothing. It may be called more than once.
 func (s *Store) Close() error {
 	s.closing.Do(func() {
 		s.mu.Lock()
 		s.closed = true
 		s.mu.Unlock()
+		// Deregister only after the last append has finished. Otherwise readers would stop waiting
+		// for those appends and void their tickets.
 		s.writes.Wait()
 		s.announcer.leave()
 		close(s.releases)
@@ -183,8 +195,9 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// admit begins a write, which the caller must end with s.writes.Done. Close waits for the write.
-func (s *Store) admit(ctx context.Context) error {
+// beginWrite registers a write that Close must wait for. It fails if the store is closed, ctx is
+// done, or this process may not write. After a success, the caller must call s.writes.Done.
+func (s *Store) beginWrite(ctx context.Context) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.closed {
@@ -200,12 +213,15 @@ func (s *Store) admit(ctx context.Context) error {
 	return nil
 }
 
-// patience returns the context for a wait behind other writes. Pass the wait's error to waitError.
-func (s *Store) patience(ctx context.Context) (context.Context, context.CancelFunc) {
+// waitContext returns a context that limits waiting for other writes to Config.Timeout. If the wait
+// fails, pass its error to waitError.
+func (s *Store) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, s.cfg.timeout())
 }
 
-// waitError returns the error of a wait that has ended with its context; ctx is the caller's context.
+// waitError converts the timeout of a [Store.waitContext] into an error that wraps
+// persistence.ErrUnavailable. It returns err unchanged for other errors, or if ctx, the caller's
+// own context, is done.
 func (s *Store) waitError(ctx context.Context, err error) error {
 	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		return err
@@ -213,17 +229,18 @@ func (s *Store) waitError(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: the write has waited %v for earlier writes, and wasn't sent", persistence.ErrUnavailable, s.cfg.timeout())
 }
 
-// change runs a write to the partition of id. This process makes one such write at a time, because concurrent conditional
-// writes to a partition delay each other and leave each other in doubt.
+// change calls write while holding this process's lock for id. Writes to one id are serialised
+// because concurrent conditional writes to a partition delay each other and can fail with an
+// unknown outcome.
 func (s *Store) change(ctx context.Context, id string, write func() error) error {
 	if err := persistence.CheckID(id); err != nil {
 		return err
 	}
-	if err := s.admit(ctx); err != nil {
+	if err := s.beginWrite(ctx); err != nil {
 		return err
 	}
 	defer s.writes.Done()
-	waiting, cancel := s.patience(ctx)
+	waiting, cancel := s.waitContext(ctx)
 	unlock, err := s.locks.lock(waiting, id)
 	cancel()
 	if err != nil {
@@ -233,10 +250,12 @@ func (s *Store) change(ctx context.Context, id string, write func() error) error
 	return write()
 }
 
-// maxSwaps is how often a call repeats a conditional write that a concurrent write has outdated.
+// maxSwaps is the maximum number of attempts at a conditional write whose condition fails because
+// of concurrent writes.
 const maxSwaps = 32
 
-// swapUntilApplied repeats a conditional write to the partition of id, which must do no harm if it is applied twice.
+// swapUntilApplied calls swap, a conditional write to the partition of id, until it is applied,
+// returns an error, or has been tried maxSwaps times. The write must be idempotent.
 func (s *Store) swapUntilApplied(id string, swap func() (cql.Outcome, error)) (err error) {
 	doubt := false
 	for range maxSwaps {
@@ -259,14 +278,16 @@ func (s *Store) swapUntilApplied(id string, swap func() (cql.Outcome, error)) (e
 	return err
 }
 
-// inDoubt returns the error of a call whose write may have been applied, whatever has failed afterwards.
+// inDoubt returns an error that wraps persistence.ErrInDoubt, for a write that may have been
+// applied. It includes only the text of cause, so that the result doesn't also match a definite
+// failure.
 func inDoubt(cause error) error { return fmt.Errorf("%w: %v", persistence.ErrInDoubt, cause) }
 
 func errContended(what string) error {
 	return fmt.Errorf("%w: other processes keep changing %s", persistence.ErrUnavailable, what)
 }
 
-// annotate names the call that has failed; nil stays nil.
+// annotate prefixes err with the name of the failed call. It returns nil if err is nil.
 func annotate(call string, err error) error {
 	if err == nil {
 		return nil

@@ -11,9 +11,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/storekit"
 )
 
-// Events implements [persistence.ReadJournal]. The events of other processes appear within a tenth of a second. A process that
-// stops without closing its store delays all readers for five seconds: a store that is being polled yields no new events meanwhile, and
-// any other store waits.
+// Events implements [persistence.ReadJournal]. The events of other processes appear within a tenth
+// of a second. If a writing process stops without closing its store, all readers are delayed for
+// five seconds. During that time, Events yields no new events if this Store is being polled
+// regularly, and otherwise blocks.
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return func(yield func(persistence.Envelope, error) bool) {
 		r := &reader{Store: s}
@@ -21,14 +22,17 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 	}
 }
 
-// reader is one iteration over events.
+// reader holds the state of one iteration over [Store.Events].
 type reader struct {
 	*Store
-	surveyed []tickets.Page // of the last range, if that range had a window
+	// surveyed holds the pages of tickets that the last survey collected, for the fetch that
+	// follows. It is empty if that survey had no limit on the number of events.
+	surveyed []tickets.Page
 }
 
-// horizon returns how far readers may read now, which includes this process's finished appends if no other process holds them back.
-// After a pause, it first finds out which of the other processes are alive.
+// horizon returns how far readers may read now. That includes this process's finished appends,
+// unless another writer holds them back. If the store hasn't been read recently, horizon first
+// waits until each other writer has sent a heartbeat or timed out.
 func (s *Store) horizon(ctx context.Context) (tickets.Horizon, error) {
 	if err := s.announcer.flush(ctx); err != nil {
 		return tickets.Horizon{}, err
@@ -44,6 +48,8 @@ func (s *Store) horizon(ctx context.Context) (tickets.Horizon, error) {
 	}
 }
 
+// survey determines the next range of offsets that can be read after the offset after. The range
+// covers about window events, or all readable events if window is 0.
 func (r *reader) survey(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (storekit.Range, error) {
 	if after.Commit >= uint64(tickets.TimeMax) {
 		return storekit.Range{}, r.neverIssued(ctx, after)
@@ -57,7 +63,7 @@ func (r *reader) survey(ctx context.Context, f persistence.Filter, after persist
 		return storekit.Range{}, err
 	}
 	if v.stranded {
-		if v, err = r.rescue(ctx, v); err != nil {
+		if v, err = r.raiseAndRepeat(ctx, v); err != nil {
 			return storekit.Range{}, err
 		}
 	}
@@ -68,8 +74,10 @@ func (r *reader) survey(ctx context.Context, f persistence.Filter, after persist
 	return v.Range, nil
 }
 
-// rescue raises the top above the pages that no promise is going to cover, and repeats the survey.
-func (r *reader) rescue(ctx context.Context, v *survey) (*survey, error) {
+// raiseAndRepeat makes the last appends of a deregistered writer readable, which its heartbeats can
+// no longer do. It raises the writers' high-water mark to the newest page, and repeats the survey
+// v.
+func (r *reader) raiseAndRepeat(ctx context.Context, v *survey) (*survey, error) {
 	_, newest, err := r.pages.last(ctx, tickets.TimeMax)
 	if err != nil {
 		return nil, err
@@ -83,13 +91,16 @@ func (r *reader) rescue(ctx context.Context, v *survey) (*survey, error) {
 }
 
 const (
-	// maxHeldPages is how many pages beyond the horizon a survey inspects.
+	// maxHeldPages is the maximum number of not yet readable pages that a survey inspects in order
+	// to report events that are held back.
 	maxHeldPages = pagesFirst
-	// maxSurveyPages limits the pages of a range, which may have few tickets or none.
+	// maxSurveyPages is the maximum number of pages that one survey collects. A limit on events
+	// isn't enough, because trimmed pages may have few tickets or none.
 	maxSurveyPages = 4096
 )
 
-// survey collects the pages of one range.
+// survey is the first step of a read in offset order. It scans the pages of tickets after an offset
+// to determine the next readable range, without reading any events.
 type survey struct {
 	filter  persistence.Filter
 	after   persistence.Offset
@@ -97,11 +108,13 @@ type survey struct {
 	horizon tickets.Horizon
 
 	storekit.Range
-	pages    []tickets.Page
-	events   int  // in pages, after the offset
-	issued   bool // the journal has a page at the offset
-	beyond   int  // the pages beyond the horizon that were inspected
-	stranded bool // see tickets.Horizon.Strands
+	pages  []tickets.Page
+	events int  // number of events found after the starting offset
+	issued bool // set once the starting offset is known to be valid
+	beyond int  // number of inspected pages that aren't readable yet
+	// stranded is set if a page isn't readable yet and its writer is no longer registered; see
+	// [tickets.Horizon.Strands].
+	stranded bool
 }
 
 func (r *reader) run(ctx context.Context, v *survey) error {
@@ -118,7 +131,7 @@ func (r *reader) run(ctx context.Context, v *survey) error {
 	return r.findEnd(ctx, v)
 }
 
-// visit takes the next page, and reports whether the survey needs more pages.
+// visit processes the next page of tickets, and reports whether the scan should continue.
 func (v *survey) visit(p tickets.Page) bool {
 	v.issued = v.issued || uint64(p.Time) == v.after.Commit
 	switch {
@@ -139,7 +152,8 @@ func (v *survey) visit(p tickets.Page) bool {
 	return true
 }
 
-// visitHeld inspects a page beyond the horizon.
+// visitHeld inspects a page that isn't readable yet, and records in v.Held the time of the first
+// append that may match the filter. It reports whether the scan should continue.
 func (v *survey) visitHeld(p tickets.Page) bool {
 	v.beyond++
 	v.stranded = v.stranded || v.horizon.Strands(p)
@@ -151,7 +165,8 @@ func (v *survey) visitHeld(p tickets.Page) bool {
 	return v.Held.IsZero() && v.beyond < maxHeldPages
 }
 
-// findEnd completes a survey without a window, which has stopped at its first page.
+// findEnd completes a survey that has no limit on the number of events. Instead of scanning all
+// pages, it looks up the last readable one directly.
 func (r *reader) findEnd(ctx context.Context, v *survey) (err error) {
 	if v.More {
 		v.More = false
@@ -174,17 +189,20 @@ func (r *reader) neverIssued(ctx context.Context, after persistence.Offset) erro
 	return storekit.NeverIssued(after, common)
 }
 
-// maxQuiet is how long readers rely on a [quietEnd]. It bounds the delay if a log is sealed without having raised the top.
+// maxQuiet is how long readers trust the cached end of an idle journal ([quietEnd]). It bounds
+// their delay if a writer has come and gone without raising the high-water mark.
 const maxQuiet = 3 * time.Second
 
-// quietEnd is the end of a journal without open logs. While the register stays the same, the journal has no new pages.
+// quietEnd caches the journal's end offset at a time when no writer was registered. As long as no
+// writer registers and the high-water mark top is unchanged, there are no new events.
 type quietEnd struct {
 	end persistence.Offset
 	top tickets.Time
 	at  time.Time
 }
 
-// atEnd lets the poll of a quiet journal take one query.
+// atEnd reports whether the offset after is known to still be the end of an idle journal. It lets a
+// poll finish with a single query.
 func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (bool, error) {
 	quiet := s.quiet.Load()
 	if quiet == nil || quiet.end != after || time.Since(quiet.at) > maxQuiet {

@@ -18,8 +18,8 @@ const tablePrefix = "troupe_"
 // table is the definition of a table.
 type table struct {
 	name, purpose string
-	columns       []string // with the primary key
-	option        string   // beside those of all tables; may be empty
+	columns       []string // CQL column definitions, including the primary key
+	option        string   // CQL option specific to this table; may be empty
 }
 
 var tables = []table{
@@ -33,8 +33,8 @@ var tables = []table{
 			"offset_commit bigint, offset_index bigint, epoch blob, name text, time bigint, tags frozen<list<text>>, payload blob, size int, checksum int",
 			"PRIMARY KEY (id, section, seq)",
 		},
-		// Each append reads and overwrites the head of a long-lived partition. Levels keep the partition in few files, and bring
-		// tombstones together with the events that they delete.
+		// Each append reads and overwrites the head of a long-lived partition. Levelled compaction
+		// keeps the partition in few files, and merges tombstones with the events that they delete.
 		option: "compaction = {'class': 'LeveledCompactionStrategy'}"},
 	{name: "chunks", purpose: "The payloads of large snapshots",
 		columns: []string{"upload bigint, log int, part int, data blob, PRIMARY KEY ((upload, log), part)"}},
@@ -42,7 +42,8 @@ var tables = []table{
 		columns: []string{"id text, seq bigint, upload bigint, log int, PRIMARY KEY (id, seq, upload, log)"}},
 	{name: "register", purpose: "The logs of the processes that are appending",
 		columns: []string{"key int, log int, top bigint STATIC, beat bigint, promise bigint, PRIMARY KEY (key, log)"},
-		// A row that returns after its tombstone has expired is sealed again, so tombstones needn't stay long.
+		// Tombstones needn't stay long: if a deleted row reappears, readers see no heartbeats for
+		// it and remove it again.
 		option: "gc_grace_seconds = 10800"},
 	{name: "seals", purpose: "The logs that readers no longer wait for",
 		columns: []string{"log int PRIMARY KEY, seal bigint"}},
@@ -58,9 +59,10 @@ var tables = []table{
 		columns: []string{"name text PRIMARY KEY, version bigint, writer bigint, owner blob, fencing_token bigint, nanoseconds bigint"}},
 }
 
-// create returns the statement that creates the table. Readers rely on blocking read repair: what one quorum has read, every later
-// quorum reads too. A coordinator asks a further replica after 50 ms. With the default, a percentile of the table's recent reads, it can wait
-// seconds for a replica that has just died.
+// create returns the CREATE TABLE statement for t. It sets blocking read repair, because readers
+// rely on every quorum read seeing what an earlier one saw. It also makes a server try another
+// replica after 50 ms. With the default, a percentile of recent reads, the server can wait seconds
+// for a replica that has just died.
 func (t table) create(keyspace string) string {
 	options := []string{"ID = " + t.id(keyspace), "comment = '" + t.purpose + "'", "read_repair = 'BLOCKING'", "speculative_retry = '50ms'", "additional_write_policy = '50ms'"}
 	if t.option != "" {
@@ -70,8 +72,9 @@ func (t table) create(keyspace string) string {
 		cql.Qualify("@"+t.name, keyspace), strings.Join(t.columns, ",\n  "), strings.Join(options, "\n  AND "))
 }
 
-// id returns a UUID that depends only on the names. Two servers that create a table at once would otherwise choose different ids, and
-// the writes to one of the two tables would be lost.
+// id returns the table's UUID, derived from the keyspace and table names. Two servers that create
+// the table concurrently would otherwise choose different ids, and the writes to one of the two
+// tables would be lost.
 func (t table) id(keyspace string) string {
 	sum := sha256.Sum256([]byte(keyspace + "." + tablePrefix + t.name))
 	sum[6], sum[8] = sum[6]&0x0f|0x80, sum[8]&0x3f|0x80 // version 8 of RFC 9562
@@ -89,8 +92,9 @@ const schemaHeader = `-- The tables of a Troupe journal, version %d. Running the
 -- The ids of the tables follow from their names. To start over, choose a new keyspace: a server that misses a DROP keeps its data.
 `
 
-// Schema returns a script for cqlsh that creates the tables in a keyspace; see [Config].ManualSchema. As in a URL, the name
-// keeps its capitals only in double quotes. The command cmd/schema of this module prints the script.
+// Schema returns a cqlsh script that creates the journal's tables in keyspace; see
+// [Config].ManualSchema. As in a URL, the name is converted to lower case unless it is in double
+// quotes. The command cmd/schema of this module prints the script.
 func Schema(keyspace string) (string, error) {
 	name, err := parseKeyspace(keyspace)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"fmt"
 )
 
-// tlsParameters has the parameters of a URL that concern TLS.
+// tlsParameters holds the TLS parameters of the store's URL.
 type tlsParameters struct {
-	on, off                       bool   // the parameter tls says so
-	authorities, certificate, key string // files
+	on, off                       bool   // set by tls=true and tls=false in the URL, respectively
+	authorities, certificate, key string // file paths from tls_ca, tls_cert and tls_key
 	serverName                    string
 }
 
@@ -29,7 +29,8 @@ func (p tlsParameters) check() error {
 	return nil
 }
 
-// config adds the parameters to base, with the authorities that their file has now. base may be nil. The result is nil without TLS.
+// config returns a copy of base, which may be nil, with the URL's TLS parameters applied. It
+// rereads the tls_ca file on each call. The result is nil if TLS isn't enabled.
 func (p tlsParameters) config(base *tls.Config) (*tls.Config, error) {
 	config := p.withoutAuthorities(base)
 	if p.authorities == "" {
@@ -58,7 +59,8 @@ func (p tlsParameters) withoutAuthorities(base *tls.Config) *tls.Config {
 	return config
 }
 
-// clientCertificate reads the files. Without tls_key, the key is in the file of the certificate.
+// clientCertificate loads the client certificate and its key from their files. If the URL has no
+// tls_key, the key must be in the certificate's file.
 func (p tlsParameters) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	chain, err := readParameterFile("tls_cert", p.certificate)
 	key := chain
@@ -75,7 +77,7 @@ func (p tlsParameters) clientCertificate(*tls.CertificateRequestInfo) (*tls.Cert
 	return &pair, nil
 }
 
-// checkFiles returns an error if a file can't be used now.
+// checkFiles returns an error if any of the configured TLS files can't be read or parsed.
 func (p tlsParameters) checkFiles() error {
 	_, err := p.config(nil)
 	if err == nil && p.certificate != "" {
@@ -84,6 +86,6 @@ func (p tlsParameters) checkFiles() error {
 	return err
 }
 
-// ClientTLS returns a config with the client certificate of the URL or of [Config].TLS, or nil without TLS. With it, the doctor
-// reports a client certificate that expires.
+// ClientTLS returns a TLS config with the client certificate from the URL or [Config].TLS, or nil
+// if TLS isn't enabled. The doctor uses it to warn about an expiring certificate.
 func (s *Store) ClientTLS() *tls.Config { return s.tls.withoutAuthorities(s.cfg.TLS) }

@@ -7,39 +7,46 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// trimmedAtOnce is how many tickets Trim inspects together. An empty page counts as one ticket.
+// trimmedAtOnce is the number of tickets that Trim processes in one batch. An empty page counts as
+// one ticket.
 const trimmedAtOnce = 4096
 
-// Trim removes the tickets of deleted events, and returns their number. Each append leaves a ticket of
-// about 30 bytes and its id, which tells readers where its events are. Trimming frees that space, and
-// spares readers that start at the beginning a query. The row of the ticket's page stays.
+// Trim removes the index entries (tickets) of deleted events, and returns how many it removed. Each
+// append stores a ticket, which tells readers where to find its events and takes about 30 bytes
+// plus the persistence id. Removing a ticket frees that space, and saves a query for readers that
+// start at the beginning. The rows that contained the tickets remain.
 //
-// Trim changes no offset and hides no event, however far behind a reader is, and is safe while nodes
-// run. It reads all tickets and the heads of their ids, so call it rarely, or set [Config].TrimEvery.
+// Trim changes no offset and hides no event, however far behind a reader is, and is safe while
+// nodes run. It reads all tickets and the heads of their ids, so call it rarely, or set
+// [Config].TrimEvery.
 //
-// After Trim, a projection that selects by tag may not count deleted events that it never read in
-// projection.Status.Missed. Automatic trimming keeps the tickets that this count needs.
+// After Trim, projection.Status.Missed may be too low for a projection that selects by tag.
+// Automatic trimming keeps the tickets that this count needs.
 func (s *Store) Trim(ctx context.Context) (removed int, err error) {
 	t := &trimming{Store: s, save: func(tickets.Time) error { return nil }}
 	err = t.run(ctx, 0)
 	return t.removed, annotate("trim", err)
 }
 
-// trimming is one pass over the pages.
+// trimming holds the state of one pass that removes the tickets of deleted events; see
+// [Store.Trim].
 type trimming struct {
 	*Store
-	// save is called after each batch with the time at which another pass could continue, which is
-	// tickets.TimeMax at the end.
+	// save checkpoints the pass after each batch. next is the journal time from which an
+	// interrupted pass can resume, or tickets.TimeMax when the pass is complete.
 	save func(next tickets.Time) error
-	// keepTags keeps a ticket with a tag that the ticket of its id's newest deleted event lacks.
+	// keepTags preserves the tickets that a reader with a tag filter needs in order to notice that
+	// it has missed deleted events. These are the tickets with a tag that the ticket of the id's
+	// newest deleted event lacks.
 	keepTags bool
 
 	batch   []tickets.Page
-	tickets int // the size of batch; see trimmedAtOnce
+	tickets int // tickets in the current batch, counting an empty page as one
 	removed int
 }
 
-// run trims the pages from a time up to the horizon.
+// run removes the tickets of deleted events from all readable pages, starting at the journal time
+// from.
 func (t *trimming) run(ctx context.Context, from tickets.Time) error {
 	if err := t.journal.checkOwner(); err != nil {
 		return err
@@ -102,8 +109,8 @@ type deletion struct {
 	newest tickets.Ticket // the ticket of the newest deleted event; read only if tags matter
 }
 
-// dependsOnTags reports whether a reader that selects by tag may need an outdated ticket to learn that
-// it has missed deleted events; see reportDeletion.
+// dependsOnTags reports whether t, although its events are deleted, may be needed by a reader with
+// a tag filter to notice that it has missed them; see [fetching.reportDeletion].
 func (d *deletion) dependsOnTags(t tickets.Ticket) bool {
 	return len(t.Tags) > 0 && d.head.Outdates(t) && t.At.Before(d.head.DeletedAt)
 }
@@ -115,7 +122,7 @@ func (t *trimming) removable(one tickets.Ticket, d *deletion) bool {
 	return d.head.Outdates(one)
 }
 
-// readDeletions returns the deletion of each id in the batch.
+// readDeletions looks up which events are deleted for each persistence id in the current batch.
 func (t *trimming) readDeletions(ctx context.Context) (map[string]*deletion, error) {
 	deletions, byID := map[string]*deletion{}, map[string][]tickets.Ticket{}
 	var ids []string

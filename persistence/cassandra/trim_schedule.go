@@ -12,37 +12,44 @@ import (
 )
 
 const (
-	// trimRow names the row of the table of leases that holds the [trimProgress]. No lease's name can
-	// begin with a dot, so releases without automatic trimming never read the row.
+	// trimRow is the key of the row in the leases table that stores the progress of automatic
+	// trimming. No lease name can begin with a dot, so releases without automatic trimming never
+	// read the row.
 	trimRow     = ".trim"
 	readTrimCQL = `SELECT version, nanoseconds, fencing_token FROM @leases WHERE name = ?`
-	// trimStallTimeouts is the time without progress after which any process may continue a pass, in
-	// units of Config.Timeout.
+	// trimStallTimeouts is how long a trimming pass may make no progress before another process
+	// takes it over, as a multiple of Config.Timeout.
 	trimStallTimeouts = 6
 )
 
-// trimProgress is the stored state of the latest pass over all pages.
+// trimProgress is the stored checkpoint of the latest automatic trimming pass.
 type trimProgress struct {
 	version uint64
 	began   time.Time
-	next    tickets.Time // where the pass continues; tickets.TimeMax once it is complete
+	// next is the journal time at which the trimming pass resumes, or tickets.TimeMax once the pass
+	// is complete.
+	next tickets.Time
 }
 
 var errTrimTakenOver = errors.New("another process continues the pass")
 
-// trimSchedule runs one pass of trimming in each period of Config.TrimEvery. The process that last
-// changed the stored progress does the work. That only saves effort: concurrent passes are safe.
+// trimSchedule runs one trimming pass in each period of Config.TrimEvery. Only the process that
+// last updated the stored checkpoint does the work. This merely avoids duplicate effort; concurrent
+// passes would be safe.
 type trimSchedule struct {
-	s       *Store
-	every   time.Duration
-	failure atomic.Pointer[error] // why this process's last attempt failed; nil once any process makes progress
+	s     *Store
+	every time.Duration
+	// failure is the error of this process's last trimming pass. It is cleared when any process
+	// makes progress.
+	failure atomic.Pointer[error]
 
-	// These fields belong to the goroutine of run.
+	// seen is the checkpoint that this process last read or wrote. Only the goroutine of run uses
+	// seen and changedAt.
 	seen      trimProgress
-	changedAt time.Time // when this process first saw that version
+	changedAt time.Time // when this process last saw the stored checkpoint change
 }
 
-// run continues until ctx ends.
+// run periodically checks whether a trimming pass is due and performs it, until ctx is done.
 func (t *trimSchedule) run(ctx context.Context) {
 	for pause(ctx, min(t.every/4, time.Minute)) {
 		if t.s.Err() != nil { // the store reports an outage or a new owner by itself
@@ -54,7 +61,7 @@ func (t *trimSchedule) run(ctx context.Context) {
 	}
 }
 
-// step begins a pass if one is due, or continues a pass that has stalled.
+// step starts a trimming pass if one is due, or takes over a pass that has stalled.
 func (t *trimSchedule) step(ctx context.Context, now time.Time) error {
 	var version, began, next int64
 	found, err := t.s.db.Get(ctx, cql.New(readTrimCQL, trimRow), &version, &began, &next)
@@ -87,7 +94,8 @@ func (t *trimSchedule) observe(p trimProgress) {
 	t.seen = p
 }
 
-// pass stores its position after each batch, so that restarts don't keep a long pass from finishing.
+// pass takes over the checkpoint p and trims from there. It saves a checkpoint after each batch, so
+// that a long pass finishes even if processes restart.
 func (t *trimSchedule) pass(ctx context.Context, p trimProgress) error {
 	table := newVersionedTable("leases", `nanoseconds = ?, fencing_token = ?`)
 	save := func(next tickets.Time) error {

@@ -10,8 +10,10 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/tickets"
 )
 
-// An upload never changes. Its writes have its time as their timestamp, and so does its deletion, which therefore wins even against a write
-// that arrives later. Only conditional writes change the list of uploads.
+// CQL statements for uploads, the chunked payloads of large snapshots. Chunks are immutable. They
+// are written and deleted with the same Cassandra timestamp, so a deletion wins even against a
+// write that arrives later. The uploads table, which lists them, is changed only by conditional
+// writes.
 const (
 	listUploadCQL    = `INSERT INTO @uploads (id, seq, upload, log) VALUES (?, ?, ?, ?) IF NOT EXISTS`
 	writeChunkCQL    = `INSERT INTO @chunks (upload, log, part, data) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`
@@ -22,7 +24,8 @@ const (
 	unlistLastCQL    = `DELETE FROM @uploads WHERE id = ? AND seq = ? AND upload = ? AND log = ? IF EXISTS`
 )
 
-// chunkBytes is the size of a chunk, and of the largest snapshot that needs no upload.
+// chunkBytes is the size of the chunks into which a large snapshot is split. A snapshot up to this
+// size is stored in a single row.
 const chunkBytes = 256 << 10
 
 // upload identifies the chunks of a large snapshot.
@@ -31,10 +34,11 @@ type upload struct {
 	log  tickets.Log
 }
 
-// upload stores the payload of a snapshot. It lists the upload first, so that deleting the snapshot's number also removes an upload that
-// was interrupted or replaced.
+// upload stores the payload of snap in chunks, and returns their key. It first records the key in
+// the uploads table, so that DeleteSnapshots also finds the chunks of a save that was interrupted
+// or overwritten.
 func (s *Store) upload(ctx context.Context, snap persistence.Snapshot) (upload, error) {
-	if err := s.admit(ctx); err != nil {
+	if err := s.beginWrite(ctx); err != nil {
 		return upload{}, err
 	}
 	defer s.writes.Done()
@@ -56,7 +60,9 @@ func (s *Store) upload(ctx context.Context, snap persistence.Snapshot) (upload, 
 	})
 }
 
-// abandon deletes the chunks of a snapshot that certainly isn't stored. If that fails, they stay until the snapshot's number is deleted.
+// abandon deletes the chunks u after saving their snapshot has failed with cause, unless the save
+// is in doubt. Any chunks left behind are removed when DeleteSnapshots covers the snapshot's
+// sequence number.
 func (s *Store) abandon(ctx context.Context, u upload, cause error) {
 	if !errors.Is(cause, persistence.ErrInDoubt) {
 		_ = s.deleteChunks(ctx, u)
@@ -67,7 +73,8 @@ func (s *Store) deleteChunks(ctx context.Context, u upload) error {
 	return s.db.Write(ctx, cql.New(deleteChunksCQL, int64(u.time), int64(u.time), int32(u.log)))
 }
 
-// download returns the payload of an upload, which is incomplete if chunks are missing.
+// download reads and joins the chunks of a large snapshot. If chunks are missing, the result is
+// shorter than size.
 func (s *Store) download(ctx context.Context, u upload, size int) ([]byte, error) {
 	size = min(max(size, 0), persistence.SnapshotMax)
 	payload := make([]byte, 0, size)
@@ -85,7 +92,8 @@ func (s *Store) download(ctx context.Context, u upload, size int) ([]byte, error
 	return payload, nil
 }
 
-// deleteUploads deletes the uploads for a range of snapshots, whose rows are deleted already.
+// deleteUploads deletes the payload chunks of id's snapshots with sequence numbers in [fromSeq,
+// toSeq]. The snapshots' rows must already be deleted.
 func (s *Store) deleteUploads(ctx context.Context, id string, fromSeq, toSeq uint64) error {
 	for {
 		var all []upload

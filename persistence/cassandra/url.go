@@ -25,7 +25,8 @@ const (
 var parameterNames = []string{"replication", "manual_schema", "password_file", "tls", "tls_ca", "tls_cert", "tls_key", "tls_server_name"}
 
 var (
-	// queryStart finds the parameters, in which an @ doesn't end a password.
+	// queryStart matches the start of the URL's query, so that an @ in a parameter isn't mistaken
+	// for the end of the password.
 	queryStart   = regexp.MustCompile(`(?i)/[\w"%]*/?\?(` + strings.Join(parameterNames, "|") + `|user\w*|pass\w*|pwd)=`)
 	hostName     = regexp.MustCompile(`^\w[\w.-]*$`)
 	keyspaceName = regexp.MustCompile(`^\w{1,48}$`)
@@ -34,15 +35,17 @@ var (
 
 // location is a parsed URL.
 type location struct {
-	hosts        []address
-	keyspace     string
-	replication  int // of a keyspace that Open creates; 0: the keyspace must exist
+	hosts    []address
+	keyspace string
+	// replication is the replication factor with which Open creates a missing keyspace. If it is 0,
+	// the keyspace must exist.
+	replication  int
 	manualSchema bool
 	login        login
 	tls          tlsParameters
 }
 
-// address is a server of a URL.
+// address is the host and port of one server in the store's URL.
 type address struct {
 	host string
 	port int
@@ -81,7 +84,8 @@ func parseURL(text string) (at location, err error) {
 	return at, cmp.Or(at.login.check(), at.tls.check())
 }
 
-// cutLogin removes the user and the password, which may contain any character without an escape.
+// cutLogin splits a URL without its scheme into the credentials and the rest. The password may
+// contain any character, even unescaped.
 func cutLogin(text string) (l login, rest string, err error) {
 	end := len(text)
 	if found := queryStart.FindStringIndex(text); found != nil {
@@ -98,7 +102,8 @@ func cutLogin(text string) (l login, rest string, err error) {
 	return login{user: unescape(user), password: unescape(password)}, text[i+1:], nil
 }
 
-// unescape decodes percent-encoding. A text with a % that begins no escape wasn't encoded, and stays as it is.
+// unescape decodes percent-encoding. If text contains an invalid escape, it is assumed not to be
+// encoded and is returned unchanged.
 func unescape(text string) string {
 	if decoded, err := url.PathUnescape(text); err == nil {
 		return decoded
@@ -142,7 +147,8 @@ func parseHost(text string) (address, error) {
 	return address{host, int(number)}, nil
 }
 
-// parseKeyspace reads a name as CQL does: only a name in double quotes keeps its capitals.
+// parseKeyspace validates a keyspace name and, as CQL does, converts it to lower case unless it is
+// in double quotes.
 func parseKeyspace(text string) (string, error) {
 	name := strings.TrimSpace(text)
 	quoted := len(name) >= 2 && name[0] == '"' && name[len(name)-1] == '"'

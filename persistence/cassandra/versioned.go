@@ -10,11 +10,13 @@ import (
 	"github.com/troupe-go/troupe/persistence/cassandra/internal/cql"
 )
 
-// versionedTable is a table with one row for each name, which only compare-and-swap changes. The column writer has a
-// random number for each swap, by which a caller recognizes its own swap after an answer was lost.
+// versionedTable holds the statements for a table whose rows are keyed by name and updated only by
+// compare-and-swap. Each swap stores a random number in the writer column, so that a caller can
+// recognise its own write if the response was lost.
 type versionedTable struct{ swapCQL, writerCQL string }
 
-// newVersionedTable describes a table. assignments sets the columns other than name, version and writer.
+// newVersionedTable builds the compare-and-swap statements for table. assignments is the CQL SET
+// list for the columns other than name, version and writer.
 func newVersionedTable(table, assignments string) versionedTable {
 	return versionedTable{
 		swapCQL:   `UPDATE @` + table + ` SET ` + assignments + `, version = ?, writer = ? WHERE name = ? IF version = ?`,
@@ -22,9 +24,10 @@ func newVersionedTable(table, assignments string) versionedTable {
 	}
 }
 
-// swapRow replaces the row of a name if the row has the version old. false without an error is certain: the row wasn't written.
+// swapRow writes values and the version next to the named row if its current version is old, and
+// reports whether it did. If it returns false and no error, the row was definitely not written.
 func (s *Store) swapRow(ctx context.Context, t versionedTable, name string, old, next uint64, values ...any) (bool, error) {
-	waiting, cancel := s.patience(ctx)
+	waiting, cancel := s.waitContext(ctx)
 	unlock, err := s.locks.lock(waiting, t.writerCQL+name) // concurrent conditional writes leave each other in doubt
 	cancel()
 	if err != nil {

@@ -15,14 +15,16 @@ import (
 
 const (
 	maxAttempts = 6
-	// firstShare is the part of the timeout that a first attempt gets. Each further attempt gets twice
-	// the time. Under overload, attempts get more; see latency.
+	// firstShare is the divisor of the session's timeout that gives the time limit of a statement's
+	// first attempt. The limit doubles with each retry, and is extended under overload; see
+	// [latency].
 	firstShare = 8
-	// maxAllowance limits the additional time of a large statement.
+	// maxAllowance caps the extra time that is added to the timeout of a large write.
 	maxAllowance = 20 * time.Second
 )
 
-// allowance returns the additional time for statements: a second for each thousand statements, and for each MiB.
+// allowance returns the extra time to add to the timeout of a large write: one second per thousand
+// statements, plus one second per MiB of arguments.
 func allowance(statements []Statement) time.Duration {
 	bytes := 0
 	for _, st := range statements {
@@ -35,7 +37,9 @@ func allowance(statements []Statement) time.Duration {
 	return min(time.Duration(len(statements)+bytes>>10)*time.Millisecond, maxAllowance)
 }
 
-// attempt executes a statement until it succeeds. doubt says that a failed attempt may have reached a replica.
+// attempt executes st, and retries temporary failures up to maxAttempts or until the session's
+// timeout plus extra has elapsed. doubt reports that a failed attempt may have reached a replica,
+// even if a later attempt succeeded.
 func (s *Session) attempt(ctx context.Context, st gocql.Statement, k kind, extra time.Duration) (result *gocql.Iter, doubt bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, err
@@ -76,7 +80,8 @@ func (s *Session) attempt(ctx context.Context, st gocql.Statement, k kind, extra
 	}
 }
 
-// RetryDelay returns the pause after a failure, given the number of earlier failures. It is random, so that writers that contend drift apart.
+// RetryDelay returns the backoff after a failure, given the number of earlier failures. It is
+// randomised so that competing writers don't retry in lockstep.
 func RetryDelay(failures int) time.Duration {
 	longest := actor.Backoff{Min: 20 * time.Millisecond, Max: time.Second}.Delay(failures, nil)
 	return longest/4 + rand.N(longest*3/4)
@@ -99,8 +104,9 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// classify reports whether a statement that has failed may have reached a replica, and whether another attempt may succeed. Even an
-// unavailable quorum leaves a conditional write in doubt, because the coordinator may notice it between two rounds.
+// classify inspects the error of a statement. sent reports whether the statement may have reached a
+// replica, and temporary whether a retry may succeed. Even an unavailable quorum counts as sent,
+// because the server may notice it between two rounds of a conditional write.
 func classify(err error) (sent, temporary bool) {
 	if errors.Is(err, gocql.ErrNoConnections) || errors.Is(err, gocql.ErrNoStreams) {
 		return false, true
@@ -120,7 +126,8 @@ func classify(err error) (sent, temporary bool) {
 	return true, true
 }
 
-// explain adds the cause to the driver's report that it has no connection.
+// explain adds the reason for the failed connections to gocql.ErrNoConnections. It returns other
+// errors unchanged.
 func (s *Session) explain(err error) error {
 	if !errors.Is(err, gocql.ErrNoConnections) {
 		return err
@@ -141,7 +148,8 @@ func describe(err error, host *gocql.HostInfo) error {
 	return fmt.Errorf("the server %s: %w", host.ConnectAddressAndPort(), err)
 }
 
-// failure returns the error of a call; nil for nil.
+// failure converts a driver error to the corresponding error of package persistence or of ctx. If
+// doubt is set, the result wraps persistence.ErrInDoubt. It returns nil if err is nil.
 func failure(ctx context.Context, err error, doubt bool) error {
 	switch {
 	case err == nil:
@@ -158,7 +166,9 @@ func failure(ctx context.Context, err error, doubt bool) error {
 	return fmt.Errorf("%w: %w", persistence.ErrUnavailable, err)
 }
 
-// Harmless returns the error of a conditional write that does no harm if it is applied after all. The result isn't in doubt.
+// Harmless converts an error that wraps persistence.ErrInDoubt into an ordinary failure, and
+// returns other errors unchanged. Use it for a conditional write that does no harm if it was
+// applied after all.
 func Harmless(ctx context.Context, err error) error {
 	if !errors.Is(err, persistence.ErrInDoubt) {
 		return err

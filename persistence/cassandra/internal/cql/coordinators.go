@@ -11,7 +11,8 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// probeEvery is how often an avoided coordinator is tested, and how long the test may take.
+// probeEvery is the interval between the probes of a server that has failed, and also the timeout
+// of each probe.
 const probeEvery = time.Second
 
 // coordinators chooses the server that executes a statement. It prefers the replicas of the statement's partition, and
@@ -19,13 +20,15 @@ const probeEvery = time.Second
 // never gives up on a server that is cut off from its peers.
 type coordinators struct {
 	gocql.HostSelectionPolicy
-	inTurn gocql.HostSelectionPolicy // the embedded policy tells it of the servers
+	// inTurn is the round-robin policy that is used while any server is being avoided. The embedded
+	// token-aware policy keeps its list of servers up to date.
+	inTurn gocql.HostSelectionPolicy
 	probe  func(ctx context.Context, hostID string) error
 
-	avoided sync.Map // of host ids
+	avoided sync.Map // set of the host ids of failed servers, which are tried last
 	count   atomic.Int32
 
-	mu      sync.Mutex // no probe starts after stop
+	mu      sync.Mutex // ensures that no probe starts after close
 	ctx     context.Context
 	stop    context.CancelFunc
 	probing sync.WaitGroup
@@ -43,7 +46,9 @@ func (c *coordinators) Pick(st gocql.ExecutableStatement) gocql.NextHost {
 	if c.count.Load() == 0 {
 		return c.HostSelectionPolicy.Pick(st)
 	}
-	next := c.inTurn.Pick(st) // to find the replicas of a new statement, the driver asks any server, which may be silent
+	// Bypass token-aware routing. To find the replicas for a new statement, the driver queries an
+	// arbitrary server, which may be the unresponsive one.
+	next := c.inTurn.Pick(st)
 	var preferred, avoided []gocql.SelectedHost
 	for host := next(); host != nil; host = next() {
 		if _, avoid := c.avoided.Load(host.Info().HostID()); avoid {
@@ -62,7 +67,8 @@ func (c *coordinators) Pick(st gocql.ExecutableStatement) gocql.NextHost {
 	}
 }
 
-// avoid passes a server over until the server has answered a probe, or the driver has no connection to it. host may be nil.
+// avoid makes host the last choice for statements until it answers a probe, or the driver no longer
+// has a connection to it. A nil host is ignored.
 func (c *coordinators) avoid(host *gocql.HostInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,4 +15,10 @@
 //   - Every statement must do no harm if it is executed twice, or long after its call has ended.
 package cql
 
-// Read session.go, attempts.go, latency.go, coordinators.go, stats.go.
+// Session wraps the gocql driver and replaces its retry policy. Every call goes through
+// Session.attempt, which retries with growing time limits and tracks whether a failed attempt may
+// have reached a replica. Type latency decides when an attempt is slow enough to abandon. Type
+// coordinators selects the Cassandra server for each attempt, and probes failed servers in the
+// background. Each of these two types has its own mutex, which is never held during a request.
+//
+// Start reading with session.go, then attempts.go.

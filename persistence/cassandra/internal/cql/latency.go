@@ -7,14 +7,17 @@ import (
 )
 
 const (
-	// overdueFactor is the multiple of the average latency after which an attempt is abandoned. It is
-	// below 3, so that one slow server out of three can't raise the average enough to excuse itself.
+	// overdueFactor is the multiple of the average latency after which an attempt is abandoned. It
+	// must be below 3. Otherwise one slow server out of three could raise the average so far that
+	// its own responses never counted as overdue.
 	overdueFactor = 2
-	// latencySamples is about how many answers an average covers.
+	// latencySamples is the approximate number of responses that the moving average of the latency
+	// covers.
 	latencySamples = 16
 )
 
-// kind separates statements whose latencies differ, because servers queue them separately.
+// kind classifies a statement as plain or Paxos. Servers queue the two kinds separately, so each
+// has its own average latency.
 type kind int
 
 const (
@@ -23,11 +26,12 @@ const (
 	kinds
 )
 
-// latency tells a silent server from general overload. If one statement is slow, another server may
-// answer it sooner. If all statements are slow, they are waiting in a queue, and sending them again
-// would only lengthen that queue. It is safe for concurrent use.
+// latency tracks average response times, in order to distinguish an unresponsive server from
+// general overload. If one statement is slow, another server may answer it sooner. If all
+// statements are slow, they are waiting in a queue, and resending them would only lengthen it. It
+// is safe for concurrent use.
 type latency struct {
-	validFor time.Duration // how long an average counts after its last answer
+	validFor time.Duration // how long an average stays valid after its last sample
 
 	mu       sync.Mutex
 	averages [kinds]movingAverage
@@ -50,8 +54,9 @@ func (l *latency) record(k kind, took time.Duration) {
 	a.updated = now
 }
 
-// overdueAfter returns how long an attempt may take before it is much slower than the others. The
-// slower kind decides, because on a congested link each kind also waits behind the other.
+// overdueAfter returns the duration after which an attempt counts as much slower than recent ones.
+// It uses the higher of the averages for plain and Paxos statements, because on a congested link
+// each kind also waits behind the other.
 func (l *latency) overdueAfter() (limit time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,8 +68,9 @@ func (l *latency) overdueAfter() (limit time.Duration) {
 	return limit
 }
 
-// limit returns the context of an attempt. It ends, with the cause context.DeadlineExceeded, once the
-// attempt has taken the time least and is overdue, or has taken the time most.
+// limit returns the context for one attempt of a statement. The context is cancelled, with the
+// cause context.DeadlineExceeded, once the attempt is much slower than average. The parameters
+// least and most are the lower and upper bounds of that timeout.
 func (l *latency) limit(ctx context.Context, least, most time.Duration) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	began := time.Now()

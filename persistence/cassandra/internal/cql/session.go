@@ -9,21 +9,23 @@ import (
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
 )
 
-// Statement is a CQL statement with its arguments. In the text, @ precedes the names of Troupe's tables; see [Qualify].
+// Statement is a CQL statement with its arguments. Text refers to Troupe's tables as "@name", which
+// [Qualify] expands.
 type Statement struct {
 	Text string
 	Args []any
 }
 
-// New returns a statement.
+// New returns a Statement with the given CQL text and arguments.
 func New(text string, args ...any) Statement { return Statement{text, args} }
 
-// Qualify replaces each @ in a text with a keyspace and the prefix of Troupe's tables.
+// Qualify expands each "@name" in the CQL text to the full table name, "keyspace".troupe_name.
 func Qualify(text, keyspace string) string {
 	return strings.ReplaceAll(text, "@", `"`+keyspace+`".troupe_`)
 }
 
-// Unset is an argument that leaves its column unchanged. Unlike nil, it writes no tombstone.
+// Unset returns a statement argument that leaves its column unchanged. Unlike nil, it doesn't write
+// a Cassandra tombstone.
 func Unset() any { return gocql.UnsetValue }
 
 // Session is a pool of connections to the servers of a cluster. It is safe for concurrent use.
@@ -32,25 +34,30 @@ type Session struct {
 	coordinators *coordinators
 	timeout      time.Duration
 	keyspace     string
-	qualified    sync.Map     // of texts
-	dialer       disconnecter // may be nil
+	qualified    sync.Map     // cache of Qualify's results, keyed by statement text
+	dialer       disconnecter // force-closes the connections; nil with a custom dialer
 	latency      latency
 	counters     counters
 
 	whyDisconnected Explainer
 }
 
-// Explainer returns why the connections to some servers have failed, or nil if that is unknown.
+// Explainer is a function that returns the reason why connecting to hosts has failed, or nil if the
+// reason is unknown.
 type Explainer func(hosts ...*gocql.HostInfo) error
 
-// disconnecter is a gocql.HostDialer that can end its connections. The driver's Close alone waits for a heartbeat to a frozen server.
+// disconnecter is implemented by a gocql.HostDialer that can force its connections closed. Without
+// that, the driver's Close waits for any heartbeat that was sent to a frozen server.
 type disconnecter interface{ Disconnect() }
 
-// maxClose is how long Close waits for the driver before it ends the connections.
+// maxClose is how long Close waits for the driver to shut down before it force-closes the
+// connections.
 const maxClose = time.Second
 
-// Connect opens a session whose calls take at most timeout. It replaces the policies and consistency levels of cluster. probe is a
-// statement that reads at a quorum, with which the session tests a coordinator that has failed.
+// Connect opens a session whose calls are limited to timeout, plus an allowance for large writes.
+// It overrides the policies and consistency levels in cluster. probe is a quorum read that tests
+// whether a failed server works again. The function why supplies the cause when the driver has no
+// connections.
 func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration, probe Statement, why Explainer) (*Session, error) {
 	s := &Session{timeout: timeout, keyspace: keyspace, latency: latency{validFor: timeout}, whyDisconnected: why}
 	s.coordinators = newCoordinators(func(ctx context.Context, hostID string) error {
@@ -70,7 +77,7 @@ func Connect(cluster gocql.ClusterConfig, keyspace string, timeout time.Duration
 	return s, nil
 }
 
-// Driver returns the driver's session, for what needs a particular server.
+// Driver returns the underlying gocql session, for statements that must run on a particular server.
 func (s *Session) Driver() *gocql.Session { return s.driver }
 
 // Close closes the connections. Calls that are under way fail.
@@ -95,7 +102,8 @@ func (s *Session) qualify(text string) string {
 	return qualified.(string)
 }
 
-// Rows is the result of a query. It is in memory, so a query must limit its result.
+// Rows is the result of a query. The whole result is held in memory, without paging, so each query
+// must limit its size.
 type Rows interface {
 	// Scan decodes the next row, and reports whether there was one. A null becomes the zero value.
 	Scan(dest ...any) bool
@@ -106,7 +114,8 @@ func (s *Session) Read(ctx context.Context, st Statement, scan func(Rows)) error
 	return s.read(ctx, s.query(st), plain, scan)
 }
 
-// ReadSerial is like Read, but first completes or excludes the conditional writes to the partition that are under way.
+// ReadSerial is like Read, but uses SERIAL consistency: Cassandra first completes or aborts any
+// conditional writes in progress on the partition.
 func (s *Session) ReadSerial(ctx context.Context, st Statement, scan func(Rows)) error {
 	return s.read(ctx, s.query(st).Consistency(gocql.Serial), paxos, scan)
 }
@@ -141,17 +150,19 @@ func (s *Session) Write(ctx context.Context, statements ...Statement) error {
 // Outcome is the result of a conditional write.
 type Outcome uint8
 
-// The outcomes.
+// The possible outcomes of [Session.Swap].
 const (
-	// Applied: the conditions held.
+	// Applied means that the conditions held and the write took effect.
 	Applied Outcome = iota + 1
-	// Refused: the conditions didn't hold, and nothing was written.
+	// Refused means that the conditions didn't hold, and nothing was written.
 	Refused
-	// RefusedInDoubt: the conditions didn't hold at the last attempt, but an earlier attempt may have been applied, or may still be.
+	// RefusedInDoubt means that the conditions didn't hold at the last attempt, but an earlier
+	// attempt may have been applied, or may still be.
 	RefusedInDoubt
 )
 
-// Swap executes statements on one partition atomically, if the conditions of all hold.
+// Swap executes statements as one conditional write (a lightweight transaction). They must all
+// address one partition, and are applied atomically if all their conditions hold.
 func (s *Session) Swap(ctx context.Context, statements ...Statement) (Outcome, error) {
 	result, doubt, err := s.attempt(ctx, s.combine(statements), paxos, allowance(statements))
 	if err != nil {

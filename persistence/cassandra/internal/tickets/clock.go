@@ -1,6 +1,7 @@
 package tickets
 
-// Time counts microseconds. The journal's time is near Unix time, unless a clock has been ahead.
+// Time is a journal timestamp or a duration, in microseconds. Timestamps are close to Unix time,
+// unless some process's clock has been ahead.
 type Time int64
 
 // Units and limits of Time.
@@ -8,24 +9,27 @@ const (
 	Millisecond Time = 1000
 	Second           = 1000 * Millisecond
 	Minute           = 60 * Second
-	// TimeMax is later than every ticket.
+	// TimeMax is later than the time of any append.
 	TimeMax Time = 1 << 61
 )
 
-// Clock gives a process the journal's time. It runs at the rate of the process's own clock, and leaps ahead of every time that
-// it observes. So the clocks of all processes follow the fastest clock. The zero Clock is ready for use.
+// Clock generates strictly increasing journal timestamps for one process. It runs at the rate of
+// the local clock, and jumps forward when it observes a later timestamp, so all processes follow
+// the fastest clock. The zero Clock is ready for use.
 type Clock struct {
-	lead Time // over the process's clock
+	lead Time // how far journal time is ahead of the local clock
 	last Time
 }
 
-// Next returns a time after all that the clock has returned or observed. now is the time of the process's clock.
+// Next returns a timestamp later than any that c has returned or observed. now is the reading of
+// the local clock.
 func (c *Clock) Next(now Time) Time {
 	c.last = max(now+c.lead, c.last+1)
 	return c.last
 }
 
-// Observe notes a time that another process has used.
+// Observe advances c to t, a timestamp that another process has used, if t is later. now is the
+// reading of the local clock.
 func (c *Clock) Observe(now, t Time) {
 	if t > c.last {
 		c.lead, c.last = max(c.lead, t-now), t

@@ -8,14 +8,16 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// A stored page has its number of events, its tickets, and the CRC-32 of those bytes in four big-endian bytes. A ticket has its position in the page,
-// the length and bytes of its id, First, Count, Bytes, Latest, and the number and hashes of its tags. All numbers are unsigned varints, except
-// that Latest is signed.
+// An encoded page consists of its number of events, its tickets, and a big-endian CRC-32 of those
+// bytes. An encoded ticket consists of its position in the page, the length and bytes of its id,
+// the fields First, Count, Bytes and Latest, and the number and hashes of its tags. All numbers are
+// unsigned varints, except that Latest is signed.
 
 // sizeMax returns an upper bound for the encoded size of a ticket.
 func (t Ticket) sizeMax() int { return 36 + len(t.ID) + binary.MaxVarintLen32*len(t.Tags) }
 
-// Encode returns the stored form of the page, without its time and log.
+// Encode returns the stored form of p. It omits p.Time and p.Log, which are stored in the row's
+// key.
 func (p Page) Encode() []byte {
 	b := binary.AppendUvarint(nil, uint64(p.Events))
 	for _, t := range p.Tickets {
@@ -50,7 +52,8 @@ func Decode(at Time, log Log, stored []byte) (Page, error) {
 	return p, nil
 }
 
-// decoder reads values until one of them is out of range.
+// decoder reads the values of an encoded page. It sets failed at the first value that is malformed
+// or out of range.
 type decoder struct {
 	rest   []byte
 	failed bool
@@ -72,7 +75,8 @@ func (d *decoder) ticket(p Page) (t Ticket) {
 	return t
 }
 
-// number returns least after a failure.
+// number reads an unsigned varint in the range [least, most]. If this or an earlier read has
+// failed, it returns least.
 func (d *decoder) number(least, most uint64) uint64 {
 	n, length := binary.Uvarint(d.rest)
 	d.take(length)

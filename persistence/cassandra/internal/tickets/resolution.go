@@ -2,85 +2,99 @@ package tickets
 
 import "github.com/troupe-go/troupe/persistence"
 
-// Head is the stored head of a persistence id.
+// Head is the head of a persistence id, with the additional columns that the Cassandra store keeps.
 type Head struct {
 	persistence.Head
-	// Exists is false for an id without a head.
+	// Exists reports whether a head is stored for the persistence id.
 	Exists bool
-	// Settled is the time up to which no ticket of the id can be used any more.
+	// Settled is a cut-off time for appends to this persistence id: an append is refused unless it
+	// was announced with a later [Ticket.Time].
 	Settled Time
-	// Provisional identifies the claim that has created the head and may remove the head again, or is 0.
+	// Provisional is the timestamp of the claim that created this head. That claim's process may
+	// remove the head again if no event is ever stored. It is 0 if the head must be kept.
 	Provisional Time
-	// DeletedAt is the offset of the event DeletedTo. It is zero if readers don't miss that event.
+	// DeletedAt is the offset of the newest deleted event, whose sequence number is DeletedTo. It
+	// is zero if the deletion needn't be reported to readers, as for a replaced durable state.
 	DeletedAt persistence.Offset
-	// Large says that the id has had an event that is too large for reading many events at once.
+	// Large is set once the persistence id has stored a large event. A replay then checks the
+	// events' sizes before reading many at once.
 	Large bool
-	// Revision counts the changes of the id's snapshots.
+	// Revision is incremented each time that snapshots of the persistence id are saved or deleted.
 	Revision uint64
 }
 
-// Excludes reports whether no append with a ticket up to a time can happen any more.
+// Excludes reports whether h permanently refuses all appends that were announced at or before t. A
+// head that may still be removed doesn't, because its Settled would be lost.
 func (h Head) Excludes(t Time) bool {
 	removable := h.Provisional != 0 && h.Highest == 0
 	return h.Settled >= t && !removable
 }
 
-// Outdates reports whether no reader needs a ticket any more. The ticket of the newest deleted event stays, so that readers can report the deletion.
+// Outdates reports whether the ticket t can be removed because all its events are deleted. The
+// ticket of the newest deleted event is kept, so that readers can report the deletion.
 func (h Head) Outdates(t Ticket) bool {
 	return t.Last() <= h.DeletedTo && t.OffsetOf(t.Last()) != h.DeletedAt
 }
 
-// Event is a stored event. Err says that the event is corrupt.
+// Event is an event that was read from the store. Err is set if the event is corrupt.
 type Event struct {
 	persistence.Envelope
 	Err error
 }
 
-// Query is what a [Resolution] needs to know next.
+// Query is the database operation that a [Resolution] needs its caller to perform next.
 type Query uint8
 
-// The queries of a Resolution, which are its states too.
+// The queries of a [Resolution], in the order in which they occur. They also serve as its states.
 const (
-	// ReadEvents reads the events from From to To.
+	// ReadEvents requests the events with sequence numbers from Resolution.From to Resolution.To.
 	ReadEvents Query = iota
-	// ReadHead reads the head.
+	// ReadHead requests the persistence id's head, to check whether absent events were deleted.
 	ReadHead
-	// Settle changes the head until the head excludes the ticket, and reads the head serially.
+	// Settle asks the caller to update the head so that the announced append can no longer succeed
+	// (see [Head.Excludes]), and to return the head from a SERIAL read.
 	Settle
-	// RereadEvents is like ReadEvents.
+	// RereadEvents requests the events again, because the append may have succeeded just before
+	// Settle blocked it.
 	RereadEvents
-	// RereadHead reads the head serially.
+	// RereadHead requests the head from a SERIAL read, to distinguish a concurrent deletion from
+	// lost events.
 	RereadHead
-	// Resolved needs nothing.
+	// Resolved means that the resolution has finished and needs no further query.
 	Resolved
 )
 
-// Answer has the events or the head that a [Query] has read.
+// Answer is the result of a [Query]: either events or a head.
 type Answer struct {
 	Events []Event
 	Head   Head
 }
 
-// Resolution finds out which events of a ticket are stored.
+// Resolution is the state machine with which a reader determines whether the append that a [Ticket]
+// announces has happened. If the events are absent, it blocks the append for good, so that they
+// can't appear after the reader has moved on.
 type Resolution struct {
 	Ticket Ticket
-	// From and To are the sequence numbers of the first and the last event of interest.
+	// From and To are the sequence numbers of the first and last events to read.
 	From, To uint64
 	// Next is the query whose answer Step expects.
 	Next Query
 
-	// Events has the ticket's events, in order. It is empty if the append can't happen any more.
+	// Events holds the requested events that the announced append has stored, in order. It is empty
+	// if the append didn't happen, or its events were deleted.
 	Events []Event
-	// Head is the latest head that was read. It is zero if no event was absent.
+	// Head is the persistence id's head as last read. It is zero if all events were found, because
+	// the head isn't read then.
 	Head Head
-	// Lost is the first event that is neither stored nor deleted, although the head includes it; or 0.
+	// Lost is the sequence number of the first event that should exist according to the head, but
+	// is neither stored nor deleted. It is 0 if no event is lost.
 	Lost uint64
 
-	found []Event // of any ticket
-	final uint64  // the highest sequence number when the ticket was settled
+	found []Event // all events read, including those that other appends stored
+	final uint64  // the id's highest sequence number after the Settle query
 }
 
-// Step takes the answer to r.Next, and sets r.Next.
+// Step processes the answer to the query r.Next, and sets r.Next to the following query.
 func (r *Resolution) Step(a Answer) {
 	switch r.Next {
 	case ReadEvents:
@@ -107,7 +121,8 @@ func (r *Resolution) endUnless(unexplained bool, next Query) {
 	}
 }
 
-// take keeps the events that the ticket's own append has stored. Another append may have used the same sequence numbers.
+// take sets r.Events to those of events whose offsets match r.Ticket. The others were stored by a
+// different append with the same sequence numbers.
 func (r *Resolution) take(events []Event) {
 	r.found, r.Events = events, nil
 	for _, e := range events {
@@ -120,7 +135,8 @@ func (r *Resolution) take(events []Event) {
 	}
 }
 
-// firstAbsent returns the first event of interest up to a number that was neither found nor deleted, or 0.
+// firstAbsent returns the lowest requested sequence number, no higher than upTo, whose event was
+// neither found nor deleted. It returns 0 if there is none.
 func (r *Resolution) firstAbsent(upTo uint64) uint64 {
 	next := max(r.From, r.Head.DeletedTo+1)
 	for _, e := range r.found {

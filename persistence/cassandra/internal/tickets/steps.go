@@ -5,87 +5,107 @@ import "github.com/troupe-go/troupe/persistence"
 // Input is a request to a [Writer] or a [Watch], or the result of an [Operation].
 type Input interface{ input() }
 
-// Effect is an [Operation], or an answer to a request.
+// Effect is an output of a [Writer] or a [Watch]: either an [Operation] to execute, or the answer
+// to a request.
 type Effect interface{ effect() }
 
-// Operation is an effect that reads or writes the journal's tables. Its result is the next input of the value that has returned it.
+// Operation is an effect that reads or writes the journal's tables. The caller executes it, and
+// passes the result to the Step method that returned it.
 type Operation interface {
 	Effect
 	operation()
 }
 
-// Key identifies a caller of a [Writer].
+// Key identifies a request to a [Writer], so that the answer can be routed to its caller.
 type Key uint64
 
-// Requests.
+// Requests to a [Writer] or a [Watch].
 type (
-	// Request asks a Writer for a ticket. The answer is Grant or Refuse.
+	// Request asks a Writer to store Ticket, which announces an append, and to assign its offset.
+	// The answer is Grant or Refuse.
 	Request struct {
 		Key    Key
 		Ticket Ticket
 	}
-	// Finish tells a Writer that the caller has ended its append, or has stopped waiting.
+	// Finish tells a Writer that the append requested under Key has completed or failed, or that
+	// its caller has stopped waiting. Readers then no longer need to wait for it.
 	Finish struct{ Key Key }
-	// Flush asks a Writer to publish a promise that covers the finished appends. The answer is Flushed, even after a failure.
+	// Flush asks a Writer to send a heartbeat now if that is needed to make its finished appends
+	// visible to readers. The answer is Flushed, even if the heartbeat fails.
 	Flush struct{ Key Key }
-	// Tick goes to a Writer every BeatEvery.
+	// Tick drives a Writer's heartbeats. The caller must send one every BeatEvery.
 	Tick struct{}
-	// Leave tells a Writer that all callers have finished, and that no further caller follows.
+	// Leave tells a Writer that all appends have finished and no more will follow. The Writer then
+	// deregisters, so that readers don't wait for it.
 	Leave struct{}
-	// Look asks a Watch for the horizon, after it has raised the register's top to Raise unless that is 0. The answer is Seen.
+	// Look asks a Watch how far readers may read. If Raise isn't 0, the Watch first raises the
+	// high-water mark ([Horizon.Top]) to that time. The answer is Seen.
 	Look struct{ Raise Time }
 )
 
-// Answers.
+// Answers to requests.
 type (
-	// Grant permits an append, whose first event gets the offset At.
+	// Grant answers a [Request] whose announcement is stored. The caller may now append, with At as
+	// the offset of the first event.
 	Grant struct {
 		Key Key
 		At  persistence.Offset
 	}
-	// Refuse denies a ticket.
+	// Refuse answers a [Request] whose announcement has failed with Err. The caller must not
+	// append.
 	Refuse struct {
 		Key Key
 		Err error
 	}
 	// Flushed answers Flush.
 	Flushed struct{ Key Key }
-	// Seen answers Look.
+	// Seen answers a [Look] with the limit up to which readers may read, or with an error.
 	Seen struct {
 		Horizon Horizon
 		Err     error
 	}
 )
 
-// Row is a log's row in the register. Of several writes to a row, the write with the latest beat wins.
+// Row is one process's entry in the register, the table of active writers. Beat is the time of the
+// heartbeat that wrote it; among several writes of a row, the latest Beat wins.
 type Row struct {
 	Log  Log
 	Beat Time
-	// Promise says that all pages of the log up to this time are stored, or are never used.
+	// Promise is the time up to which readers needn't wait for this writer: each of its pages up to
+	// this time is either already stored or will never be used for an append.
 	Promise Time
 }
 
-// Operations.
+// Database operations that a [Writer] or a [Watch] asks its caller to execute.
 type (
-	// Publish writes a row and raises the register's top to the row's promise, atomically. The result is Published.
+	// Publish writes a process's heartbeat to the table of active writers, and atomically raises
+	// that table's high-water mark to Row.Promise. The result is Published.
 	Publish struct{ Row Row }
-	// Withdraw removes a row unless the row has a later beat, and raises the top as Publish does. The result is Written.
+	// Withdraw removes a process from the table of active writers, unless it has sent a heartbeat
+	// later than Row.Beat. It also raises the table's high-water mark to Row.Promise. The result is
+	// Written.
 	Withdraw struct{ Row Row }
-	// RaiseTop raises the register's top. The result is Written.
+	// RaiseTop raises the high-water mark in the table of active writers to the time To. The result
+	// is Written.
 	RaiseTop struct{ To Time }
-	// ReadTop reads the register's top, and fails if the journal has another owner. The result is TopRead.
+	// ReadTop reads the high-water mark in the table of active writers, above which a joining
+	// writer must start. It fails if the journal has another owner. The result is TopRead.
 	ReadTop struct{}
-	// ReadRegister reads the top and all rows. The result is RegisterRead.
+	// ReadRegister reads the table of active writers: all its rows and its high-water mark. The
+	// result is RegisterRead.
 	ReadRegister struct{}
-	// WritePage stores a page. The result is PageWritten.
+	// WritePage stores a batch of append announcements. The result is PageWritten.
 	WritePage struct{ Page Page }
-	// WriteSeal raises the seal of a row's log to the row's beat. The result is Written.
+	// WriteSeal records that readers have stopped waiting for the writer Row.Log, whose last known
+	// heartbeat is Row.Beat. The stored time, called the seal, only ever increases. The result is
+	// Written.
 	WriteSeal struct{ Row Row }
-	// ReadSeal reads the seal of a log, which is 0 at first. The result is SealRead.
+	// ReadSeal checks whether readers have stopped waiting for the writer Log. It reads the time
+	// that WriteSeal has stored, or 0 if there is none. The result is SealRead.
 	ReadSeal struct{ Log Log }
 )
 
-// Results.
+// Results of the database operations.
 type (
 	// Published is the result of Publish.
 	Published struct {

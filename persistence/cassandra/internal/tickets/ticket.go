@@ -9,39 +9,44 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Log is the number of a process's log, from 1. No number is used twice.
+// Log identifies a writing process and the sequence of pages that it writes. A process gets a new
+// number, counted from 1, each time that it opens the journal.
 type Log int32
 
-// positionBits is the part of Offset.Index that numbers the events of a page. The log's number is above those bits.
+// positionBits is the number of low bits of Offset.Index that hold an event's position within its
+// page. The higher bits hold the writer's [Log] number.
 const positionBits = 24
 
-// Limits of a page. Its tickets have fewer than 1<<positionBits events.
+// Size limits of a [Page]. They keep the number of events in a page below 1<<positionBits.
 const (
 	maxPageTickets = 512
-	// PageBytesMax limits an encoded page.
+	// PageBytesMax is the maximum size of an encoded [Page] in bytes.
 	PageBytesMax = 32 << 10
 )
 
-// tagsMax is how many different tags a ticket lists. A ticket with more tags is selected by every tag.
+// tagsMax is the maximum number of distinct event tags that a [Ticket] tracks. A ticket with more
+// tags matches every tag filter.
 const tagsMax = 16
 
-// Ticket announces an append, with what readers select events by.
+// Ticket is the record that announces an append before its events are written. It fixes their
+// offsets, and summarises them so that readers can skip appends that don't match their filter.
 type Ticket struct {
-	// At is the offset of the first event. The [Writer] sets it.
+	// At is the offset of the append's first event. The [Writer] sets it.
 	At persistence.Offset
 	ID string
-	// First is the sequence number of the first of Count events.
+	// First is the sequence number of the append's first event, and Count is its number of events.
 	First uint64
 	Count int
-	// Bytes is the size of the payloads.
+	// Bytes is the total size of the events' payloads.
 	Bytes int
 	// Latest is the latest time of the events in Unix seconds, rounded up.
 	Latest int64
-	// Tags has the hashes of the events' tags, and one more than tagsMax at most.
+	// Tags holds the hashes of the events' distinct tags. It is cut off at tagsMax+1 entries, and
+	// then matches every tag.
 	Tags []uint32
 }
 
-// For returns the ticket for an append of at least one event.
+// For returns the ticket that announces an append of events to id. events must not be empty.
 func For(id string, events []persistence.Event) Ticket {
 	t := Ticket{ID: id, First: events[0].Seq, Count: len(events), Latest: events[0].Time.Unix() + 1}
 	for i := range events {
@@ -59,10 +64,13 @@ func For(id string, events []persistence.Event) Ticket {
 
 func hashOf(tag string) uint32 { return crc32.ChecksumIEEE([]byte(tag)) }
 
-// Time returns the time of the ticket's page.
+// Time returns the journal time at which the append was announced, which is the time of the
+// ticket's page.
 func (t Ticket) Time() Time { return Time(t.At.Commit) }
 
-// Since returns when the ticket's events began to wait for readers: the time of the events, if they have one, or else the ticket's time.
+// Since estimates when the ticket's events were written, for reporting a reader's lag. It returns
+// the events' own timestamp if that is set and earlier than the ticket's time, and otherwise the
+// ticket's time.
 func (t Ticket) Since() time.Time {
 	announced := time.UnixMicro(int64(t.Time()))
 	if t.Latest > 0 && t.Latest < announced.Unix() { // the journal's time may be ahead
@@ -79,7 +87,8 @@ func (t Ticket) OffsetOf(seq uint64) persistence.Offset {
 	return persistence.Offset{Commit: t.At.Commit, Index: t.At.Index + seq - t.First}
 }
 
-// FirstAfter returns the sequence number of the first event after an offset, which is beyond Last if no event is.
+// FirstAfter returns the sequence number of the ticket's first event after the offset o, or
+// t.Last()+1 if there is none.
 func (t Ticket) FirstAfter(o persistence.Offset) uint64 {
 	switch {
 	case o.Before(t.At):
@@ -90,26 +99,30 @@ func (t Ticket) FirstAfter(o persistence.Offset) uint64 {
 	return t.Last() + 1
 }
 
-// MaySelect reports false only if the filter selects none of the ticket's events, or all of them are older than since.
+// MaySelect reports whether the ticket may have an event that matches f and isn't older than since.
+// False positives are possible, but false negatives are not.
 func (t Ticket) MaySelect(f persistence.Filter, since time.Time) bool {
 	tagged := f.Tag == "" || len(t.Tags) > tagsMax || slices.Contains(t.Tags, hashOf(f.Tag))
 	f.Tag = ""
 	return tagged && t.Latest >= since.Unix() && f.Matches(persistence.Event{PersistenceID: t.ID})
 }
 
-// HasTagsOf reports whether every tag that selects the other ticket selects t too.
+// HasTagsOf reports whether t matches every tag filter that other matches.
 func (t Ticket) HasTagsOf(other Ticket) bool {
 	return len(t.Tags) > tagsMax || !slices.ContainsFunc(other.Tags, func(hash uint32) bool { return !slices.Contains(t.Tags, hash) })
 }
 
-// PageOf returns the time and the log of the page that has announced the event at an offset.
+// PageOf returns the key, a time and a writer, of the [Page] that announced the event at the offset
+// o.
 func PageOf(o persistence.Offset) (Time, Log) { return Time(o.Commit), Log(o.Index >> positionBits) }
 
-// Page has tickets that one log has announced together. No other page of the log has the same time.
+// Page is a batch of tickets (append announcements) that one process stores with one write. Time
+// and Log together identify it.
 type Page struct {
 	Time Time
 	Log  Log
-	// Events is how many events the page has announced. Removing tickets doesn't change the number.
+	// Events is the number of events that the page originally announced. It stays the same when
+	// tickets of deleted events are removed.
 	Events  int
 	Tickets []Ticket
 }
@@ -127,7 +140,7 @@ func (p Page) Compare(q Page) int {
 	return cmp.Or(cmp.Compare(p.Time, q.Time), cmp.Compare(p.Log, q.Log))
 }
 
-// add adds a ticket, and gives the ticket its offset.
+// add appends t to the page, and assigns it the page's next offset.
 func (p *Page) add(t Ticket) {
 	t.At = p.offset(p.Events)
 	p.Tickets = append(p.Tickets, t)

@@ -3,58 +3,73 @@ package tickets
 import "slices"
 
 const (
-	// SealAfter is how long a reader waits for a log without heartbeats.
+	// SealAfter is how long a writer's heartbeats may be absent before a reader stops waiting for
+	// that writer.
 	SealAfter = 5 * Second
-	// pauseMax is the longest time between two looks after which a Watch still knows which logs are alive.
+	// pauseMax is the longest gap between two [Look] requests over which a Watch trusts its
+	// knowledge of which writers are alive. After a longer gap it needs a new heartbeat from each.
 	pauseMax = 2 * Second
 )
 
-// Horizon is how far readers may read.
+// Horizon describes how far readers may read without missing an append that is still in progress.
 type Horizon struct {
-	// Time is the time up to which the pages are final.
+	// Time is the journal time up to which readers may read: no further append can be announced at
+	// or before it.
 	Time Time
-	// Top is the highest promise of any log, and Rows has the logs that are open.
+	// Top is the high-water mark of the table of active writers: it is at least as late as every
+	// [Row.Promise] published so far. Rows lists the currently registered writers.
 	Top  Time
 	Rows []Row
-	// Unheard has the open logs without a heartbeat since the Watch has started or paused. Their processes may have ended long ago, so
-	// a reader that doesn't poll must look again until the list is empty. Otherwise it would lack all events since then.
+	// Unheard lists the registered writers from which the Watch has seen no new heartbeat since it
+	// started or was last idle. Such a writer may have died long ago and still hold back the
+	// horizon. A reader that reads only once must therefore repeat its [Look] until the list is
+	// empty, or it would miss all events since that writer died.
 	Unheard []Log
 }
 
-// Strands reports whether no promise is going to cover a page, because its log has ended. The reader must then raise the top.
+// Strands reports whether p is later than h.Top although its writer is no longer registered. No
+// heartbeat of that writer will ever make p readable, so the reader must raise Top itself with
+// [Look].
 func (h Horizon) Strands(p Page) bool {
 	return p.Time > h.Top && !slices.ContainsFunc(h.Rows, func(r Row) bool { return r.Log == p.Log })
 }
 
-// watchState is what a [Watch] is waiting for.
+// watchState identifies the database operation whose result a [Watch] is waiting for.
 type watchState uint8
 
 const (
 	idle       watchState = iota
-	changing              // the top is being raised, or a sealed row is being removed
-	reading               // the register is being read
-	confirming            // the register is being read again, because its top has risen
-	sealing               // a silent log is being sealed
+	changing              // waiting for the result of RaiseTop or Withdraw
+	reading               // reading the table of active writers
+	confirming            // rereading the writers after the high-water mark rose
+	sealing               // recording that readers have given up on a silent writer
 )
 
-// Watch finds the horizon for the readers of one process, and seals the logs that have fallen silent. It handles one [Look] at a time.
-// The zero Watch is ready for use.
+// Watch is the state machine that computes how far one process's readers may read (the [Horizon]).
+// It also deregisters writers whose heartbeats have stopped, so that they don't block readers
+// forever. It handles one [Look] at a time. The zero Watch is ready for use.
 type Watch struct {
 	state   watchState
-	top     Time // of the previous read
-	reached Time // the highest horizon so far
-	heard   map[Log]sighting
-	seenAt  Time // when the register was last read; 0 after a pause
-	silent  Row  // in the state sealing
+	top     Time // high-water mark (Horizon.Top) from the previous read
+	reached Time // latest Horizon.Time computed so far
+	heard   map[Log]lastHeartbeat
+	// seenAt is when the table of active writers was last read. It is reset to 0 if that was more
+	// than pauseMax ago.
+	seenAt Time
+	silent Row // unresponsive writer that is being deregistered
 }
 
-// sighting is a log's latest beat, and when the Watch first saw that beat.
-type sighting struct {
+// lastHeartbeat holds the timestamp of a writer's latest heartbeat, and the local time at which the
+// Watch first saw it.
+type lastHeartbeat struct {
 	beat, at Time
-	unheard  bool // see Horizon
+	// unheard is set if the Watch has seen no new heartbeat from the writer since it started or was
+	// last idle.
+	unheard bool
 }
 
-// Step handles an input at a time of the process's clock.
+// Step processes a [Look] or the result of an operation, and returns the next operation or the
+// final [Seen]. now is the reading of the local clock.
 func (w *Watch) Step(now Time, in Input) Effect {
 	switch in := in.(type) {
 	case Look:
@@ -68,6 +83,8 @@ func (w *Watch) Step(now Time, in Input) Effect {
 		if in.Err != nil {
 			return w.enter(idle, Seen{Err: in.Err})
 		}
+		// Remove the row only once the seal is stored. Otherwise a writer that was merely frozen
+		// could use a page that readers have already passed.
 		if w.state == sealing {
 			return w.enter(changing, Withdraw{w.silent})
 		}
@@ -93,7 +110,8 @@ func (w *Watch) onRegister(now Time, read RegisterRead) Effect {
 	for _, r := range read.Rows {
 		promised = min(promised, r.Promise)
 	}
-	// A read is no snapshot: it can have a top that is newer than a row which it lacks. So only an earlier read's top counts.
+	// A read isn't a snapshot: it can miss the row of a joining writer, yet return a top that was
+	// written after that row. So only the top from an earlier read is safe to use.
 	w.reached = max(w.reached, min(promised, w.top))
 	w.top = read.Top
 	if silent, ok := w.findSilent(now, read.Rows); ok {
@@ -112,13 +130,14 @@ func (w *Watch) onRegister(now Time, read RegisterRead) Effect {
 	return w.enter(idle, Seen{Horizon: h})
 }
 
-// findSilent notes the beats of the open logs, and returns a row whose beat hasn't changed for SealAfter.
+// findSilent records the heartbeats in rows, and returns a writer whose heartbeat hasn't changed
+// for SealAfter, if there is one.
 func (w *Watch) findSilent(now Time, rows []Row) (silent Row, found bool) {
-	heard := make(map[Log]sighting, len(rows))
+	heard := make(map[Log]lastHeartbeat, len(rows))
 	for _, r := range rows {
 		s := w.heard[r.Log]
 		if s.beat != r.Beat {
-			s = sighting{beat: r.Beat, at: now}
+			s = lastHeartbeat{beat: r.Beat, at: now}
 		}
 		s.unheard = s.unheard || w.seenAt == 0
 		heard[r.Log] = s

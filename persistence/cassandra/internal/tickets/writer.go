@@ -3,54 +3,64 @@ package tickets
 import "slices"
 
 const (
-	// BeatEvery is how often an open log publishes its promise. Readers lag behind by up to that time.
+	// BeatEvery is the interval of an active writer's heartbeats, which tell readers how far they
+	// may read. Readers lag behind by up to this time.
 	BeatEvery = 100 * Millisecond
-	// restAfter is how long a log without appends stays open.
+	// restAfter is how long a writer stays registered without appends. It then deregisters and
+	// stops its heartbeats.
 	restAfter = 10 * Second
-	// A page waits, until the next tick at most, for one ticket for each pageShare appends that are under way. So a busy log writes few pages.
+	// pageShare controls the batching of announcements. The next page is written when the waiting
+	// requests number at least 1/pageShare of the appends in progress, or else at the next tick. A
+	// busy writer therefore writes fewer, larger pages.
 	pageShare = 3
 )
 
-// logState is what a [Writer] is doing with its log.
+// logState is the state of a [Writer]. The order matters: in the states from open on, the writer is
+// registered and sends heartbeats.
 type logState uint8
 
 const (
-	resting  logState = iota // readers don't wait for the log
-	joining                  // the log's row is being published
-	aligning                 // the register's top is being read
-	open                     // the next page may be written
+	resting  logState = iota // not registered, so readers don't wait for this writer
+	joining                  // adding its row to the table of active writers
+	aligning                 // reading the high-water mark, to advance its clock past it
+	open                     // registered, and ready to write the next page
 	writing                  // a page is being written
-	checking                 // the page is stored, and the seal is being read
+	checking                 // page stored; checking that readers haven't given up on it
 )
 
-// Writer is one process's log. It grants tickets, and tells readers how far they may read.
+// Writer is the state machine that announces one process's appends. It stores their tickets in
+// pages, assigns their offsets, and publishes heartbeats that tell readers how far they may read.
 type Writer struct {
-	// Clock is the process's view of the journal's time.
+	// Clock generates this process's journal timestamps.
 	Clock Clock
 
-	log    Log
-	state  logState
-	joined Time // the beat with which the log last joined; a seal from that beat on counts
-	usedAt Time // when a caller last finished, by the process's clock
+	log   Log
+	state logState
+	// joined is the heartbeat time at which the writer last registered. If readers gave up on it at
+	// an earlier heartbeat, that concerns a previous registration and is ignored.
+	joined Time
+	usedAt Time // local time of the last finished append or registration
 
-	waiting   []Request    // for the next page
-	page      Page         // in the states writing and checking
-	announced []Request    // in page, in the order of its tickets
-	held      map[Key]Time // tickets that are announced or granted, and not finished
+	waiting   []Request    // requests that wait to be put into the next page
+	page      Page         // page that is currently being written or checked
+	announced []Request    // requests in the current page, in the order of its tickets
+	held      map[Key]Time // page time of each announced append that hasn't finished
 
-	beating   Time  // the beat of the heartbeat under way, or 0
-	published Time  // the highest promise that was acknowledged
-	finished  Time  // the latest ticket that has finished
-	flushing  []Key // wait for the heartbeat under way
-	unflushed []Key // wait for the next heartbeat
+	beating   Time  // timestamp of the heartbeat being written; 0 if none
+	published Time  // highest Row.Promise that was successfully stored
+	finished  Time  // latest page time of any finished append
+	flushing  []Key // Flush requests that wait for the heartbeat in progress
+	unflushed []Key // Flush requests that wait for the next heartbeat
 
 	effects []Effect
 }
 
-// NewWriter returns a resting log.
+// NewWriter returns the Writer for the process with the number log. It registers itself only when
+// the first append is requested.
 func NewWriter(log Log) *Writer { return &Writer{log: log, held: map[Key]Time{}} }
 
-// Step handles an input at a time of the process's clock.
+// Step processes a request or the result of an operation, and returns the operations to execute and
+// the answers to deliver. now is the reading of the local clock.
 func (w *Writer) Step(now Time, in Input) []Effect {
 	w.effects = nil
 	switch in := in.(type) {
@@ -80,7 +90,8 @@ func (w *Writer) Step(now Time, in Input) []Effect {
 
 func (w *Writer) emit(e Effect) { w.effects = append(w.effects, e) }
 
-// advance begins what the callers are waiting for.
+// advance starts the operations that waiting requests need: registering the writer, writing the
+// next page, or sending a heartbeat for a Flush.
 func (w *Writer) advance(now Time, isTick bool) {
 	switch {
 	case len(w.waiting) == 0:
@@ -101,7 +112,8 @@ func (w *Writer) advance(now Time, isTick bool) {
 	}
 }
 
-// row returns the log's next row. The promise stays below unfinished appends, so that readers don't void them.
+// row returns the writer's next heartbeat. Its Promise stays below the times of unfinished appends;
+// otherwise readers would find their events absent and cancel them.
 func (w *Writer) row(now Time) Row {
 	beat := w.Clock.Next(now)
 	promise := beat
@@ -129,6 +141,7 @@ func (w *Writer) beat(now Time) {
 	w.emit(Publish{row})
 }
 
+// rest removes the writer from the table of active writers, so that readers stop waiting for it.
 func (w *Writer) rest(now Time) {
 	if w.state != resting {
 		w.state = resting
@@ -165,6 +178,8 @@ func (w *Writer) onTop(now Time, result TopRead) {
 	case result.Err != nil:
 		w.abandonJoin(now, result.Err)
 	default:
+		// Readers that haven't seen this writer's row may have read up to the top, so all its pages
+		// must be later.
 		w.Clock.Observe(now, result.Top)
 		w.state, w.usedAt = open, now
 	}
@@ -203,10 +218,12 @@ func (w *Writer) writePage(now Time) {
 func (w *Writer) onPage(result PageWritten) {
 	switch {
 	case w.state != writing:
-	case result.Err != nil: // the page may still appear, but announces nothing that happens
+	case result.Err != nil: // the page may still appear, but no append uses it
 		w.refuse(w.announced, result.Err)
 		w.state = open
 	default:
+		// Read the seal only after the page is stored. If there is no seal then, any reader that
+		// gives up on this writer later will find the page.
 		w.state = checking
 		w.emit(ReadSeal{w.log})
 	}
@@ -229,7 +246,9 @@ func (w *Writer) onSeal(now Time, result SealRead) {
 	}
 }
 
-// rejoin abandons a page that readers may have passed. The callers that still wait get tickets in a later page.
+// rejoin abandons the current page, because readers have given up on this writer and may have read
+// past the page. Requests that are still waiting are announced again after the writer has
+// re-registered.
 func (w *Writer) rejoin(now Time) {
 	var again []Request
 	for _, r := range w.announced {
