@@ -22,7 +22,8 @@ func actorOf(a actor.ActorInfo) adminapi.Actor {
 	}
 }
 
-// ranks are the figures by which actors can be sorted, highest first.
+// ranks maps each value of the sort parameter to the statistic by which it sorts actors, highest
+// first.
 var ranks = map[string]func(actor.ActorInfo) uint64{
 	"waiting":   func(a actor.ActorInfo) uint64 { return uint64(a.Waiting) },
 	"oldest":    func(a actor.ActorInfo) uint64 { return uint64(a.Oldest) },
@@ -30,18 +31,22 @@ var ranks = map[string]func(actor.ActorInfo) uint64{
 	"restarts":  func(a actor.ActorInfo) uint64 { return uint64(a.Restarts) },
 }
 
-// selection collects one page of the actors that a request is about. However many actors
-// there are, it holds no more than a page.
+// selection collects one page of the actors that match a request's filter during a walk of the
+// actor tree. It never holds more than one page, however many actors there are.
 type selection struct {
-	under         string // path of the topmost actor; empty: all
-	depth         int    // number of levels; 0: all
+	under         string // root path of the subtree to list; empty for all actors
+	depth         int    // number of tree levels to list; 0 for no limit
 	offset, limit int
-	rank          func(actor.ActorInfo) uint64 // nil: in the order of the tree
+	rank          func(actor.ActorInfo) uint64 // sort key; nil lists the actors in tree order
 
-	total    int
-	page     []actor.ActorInfo
-	children []int // of those on the page, in the order of the tree
-	above    []int // the places on the page of the current actor's ancestors; -1: not there
+	total int
+	page  []actor.ActorInfo
+	// children[i] is the number of children of the actor page[i]. It is filled only if the actors
+	// are listed in tree order.
+	children []int
+	// ancestors holds, for each ancestor of the actor being visited, the ancestor's index in page, or
+	// -1 if it isn't on the page.
+	ancestors []int
 }
 
 func selectionOf(q url.Values) (*selection, error) {
@@ -76,11 +81,12 @@ func (s *selection) matches(a actor.ActorInfo) bool {
 	return s.depth == 0 || levels <= s.depth
 }
 
-// see takes the next actor of the tree.
+// see adds actor a to the selection if it matches the filter, and counts it as a child of its
+// parent. It must be called for every actor, in depth-first order.
 func (s *selection) see(a actor.ActorInfo) {
-	s.above = s.above[:a.Depth]
-	if a.Depth > 0 && s.above[a.Depth-1] >= 0 {
-		s.children[s.above[a.Depth-1]]++
+	s.ancestors = s.ancestors[:a.Depth]
+	if a.Depth > 0 && s.ancestors[a.Depth-1] >= 0 {
+		s.children[s.ancestors[a.Depth-1]]++
 	}
 	before, place := len(s.page), -1
 	if s.matches(a) {
@@ -90,7 +96,7 @@ func (s *selection) see(a actor.ActorInfo) {
 		place = before
 		s.children = append(s.children, 0)
 	}
-	s.above = append(s.above, place)
+	s.ancestors = append(s.ancestors, place)
 }
 
 func (s *selection) add(a actor.ActorInfo) {
@@ -115,7 +121,8 @@ type actorsHandler struct {
 	peers *peers
 }
 
-// list answers with a page of the tree, or with those that rank highest.
+// list responds with one page of the actor tree or, if the request has a sort parameter, with the
+// actors that rank highest.
 func (h actorsHandler) list(w http.ResponseWriter, r *http.Request) {
 	s, err := selectionOf(r.URL.Query())
 	if err != nil {
@@ -124,7 +131,7 @@ func (h actorsHandler) list(w http.ResponseWriter, r *http.Request) {
 	}
 	h.tree.each(r.Context(), s.see)
 	if r.Context().Err() != nil {
-		return // the client has gone
+		return // the client has disconnected
 	}
 	body := adminapi.Actors{Actors: []adminapi.Actor{}, Total: s.total}
 	for i, a := range s.page {
@@ -143,7 +150,8 @@ func (h actorsHandler) list(w http.ResponseWriter, r *http.Request) {
 // inspectTimeout is how long an actor may take to answer an inspection.
 const inspectTimeout = 2 * time.Second
 
-// inspect answers with what one actor says about itself.
+// inspect responds with the statistics of the actor named in the path, and the state that its
+// Inspect method returns.
 func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	if h.forwardToHost(w, r) {
 		return
@@ -152,7 +160,7 @@ func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	ref := actorAt(h.sys, "/"+pathRest(r))
 	i, err := actor.Inspect(ctx, ref)
-	if i.Path == "" { // otherwise, the error is about its state
+	if i.Path == "" { // no inspection; with a path, err concerns only the state
 		status, text := http.StatusGatewayTimeout, explainBusy(ref, err)
 		if errors.Is(err, actor.ErrStopped) {
 			status = http.StatusNotFound
@@ -177,8 +185,9 @@ func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// forwardToHost passes a request about the ref to an entity on to the entity's host, unless the request names a node. It reports
-// whether it has answered.
+// forwardToHost forwards an inspection request to another node if its path is an entity ref
+// (/sharding/TYPE/ID) and that node hosts the entity. A request that already names a node isn't
+// forwarded. forwardToHost reports whether it has written the response.
 func (h actorsHandler) forwardToHost(w http.ResponseWriter, r *http.Request) bool {
 	path := "/" + pathRest(r)
 	typ, id, ok := adminapi.ParseEntityName(path)
@@ -198,7 +207,8 @@ func (h actorsHandler) forwardToHost(w http.ResponseWriter, r *http.Request) boo
 	return true
 }
 
-// explainBusy adds to an error what keeps an actor from answering.
+// explainBusy returns the text of err. If the actor ref is busy, it appends that fact and the
+// number of queued messages, which may explain a timeout.
 func explainBusy(ref actor.PID, err error) string {
 	if waiting, busy, _ := ref.Pending(); busy {
 		return fmt.Sprintf("%v: the actor is busy, and %d messages wait", err, waiting)
@@ -206,10 +216,11 @@ func explainBusy(ref actor.PID, err error) string {
 	return err.Error()
 }
 
-// stopTimeout is how long the answer to a stop waits for the actor's end.
+// stopTimeout is how long a stop request waits for the actor to terminate before it responds.
 const stopTimeout = 2 * time.Second
 
-// stop stops an actor of the program, or an entity.
+// stop stops the application actor or the entity named in the path. It refuses to stop the
+// runtime's own actors.
 func (h actorsHandler) stop(w http.ResponseWriter, r *http.Request) {
 	path := "/" + pathRest(r)
 	ref := actorAt(h.sys, path)
@@ -227,7 +238,8 @@ func (h actorsHandler) stop(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// stopActor stops an actor, and waits a moment for its end.
+// stopActor stops the actor ref and waits up to stopTimeout for it to terminate. The response
+// refers to the actor as name, and states whether it has stopped or is still stopping.
 func stopActor(w http.ResponseWriter, r *http.Request, sys *actor.System, ref actor.PID, name string) {
 	sys.StopActor(ref)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), stopTimeout)

@@ -17,7 +17,8 @@ type askCycleLog struct {
 	ring ring[adminapi.AskCycle]
 }
 
-// askCycleLogOf returns the ask cycles of a system, and begins to collect them.
+// askCycleLogOf returns the askCycleLog of sys. The first call creates the log and starts
+// recording.
 func askCycleLogOf(sys *actor.System) (*askCycleLog, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*askCycleLog, error) {
 		c := &askCycleLog{sys: sys, ring: ring[adminapi.AskCycle]{max: maxAskCycles}}

@@ -12,8 +12,9 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// askMembers returns what each member answers about itself at a path, and why the others don't answer. It asks
-// 100 members at a time.
+// askMembers sends a GET request for path to every member, 100 at a time, and returns the decoded
+// responses. Each member reports only on itself. unasked lists the members whose request failed,
+// with the errors.
 func askMembers[T any](ctx context.Context, p *peers, path string) (answers []T, unasked []adminapi.NodeError) {
 	unasked = []adminapi.NodeError{}
 	for page := range slices.Chunk(knownNodes(p.cl), pageSize) {
@@ -38,7 +39,8 @@ func askMember[T any](ctx context.Context, p *peers, addr, path string) (T, erro
 	return askMemberWith[T](ctx, p, addr, path, url.Values{})
 }
 
-// askMemberWith is askMember with a query, to which it adds the node.
+// askMemberWith sends a GET request for path and query to the member at addr, and decodes the JSON
+// response. It modifies query by setting the parameter node to addr.
 func askMemberWith[T any](ctx context.Context, p *peers, addr, path string, query url.Values) (body T, err error) {
 	query.Set("node", addr)
 	r, err := p.ask(ctx, addr, peerRequest{path, query.Encode()})

@@ -10,7 +10,7 @@ import (
 
 type associationsHandler struct{ cl *cluster.Cluster }
 
-// list answers with the traffic between this node and each other one.
+// list responds with the traffic statistics between this node and each of its peers.
 func (h associationsHandler) list(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.Associations{Associations: []adminapi.Association{}}
 	for _, p := range h.cl.Remote().PeerStats() {

@@ -16,25 +16,29 @@ import (
 )
 
 const (
-	// busiestInterval is the time over which rates are measured.
+	// busiestInterval is the pause between the two readings of the message counters from which the
+	// entities' message rates are computed.
 	busiestInterval = time.Second
 	maxBusiest      = 20
 )
 
-// busiestDuration allows for two walks through millions of actors.
+// busiestDuration returns the time allowed for finding the busiest entities, which requires two
+// walks of the actor tree.
 func busiestDuration(q url.Values) time.Duration { return 2 * walkDuration(q) }
 
-// busiestHandler finds the entities and shards of this node that handle the most messages. It
-// compares two walks through the tree, so messages cost nothing while nobody looks.
+// busiestHandler finds the entities and shards of this node that handle the most messages. It walks
+// the actor tree twice on demand and compares the message counters, so it adds no cost to message
+// processing.
 type busiestHandler struct {
 	sys  *actor.System
 	tree *walker
 
 	mu      sync.Mutex
-	current *measurement // nil: none is running
+	current *measurement // measurement in progress, or nil
 }
 
-// measurement is shared by all requests that arrive while it runs.
+// measurement is one search for the busiest entities and shards. All requests that arrive while it
+// runs share its result.
 type measurement struct {
 	done   chan struct{}
 	result adminapi.Busiest
@@ -61,7 +65,7 @@ func (h *busiestHandler) list(w http.ResponseWriter, _ *http.Request) {
 
 func (h *busiestHandler) measure() adminapi.Busiest {
 	before := make(map[actor.PID]uint64, h.sys.Actors())
-	var began time.Time // of the first walk, which may have waited for another
+	var began time.Time // set inside the walk, which may first wait for another walk
 	h.tree.each(context.Background(), func(a actor.ActorInfo) {
 		if began.IsZero() {
 			began = time.Now()
@@ -102,8 +106,8 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 	}
 }
 
-// busiest keeps the highest loads. A waiting message counts like one that was handled in a second, so
-// an entity that is stuck stands out, too.
+// busiest sorts all in place and returns the maxBusiest highest loads. It ranks by messages per
+// second plus queued messages, so that a stuck entity also ranks high.
 func busiest(all []adminapi.Load) []adminapi.Load {
 	slices.SortFunc(all, func(a, b adminapi.Load) int {
 		return cmp.Or(cmp.Compare(b.PerSecond+float64(b.Waiting), a.PerSecond+float64(a.Waiting)), cmp.Compare(a.Type, b.Type),

@@ -17,28 +17,29 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Config configures the management of a node over HTTP. The zero value serves health and
-// metrics on the loopback interface.
+// Config configures a node's HTTP management server. The zero value serves the health probes and
+// the metrics on the loopback interface.
 type Config struct {
 	// Listen is the address to serve on. Default "127.0.0.1:8558".
 	Listen string
-	// Advertise is the address by which others reach the management, such as
-	// "shop-1.example.com:8558", if that isn't Listen: behind a proxy, in a container, or if
-	// Listen names no host. Requests for its host are accepted, and [Server.Advertised] returns
-	// it, for directories. Default: the address that Listen has led to.
+	// Advertise is the address at which clients and other nodes reach the management server, such
+	// as "shop-1.example.com:8558". Set it if that address differs from Listen: behind a proxy, in
+	// a container, or if Listen names no host. The server accepts requests for this host name, and
+	// [Server.Advertised] returns the address for use in service discovery. Default: the address on
+	// which the server listens.
 	Advertise string
-	// Socket is the path of a Unix socket to serve on as well. Only the user of this process, and
-	// root, can connect to it, and they send no token. It works only if Token is set, and only with
-	// [Start], not with [Handler]. Default: none.
+	// Socket is the path of a Unix socket to serve on as well. Only the user of this process and
+	// root can connect to it, and they don't need to send the token. It works only if Token is set,
+	// and only with [Start], not with [Handler]. Default: none.
 	Socket string
-	// Token is the secret that authenticates clients. A client sends it as "Authorization: Bearer …", or as
-	// the password of basic authentication with any user name. It must have at least 16 bytes. Without one,
-	// only health, metrics and an empty dashboard are served, and other nodes get no answers
-	// either.
+	// Token is the secret that authenticates clients. A client sends it as "Authorization: Bearer
+	// …", or as the password of basic authentication with any user name. It must be at least 16
+	// bytes long. Without a token, the server provides only the health probes, the metrics and an
+	// empty dashboard, and doesn't answer management requests from other nodes.
 	Token string
-	// Journal lets clients with the token read stored events, and the states of entities and sagas. Default nil:
-	// none of these is shown. It needs Token. If it has a method Err() error, as the stores of this
-	// module have, the node isn't ready while that returns an error.
+	// Journal lets clients with the token read stored events, and the states of entities and sagas.
+	// Default nil: none of these is shown. It needs Token. If the journal has a method Err() error,
+	// as Troupe's stores do, the node isn't ready while Err returns an error.
 	Journal persistence.EventReader
 	// Values lets clients with the token read the values of distributed data, which may include
 	// user data. Default false: only keys with types and sizes are shown. It needs Token.
@@ -46,18 +47,20 @@ type Config struct {
 	// Writes enables the API routes that make changes. They cover membership, log levels, projections, feeds, outboxes, sagas and
 	// shard placement, and can stop actors and send messages to actors. Default false.
 	Writes bool
-	// Hosts are the names by which clients reach the node, besides its addresses and
-	// "localhost". Requests for other hosts are refused, because another site may have
-	// tricked a browser into sending them.
+	// Hosts are the DNS names that clients may use to reach the node, in addition to IP addresses
+	// and "localhost". Requests with any other Host header are refused, because another website may
+	// have tricked a browser into sending them (DNS rebinding).
 	Hosts []string
 	// TLS configures encryption. Default nil: none.
 	TLS *tls.Config
-	// Certificates are the names in client certificates that give access without a
-	// token. TLS has to ask for certificates and verify them. Default: every client needs the token.
+	// Certificates lists the names of the client certificates that grant access without a token.
+	// The TLS field must be configured to request and verify client certificates. Default: every
+	// client needs the token.
 	Certificates []string
-	// Ready and Alive are the program's own health checks, in addition to those of the
-	// cluster. A node that isn't ready gets no requests; a node that isn't alive is
-	// restarted. The probes run them, and so do the metrics and the doctor.
+	// Ready and Alive are the application's own readiness and liveness checks, which run in
+	// addition to the built-in checks. Load balancers send no requests to a node that isn't ready,
+	// and orchestrators restart a node that isn't alive. The checks run for the health probes, the
+	// metrics and the doctor.
 	Ready, Alive []Check
 	// Metrics returns the program's own metrics, which /metrics serves after those of Troupe. Their
 	// names get no prefix, and must not begin with troupe_. Each scrape calls the function, and waits
@@ -66,16 +69,18 @@ type Config struct {
 	// Accepted are the doctor's rules to silence on this node, such as "one-seed". See package
 	// management/doctor. Default: none.
 	Accepted []string
-	// ReportsIn is a folder to which the node writes a diagnostics archive if it ends without
-	// leaving, as when it is downed. It needs Token. Default: none is written.
+	// ReportsIn is a folder to which the node writes a diagnostics archive if it stops without
+	// leaving the cluster gracefully, for example because it was downed. It needs Token. Default:
+	// none is written.
 	ReportsIn string
-	// ReportOn is a signal, such as SIGUSR1, that makes the node write to ReportsIn.
-	// SIGQUIT is refused, because it makes Go print all stacks and end the process, and so are
-	// those that stop a node. It needs ReportsIn. Default: none.
+	// ReportOn is a signal, such as SIGUSR1, that makes the node write a diagnostics archive to the
+	// folder ReportsIn. SIGQUIT, SIGINT, SIGTERM and SIGKILL aren't allowed, because they terminate
+	// the process. It needs ReportsIn. Default: none.
 	ReportOn os.Signal
 	// CheckTimeout limits the total time of a request's health checks. Default 1 s.
 	CheckTimeout time.Duration
-	// EventsMax is how many clients may listen to events at the same time. Default 100.
+	// EventsMax is the maximum number of clients that may stream cluster events or the live log at
+	// the same time. Default 100.
 	EventsMax int
 }
 
@@ -139,11 +144,12 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Check is a condition of a node's health.
+// Check is a health check that the application adds to [Config.Ready] or [Config.Alive].
 type Check struct {
 	// Name identifies the check.
 	Name string
-	// Run returns an error if the condition isn't met. It must obey ctx: when ctx ends, the
-	// check has failed. A check that continues nevertheless keeps its goroutine.
+	// Run performs the health check, and returns an error if the node is unhealthy. It must return
+	// when ctx is done. At that point the check counts as failed, and a Run that ignores ctx keeps
+	// occupying a goroutine.
 	Run func(ctx context.Context) error
 }

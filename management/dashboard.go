@@ -12,20 +12,22 @@ import (
 	"time"
 )
 
-// dashboardFiles are the files of the dashboard. They are the same for everybody and hold no secret:
-// what the page shows, it asks for with the token that its user types.
+// dashboardFiles holds the dashboard's static files. They contain no secrets and are served without
+// authentication. The page fetches all its data from the API, with the token that the user enters.
 //
 //go:embed dashboard
 var dashboardFiles embed.FS
 
 const dashboardPath = "/dashboard"
 
-// pagePolicy allows the page nothing but its own files, and requests to its own node. Text
-// can't become markup.
+// pagePolicy is the dashboard's Content-Security-Policy. It allows only the dashboard's own files
+// and requests to the node that served them. It also enforces Trusted Types, so that scripts can't
+// insert a string as HTML.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// contentTypes are the types of the page's files, independent of the system's MIME table.
+// contentTypes maps the extensions of the dashboard's files to their content types, so that the
+// responses don't depend on the operating system's MIME table.
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".css":  "text/css; charset=utf-8",
@@ -33,8 +35,9 @@ var contentTypes = map[string]string{
 	".svg":  "image/svg+xml",
 }
 
-// isDashboard reports whether a path, without its last slash, belongs to the dashboard. The
-// root does too: somebody who types only the address of a node wants to see something.
+// isDashboard reports whether path, which has no trailing slash, belongs to the dashboard. That
+// includes the root path, so that a user who enters only the node's address is redirected to the
+// dashboard.
 func isDashboard(path string) bool {
 	return path == "" || path == dashboardPath || strings.HasPrefix(path, dashboardPath+"/")
 }
@@ -58,7 +61,7 @@ func serveDashboard(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Security-Policy", pagePolicy)
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("Cache-Control", "no-cache") // ask each time, and get 304 unless the node has another version
+	h.Set("Cache-Control", "no-cache") // browsers revalidate with the ETag, so they notice an upgrade
 	h.Set("ETag", fmt.Sprintf(`"%x"`, sha256.Sum256(text)))
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(text))
 }

@@ -19,7 +19,7 @@ type dataHandler struct {
 	showValues bool
 }
 
-// list answers with the distributed data of this node.
+// list responds with the instances of distributed data that run on this node.
 func (h dataHandler) list(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.DataList{Data: []adminapi.Data{}}
 	for _, d := range ddata.Running(h.sys) {
@@ -28,7 +28,8 @@ func (h dataHandler) list(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// get answers with the keys of some data or, if the path goes on, with the value of one.
+// get responds with a page of the keys of a distributed data instance if the path ends in NAME, or
+// with one value if it ends in NAME/KEY.
 func (h dataHandler) get(w http.ResponseWriter, r *http.Request) {
 	name, key, one := strings.Cut(pathRest(r), "/")
 	for _, d := range ddata.Running(h.sys) {

@@ -11,24 +11,26 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// deadLettersPerSecond limits how many are kept, so that a flood doesn't displace what came before it.
+// deadLettersPerSecond is the maximum number of dead letters recorded per second, so that a flood
+// doesn't immediately evict the earlier entries.
 const deadLettersPerSecond = 100
 
-// deadLetterLog keeps the latest dead letters of a system, without the messages themselves.
-// Those of the runtime's protocols, which expect losses, aren't among them, nor are publications
-// without subscribers.
+// deadLetterLog records the latest dead letters of an actor system, without the content of the
+// messages. It ignores the runtime's control messages, whose protocols tolerate loss, and
+// publications to topics without subscribers.
 type deadLetterLog struct {
 	sys    *actor.System
 	topics *directory.Directory
 
 	mu      sync.Mutex
 	ring    ring[adminapi.DeadLetter]
-	second  time.Time // when the current second began
-	taken   int       // in that second
+	second  time.Time // start of the current one-second rate-limit window
+	taken   int       // dead letters seen in the current rate-limit window
 	skipped uint64
 }
 
-// deadLetterLogOf returns the dead letters of a system, and begins to collect them.
+// deadLetterLogOf returns the deadLetterLog of sys. The first call creates the log and starts
+// recording.
 func deadLetterLogOf(sys *actor.System) (*deadLetterLog, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*deadLetterLog, error) {
 		topics, err := directory.Of(sys)
@@ -40,7 +42,7 @@ func deadLetterLogOf(sys *actor.System) (*deadLetterLog, error) {
 	})
 }
 
-// Deliver takes the event of a dead letter, on the goroutine of the sender.
+// Deliver records an [actor.DeadLetter] event. It runs on the sender's goroutine.
 func (l *deadLetterLog) Deliver(event any, _ actor.PID) error {
 	d, ok := event.(actor.DeadLetter)
 	if !ok || l.topics.IsUnheard(d) {
@@ -50,7 +52,7 @@ func (l *deadLetterLog) Deliver(event any, _ actor.PID) error {
 		return nil
 	}
 	now := l.sys.Clock().Now()
-	if !l.take(now) {
+	if !l.allowNext(now) {
 		return nil
 	}
 	body := adminapi.DeadLetter{Time: now.UTC(), Reason: d.Reason.String(), Message: "nil", To: refName(d.To), From: refName(d.From)}
@@ -63,8 +65,8 @@ func (l *deadLetterLog) Deliver(event any, _ actor.PID) error {
 	return nil
 }
 
-// take reports whether there is room for another dead letter in this second.
-func (l *deadLetterLog) take(now time.Time) bool {
+// allowNext counts one dead letter against the per-second limit, and reports whether it may be recorded.
+func (l *deadLetterLog) allowNext(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.second) >= time.Second {
@@ -78,7 +80,8 @@ func (l *deadLetterLog) take(now time.Time) bool {
 	return true
 }
 
-// latest returns up to limit dead letters, newest first.
+// latest returns up to limit dead letters, newest first. skipped is the total number that weren't
+// recorded because of the rate limit.
 func (l *deadLetterLog) latest(limit int) (all []adminapi.DeadLetter, skipped uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

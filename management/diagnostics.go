@@ -11,7 +11,8 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 )
 
-// archiveFiles are the answers that the archive has of each node, by the name of the file.
+// archiveFiles lists the files in each node's folder of a diagnostics archive, with the request
+// whose response is stored in each file.
 var archiveFiles = []struct {
 	file string
 	peerRequest
@@ -19,7 +20,8 @@ var archiveFiles = []struct {
 	{"doctor.json", peerRequest{"/api/v1/doctor", ""}},
 	{"health.json", peerRequest{"/api/v1/health", ""}},
 	{"log.json", peerRequest{"/api/v1/log", "limit=1000"}},
-	{"projections.json", peerRequest{"/api/v1/projections", "node=self"}}, // with any node, the answer is about one
+	// Any value of node selects local data only.
+	{"projections.json", peerRequest{"/api/v1/projections", "node=self"}},
 	{"sagas.json", peerRequest{sagasPath, "node=self"}},
 	{"outboxes.json", peerRequest{outboxesPath, "node=self"}},
 	{"members.json", peerRequest{"/cluster/members", ""}},
@@ -39,21 +41,25 @@ var archiveFiles = []struct {
 	{"goroutines.txt", peerRequest{"/api/v1/goroutines", ""}},
 }
 
-// diagnosticsHandler collects the responses of nodes in an archive.
+// diagnosticsHandler builds the diagnostics archive, a ZIP file with the management API responses
+// of each node.
 type diagnosticsHandler struct {
 	cl    *cluster.Cluster
 	peers *peers
 }
 
-// download answers with a ZIP archive that has a folder for each member of every zone, and for this
-// node. It asks one after the other, so that the answers of only one are in memory.
+// download responds with a ZIP archive that contains a folder for this node and for each member of
+// every zone. It queries the nodes sequentially, so that only one node's responses are in memory at
+// a time.
 func (h diagnosticsHandler) download(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/zip")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+h.archiveName()+`"`)
 	archive := zip.NewWriter(w)
 	for _, addr := range nodesOfAllZones(h.cl) {
+		// If the client has disconnected, don't close the archive. Without the ZIP trailer, a
+		// partial archive can't be mistaken for a complete one.
 		if r.Context().Err() != nil || h.addNode(r.Context(), archive, addr) != nil {
-			return // the client has gone, and an archive without an end can't be mistaken for a whole one
+			return
 		}
 	}
 	_ = archive.Close()
@@ -63,12 +69,13 @@ func (h diagnosticsHandler) archiveName() string {
 	return "diagnostics-" + h.cl.System().Clock().Now().UTC().Format("20060102T150405Z") + ".zip"
 }
 
-// folderOf returns a name for files about a node, which every file system takes.
+// folderOf converts the node address addr to a name that is valid on every file system.
 func folderOf(addr string) string {
 	return strings.NewReplacer(":", "_", "[", "", "]", "").Replace(addr)
 }
 
-// addNode writes the folder of a node. What is missing is explained in error.txt.
+// addNode queries the node at addr and writes its folder to archive. Failed requests are listed in
+// the folder's error.txt; addNode returns an error only if it can't write the archive.
 func (h diagnosticsHandler) addNode(ctx context.Context, archive *zip.Writer, addr string) error {
 	add := func(file string, body []byte) error {
 		w, err := archive.Create(folderOf(addr) + "/" + file)
@@ -80,7 +87,7 @@ func (h diagnosticsHandler) addNode(ctx context.Context, archive *zip.Writer, ad
 	var missing []byte
 	for _, f := range archiveFiles {
 		got, err := h.peers.ask(ctx, addr, f.peerRequest)
-		if err != nil { // each further request would wait as long
+		if err != nil { // give up: each further request could wait for its timeout too
 			missing = fmt.Appendln(missing, err)
 			break
 		}

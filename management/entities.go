@@ -10,14 +10,15 @@ import (
 
 const entitiesPath = "/api/v1/entities/"
 
-// entitiesHandler stops entities, on whichever node they are.
+// entitiesHandler stops entities and sends messages to them, on whichever node they run.
 type entitiesHandler struct {
 	cl       *cluster.Cluster
 	peers    *peers
 	messages messagesHandler
 }
 
-// change stops an entity or, without an operation, sends it a message.
+// change stops the entity named in the path if the request has operation=stop. A request without
+// that parameter sends the entity a message.
 func (h entitiesHandler) change(w http.ResponseWriter, r *http.Request) {
 	switch operation := r.FormValue("operation"); {
 	case !r.Form.Has("operation"):
@@ -44,7 +45,7 @@ func (h entitiesHandler) stop(w http.ResponseWriter, r *http.Request) {
 		stopActor(w, r, sys, ref, name)
 		return
 	}
-	if r.FormValue("node") != "" { // the request is for this node alone, so it can't go round in circles
+	if r.FormValue("node") != "" { // don't forward it again, which could create a loop
 		writeError(w, r, http.StatusNotFound, name+" doesn't run on "+h.cl.Self().Addr)
 		return
 	}

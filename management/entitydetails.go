@@ -15,8 +15,9 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// get answers with the place of an entity and the requested parts. If this node can't host the type, it lacks the type's
-// stores, so a member that can host the type reads the parts.
+// get responds with an entity's shard and host, and with the details selected by the include
+// parameter. A node that can't host the entity type lacks the type's stores, so it fetches the
+// details from a member that can.
 func (h detailsHandler) get(w http.ResponseWriter, r *http.Request) {
 	q, err := h.queryOf(r)
 	if err != nil {
@@ -48,7 +49,8 @@ func (h detailsHandler) get(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// forward passes a request about a type that this node doesn't know to a member.
+// forward handles a request about an entity type that this node hasn't started. It forwards the
+// request to a member that knows the type, or responds with 404 if there is none.
 func (h detailsHandler) forward(w http.ResponseWriter, r *http.Request, q entityQuery) {
 	best, unasked := h.findMember(r.Context(), q)
 	if best.Node == "" {
@@ -63,7 +65,8 @@ func (h detailsHandler) forward(w http.ResponseWriter, r *http.Request, q entity
 	h.peers.forward(w, r, best.Node, q.path())
 }
 
-// askHostOfType returns the parts as a member that can host the type reads them, or nothing if no such member answers.
+// askHostOfType fetches the entity details that q requests from a member that can host the entity's
+// type. It returns the zero value if no such member responds.
 func (h detailsHandler) askHostOfType(r *http.Request, q entityQuery) adminapi.EntityDetails {
 	best, _ := h.findMember(r.Context(), q)
 	if !best.HostsType {
@@ -78,8 +81,9 @@ func (h detailsHandler) askHostOfType(r *http.Request, q entityQuery) adminapi.E
 	return body
 }
 
-// findMember returns the member that can tell most about an entity; its Node is empty if no member that has answered knows the type.
-// unasked is why one of the other members hasn't answered.
+// findMember queries all members, and returns the one that can provide the most details about the
+// entity in q. best.Node is empty if no responding member knows the entity type. If any members
+// failed to respond, unasked is the error of one of them.
 func (h detailsHandler) findMember(ctx context.Context, q entityQuery) (best adminapi.EntitySource, unasked error) {
 	bestRank := 0
 	for page := range slices.Chunk(knownNodes(h.cl), pageSize) {
@@ -101,10 +105,12 @@ func (h detailsHandler) findMember(ctx context.Context, q entityQuery) (best adm
 	return best, unasked
 }
 
-// rankSource says how much a member can tell, by its answer to include=source: 0 is nothing.
+// rankSource rates the member at addr as a source of entity details, based on its answer to a
+// request with include=source. Rank 0 means that the member is of no use. Members that can host the
+// entity type rank highest, followed by those that show stored events.
 func rankSource(addr string, answer peerResponse) (source adminapi.EntitySource, rank int) {
 	var body adminapi.EntityDetails
-	_ = json.Unmarshal(answer.Body, &body) // a refusal has no source
+	_ = json.Unmarshal(answer.Body, &body) // an error response leaves body.Source nil
 	source.Node = addr
 	switch {
 	case answer.Status != http.StatusOK && answer.Status != http.StatusBadRequest:
@@ -122,7 +128,9 @@ func rankSource(addr string, answer peerResponse) (source adminapi.EntitySource,
 	return source, rank
 }
 
-// read reads the parts at the same time. A part that fails says so, and leaves the others alone.
+// read concurrently reads the parts of the entity details that q requests, such as the state and
+// the history. If a read fails, the error is recorded in that part, and the other parts are
+// unaffected.
 func (h detailsHandler) read(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityDetails) {
 	body.Source = &adminapi.EntitySource{Node: h.cl.Self().Addr, HostsType: h.hosts(region), ShowsEvents: h.journal != nil}
 	ctx, cancel := context.WithTimeoutCause(ctx, q.timeout(), fmt.Errorf("no result within %v", q.timeout()))
@@ -144,7 +152,8 @@ func (h detailsHandler) read(ctx context.Context, region sharding.Region, q enti
 	return body
 }
 
-// partReader runs the reads of one request.
+// partReader holds the state shared by the concurrent reads that serve one request for entity
+// details.
 type partReader struct {
 	ctx     context.Context
 	query   entityQuery
@@ -152,7 +161,9 @@ type partReader struct {
 	running sync.WaitGroup
 }
 
-// readPart starts to fill a part, if the request includes the part. fail records an error in the part.
+// readPart starts a goroutine that calls read and stores the result in *part. If read returns an
+// error, fail records its text in the result. readPart does nothing unless the request's include
+// parameter selects name.
 func readPart[T any](p *partReader, name string, part **T, read func(context.Context, entityQuery) (T, error), fail func(*T, string)) {
 	if !slices.Contains(p.query.parts, name) {
 		return

@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// host inspects an entity on the host of its shard, through a route that release 0.5 has too.
+// host inspects the entity in q on the node that hosts its shard. It uses the route for inspecting
+// actors, because nodes that run release 0.5 also support that route.
 func (h detailsHandler) host(ctx context.Context, region sharding.Region, q entityQuery) (body adminapi.EntityHost, err error) {
 	body.Node, err = hostOfEntity(ctx, region, q.id)
 	if err != nil || body.Node == "" {
@@ -36,10 +37,12 @@ func (h detailsHandler) host(ctx context.Context, region sharding.Region, q enti
 	return body, errors.New(problem.Detail)
 }
 
-// maxReceivers is in how many stuck receivers' queues the messages from an entity are looked for.
+// maxReceivers is the maximum number of stuck receivers whose queues are searched for durable
+// messages sent by one entity.
 const maxReceivers = 20
 
-// stuck returns the durable messages that wait for an entity, and those from the entity that wait for others.
+// stuck returns the durable messages to or from the entity in q that are undelivered because their
+// receiver is stuck.
 func (h detailsHandler) stuck(ctx context.Context, q entityQuery) (adminapi.EntityMessages, error) {
 	s := stuckSearch{peers: h.peers, entity: q.name(), found: adminapi.EntityMessages{Messages: []adminapi.StuckMessage{}}}
 	answers, unasked := askMembers[adminapi.Outboxes](ctx, h.peers, outboxesPath)
@@ -68,7 +71,8 @@ func (h detailsHandler) stuck(ctx context.Context, q entityQuery) (adminapi.Enti
 	return s.found, nil
 }
 
-// stuckSearch collects the stuck messages of an entity.
+// stuckSearch collects the durable messages to or from one entity that are waiting for a stuck
+// receiver.
 type stuckSearch struct {
 	peers  *peers
 	entity string
@@ -93,7 +97,8 @@ func (s *stuckSearch) searchSent(ctx context.Context, o adminapi.Outbox) {
 	}
 }
 
-// search adds the entity's messages from the queue that a courier holds for a receiver.
+// search fetches the durable messages that courier c has queued for receiver. If the receiver is
+// stuck, it adds the messages to or from s.entity to s.found.
 func (s *stuckSearch) search(ctx context.Context, c adminapi.Courier, receiver string) {
 	if ctx.Err() != nil {
 		return

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// regionRoot begins the path of an entity's actor: /system/sharding-TYPE/SHARD:EPOCH/ID.
+	// regionRoot is the prefix of the path of an entity's actor:
+	// /system/sharding-TYPE/SHARD:EPOCH/ID.
 	regionRoot = "/system/sharding-"
-	// entityRefRoot begins the path of a ref to an entity: /sharding/TYPE/ID.
+	// entityRefRoot is the prefix of the path of an entity's virtual ref: /sharding/TYPE/ID.
 	entityRefRoot = "/sharding/"
 )
 
@@ -26,7 +27,8 @@ type entityPath struct {
 	id    string
 }
 
-// parseEntityPath returns false unless the path is that of an entity's actor.
+// parseEntityPath extracts the entity type, shard and id from an actor path. ok is false if the
+// actor isn't an entity.
 func parseEntityPath(path string) (e entityPath, ok bool) {
 	rest, ok := strings.CutPrefix(path, regionRoot)
 	if !ok || strings.Count(rest, "/") != 2 {
@@ -41,7 +43,7 @@ func parseEntityPath(path string) (e entityPath, ok bool) {
 	return e, errShard == nil && errID == nil
 }
 
-// entityActor returns the actor of an entity, if it runs on this node.
+// entityActor returns the actor of the entity id, and reports whether it is running on this node.
 func entityActor(sys *actor.System, region sharding.Region, id string) (actor.PID, bool) {
 	all, ok := region.(*sharding.Sharding[any])
 	if !ok {
@@ -58,12 +60,13 @@ func entityActor(sys *actor.System, region sharding.Region, id string) (actor.PI
 	return actor.PID{}, false
 }
 
-// actorAt returns the actor at a path. The path of a ref to an entity, as dead letters show it, leads
-// to the entity's actor if that runs on this node.
+// actorAt returns a ref to the local actor at path. It also accepts the path of an entity ref
+// (/sharding/TYPE/ID), as shown in dead letters, and resolves it to the entity's actor if the
+// entity runs on this node.
 func actorAt(sys *actor.System, path string) actor.PID {
 	if rest, ok := strings.CutPrefix(path, entityRefRoot); ok {
 		name, escaped, _ := strings.Cut(rest, "/")
-		id, _ := url.PathUnescape(escaped) // no entity has an empty id
+		id, _ := url.PathUnescape(escaped) // on error, id is empty and matches no entity
 		if region := regionNamed(sys, name); region != nil {
 			if ref, ok := entityActor(sys, region, id); ok {
 				return ref
@@ -73,7 +76,7 @@ func actorAt(sys *actor.System, path string) actor.PID {
 	return sys.RefAt("", path)
 }
 
-// regionNamed returns a type of entities, or nil if the system hasn't started the type.
+// regionNamed returns the region of the entity type name, or nil if sys hasn't started that type.
 func regionNamed(sys *actor.System, name string) sharding.Region {
 	for _, region := range sharding.Regions(sys) {
 		if region.Name() == name {
@@ -83,12 +86,14 @@ func regionNamed(sys *actor.System, name string) sharding.Region {
 	return nil
 }
 
-// allocationTimeout is how long the coordinator and all nodes may take to answer together. It is less
-// than forwardTimeout, because the request may come from another node.
+// allocationTimeout limits a request to the shard coordinator, including the time to query all
+// nodes about their shards. It is shorter than forwardTimeout, so that a node that forwarded the
+// HTTP request doesn't time out first.
 const allocationTimeout = 2 * time.Second
 
-// hostOfShard asks the coordinator for the host of a shard, and returns "" if the shard has none. Unlike a message, the
-// question gives the shard no host.
+// hostOfShard asks the coordinator for the address of the node that hosts shard, and returns "" if
+// the shard is unassigned. Unlike a message to an entity, this query doesn't cause the shard to be
+// assigned.
 func hostOfShard(ctx context.Context, region sharding.Region, shard int) (addr string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, allocationTimeout)
 	defer cancel()
@@ -99,7 +104,8 @@ func hostOfShard(ctx context.Context, region sharding.Region, shard int) (addr s
 	return addr, err
 }
 
-// hostOfEntity is hostOfShard for an entity. It asks the coordinator only if this node doesn't know the host.
+// hostOfEntity returns the address of the node that hosts the shard of the entity id, or "" if
+// there is none. It asks the coordinator only if this node doesn't know the host.
 func hostOfEntity(ctx context.Context, region sharding.Region, id string) (addr string, _ error) {
 	place := region.Locate(id)
 	if place.Shard < 0 || place.Node.Addr != "" {

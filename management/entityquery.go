@@ -15,18 +15,24 @@ import (
 )
 
 const (
-	// entityTimeout limits the reads of one request. With the search for a member, it is below the default timeout of the command line.
+	// entityTimeout limits the time for reading an entity's details. It is short enough that
+	// finding a suitable member and then reading the details fits within the troupe command's
+	// default timeout.
 	entityTimeout = 5 * time.Second
-	// impliedTimeout is how long a state may take that the client hasn't asked for.
+	// impliedTimeout limits the time for reading an entity's state when the state is included by
+	// default, without the client having requested it.
 	impliedTimeout = 500 * time.Millisecond
-	// maxPartReads is how many reads of one part may run at the same time.
+	// maxPartReads is the maximum number of concurrent reads of one kind, such as entity states or
+	// event histories, across all requests.
 	maxPartReads = 8
 )
 
-// The values of the parameter include.
+// Values of the include parameter. Each selects one part of the response about an entity.
 const (
-	partPlace     = "place"  // in every answer
-	partSource    = "source" // in every answer with more than the place
+	partPlace = "place" // the entity's shard and host; always included
+	// partSource selects the description of the node that read the details. It is included whenever
+	// a response contains more than the entity's location.
+	partSource    = "source"
 	partHost      = "host"
 	partState     = "state"
 	partReminders = "reminders"
@@ -38,15 +44,23 @@ func entityParts() []string {
 	return []string{partPlace, partSource, partHost, partState, partReminders, partStuck, partHistory}
 }
 
-// entityQuery is what a client wants to know about an entity.
+// entityQuery holds the parsed parameters of a request for an entity's details.
 type entityQuery struct {
 	typ, id string
-	parts   []string // none: only the place, as release 0.5 answers
-	at      uint64   // the state after this event; 0: the latest
-	before  uint64   // the history before this event; 0: the latest
-	limit   int
+	// parts lists the requested parts of the response. If it is nil, the response contains only the
+	// entity's location, as in release 0.5.
+	parts []string
+	// at requests the state as it was after the event with this sequence number; 0 requests the
+	// latest state.
+	at uint64
+	// before limits the history to events with a lower sequence number; 0 requests the latest
+	// events.
+	before uint64
+	limit  int
 
-	isImplied bool // the client hasn't asked for the state, so it waits neither for other members nor long for the store
+	// isImplied is set if the entity's state is included by default and the client didn't request
+	// it. The state is then read only on this node, and with a short timeout.
+	isImplied bool
 }
 
 // name returns the persistence id of the entity, which is also its name as a receiver of durable messages.
@@ -70,12 +84,15 @@ func entityDuration(query url.Values) time.Duration {
 	return entityTimeout
 }
 
-// detailsHandler shows an entity. It sends the entity no message, so it starts nothing.
+// detailsHandler serves the details of one entity, such as its location, state and history. It
+// sends the entity no message, so it never starts the entity.
 type detailsHandler struct {
-	cl       *cluster.Cluster
-	peers    *peers
-	journal  persistence.EventReader  // nil: neither states nor events are shown
-	reads    map[string]chan struct{} // by part: a slot for each read that runs
+	cl      *cluster.Cluster
+	peers   *peers
+	journal persistence.EventReader // Config.Journal; if nil, states and events are hidden
+	// reads holds a semaphore for each part of the response (state, history and so on), which
+	// limits the concurrent reads of that part.
+	reads    map[string]chan struct{}
 	erasures *erasureFinder
 }
 
@@ -110,6 +127,7 @@ func (h detailsHandler) queryOf(r *http.Request) (q entityQuery, err error) {
 	return q, errors.Join(errs[:]...)
 }
 
+// hosts reports whether this node is eligible to host the shards of region.
 func (h detailsHandler) hosts(region sharding.Region) bool {
 	c := region.Config()
 	return !c.ProxyOnly && (c.Role == "" || slices.Contains(h.cl.Config().Roles, c.Role))

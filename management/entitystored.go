@@ -15,26 +15,29 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Limits of a page of history. With two states, an answer stays below what nodes pass on.
+// Limits for one page of an entity's event history. A response with a full page, the stored state
+// and the in-memory state still fits in maxResponseBody, so it can be forwarded between nodes.
 const (
-	maxHistoryEvent = 256 << 10 // bytes of JSON
+	maxHistoryEvent = 256 << 10 // maximum size of one event's JSON, in bytes
 	maxHistoryBytes = 512 << 10
-	historyWindow   = 64     // records that are read at once
-	maxHistoryScan  = 10_000 // records that are read for one page
+	historyWindow   = 64     // journal records fetched in one read
+	maxHistoryScan  = 10_000 // limit on journal records scanned for one page
 )
 
-// highest returns the number of the last record of an entity in the journal that clients may read.
+// highest returns the highest sequence number that Config.Journal holds for the entity in q. It
+// fails if no journal is configured.
 func (h detailsHandler) highest(ctx context.Context, q entityQuery) (uint64, error) {
 	if h.journal == nil {
 		return 0, fmt.Errorf("%s shows neither states nor events: its management.Config has no Journal", h.cl.Self().Addr)
 	}
-	if persistence.CheckID(q.name()) != nil { // only an entity in memory can have such an id
+	if persistence.CheckID(q.name()) != nil { // an entity with an invalid persistence id has stored nothing
 		return 0, nil
 	}
 	return h.journal.HighestSeq(ctx, q.name())
 }
 
-// state replays the events of an entity.
+// state rebuilds the state of the entity in q from the journal, as of event q.at or, if that is 0,
+// the latest event.
 func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi.EntityState, _ error) {
 	highest, err := h.highest(ctx, q)
 	if err != nil {
@@ -81,7 +84,8 @@ func (h detailsHandler) state(ctx context.Context, q entityQuery) (body adminapi
 	return body, nil
 }
 
-// history returns a page of events, without those whose erasure is postponed.
+// history returns a page of the entity's events. It omits events that the entity has deleted but
+// the journal hasn't erased yet.
 func (h detailsHandler) history(ctx context.Context, q entityQuery) (adminapi.EntityHistory, error) {
 	body, pageErr := h.storedPage(ctx, q)
 	if len(body.Events) == 0 {
@@ -98,11 +102,12 @@ func (h detailsHandler) history(ctx context.Context, q entityQuery) (adminapi.En
 	return body, pageErr
 }
 
-// storedPage reads a page of events, from the newest backwards.
+// storedPage reads one page of the entity's events, scanning backwards from q.before or from the
+// end of the journal. It skips Troupe's bookkeeping records, and returns the events oldest first.
 func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adminapi.EntityHistory, err error) {
 	body.Events = []adminapi.StoredEvent{}
 	body.Highest, err = h.highest(ctx, q)
-	next, size := body.Highest, 0 // the newest record that the page hasn't passed
+	next, size := body.Highest, 0 // next is the highest sequence number not yet scanned
 	if q.before > 0 {
 		next = min(next, q.before-1)
 	}
@@ -128,6 +133,8 @@ func (h detailsHandler) storedPage(ctx context.Context, q entityQuery) (body adm
 		case err != nil:
 			next = from - 1
 		case next >= from:
+			// The journal no longer holds the start of this window. It deletes the oldest events
+			// first, so there is nothing earlier to read.
 			body.Deleted, next = next, 0
 		}
 	}
@@ -145,7 +152,8 @@ func tagBytes(e persistence.Event) (size int) {
 	return size
 }
 
-// window returns a range of records, up to the first that can't be read.
+// window returns the entity's journal records with sequence numbers in [from, to]. If a record
+// can't be read, it returns the preceding records and an error.
 func (h detailsHandler) window(ctx context.Context, q entityQuery, from, to uint64) (all []persistence.Event, _ error) {
 	for e, err := range h.journal.Replay(ctx, q.name(), from, to) {
 		if err != nil {

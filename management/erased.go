@@ -12,38 +12,41 @@ import (
 )
 
 const (
-	erasureWindow      = 1024 // records that a search reads at once
-	maxErasureSearches = 64   // searches that are remembered
+	erasureWindow      = 1024 // journal records per read in a search for deletions
+	maxErasureSearches = 64   // maximum number of cached search results
 )
 
-// erasureFinder finds the events that an entity has deleted, but that the journal still holds
-// because a projection or an outbox needs them. Only the entity's host knows of a postponed
-// erasure, so the finder looks for the event persistence.Deleted, which every node can read.
+// erasureFinder identifies events that an entity has deleted, but that the journal still holds
+// because a projection or an outbox needs them. Only the entity's host knows that the erasure is
+// pending, so the finder searches the journal for a persistence.Deleted event, which every node can
+// read.
 //
-// That takes a read of all later events. The finder remembers its long searches, because paging
-// through a history would otherwise take quadratic time.
+// To check one event, the finder must read all later events. It caches the results of long
+// searches, because paging through a history would otherwise take quadratic time.
 type erasureFinder struct {
 	journal persistence.EventReader
 
 	mu       sync.Mutex
-	searches []erasureSearch // oldest first
+	searches []erasureSearch // cached search results, oldest first
 }
 
-// erasureSearch is a range of records that contains no deletion.
+// erasureSearch is a cached search result: the journal records first to last of one persistence id
+// contain no persistence.Deleted event.
 type erasureSearch struct {
 	id          string
 	first, last uint64
-	// lastTime is the time of the record last. If it changes, the journal has lost records and has
-	// reused their numbers, and the search is void.
+	// lastTime is the timestamp of the last record in the searched range. If that record later has
+	// a different timestamp, the journal has lost records and reused their sequence numbers, so the
+	// cached result is invalid.
 	lastTime time.Time
 }
 
-// erasedTo returns the last event that the newest deletion among the records from first to highest
-// has erased, or 0 if there is no such deletion.
+// erasedTo searches the records of id in [first, highest] for the newest persistence.Deleted event.
+// It returns the sequence number up to which that event deletes the history, or 0 if it finds none.
 func (f *erasureFinder) erasedTo(ctx context.Context, id string, first, highest uint64) (uint64, error) {
 	earlier, search := f.recall(id), erasureSearch{id: id, first: highest + 1, last: highest}
 	isComplete := true
-	defer func() { // also after a timeout, so that the next request continues
+	defer func() { // cache even after a timeout, so that the next request can resume
 		if isComplete {
 			f.remember(search)
 		}
@@ -72,13 +75,16 @@ func (f *erasureFinder) erasedTo(ctx context.Context, id string, first, highest 
 			return 0, nil
 		}
 		search.first = searchedFrom
-		isComplete = isComplete && skipped == 0 // after a repair, a skipped record may be a deletion
+		// A damaged record may turn out to be a deletion once it is repaired.
+		isComplete = isComplete && skipped == 0
 	}
 	return 0, nil
 }
 
-// visit calls see for the records in a range. It skips damaged records, because operators need the
-// other events to understand the damage. It fails during an outage, and if a whole window is unreadable.
+// visit calls see for each record of id in [from, to], and returns the numbers of records read and
+// skipped. It skips damaged records, because operators need the other events to understand the
+// damage. It fails if ctx is done, if the journal is temporarily unavailable, or if erasureWindow
+// records are unreadable.
 func (f *erasureFinder) visit(ctx context.Context, id string, from, to uint64, see func(persistence.Event)) (read, skipped int, _ error) {
 	for ; from <= to; from++ {
 		var failure error

@@ -16,7 +16,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// groups are names that stand for several types of events.
+// groups maps each group name that a client may use in the type filter of the event stream to the
+// event types in that group.
 var groups = map[string][]string{
 	"MemberEvent": {"MemberJoined", "MemberWeaklyUp", "MemberUp", "MemberLeft", "MemberExited", "MemberDowned", "MemberRemoved",
 		"MemberPreparingForShutdown", "MemberReadyForShutdown"},
@@ -51,11 +52,13 @@ func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
 			select {
 			case texts <- text.String():
 			default:
+				// The client has fallen too far behind. Close its stream instead of silently
+				// skipping events.
 				return
 			}
 		}
 	}()
-	first, ok := <-texts // the current state: from now on, the client misses nothing
+	first, ok := <-texts // wait for the snapshot, which shows that the subscription is active
 	if !ok {
 		return
 	}
@@ -63,7 +66,8 @@ func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
 	stream(ctx, w, ": listening\n\n"+first, texts)
 }
 
-// formatEvent returns the event as it is sent, or nothing if its type isn't among types.
+// formatEvent formats e as a server-sent event. It returns "" if the client's filter, types,
+// excludes e.
 func formatEvent(e adminapi.DomainEvent, types []string) string {
 	if !wanted(e.Type, types) {
 		return ""
@@ -79,14 +83,15 @@ func wanted(event string, types []string) bool {
 	return slices.ContainsFunc(types, func(t string) bool { return slices.Contains(groups[t], event) })
 }
 
-// domainEventsOf returns what a stream sends for an event: the event itself, and those by which Akka
-// Management says the same. The first snapshot is followed by the events that lead to it.
+// domainEventsOf converts the membership event e to the events that are streamed to clients: e
+// itself, plus its Akka Management equivalent if that has a different name. If first is set and e
+// is a snapshot, it appends the events that lead from an empty cluster to that snapshot.
 func domainEventsOf(cl *cluster.Cluster, e membership.Event, first bool) []adminapi.DomainEvent {
 	plain := eventOf(cl, e)
 	all := []adminapi.DomainEvent{{Type: plain.Type, Role: plain.Role, Text: plain.Text}}
 	body := &all[0]
 	if m := plain.Member; m != nil {
-		uid, _ := strconv.ParseUint(m.NodeUID, 10, 64) // memberOf has formatted it
+		uid, _ := strconv.ParseUint(m.NodeUID, 10, 64) // can't fail: memberOf formatted the number
 		body.Member = &adminapi.EventMember{
 			Member: *m, UniqueAddress: adminapi.UniqueAddress{Address: m.Node, LongUID: uid}, DataCenter: dataCenter(cl.Config().Zone),
 		}
@@ -102,7 +107,7 @@ func domainEventsOf(cl *cluster.Cluster, e membership.Event, first bool) []admin
 		all = append(all, adminapi.DomainEvent{Type: "UnreachableDataCenter", Text: plain.Text, DataCenter: dataCenter(e.Zone)})
 	case membership.ReachableZone:
 		all = append(all, adminapi.DomainEvent{Type: "ReachableDataCenter", Text: plain.Text, DataCenter: dataCenter(e.Zone)})
-	case membership.Ended: // which stays the last event
+	case membership.Ended: // prepend, so that Ended remains the last event
 		all = slices.Insert(all, 0, adminapi.DomainEvent{Type: "ClusterShuttingDown", Text: plain.Text})
 	case membership.Snapshot:
 		if first {

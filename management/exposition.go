@@ -14,10 +14,12 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// exposition is a text in Prometheus' exposition format, version 0.0.4.
+// exposition builds a metrics page in the Prometheus text format, version 0.0.4.
 type exposition struct {
 	bytes.Buffer
-	family string // of the last metric; the parts of a histogram share their header
+	// family is the name of the metric family written last. It ensures that the _bucket, _sum and
+	// _count metrics of a histogram share one header.
+	family string
 }
 
 var (
@@ -55,10 +57,12 @@ func (p *exposition) add(prefix string, m Metric) {
 
 type metricsHandler struct {
 	cl          *cluster.Cluster
-	application func() []Metric // nil: the program has none
+	application func() []Metric // returns the application's own metrics; may be nil
 	timeout     time.Duration
 
-	logged atomic.Pointer[string] // the last error of application, which each scrape would repeat
+	// logged is the error text from the latest collection of the application's metrics. It prevents
+	// every scrape from logging the same error.
+	logged atomic.Pointer[string]
 }
 
 func (h *metricsHandler) scrape(w http.ResponseWriter, r *http.Request) {
@@ -80,7 +84,8 @@ func (h *metricsHandler) scrape(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(p.Bytes())
 }
 
-// applicationMetrics returns the valid metrics of the program, and what is wrong with the others.
+// applicationMetrics calls Config.Metrics and returns the valid metrics. err describes the invalid
+// metrics, or the panic or timeout of the call.
 func (h *metricsHandler) applicationMetrics(ctx context.Context) (valid []Metric, err error) {
 	ctx, cancel := context.WithTimeout(ctx, h.timeout)
 	defer cancel()

@@ -22,13 +22,14 @@ import (
 
 const feedsPath = "/api/v1/feeds"
 
-// feedsHandler shows feeds, and continues their stopped partitions.
+// feedsHandler lists feeds, and lets operators resume a stopped partition or skip a record.
 type feedsHandler struct {
 	cl    *cluster.Cluster
 	peers *peers
 }
 
-// list answers with the feeds of all nodes, or with those of this node if the request names a node.
+// list responds with the feeds of all nodes. If the request has a node parameter, it has already
+// been routed to that node, and list reports only the local feeds.
 func (h feedsHandler) list(w http.ResponseWriter, r *http.Request) {
 	if r.FormValue("node") == "" {
 		writeJSON(w, http.StatusOK, h.all(r.Context()))
@@ -59,12 +60,14 @@ func (h feedsHandler) describe(s feed.Stats) adminapi.Feed {
 	return body
 }
 
-// blameless reports whether an outage or a rollout may explain why a partition has stopped or stalled.
+// blameless reports whether partition p may have stopped or stalled because of an outage or a
+// rolling update, rather than because of a bad record.
 func (h feedsHandler) blameless(p feed.PartitionStats) bool {
 	switch {
 	case health.Of(h.cl).Latest().Unsettled(h.cl.Members()):
 		return true
-	case errors.Is(p.Stalled, actor.ErrTimeout): // an entity that can be reached may never confirm this record
+	// If all members are reachable, the record may be the cause.
+	case errors.Is(p.Stalled, actor.ErrTimeout):
 		return len(h.cl.Unreachable()) > 0
 	}
 	return p.Stalled != nil && clusterclass.Of(p.Stalled).Blameless()
@@ -80,7 +83,8 @@ func (h feedsHandler) all(ctx context.Context) adminapi.Feeds {
 	return body
 }
 
-// change resumes a partition, or skips a record. Without a node in the request, it first finds the partition's node.
+// change resumes a feed's partition, or skips a record. If the request names no node, change
+// forwards it to the node that consumes the partition.
 func (h feedsHandler) change(w http.ResponseWriter, r *http.Request) {
 	name := pathRest(r)
 	p, operation, err := feedChangeOf(r)
@@ -140,7 +144,7 @@ func feedChangeOf(r *http.Request) (p feed.Partition, operation func(context.Con
 	switch strings.ToLower(r.FormValue("operation")) {
 	case "resume":
 		return p, func(ctx context.Context, f *feed.Feed) error { return f.Resume(ctx, p) }, nil
-	case "skip": // the record is named, so that a repeated request can't skip another record
+	case "skip": // require the offset, so that a repeated request can't skip another record
 		offset, err := strconv.ParseInt(r.FormValue("offset"), 10, 64)
 		if err != nil {
 			return p, nil, errors.New("name the record to skip by its offset, such as 17")

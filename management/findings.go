@@ -13,13 +13,16 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// examination is the health of a node at one time. All views but the probes are made from one.
+// examination is a snapshot of a node's health: the results of its health checks and the doctor's
+// findings. The metrics and the API report health from an examination; only the probe endpoints run
+// the checks directly.
 type examination struct {
 	checks   health.Result
 	findings []doctor.Finding
 }
 
-// examine runs the checks of a node, and asks the doctor. It blocks for two seconds at most.
+// examine runs the node's health checks and collects the doctor's findings, except for the rules
+// named in accepted. It blocks for at most two seconds.
 func examine(ctx context.Context, cl *cluster.Cluster, accepted []string) examination {
 	node := health.Of(cl)
 	node.Refresh(ctx)
@@ -68,7 +71,7 @@ func (h doctorHandler) list(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, adminapi.Findings{Findings: h.examine(r).findingBodies()})
 }
 
-// health answers with the probes and the findings together.
+// health responds with the node's liveness, its readiness and the doctor's findings.
 func (h doctorHandler) health(w http.ResponseWriter, r *http.Request) {
 	e := h.examine(r)
 	probe := func(failed []health.Failure) adminapi.Probe {
@@ -79,25 +82,27 @@ func (h doctorHandler) health(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// examineAfter is when a new member is examined. By then it knows the others, and what
-// starts with it has started.
+// examineAfter is the delay between a node becoming Up and the logging of the doctor's findings. It
+// gives the node time to learn about the other members and to start its components.
 const examineAfter = 10 * time.Second
 
-// examined says that the node is examined after its start, which happens once, however
-// many management servers it has.
+// examined is an actor system extension that marks the doctor's startup check as scheduled. It
+// ensures that the check runs only once, even if the node has several management servers.
 type examined struct{}
 
-// examineOnce logs what the doctor finds when the node has been up for a while.
+// examineOnce schedules the logging of the doctor's findings for examineAfter after the node
+// becomes Up. Only the first call for an actor system has an effect.
 func (h doctorHandler) examineOnce() error {
 	_, err := actor.Extension(h.cl.System(), func(sys *actor.System) (examined, error) {
-		doctor.Examine(h.cl) // from now on, the doctor samples the node
+		doctor.Examine(h.cl) // the first call starts the doctor's background sampling
 		h.cl.OnMemberUp(func() {
 			sys.Clock().AfterFunc(examineAfter, func() {
 				if h.cl.Ended().IsOpen() {
 					return
 				}
 				for _, f := range examine(context.Background(), h.cl, h.accepted).findings {
-					if f.Rule != diagnoses.RuleLosesData && f.Rule != diagnoses.RuleSettings { // logged when they are found
+					// These two were already logged when they were detected.
+					if f.Rule != diagnoses.RuleLosesData && f.Rule != diagnoses.RuleSettings {
 						sys.Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
 					}
 				}

@@ -35,9 +35,10 @@ func statusOf(err error) int {
 	return http.StatusBadRequest
 }
 
-// readForm fills r.Form from the query and the body, which may be a form, multipart or JSON. Unlike
-// Request.FormValue, it fails unless it can read all of them: a handler would take a field that was
-// skipped for one that was left out. takesMessage says that a JSON body may be a message.
+// readForm fills r.Form from the query and from the body, which may be a form, a multipart form or
+// JSON. Unlike Request.FormValue, it fails on malformed input, because a handler would otherwise
+// treat an unreadable field as omitted. If takesMessage is set and the query has a type parameter,
+// a JSON body is treated as a message for an actor.
 func readForm(r *http.Request, takesMessage bool) error {
 	form, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -85,7 +86,7 @@ func readBody(r *http.Request, isMessage bool) (url.Values, error) {
 		return multipartFields(body, params["boundary"])
 	case kind == "application/json" || strings.HasSuffix(kind, "+json"):
 		return jsonFields(text, isMessage)
-	case kind == "application/x-www-form-urlencoded" && text[0] == '{': // what curl -d sends
+	case kind == "application/x-www-form-urlencoded" && text[0] == '{': // curl -d labels JSON as a form
 		return jsonFields(text, isMessage)
 	case kind == "application/x-www-form-urlencoded":
 		fields, err := url.ParseQuery(string(text))
@@ -97,12 +98,14 @@ func readBody(r *http.Request, isMessage bool) (url.Values, error) {
 	return nil, fmt.Errorf("the body has the type %.40q: %w", header, errMediaType)
 }
 
-// multipartFields returns the parts of a body. A file counts as a field.
+// multipartFields parses a multipart body into form values. An uploaded file is treated like any
+// other field.
 func multipartFields(body []byte, boundary string) (url.Values, error) {
 	fields, parts := url.Values{}, multipart.NewReader(bytes.NewReader(body), boundary)
 	for {
 		part, err := parts.NextPart()
-		if err == io.EOF && bytes.Contains(body, []byte("--"+boundary+"--")) { // a body that is cut off within a header ends so, too
+		// EOF alone could also mean a body truncated within a header.
+		if err == io.EOF && bytes.Contains(body, []byte("--"+boundary+"--")) {
 			return fields, nil
 		}
 		var value []byte
@@ -116,8 +119,9 @@ func multipartFields(body []byte, boundary string) (url.Values, error) {
 	}
 }
 
-// jsonFields returns the members of a JSON object. If isMessage is set, the body is the field
-// message itself, unless it only wraps that field.
+// jsonFields converts the members of the JSON object body to form values. If isMessage is set, the
+// whole body becomes the value of the field "message", unless the body already has the form
+// {"message": {…}}.
 func jsonFields(body []byte, isMessage bool) (url.Values, error) {
 	var members map[string]json.RawMessage
 	err := json.Unmarshal(body, &members)

@@ -17,8 +17,9 @@ type guard struct {
 	cfg Config
 }
 
-// admit reports whether a request may proceed. It refuses requests without credentials
-// or for another host, and writes that another site has made a browser send.
+// admit reports whether r may proceed, and writes an error response if not. It refuses requests
+// with an unknown Host header or without valid credentials. It refuses write requests if they are
+// cross-origin or Config.Writes is off.
 func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	writes := isWrite(r)
 	switch {
@@ -39,14 +40,15 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// authorized reports whether a client may read what isn't open to everybody. It takes constant time, so its duration
-// reveals nothing about the token.
+// authorized reports whether r has valid credentials: the token, an accepted client certificate, or
+// a connection through the Unix socket. It compares the token in constant time to prevent timing
+// attacks.
 func (g guard) authorized(r *http.Request) bool {
 	if g.cfg.Token == "" {
 		return false
 	}
 	if cameBySocket(r) || g.hasCertificate(r) {
-		return true // the system, or TLS, has checked who it is
+		return true // file permissions or TLS have authenticated the client
 	}
 	token, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !bearer {
@@ -56,7 +58,8 @@ func (g guard) authorized(r *http.Request) bool {
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }
 
-// hasCertificate reports whether the client has shown a certificate that replaces the token.
+// hasCertificate reports whether the client presented a verified certificate for one of the names
+// in Config.Certificates.
 func (g guard) hasCertificate(r *http.Request) bool {
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
 		return false
@@ -64,8 +67,9 @@ func (g guard) hasCertificate(r *http.Request) bool {
 	return slices.ContainsFunc(g.cfg.Certificates, func(name string) bool { return r.TLS.PeerCertificates[0].VerifyHostname(name) == nil })
 }
 
-// allowsHost reports whether the request is for this node. A foreign DNS name that resolves to
-// this node isn't accepted.
+// allowsHost reports whether the Host header host is an IP address, "localhost" or a configured
+// name of this node. Other names are refused even if they resolve to this node, to prevent DNS
+// rebinding.
 func (g guard) allowsHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -75,7 +79,7 @@ func (g guard) allowsHost(host string) bool {
 	return net.ParseIP(host) != nil || host == "localhost" || host != "" && host == advertised || slices.Contains(g.cfg.Hosts, host)
 }
 
-// audit logs a request for a change. Its form has been read.
+// audit logs r if it is a write request. The caller must have called readForm first.
 func (g guard) audit(r *http.Request) {
 	if isWrite(r) {
 		g.sys.Log().Warn().Str("from", clientOf(r)).Str("method", r.Method).Str("path", r.URL.EscapedPath()).Str("form", auditedForm(r)).

@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// Handler returns the handler for programs that already have a server. To mount it below a
-// path, use http.StripPrefix.
+// Handler returns an HTTP handler that serves the management routes of cl, for programs that
+// already have an HTTP server. To mount it below a path prefix, use [http.StripPrefix].
 func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -28,6 +28,8 @@ func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 	if err := d.startRecording(); err != nil {
 		return nil, err
 	}
+	// The routes capture the buffers that startRecording created, and must be in place before
+	// startServing lets other nodes call them.
 	d.peers.routes = d.routes()
 	if err := d.startServing(); err != nil {
 		return nil, err
@@ -37,11 +39,12 @@ func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 	return &handler{cl, g, probesHandler{cl, probes, g}, d.metrics, d.peers.routes, d.peers}, nil
 }
 
-// startRecording subscribes to the events that the routes show.
+// startRecording sets up the buffers of recent slow turns, dead letters, log lines, ask cycles and
+// cluster events that the API serves.
 func (d *dependencies) startRecording() error {
 	var errs [5]error
-	d.slowTurns, errs[0] = slowTurnLogOf(d.sys) // the metrics count them
-	if d.cfg.Token != "" {                      // otherwise, nobody could read them
+	d.slowTurns, errs[0] = slowTurnLogOf(d.sys) // always needed, for the public metrics
+	if d.cfg.Token != "" {                      // without a token, no client could read these buffers
 		d.deadLetters, errs[1] = deadLetterLogOf(d.sys)
 		d.log, errs[2] = logBufferOf(d.sys)
 		d.askCycles, errs[3] = askCycleLogOf(d.sys)
@@ -50,7 +53,9 @@ func (d *dependencies) startRecording() error {
 	return errors.Join(errs[:]...)
 }
 
-// startServing starts what uses the routes without HTTP: the responder, and reports.
+// startServing starts the components that call the routes without going through HTTP: the actor
+// that answers other nodes, and the writer of diagnostics files. It does nothing if no token is
+// configured.
 func (d *dependencies) startServing() error {
 	if d.cfg.Token == "" {
 		return nil
@@ -76,8 +81,9 @@ type handler struct {
 	peers   *peers
 }
 
-// ServeHTTP finds the route by the path as it was sent. An http.ServeMux would merge the
-// slashes in an address like akka://shop@10.0.0.1:2551, and redirect.
+// ServeHTTP routes r by its raw, uncleaned path. It can't use an http.ServeMux, which would
+// redirect a path that contains an address like akka://shop@10.0.0.1:2551 in order to merge the
+// slashes.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header.Set("Cache-Control", "no-store")
@@ -120,7 +126,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// public returns the handler of a path that doesn't need the token, if there is one.
+// public returns the handler for path if that path is served without the token, and nil otherwise.
 func (h *handler) public(path string) http.HandlerFunc {
 	if isDashboard(path) {
 		return serveDashboard

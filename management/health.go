@@ -43,7 +43,7 @@ func (h probesHandler) alive(w http.ResponseWriter, r *http.Request) {
 	h.write(w, r, h.probes.Alive.Run(r.Context()))
 }
 
-// ready is the readiness endpoint, /ready: it answers whether the node should get requests.
+// ready serves /ready and /startup, which report whether the node should receive traffic.
 func (h probesHandler) ready(w http.ResponseWriter, r *http.Request) {
 	var result health.Result
 	var journal sync.WaitGroup
@@ -71,8 +71,8 @@ func (h probesHandler) write(w http.ResponseWriter, r *http.Request, failed []he
 	http.Error(w, "not healthy: "+validText(text), http.StatusInternalServerError)
 }
 
-// showsReasons reports whether the client may read why a check has failed. The reasons contain
-// addresses of other nodes, so a client of another machine needs the token.
+// showsReasons reports whether the client may see why a health check failed. The reasons can
+// contain addresses of other nodes, so only loopback and authenticated clients see them.
 func (h probesHandler) showsReasons(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	return err == nil && from.Addr().Unmap().IsLoopback() || h.guard.authorized(r)

@@ -15,7 +15,8 @@ type eventHistory struct {
 	ring ring[adminapi.RecordedEvent]
 }
 
-// historyOf returns the history of a system. The responder fills it.
+// historyOf returns the eventHistory of sys, creating it on first use. The responder actor adds the
+// cluster events to it.
 func historyOf(sys *actor.System) (*eventHistory, error) {
 	return actor.Extension(sys, func(*actor.System) (*eventHistory, error) { return &eventHistory{}, nil })
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// Limits of a page.
+// Default and maximum number of items in a paginated response.
 const (
 	pageSize = 100
 	maxPage  = 1000
@@ -31,7 +31,8 @@ func intParam(q url.Values, name string, otherwise, least, most int) (int, error
 	return n, nil
 }
 
-// eventParam returns the number of an event in a query; 0 if the query lacks the parameter.
+// eventParam parses the query parameter name as an event's sequence number. It returns 0 if the
+// parameter is absent.
 func eventParam(q url.Values, name string) (uint64, error) {
 	if !q.Has(name) {
 		return 0, nil
@@ -45,21 +46,24 @@ func eventParam(q url.Values, name string) (uint64, error) {
 
 const pathRestKey = "rest"
 
+// pathRest returns the unescaped part of r's path that follows the prefix of its route.
 func pathRest(r *http.Request) string { return r.PathValue(pathRestKey) }
 
-// auditedForm returns what a change is about, for the log, without the content of messages.
+// auditedForm encodes the parameters of r for the audit log. It omits the content of actor
+// messages, and truncates the result to maxAuditedForm bytes.
 func auditedForm(r *http.Request) string {
-	_ = r.ParseForm() // for the requests of other nodes, which have only a query
+	_ = r.ParseForm() // a request from another node has a query that isn't parsed yet
 	form := maps.Clone(r.Form)
 	form.Del("message")
 	text := form.Encode()
 	return text[:min(len(text), maxAuditedForm)]
 }
 
-// maxAuditedForm limits the form in the log, in bytes.
+// maxAuditedForm is the maximum size of a request's parameters in the audit log, in bytes.
 const maxAuditedForm = 500
 
-// writeError says why a request isn't answered.
+// writeError writes an error response with the given status and text. Paths below /api/ use
+// application/problem+json; the others use Akka Management's format.
 func writeError(w http.ResponseWriter, r *http.Request, status int, text string) {
 	if strings.HasPrefix(r.URL.Path, "/api/") {
 		writeJSONAs(w, "application/problem+json", status, adminapi.Problem{Title: http.StatusText(status), Status: status, Detail: text})
@@ -78,10 +82,12 @@ func writeJSONAs(w http.ResponseWriter, kind string, status int, body any) {
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
-// maxState limits the state of an actor in an answer, in bytes.
+// maxState is the maximum size of the JSON for one state or other application value in a response,
+// in bytes.
 const maxState = 1 << 20
 
-// encodeState encodes a value of the program, whose methods may fail in any way.
+// encodeState encodes the application value v as JSON. It returns an error if a marshaler fails or
+// panics, or if the result exceeds maxState bytes.
 func encodeState(v any) (text json.RawMessage, err error) {
 	defer contain.Panic(func(p *actor.PanicError) { text, err = nil, fmt.Errorf("as JSON: panic: %v", p.Value) })
 	text, err = json.Marshal(v)

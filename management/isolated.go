@@ -8,8 +8,10 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// isolated returns the result of work, or an error once ctx has ended. The program's code in work may panic, end its goroutine or never
-// return; work keeps its slot until it has ended.
+// isolated runs work on a separate goroutine and returns its result, or an error as soon as ctx is
+// done. This protects the caller from application code that panics, calls runtime.Goexit or never
+// returns. work holds a slot of the semaphore slots until it finishes, even after a timeout, which
+// limits the number of stuck goroutines.
 func isolated[T any](ctx context.Context, slots chan struct{}, work func() (T, error)) (none T, _ error) {
 	select {
 	case slots <- struct{}{}:

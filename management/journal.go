@@ -15,17 +15,18 @@ import (
 
 type journalHandler struct {
 	sys      *actor.System
-	reader   persistence.EventReader // nil: none are shown
+	reader   persistence.EventReader // Config.Journal; if nil, no events are shown
 	erasures *erasureFinder
-	reads    chan struct{} // a slot for each page of events that is being read
+	reads    chan struct{} // semaphore that limits concurrent reads of event pages
 }
 
 func newJournalHandler(sys *actor.System, reader persistence.EventReader) journalHandler {
 	return journalHandler{sys, reader, &erasureFinder{journal: reader}, make(chan struct{}, maxPartReads)}
 }
 
-// verify answers with what is wrong with the stored events, as far as this program can
-// tell. It reads all of them, until the client gives up.
+// verify checks the stored events against the types registered on this node, and responds with the
+// problems found. It has no timeout: it reads until it has checked all events or filled a page, or
+// the client disconnects.
 func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 	journal := h.journal(w, r)
 	if journal == nil {
@@ -59,10 +60,11 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// maxEventsBytes limits the events of a page, in bytes of JSON. One event always fits.
+// maxEventsBytes is the size, in bytes of JSON, at which a page of events is full. A page can
+// always hold at least one event.
 const maxEventsBytes = 1 << 20
 
-// journal returns the journal that is shown. If there is none, it refuses the request.
+// journal returns Config.Journal. If none is configured, it writes a 404 response and returns nil.
 func (h journalHandler) journal(w http.ResponseWriter, r *http.Request) persistence.EventReader {
 	if h.reader == nil {
 		writeError(w, r, http.StatusNotFound, "this node shows no events: its management.Config has no Journal")
@@ -98,8 +100,8 @@ func (h journalHandler) listIDs(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// listEvents answers with a page of the events of one persistence id: the latest, or those from
-// a number on.
+// listEvents responds with a page of the events of one persistence id. The page starts at the
+// sequence number in the "from" parameter; by default it holds the latest events.
 func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 	journal := h.journal(w, r)
 	if journal == nil {
@@ -139,8 +141,8 @@ func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// readEvents fills a page. An error ends it, because what comes before a damaged event may
-// explain the damage.
+// readEvents appends up to limit events to body, starting at sequence number from. On a read error
+// it sets body.Error and keeps the events read so far, because they may explain the damage.
 func (h journalHandler) readEvents(r *http.Request, body *adminapi.StoredEvents, journal persistence.EventReader, from uint64, limit int) {
 	size := 0
 	for e, err := range journal.Replay(r.Context(), body.ID, from, body.Highest) {
@@ -158,7 +160,7 @@ func (h journalHandler) readEvents(r *http.Request, body *adminapi.StoredEvents,
 	}
 }
 
-// headOf describes an event without its content.
+// headOf returns the metadata of e for a response, without the payload.
 func headOf(e persistence.Event) adminapi.StoredEvent {
 	b := adminapi.StoredEvent{Seq: e.Seq, Name: e.Name, Tags: e.Tags, Bytes: len(e.Payload)}
 	if !e.Time.IsZero() {
@@ -168,7 +170,9 @@ func headOf(e persistence.Event) adminapi.StoredEvent {
 	return b
 }
 
-// contentOf returns what clients may see of a stored event; see [redact.Kind.Event].
+// contentOf decodes the stored event e of the persistence id, and returns its redacted content; see
+// [redact.Kind.Event]. ok is false on error, and for bookkeeping records that have no content to
+// show.
 func contentOf(sys *actor.System, id string, e persistence.Event) (content any, ok bool, _ error) {
 	kind, err := redact.KindOf(sys, id)
 	if err != nil {
@@ -186,7 +190,7 @@ func (h journalHandler) storedEventOf(id string, e persistence.Event) adminapi.S
 	if content != nil { // without a pointer, encoding/json would skip a MarshalJSON that has a pointer receiver
 		content = addressable(reflect.ValueOf(content)).Addr().Interface()
 	}
-	if hasContent { // a remembered command has none
+	if hasContent { // false for bookkeeping records, such as the id of a handled command
 		b.Event, err = encodeState(content)
 	}
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// layout has the fields of a struct that encoding/json shows, and the names of the unexported fields.
+// layout lists the fields of a struct type that encoding/json would encode, and the names of the
+// unexported fields that it would skip.
 type layout struct {
 	fields     []jsonField
 	unexported []string
@@ -21,7 +22,7 @@ type layout struct {
 type jsonField struct {
 	name                        string
 	index                       []int
-	tagged                      bool // the tag gives the name
+	tagged                      bool // the field's JSON name comes from its struct tag
 	omitEmpty, omitZero, quoted bool
 }
 
@@ -33,7 +34,9 @@ func layoutOf(t reflect.Type) layout {
 	return l
 }
 
-// collect adds the fields of t, which is embedded at index in the enclosing types.
+// collect adds the fields of the struct type t to l, including promoted fields. index is the field
+// index path from the outermost struct to t. enclosing lists the types on that path, so that
+// recursive embedding terminates.
 func (l *layout) collect(t reflect.Type, index []int, enclosing []reflect.Type) {
 	for f := range t.Fields() {
 		tag, inner := f.Tag.Get("json"), f.Type
@@ -64,7 +67,8 @@ func isScalar(t reflect.Type) bool {
 	return (t.Kind() <= reflect.Float64 || t.Kind() == reflect.String) && !encodesItself(t)
 }
 
-// isHiddenBy reports whether another field takes the name of f, or makes the name ambiguous.
+// isHiddenBy reports whether encoding/json would omit f because other has the same JSON name and
+// equal or higher precedence.
 func (f jsonField) isHiddenBy(other jsonField) bool {
 	if other.name != f.name || slices.Equal(other.index, f.index) {
 		return false
@@ -72,7 +76,8 @@ func (f jsonField) isHiddenBy(other jsonField) bool {
 	return len(other.index) < len(f.index) || len(other.index) == len(f.index) && (other.tagged || !f.tagged)
 }
 
-// omits reports whether the options of the field's tag leave a value out.
+// omits reports whether the field's omitempty or omitzero option excludes the value v from the
+// JSON.
 func (f jsonField) omits(v reflect.Value) bool {
 	return f.omitEmpty && isEmpty(v) || f.omitZero && isZero(v)
 }
@@ -87,7 +92,8 @@ func isEmpty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// isZero asks a value that has the method IsZero. If the method panics, the value counts as zero, and so stays hidden.
+// isZero reports whether v is zero for the purposes of omitzero, using v's IsZero method if it has
+// one. If that method panics, v counts as zero, so that it stays hidden.
 func isZero(v reflect.Value) (zero bool) {
 	defer contain.Panic(func(*actor.PanicError) { zero = true })
 	asked := v
@@ -107,6 +113,7 @@ func isNil(v reflect.Value) bool {
 
 // encodesItself reports whether a type, or a pointer to that type, has a marshaler.
 func encodesItself(t reflect.Type) bool {
-	t = reflect.PointerTo(t) // a pointer to a pointer has no methods, so the marshaler is found at the value behind it
+	// If t is a pointer, this has no methods; the renderer checks again after dereferencing.
+	t = reflect.PointerTo(t)
 	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }

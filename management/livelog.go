@@ -17,19 +17,19 @@ import (
 )
 
 type (
-	// logTail asks nodes for what is new in their logs.
+	// logTail polls nodes for new log lines on behalf of one streaming client.
 	logTail struct {
 		cl    *cluster.Cluster
 		peers *peers
-		node  string // empty: all
+		node  string // address of the node to poll; empty for all nodes
 		query url.Values
-		after map[string]uint64 // by address
+		after map[string]uint64 // number of the last log line seen, by node address
 	}
 )
 
 const (
 	tailInterval = time.Second
-	maxTailed    = 24 // nodes
+	maxTailed    = 24 // maximum number of nodes that one log stream polls
 )
 
 type liveLogHandler struct {
@@ -38,8 +38,8 @@ type liveLogHandler struct {
 	slots streamSlots
 }
 
-// tail streams the log of one node, or of all, until the client disconnects. Every node
-// chooses its lines itself.
+// tail streams the log of one node or of all nodes, until the client disconnects. Each node applies
+// the request's filters to its own lines.
 func (h liveLogHandler) tail(w http.ResponseWriter, r *http.Request) {
 	if _, err := logQueryOf(r); err != nil {
 		writeError(w, r, http.StatusBadRequest, err.Error())
@@ -68,7 +68,8 @@ func (h liveLogHandler) tail(w http.ResponseWriter, r *http.Request) {
 	stream(ctx, w, ": listening\n\n", texts)
 }
 
-// run sends what is new, until ctx ends.
+// run polls the nodes every tailInterval until ctx is done, and sends their new log lines to texts
+// as server-sent events.
 func (f *logTail) run(ctx context.Context, texts chan<- string) {
 	ticks := time.Tick(tailInterval)
 	for reported := ""; ; {
@@ -90,7 +91,8 @@ func (f *logTail) run(ctx context.Context, texts chan<- string) {
 	}
 }
 
-// ask asks all nodes at once.
+// ask concurrently fetches the new log lines of the selected nodes, and merges them by time. Nodes
+// that fail to respond are listed in the result's Silent field.
 func (f *logTail) ask(ctx context.Context) adminapi.LiveLog {
 	members := slices.DeleteFunc(knownNodes(f.cl), func(addr string) bool { return f.node != "" && addr != f.node })
 	members = members[:min(len(members), maxTailed)]

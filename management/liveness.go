@@ -10,17 +10,19 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// stuckAfter is how long no actor may have had a turn before the process counts as dead. It is
-// longer than any load explains, because a restart makes the load of the other nodes worse.
+// stuckAfter is how long the liveness probe's ask may go unanswered before the process is reported
+// as dead. It is long enough that high load alone shouldn't trigger it, because restarting a busy
+// node would add load to the other nodes.
 const stuckAfter = 10 * time.Second
 
-// livenessProbe finds out whether actors still get turns: it asks one that does nothing else.
+// livenessProbe checks that actors are still being scheduled, by sending an ask to the otherwise
+// idle /user guardian actor.
 type livenessProbe struct {
 	sys *actor.System
 	ask func(context.Context) error
 
 	mu    sync.Mutex
-	asked time.Time // of the pending ask; zero: there is none
+	asked time.Time // start time of the pending ask; zero if none is pending
 }
 
 func newLivenessProbe(sys *actor.System) *livenessProbe {
@@ -30,7 +32,8 @@ func newLivenessProbe(sys *actor.System) *livenessProbe {
 	}}
 }
 
-// check returns an error if the pending ask has waited for too long. It doesn't block.
+// check returns an error if the probe's ask has been pending for longer than stuckAfter. If no ask
+// is pending, it starts one in the background. It doesn't block.
 func (p *livenessProbe) check(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,7 +52,8 @@ func (p *livenessProbe) check(context.Context) error {
 	return nil
 }
 
-// wait asks until there is an answer, or the system has stopped.
+// wait sends the probe's ask, and repeats it after each timeout until it is answered or fails for
+// another reason, such as a shutdown. It then marks the ask as no longer pending.
 func (p *livenessProbe) wait() {
 	for late := true; late; {
 		ctx, cancel := context.WithTimeout(context.Background(), stuckAfter)

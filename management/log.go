@@ -20,13 +20,19 @@ import (
 )
 
 const (
-	maxWarnings = 200              // warnings and errors that are always kept
-	maxVerbose  = 500              // other lines, which are kept only while somebody looks
-	verboseFor  = 10 * time.Second // how long a request keeps them coming
-	maxFields   = 16 << 10         // bytes of a line
+	maxWarnings = 200 // number of recent warnings and errors kept
+	// maxVerbose is the number of recent log lines below the warning level that are kept while a
+	// client is reading the log.
+	maxVerbose = 500
+	// verboseFor is how long log lines below the warning level are collected after a client last
+	// requested them.
+	verboseFor = 10 * time.Second
+	maxFields  = 16 << 10 // maximum size of a log line's fields, in bytes
 )
 
-// bufferedLine is a line with its number. The numbers of a restarted node go on higher than before.
+// bufferedLine is a log line with a sequence number, which clients use as a cursor. Numbering
+// starts at the current Unix time in microseconds, so the numbers keep increasing across a restart
+// of the node.
 type bufferedLine struct {
 	number uint64
 	actor.LogLine
@@ -38,14 +44,15 @@ type logBuffer struct {
 
 	mu       sync.Mutex
 	last     uint64
-	warnings ring[bufferedLine] // from warnings on
+	warnings ring[bufferedLine] // log lines at the warning level or above
 	verbose  ring[bufferedLine]
-	from     zerolog.Level // of the details
-	until    time.Time     // when nobody looks at them any more
-	stop     func()        // ends their collection; nil: there is none
+	from     zerolog.Level // lowest log level that is being collected
+	until    time.Time     // time at which the collection of verbose lines expires
+	stop     func()        // stops collecting verbose lines; nil if not collecting
 }
 
-// logBufferOf returns the log of a system, and begins to collect its warnings and errors.
+// logBufferOf returns the logBuffer of sys. The first call creates the buffer and starts collecting
+// warnings and errors.
 func logBufferOf(sys *actor.System) (*logBuffer, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*logBuffer, error) {
 		l := &logBuffer{sys: sys, last: uint64(sys.Clock().Now().UnixMicro()), warnings: ring[bufferedLine]{max: maxWarnings}}
@@ -66,10 +73,12 @@ func (l *logBuffer) add(in *ring[bufferedLine], line actor.LogLine) {
 	in.add(bufferedLine{l.last, line})
 }
 
-// collectVerbose keeps lines of at least a level coming for a while. The mutex is locked.
+// collectVerbose starts or extends the collection of log lines at level from and above, for the
+// duration verboseFor. It does nothing if from is the warning level or higher, or if a lower level
+// is already being collected. The caller must hold l.mu.
 func (l *logBuffer) collectVerbose(from zerolog.Level, now time.Time) {
 	if from >= zerolog.WarnLevel || l.stop != nil && from > l.from && now.Before(l.until) {
-		return // they come anyway
+		return // these lines are already being collected
 	}
 	if l.stop == nil || from != l.from {
 		l.end()
@@ -79,10 +88,11 @@ func (l *logBuffer) collectVerbose(from zerolog.Level, now time.Time) {
 	l.until = now.Add(verboseFor)
 }
 
-// addVerbose takes a line that somebody may still look at. The first one after that ends it.
+// addVerbose buffers a log line below the warning level. If no client has requested such lines for
+// verboseFor, it stops the collection instead.
 func (l *logBuffer) addVerbose(line actor.LogLine) {
 	if line.Level >= zerolog.WarnLevel {
-		return // it is among the warnings
+		return // already collected in l.warnings
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,10 +110,10 @@ func (l *logBuffer) end() {
 	}
 }
 
-// logQuery chooses lines.
+// logQuery holds the filters of a request for log lines.
 type logQuery struct {
 	from         zerolog.Level
-	logger, text string // text is in lower case
+	logger, text string // actor path prefix and lower-case substring to match
 	after        uint64
 	limit        int
 }
@@ -126,7 +136,8 @@ func logQueryOf(r *http.Request) (q logQuery, err error) {
 	return q, errors.Join(err, errAfter, errLimit)
 }
 
-// latest returns the latest lines that a query chooses.
+// latest returns the newest buffered lines that match q, oldest first. If q asks for levels below
+// warning, it also starts or extends their collection.
 func (l *logBuffer) latest(q logQuery) adminapi.Log {
 	l.mu.Lock()
 	l.collectVerbose(q.from, l.sys.Clock().Now())
@@ -165,7 +176,7 @@ func (l bufferedLine) contains(text string) bool {
 
 func (l bufferedLine) body() adminapi.LogLine {
 	b := adminapi.LogLine{Time: l.Time.UTC(), Level: levelName(l.Level), Message: l.Message, Fields: map[string]json.RawMessage{}}
-	_ = json.Unmarshal(l.Fields, &b.Fields) // a program may log what isn't JSON; the message is there
+	_ = json.Unmarshal(l.Fields, &b.Fields) // if the fields aren't valid JSON, still show the message
 	_ = json.Unmarshal(b.Fields["actor"], &b.Logger)
 	for _, known := range []string{"level", "actor", "system", zerolog.TimestampFieldName} {
 		delete(b.Fields, known)

@@ -27,8 +27,9 @@ func (h logLevelsHandler) list(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// loggerOf returns the path of the actors that a request is about; empty for the whole node.
-// The path of the request names a logging library, which doesn't matter here.
+// loggerOf returns the actor path in r's logger parameter, or "" if the request applies to the
+// whole node. The name of a logging library, which Akka Management expects in the URL path, is
+// ignored.
 func loggerOf(r *http.Request) string {
 	if name := r.FormValue("logger"); !strings.EqualFold(name, "ROOT") {
 		return name
@@ -36,7 +37,7 @@ func loggerOf(r *http.Request) string {
 	return ""
 }
 
-// get answers with a level, as plain text like Akka Management.
+// get responds with the log level of the requested logger, in plain text as Akka Management does.
 func (h logLevelsHandler) get(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = io.WriteString(w, levelName(h.sys.LogLevel(loggerOf(r))))
@@ -56,7 +57,7 @@ func (h logLevelsHandler) set(w http.ResponseWriter, r *http.Request) {
 	h.get(w, r)
 }
 
-// levelNames are Akka's names of the levels.
+// levelNames maps log levels to the names that Akka uses for them.
 var levelNames = map[zerolog.Level]string{
 	zerolog.TraceLevel: "TRACE", zerolog.DebugLevel: "DEBUG", zerolog.InfoLevel: "INFO", zerolog.WarnLevel: "WARN",
 	zerolog.ErrorLevel: "ERROR", zerolog.Disabled: "OFF", zerolog.NoLevel: "DEFAULT",

@@ -120,8 +120,8 @@ func (h membersHandler) changeCluster(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, adminapi.Message{Message: done})
 }
 
-// seedNodes answers with the members through which others can join. Only nodes of the same zone
-// can, so the names include it.
+// seedNodes responds with the members through which a new node can join. A node can only join
+// members of its own zone, so the returned node names include the zone.
 func (h membersHandler) seedNodes(w http.ResponseWriter, _ *http.Request) {
 	name := func(addr string) string { return "troupe://" + h.cl.Scope() + "@" + addr }
 	body := adminapi.Seeds{SelfNode: name(h.cl.Self().Addr), SeedNodes: []adminapi.Seed{}}

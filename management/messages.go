@@ -26,8 +26,9 @@ const askTimeout = 2 * time.Second
 // messagesHandler sends the messages of clients to actors, entities and topics.
 type messagesHandler struct{ sys *actor.System }
 
-// messageOf returns the message that a client sends: type is the name under which the program has
-// registered it, and message its JSON. Clients can't send what only nodes and the runtime may.
+// messageOf decodes the actor message in r. The parameter "type" is the message's wire name, and
+// "message" is its JSON. Types that require a permission are refused, because they are reserved for
+// nodes and the runtime.
 func (h messagesHandler) messageOf(r *http.Request) (any, error) {
 	for _, name := range slices.Sorted(maps.Keys(r.Form)) {
 		if name != "type" && name != "message" && name != "node" { // a misspelt field must not leave the message empty
@@ -72,7 +73,8 @@ func (h messagesHandler) askActor(w http.ResponseWriter, r *http.Request) {
 	h.ask(w, r, h.sys.RefAt("", "/"+pathRest(r)))
 }
 
-// askEntity sends a message to an entity, on whichever node it is. The path has its type and its id.
+// askEntity sends the client's message to the entity whose type and id are in the path, on
+// whichever node it runs, and responds with the reply.
 func (h messagesHandler) askEntity(w http.ResponseWriter, r *http.Request) {
 	region, id := entityOf(w, r, h.sys)
 	if region == nil {
@@ -86,8 +88,8 @@ func (h messagesHandler) askEntity(w http.ResponseWriter, r *http.Request) {
 	h.ask(w, r, all.Ref(id))
 }
 
-// ask passes on the client's message, and answers with the answer. Once the message is sent, the
-// actor may act on it even if the client has gone.
+// ask sends the message in r to the actor to, and responds with the actor's reply. Once the message
+// is sent, the actor may process it even if the client disconnects.
 func (h messagesHandler) ask(w http.ResponseWriter, r *http.Request, to actor.PID) {
 	msg, err := h.messageOf(r)
 	if err != nil {

@@ -12,34 +12,38 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Metric is one of the node's figures.
+// Metric is a named set of samples in the Prometheus data model: a gauge, a counter or one part of
+// a histogram.
 type Metric struct {
-	// Name is the name at /metrics, without troupe_ in front of Troupe's own metrics.
+	// Name is the name of the metric. For Troupe's own metrics, it excludes the prefix troupe_,
+	// which /metrics adds.
 	Name string
-	// Help says what it is, in one sentence.
+	// Help describes the metric in one sentence.
 	Help string
-	// Counter says that the figure only grows while the process lives. Otherwise it is
-	// a gauge.
+	// Counter indicates that the metric only increases during the lifetime of the process. If it is
+	// false, the metric is a gauge.
 	Counter bool
-	// Histogram says that the figure is a part of a histogram: its name ends with _bucket, _sum or
-	// _count. Then it is a counter, too. The three follow each other in this order. Samples of
-	// _bucket have the label le last, and those of a series end with +Inf. The series come in the
-	// same order in all three.
+	// Histogram indicates that the metric is one of the three parts of a histogram. The parts are
+	// consecutive metrics whose names end in _bucket, _sum and _count, in that order. Each part is
+	// also a counter, and all three list their series in the same order. In a _bucket sample, "le"
+	// is the last label, and the last bucket of each series is +Inf.
 	Histogram bool
-	// Samples are the values. There may be none.
+	// Samples holds the metric's values, one for each combination of labels. It may be empty.
 	Samples []Sample
 }
 
 // Sample is a value of a [Metric].
 type Sample struct {
-	// Value is in the unit that the metric's name ends with, or else a number.
+	// Value is the sample's value. Its unit is the suffix of the metric's name, such as _seconds;
+	// without such a suffix, it is a plain number.
 	Value float64
-	// Labels are names, each followed by its value.
+	// Labels holds alternating label names and values, such as {"type", "cart"}.
 	Labels []string
 }
 
-// normalized returns a metric that every collector accepts: its texts are UTF-8, and each series
-// appears once. Counters with the same labels are added up; of gauges, the highest stays.
+// normalized returns a copy of m that every collector accepts: its strings are valid UTF-8, and
+// each series appears once. Samples with the same labels are merged, into their sum for a counter
+// and their maximum for a gauge.
 func (m Metric) normalized() Metric {
 	samples, index := m.Samples[:0:0], map[string]int{}
 	for _, s := range m.Samples {
@@ -63,7 +67,8 @@ func (m Metric) normalized() Metric {
 	return m
 }
 
-// seriesKey identifies a series. As for Prometheus, the order of labels and empty ones don't matter.
+// seriesKey returns a map key for the series with the given labels. Like Prometheus, it ignores the
+// order of the labels, and labels with empty values.
 func seriesKey(labels []string) string {
 	var pairs []string
 	for i := 0; i+1 < len(labels); i += 2 {
@@ -80,7 +85,8 @@ var (
 	labelName  = regexp.MustCompile(`^([a-zA-Z]|_[a-zA-Z0-9])[a-zA-Z0-9_]*$`)
 )
 
-// validate returns an error if a metric of the program would make the page invalid.
+// validate returns an error if the application metric m has a name or label that is invalid in the
+// Prometheus format, or uses Troupe's reserved prefix.
 func (m Metric) validate() error {
 	switch {
 	case !metricName.MatchString(m.Name):
@@ -104,7 +110,8 @@ func (m Metric) validate() error {
 
 const metricPrefix = "troupe_"
 
-// family returns the name without the suffix of a histogram's part.
+// family returns the name of m's metric family: m.Name, without the suffix _bucket, _sum or _count
+// if m is part of a histogram.
 func (m Metric) family() string {
 	for _, suffix := range []string{"_bucket", "_sum", "_count"} {
 		if name, ok := strings.CutSuffix(m.Name, suffix); ok && m.Histogram {
@@ -124,7 +131,7 @@ func (m *metrics) counter(name, help string, samples ...Sample) {
 	*m = append(*m, Metric{Name: name, Help: help, Counter: true, Samples: samples})
 }
 
-// sampleValue is a sample without labels.
+// sampleValue returns a sample with the value n and no labels.
 func sampleValue[N int | int64 | uint64](n N) Sample { return Sample{Value: float64(n)} }
 
 func sampleFlag(b bool) Sample {
@@ -134,7 +141,8 @@ func sampleFlag(b bool) Sample {
 	return sampleValue(0)
 }
 
-// histogram collects the series of a histogram, one for each type.
+// histogram accumulates the samples of a histogram metric, with one series for each actor type or
+// entity type.
 type histogram struct{ buckets, sums, counts []Sample }
 
 func (h *histogram) add(typ string, times []actor.HandlingTime, sum time.Duration) {

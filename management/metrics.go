@@ -28,10 +28,10 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Metrics returns Troupe's own metrics as /metrics serves them, so that they can be exported in
-// another way. The figures are collected anyway; a call adds them up, and runs the health checks of
-// the node's management for two seconds at most. The metrics and their order are the same in
-// every call for one node.
+// Metrics returns Troupe's built-in metrics, as served at /metrics, so that a program can export
+// them by other means. A call aggregates counters that the node always maintains. It also runs the
+// health checks of the node's management servers, and waits up to two seconds for them. For a given
+// node, every call returns the same metrics in the same order.
 func Metrics(cl *cluster.Cluster) []Metric {
 	var all metrics
 	state := examine(context.Background(), cl, health.Of(cl).Accepted())
@@ -83,7 +83,8 @@ func (m *metrics) ofHealth(e examination) {
 	m.gauge("health_condition_since_seconds", "Start of a current finding, in Unix time.", since...)
 }
 
-// askStatsOf returns the figures of the asks that this node sends to each type of entities.
+// askStatsOf returns the statistics of the asks that this node has sent to entities, one snapshot
+// per entity type.
 func askStatsOf(sys *actor.System) (all []askstats.Snapshot) {
 	for _, s := range started.All[*askstats.Stats](sys) {
 		all = append(all, s.Snapshot())
@@ -140,8 +141,8 @@ func (m *metrics) ofActors(sys *actor.System) {
 	m.counter("slow_turns_total", "Messages whose handling exceeded Config.SlowTurn.", slow...)
 }
 
-// ofTypes adds how many actors and messages there are of each type, how long messages wait for
-// actors, and how long actors take for them.
+// ofTypes adds the metrics for each actor type: the numbers of actors and queued messages, the time
+// spent in mailboxes and the processing time.
 func (m *metrics) ofTypes(all []actor.TypeStats) {
 	var created, stopped, waiting, oldest []Sample
 	var waits, times histogram
@@ -161,7 +162,7 @@ func (m *metrics) ofTypes(all []actor.TypeStats) {
 	m.histogram("actor_processing_seconds", "Time to handle a message; one turn in 128 is sampled.", times)
 }
 
-// ofDispatchers adds how busy the goroutines are that run actors.
+// ofDispatchers adds the utilisation metrics of the dispatchers, whose goroutines run the actors.
 func (m *metrics) ofDispatchers(all []actor.DispatcherStats) {
 	var goroutines, waiting, busy []Sample
 	for _, d := range all {
@@ -189,7 +190,8 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 	m.gauge("cluster_unreachable", "Members that at least one other member can't reach.", sampleValue(len(v.Unreachable())))
 	leads := sampleFlag(ok && leader.Node == v.Self)
 	m.gauge("cluster_is_leader", "Whether this node is the leader. Each zone has one.", leads)
-	leads.Labels = []string{"cluster_zone", cl.Config().Zone} // Prometheus itself often adds a label zone
+	// Not "zone", a label that Prometheus often adds itself.
+	leads.Labels = []string{"cluster_zone", cl.Config().Zone}
 	m.gauge("cluster_is_zone_leader", "Whether this node is the leader, labelled with its zone.", leads)
 	m.gauge("cluster_ready", "Whether this node is ready, as at /ready.", sampleFlag(ready))
 	stats := cl.Stats()
@@ -208,7 +210,8 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 	m.gauge("remote_phi", "Suspicion level (phi) of a peer. By default, a peer is unreachable at 8 or more.", phi...)
 }
 
-// ofOwners adds what went wrong with singletons, shards and their entities.
+// ofOwners adds the metrics for ownership conflicts: singletons and shards that ran on two nodes,
+// and fenced writes.
 func (m *metrics) ofOwners(cl *cluster.Cluster) {
 	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.",
 		sampleValue(cl.Audit().Found()))
@@ -271,7 +274,7 @@ func (m *metrics) ofPersistence(sys *actor.System) {
 	m.counter("persistence_failures_total", "Event-sourced actors that failed because of the journal or an event.", sampleValue(s.Failures))
 }
 
-// ofProjections adds the figures of projections that run on this node.
+// ofProjections adds the metrics of the projections that run on this node.
 func (m *metrics) ofProjections(sys *actor.System) {
 	var events, skipped, missed, behind, failing, offset []Sample
 	for _, p := range projection.Running(sys) {
@@ -306,7 +309,7 @@ func (m *metrics) ofSagas(sys *actor.System) {
 	m.gauge("sagas_parked", "Parked sagas in the whole cluster, up to 10,000; each node reports the same sagas.", parked...)
 }
 
-// ofFeeds adds the figures of the feeds that run on this node.
+// ofFeeds adds the metrics of the feeds that run on this node.
 func (m *metrics) ofFeeds(sys *actor.System) {
 	var records, retries, down, lag, buffered, stopped []Sample
 	for _, f := range feed.Running(sys) {
@@ -371,7 +374,7 @@ func (m *metrics) ofData(sys *actor.System) {
 	m.counter("ddata_delta_bytes_total", "Bytes of changes that were sent to other nodes.", sent...)
 }
 
-// loadOf returns the load of this node, if it measures it.
+// loadOf returns the load of this node. The boolean is false if no load measurement is available.
 func loadOf(cl *cluster.Cluster) (clustermetrics.NodeLoad, bool) {
 	if measured := clustermetrics.Of(cl.System()); measured != nil {
 		for _, n := range measured.Loads() {
@@ -383,17 +386,18 @@ func loadOf(cl *cluster.Cluster) (clustermetrics.NodeLoad, bool) {
 	return clustermetrics.NodeLoad{}, false
 }
 
-// ofLoad adds what other nodes are told of this one's load, if it measures it.
+// ofLoad adds the load metrics that this node publishes to other nodes. They have no samples if the
+// node doesn't measure its load.
 func (m *metrics) ofLoad(cl *cluster.Cluster) {
-	var cpu, memory, delay, room []Sample
+	var cpu, memory, delay, spareCapacity []Sample
 	if n, ok := loadOf(cl); ok {
 		cpu, memory = []Sample{{Value: n.CPU}}, []Sample{{Value: n.Memory}}
-		delay, room = []Sample{{Value: n.Delay.Seconds()}}, []Sample{{Value: n.Room()}}
+		delay, spareCapacity = []Sample{{Value: n.Delay.Seconds()}}, []Sample{{Value: n.Room()}}
 	}
 	m.gauge("load_cpu_ratio", "Share of processor time in use, as a moving average.", cpu...)
 	m.gauge("load_memory_ratio", "Share of the memory limit in use, as a moving average.", memory...)
 	m.gauge("load_delay_seconds", "How long an actor with a message waits for its turn, as a moving average.", delay...)
-	m.gauge("load_room_ratio", "Spare capacity of this node, relative to an idle node.", room...)
+	m.gauge("load_room_ratio", "Spare capacity of this node, relative to an idle node.", spareCapacity...)
 }
 
 func (m *metrics) ofRemote(s remote.Stats) {

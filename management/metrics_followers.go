@@ -5,7 +5,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/reading"
 )
 
-// ofFollowers adds the figures of this node's calls of Reader.Follow, for each type of entities.
+// ofFollowers adds the metrics of this node's followers (calls of Reader.Follow), by entity type.
 func (m *metrics) ofFollowers(sys *actor.System) {
 	var followers, entities, waiting, reads, failures, losses []Sample
 	for _, s := range reading.StatsOf(sys) {

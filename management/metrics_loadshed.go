@@ -5,7 +5,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
-// ofLoadShedding adds which types are limited, and whether more nodes would help.
+// ofLoadShedding adds the metrics that show which actor types are shedding load, and whether more
+// nodes would relieve the overload.
 func (m *metrics) ofLoadShedding(sys *actor.System) {
 	gates := access.System(sys).Gates
 	var demands []Sample

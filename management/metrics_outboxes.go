@@ -5,7 +5,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/courier"
 )
 
-// ofOutboxes adds the figures of the couriers that run on this node.
+// ofOutboxes adds the metrics of the outbox couriers that run on this node.
 func (m *metrics) ofOutboxes(sys *actor.System) {
 	var backlog, lag, stuckFor, receivers, decided, retries, deadLetters []Sample
 	for _, s := range courier.Running(sys) {

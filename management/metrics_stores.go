@@ -5,7 +5,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/storestats"
 )
 
-// ofStores adds the statistics of the stores that provide any.
+// ofStores adds the database metrics of each store that reports statistics.
 func (m *metrics) ofStores(sys *actor.System) {
 	var requests, seconds, retries, failures, connects, servers, appends, writers, trimmed, trims []Sample
 	for _, s := range storestats.Collect(sys) {

@@ -13,11 +13,12 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// nodeName returns an address in the form that tools expect.
+// nodeName formats addr as troupe://CLUSTER@HOST:PORT, the form that tools written for Akka
+// Management expect.
 func nodeName(cl *cluster.Cluster, addr string) string { return "troupe://" + cl.Name() + "@" + addr }
 
-// addressOf returns the host and port of the node that a client names. The name may begin
-// with any scheme and system, in which a proxy may have merged two slashes into one.
+// addressOf extracts HOST:PORT from a node name sent by a client. It ignores everything up to an @,
+// so it accepts any scheme and system name, even if a proxy has merged the two slashes.
 func addressOf(name string) string {
 	if _, after, ok := strings.Cut(name, "@"); ok {
 		return after
@@ -25,8 +26,9 @@ func addressOf(name string) string {
 	return name
 }
 
-// findMember returns the member at an address. If there are several incarnations, it returns the
-// one that isn't leaving.
+// findMember returns the member at address, and reports whether there is one. Among several
+// incarnations, it prefers one whose status is earlier in the life cycle, such as Joining over
+// Down.
 func findMember(cl *cluster.Cluster, address string) (membership.Member, bool) {
 	all := cl.Members()
 	at := slices.IndexFunc(all, func(x membership.Member) bool { return x.Addr == addressOf(address) })
@@ -56,7 +58,8 @@ func statusName(s membership.Status) string {
 
 func roles(x membership.Member) []string { return append([]string{}, x.Roles...) }
 
-// maxRef limits a name, in bytes, because another node may have made up the path.
+// maxRef is the length, in bytes, at which the name of a ref is truncated for display. A path
+// received from another node can be very long.
 const maxRef = 512
 
 func refName(p actor.PID) string {
@@ -73,14 +76,15 @@ func truncated(name string) string {
 	return name
 }
 
-// findNode returns the address of a node whose management can be asked: a member, or this node even
-// if it is no member.
+// findNode returns the address in the node name, and reports whether it belongs to a member or to
+// this node, which need not be a member.
 func findNode(cl *cluster.Cluster, name string) (addr string, ok bool) {
 	addr = addressOf(name)
 	return addr, slices.Contains(knownNodes(cl), addr)
 }
 
-// knownNodes returns the addresses of all members, and of this node even if it is no member.
+// knownNodes returns the addresses of all members of this zone. It includes this node even if it
+// isn't a member.
 func knownNodes(cl *cluster.Cluster) (addrs []string) {
 	for _, x := range cl.Members() {
 		addrs = append(addrs, x.Addr)
@@ -115,7 +119,8 @@ func unreachable(cl *cluster.Cluster, addr string) bool {
 	return slices.ContainsFunc(cl.Unreachable(), func(u cluster.Unreachable) bool { return at(u.Member) })
 }
 
-// validText spells bytes that aren't UTF-8 as \xNN, so that different texts stay different.
+// validText escapes the invalid UTF-8 bytes in text as \xNN. Unlike a replacement character, this
+// keeps strings with different invalid bytes distinct.
 func validText(text string) string {
 	if utf8.ValidString(text) {
 		return text

@@ -59,7 +59,7 @@ func (h nodesHandler) figures(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// list answers with the figures of a page of members. It asks them all at once.
+// list responds with the summary statistics of one page of members, which it queries concurrently.
 func (h nodesHandler) list(w http.ResponseWriter, r *http.Request) {
 	offset, errOffset := intParam(r.URL.Query(), "offset", 0, 0, 1<<30)
 	limit, errLimit := intParam(r.URL.Query(), "limit", pageSize, 1, pageSize)

@@ -5,8 +5,8 @@ import (
 	"net/http"
 )
 
-// openAPI describes all requests but those of the dashboard. A test compares it with real
-// answers.
+// openAPI is the OpenAPI specification of all routes except the dashboard's files. A test checks it
+// against real responses.
 //
 //go:embed openapi.yaml
 var openAPI []byte

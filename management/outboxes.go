@@ -23,14 +23,15 @@ const (
 	courierAbsent = "the courier runs on no node that has answered; see troupe singleton list"
 )
 
-// outboxesHandler shows the backlog of durable messages. Each node answers for the couriers that it runs, so the node that gets a
-// request needs no outbox itself.
+// outboxesHandler serves the backlog of durable messages. It queries each node about the couriers
+// that run there, so the node that receives the HTTP request doesn't need an outbox of its own.
 type outboxesHandler struct {
 	cl    *cluster.Cluster
 	peers *peers
 }
 
-// list answers with the outboxes of all nodes, or with those of this node if the request names a node.
+// list responds with the outboxes of all nodes. If the request has a node parameter, it has already
+// been routed to that node, and list reports only the local outboxes.
 func (h outboxesHandler) list(w http.ResponseWriter, r *http.Request) {
 	body := adminapi.Outboxes{Outboxes: []adminapi.Outbox{}, Unasked: []adminapi.NodeError{}}
 	if r.FormValue("node") != "" {
@@ -53,7 +54,8 @@ func (h outboxesHandler) list(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// stranded describes the types that have pending messages, but no outbox on any node.
+// stranded returns a warning entry for each entity type that has pending durable messages but no
+// outbox on any node to deliver them.
 func (h outboxesHandler) stranded() (all []adminapi.Courier) {
 	for _, s := range courier.StrandedTypes(h.cl.System()) {
 		trouble := fmt.Sprintf("durable messages are pending, but no node has an outbox (%s); %s", s.Example, courier.StrandedAdvice)
@@ -62,7 +64,9 @@ func (h outboxesHandler) stranded() (all []adminapi.Courier) {
 	return all
 }
 
-// bySenders sorts the answers of several nodes. It keeps one answer without a courier for each type whose courier no node runs.
+// bySenders sorts the outbox entries from several nodes by the entity type of their senders, in
+// place. It removes the placeholder entries from nodes that don't run a type's courier, but keeps
+// one placeholder if no node runs that courier.
 func bySenders[T any](all []T, courierOf func(T) adminapi.Courier) []T {
 	slices.SortStableFunc(all, func(a, b T) int {
 		return cmp.Or(cmp.Compare(courierOf(a).Senders, courierOf(b).Senders), cmp.Compare(courierOf(b).Node, courierOf(a).Node))
@@ -76,7 +80,8 @@ func bySenders[T any](all []T, courierOf func(T) adminapi.Courier) []T {
 	return kept
 }
 
-// describe returns the status of an outbox whose courier runs on this node, or else a status without a node.
+// describe returns the status of outbox o. If o's courier doesn't run on this node, it returns a
+// placeholder whose Node field is empty.
 func (h outboxesHandler) describe(ctx context.Context, o *courier.Outbox) adminapi.Outbox {
 	body := adminapi.Outbox{Courier: adminapi.Courier{Senders: o.Senders(), Trouble: courierAbsent}, Stuck: []adminapi.StuckReceiver{}}
 	running := courier.Running(h.cl.System())
@@ -85,7 +90,7 @@ func (h outboxesHandler) describe(ctx context.Context, o *courier.Outbox) admina
 		return body
 	}
 	s, err := o.Status(ctx)
-	if err != nil { // what was last known is better than nothing
+	if err != nil { // fall back to the last known status
 		s = running[at]
 		s.Trouble = cmp.Or(s.Trouble, err.Error())
 	}
@@ -101,19 +106,23 @@ func (h outboxesHandler) describe(ctx context.Context, o *courier.Outbox) admina
 	return body
 }
 
-// refused answers with the latest dead letters of each outbox.
+// refused responds with each outbox's latest dead letters, which are durable messages that their
+// receivers refused.
 func (h outboxesHandler) refused(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, h.queues(r, nil))
 }
 
-// messages answers with the first messages that wait for a receiver.
+// messages responds with the oldest durable messages that are queued for the receiver named in the
+// path.
 func (h outboxesHandler) messages(w http.ResponseWriter, r *http.Request) {
 	if _, all, ok := h.queuesOfReceiver(w, r); ok {
 		writeJSON(w, http.StatusOK, all)
 	}
 }
 
-// queuesOfReceiver returns the queues for the receiver and the senders that a request names, or refuses the request.
+// queuesOfReceiver returns the receiver named in r's path and its queues of durable messages,
+// filtered by the optional senders parameter. If the request is invalid, it writes an error
+// response, and ok is false.
 func (h outboxesHandler) queuesOfReceiver(w http.ResponseWriter, r *http.Request) (to outbox.Address, all adminapi.MessageQueues, ok bool) {
 	to, err := parseReceiver(pathRest(r))
 	if err != nil {
@@ -133,7 +142,8 @@ func (h outboxesHandler) queuesOfReceiver(w http.ResponseWriter, r *http.Request
 	return to, all, true
 }
 
-// parseReceiver reads a type and an id with a slash or a space between them. The id may contain both.
+// parseReceiver parses an entity address of the form "TYPE/ID" or "TYPE ID". The id may itself
+// contain slashes and spaces.
 func parseReceiver(text string) (outbox.Address, error) {
 	at := strings.IndexAny(text, "/ ")
 	if at < 1 || at == len(text)-1 {
@@ -144,7 +154,8 @@ func parseReceiver(text string) (outbox.Address, error) {
 
 func pathOfReceiver(to outbox.Address) string { return receiversPath + url.PathEscape(to.String()) }
 
-// queues returns the messages for a receiver, or the dead letters if to is nil: of all nodes, or of this node if the request names a node.
+// queues returns, for each outbox, the durable messages queued for the receiver to, or the dead
+// letters if to is nil. It queries all nodes, or only this node if r has a node parameter.
 func (h outboxesHandler) queues(r *http.Request, to *outbox.Address) adminapi.MessageQueues {
 	body := adminapi.MessageQueues{Queues: []adminapi.MessageQueue{}, Unasked: []adminapi.NodeError{}}
 	if r.FormValue("node") != "" {

@@ -18,7 +18,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// attemptTimeout is how long a request waits for a retry or a rejection.
+// attemptTimeout is how long an operator's request waits for the courier to retry or reject durable
+// messages.
 const attemptTimeout = 5 * time.Second
 
 func attemptDuration(q url.Values) time.Duration {
@@ -28,13 +29,16 @@ func attemptDuration(q url.Values) time.Duration {
 	return 0
 }
 
-// queueChange is what an operator wants done with the messages of a receiver.
+// queueChange is an operator's request to retry or reject the durable messages queued for one
+// receiver.
 type queueChange struct {
 	rejects bool
-	through persistence.Offset // the last message to reject; zero: the first message
+	// through is the offset of the last message to reject. If it is zero, only the first queued
+	// message is rejected.
+	through persistence.Offset
 }
 
-// lastOffset follows all messages.
+// lastOffset is greater than the offset of any message. It is used to reject all queued messages.
 var lastOffset = persistence.Offset{Commit: math.MaxInt64}
 
 func queueChangeOf(r *http.Request) (queueChange, error) {
@@ -44,7 +48,7 @@ func queueChangeOf(r *http.Request) (queueChange, error) {
 	case operation != "reject":
 		return queueChange{}, errors.New("operation not supported: choose Retry or Reject")
 	}
-	text := r.FormValue("through") // it has no default, because a repeated request for the first message rejects another message
+	text := r.FormValue("through") // no default: with "first", a repeated request rejects a further message
 	switch text {
 	case "first":
 		return queueChange{rejects: true}, nil
@@ -58,7 +62,8 @@ func queueChangeOf(r *http.Request) (queueChange, error) {
 	return queueChange{true, through}, nil
 }
 
-// change retries or rejects the messages of a receiver. The courier's node carries the change out, so that its Writes apply.
+// change retries or rejects the durable messages queued for a receiver. It forwards the request to
+// the node that runs the courier, so that node's Config.Writes must also allow the change.
 func (h outboxesHandler) change(w http.ResponseWriter, r *http.Request) {
 	change, err := queueChangeOf(r)
 	if err != nil {
@@ -85,7 +90,8 @@ func (h outboxesHandler) change(w http.ResponseWriter, r *http.Request) {
 	switch done, err := h.carryOut(ctx, change, q, to); {
 	case err == nil:
 		writeJSON(w, http.StatusOK, adminapi.Message{Message: done})
-	case errors.Is(err, courier.ErrAttempt): // the text before it only names the courier's actor
+	// Strip the error's prefix, which only names the courier's actor.
+	case errors.Is(err, courier.ErrAttempt):
 		text := err.Error()
 		writeError(w, r, http.StatusConflict, text[max(strings.Index(text, courier.ErrAttempt.Error()), 0):])
 	case ctx.Err() != nil || errors.Is(err, actor.ErrTimeout):
@@ -95,7 +101,9 @@ func (h outboxesHandler) change(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// chooseQueue returns the only queue with messages, or else the only stuck queue, or the status of the refusal.
+// chooseQueue selects the queue of the receiver to that a retry or rejection applies to: the only
+// non-empty queue or, if there are several, the only stuck one. If there is no unique choice, it
+// returns an HTTP status code and an error.
 func chooseQueue(all adminapi.MessageQueues, to outbox.Address) (q adminapi.MessageQueue, status int, err error) {
 	waiting := slices.DeleteFunc(slices.Clone(all.Queues), func(q adminapi.MessageQueue) bool { return len(q.Messages) == 0 })
 	if stuck := slices.DeleteFunc(slices.Clone(waiting), func(q adminapi.MessageQueue) bool { return q.Stuck == nil }); len(stuck) > 0 {
@@ -120,7 +128,8 @@ func chooseQueue(all adminapi.MessageQueues, to outbox.Address) (q adminapi.Mess
 	return q, http.StatusNotFound, err
 }
 
-// carryOut applies a change to a queue of this node that has messages, and describes the result.
+// carryOut applies change to q, which must be a non-empty queue of a local courier. It returns a
+// description of the result for the operator.
 func (h outboxesHandler) carryOut(ctx context.Context, change queueChange, q adminapi.MessageQueue, to outbox.Address) (string, error) {
 	outboxes := courier.Outboxes(h.cl.System())
 	at := slices.IndexFunc(outboxes, func(o *courier.Outbox) bool { return o.Senders() == q.Senders })

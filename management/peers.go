@@ -15,15 +15,17 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// Nodes ask each other through remoting, not HTTP: it knows where the others are and who
-// they are, whatever their management listens on.
+// Messages that carry management requests between nodes. They use remoting instead of HTTP, because
+// remoting already knows the addresses and identities of the other nodes, wherever their management
+// servers listen.
 type (
-	// peerRequest asks the management of another node for one of its answers. Path is the path of a
-	// request as it was sent, and Query its query.
+	// peerRequest is a management GET request that is sent to another node. Path is the escaped URL
+	// path, and Query is the encoded query string.
 	peerRequest struct{ Path, Query string }
-	// peerChange is a request that asks the other node to change something about itself.
+	// peerChange is a management PUT request that is sent to another node.
 	peerChange peerRequest
-	// peerResponse has an HTTP status, a content type, and a body.
+	// peerResponse is a node's HTTP response to a forwarded management request. Kind is the content
+	// type.
 	peerResponse struct {
 		Status int
 		Kind   string
@@ -32,12 +34,15 @@ type (
 )
 
 const (
-	responderName  = "management"
-	forwardTimeout = 3 * time.Second // more than inspectTimeout
+	responderName = "management"
+	// forwardTimeout is the default time to wait for another node's response. It exceeds
+	// inspectTimeout, so that the other node can still report that an inspection timed out.
+	forwardTimeout = 3 * time.Second
 	maxResponse    = 4 << 20
-	// maxResponseBody leaves room for the rest of a reply.
+	// maxResponseBody is the size limit for the body of a peerResponse, in bytes. It reserves 1 KiB
+	// of maxResponse for the other fields.
 	maxResponseBody = maxResponse - 1<<10
-	maxPeerRequests = 16 // that a node answers at the same time
+	maxPeerRequests = 16 // limit on concurrent requests from other nodes
 )
 
 func registerTypes(reg *codec.Registry) error {
@@ -48,15 +53,15 @@ func registerTypes(reg *codec.Registry) error {
 	)
 }
 
-// peers sends requests to the management of any member, this node included.
+// peers sends management requests to any member. Requests for this node are served directly.
 type peers struct {
 	cl     *cluster.Cluster
 	routes routeTable
-	writes bool // whether other nodes may change this node
+	writes bool // whether this node accepts forwarded write requests
 }
 
-// serveLocally handles a request as the route would over HTTP. Only routes about
-// a single node can be asked for.
+// serveLocally calls this node's HTTP handler for q and returns the recorded response. It serves
+// only per-node routes, and refuses changes unless Config.Writes is set.
 func (p *peers) serveLocally(ctx context.Context, method string, q peerRequest) peerResponse {
 	w := &recorder{header: http.Header{}, peerResponse: peerResponse{Status: http.StatusOK}}
 	r, err := http.NewRequestWithContext(ctx, method, q.Path+"?"+q.Query, http.NoBody)
@@ -80,7 +85,7 @@ func (p *peers) serveLocally(ctx context.Context, method string, q peerRequest) 
 	return w.peerResponse
 }
 
-// recorder is a response that stays in memory.
+// recorder is an http.ResponseWriter that stores the response in memory.
 type recorder struct {
 	peerResponse
 	header http.Header
@@ -91,20 +96,23 @@ func (w *recorder) Header() http.Header         { return w.header }
 func (w *recorder) WriteHeader(status int)      { w.Status = status }
 func (w *recorder) Write(b []byte) (int, error) { return w.body.Write(b) }
 
-// ask returns the answer of the node at addr, which may be this one.
+// ask sends the GET request q to the node at addr, which may be this node, and returns the
+// response.
 func (p *peers) ask(ctx context.Context, addr string, q peerRequest) (peerResponse, error) {
 	return p.request(ctx, addr, http.MethodGet, q)
 }
 
-// request is ask for GET, and makes the node change something for PUT.
+// request sends q to the node at addr, which may be this node, and returns the response. method
+// must be GET or PUT.
 func (p *peers) request(ctx context.Context, addr, method string, q peerRequest) (peerResponse, error) {
 	if addr == p.cl.Self().Addr {
 		return p.serveLocally(ctx, method, q), nil
 	}
 	if unreachable(p.cl, addr) {
-		return peerResponse{}, fmt.Errorf("%s can't be reached", addr) // asking it would only take time
+		// Fail fast instead of waiting for the timeout.
+		return peerResponse{}, fmt.Errorf("%s can't be reached", addr)
 	}
-	// If the client goes, this waits nevertheless: the answer would become a dead letter.
+	// Keep waiting even if the client disconnects. Otherwise the reply would become a dead letter.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.timeout(q))
 	defer cancel()
 	message := any(q)
@@ -118,13 +126,14 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 	case err != nil:
 		return r, fmt.Errorf("%s doesn't answer; the node may be frozen or overloaded, or have no management server with a Token: %w", addr, err)
 	}
-	if r.Status < 200 || r.Status > 599 { // which net/http would panic at
+	if r.Status < 200 || r.Status > 599 { // net/http panics on an invalid status code
 		return r, fmt.Errorf("%s answers with status %d, which HTTP doesn't have", addr, r.Status)
 	}
 	return r, nil
 }
 
-// forward answers a request with the answer of another node.
+// forward sends r's method and parameters to path on the given node, and copies the response to w.
+// Only GET requests are forwarded to other zones.
 func (p *peers) forward(w http.ResponseWriter, r *http.Request, node, path string) {
 	addr, ok := findNode(p.cl, node)
 	switch {
@@ -152,6 +161,6 @@ func (p *peers) timeout(q peerRequest) time.Duration {
 	if found == nil || found.duration == nil {
 		return forwardTimeout
 	}
-	query, _ := url.ParseQuery(q.Query) // the other node refuses what is wrong
+	query, _ := url.ParseQuery(q.Query) // the other node rejects a malformed query
 	return forwardTimeout + found.duration(query)
 }

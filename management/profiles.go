@@ -19,11 +19,11 @@ import (
 
 const (
 	profilesPath    = "/api/v1/profiles/"
-	profileSeconds  = 10 // by default
+	profileSeconds  = 10 // default duration of a profile, in seconds
 	profileLongest  = 60
-	maxProfile      = 64 << 20 // bytes
-	mutexFraction   = 10       // one of so many waits for a mutex is recorded
-	blockedRate     = 10000    // a blocked time is recorded once for so many nanoseconds
+	maxProfile      = 64 << 20 // maximum size of a profile, in bytes
+	mutexFraction   = 10       // mutex profiles sample 1 in this many contention events
+	blockedRate     = 10000    // nanoseconds of blocking per sample in a block profile
 	profileKindText = "choose cpu, heap, goroutine, mutex, block or trace"
 )
 
@@ -31,7 +31,7 @@ var errProfileTooLarge = errors.New("the recording is larger than 64 MiB; choose
 
 type profilesHandler struct {
 	sys       *actor.System
-	recording chan struct{} // limits profiles to one at a time
+	recording chan struct{} // semaphore that allows one profile recording at a time
 }
 
 // record records a profile of this process, or a trace of its execution.
@@ -67,7 +67,8 @@ func (h profilesHandler) record(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(out.Bytes())
 }
 
-// recordings write a profile. Those that watch the process do so for the given time.
+// recordings maps each kind of profile to the function that writes it. The heap and goroutine
+// profiles are snapshots; the others record for the given duration.
 var recordings = map[string]func(context.Context, io.Writer, time.Duration) error{
 	"cpu": func(ctx context.Context, out io.Writer, during time.Duration) error {
 		if err := pprof.StartCPUProfile(out); err != nil {
@@ -84,14 +85,16 @@ var recordings = map[string]func(context.Context, io.Writer, time.Duration) erro
 		return sleep(ctx, during)
 	},
 	"mutex": func(ctx context.Context, out io.Writer, during time.Duration) error {
-		if before := runtime.SetMutexProfileFraction(-1); before == 0 { // otherwise the program records them anyway
+		// Otherwise the application has already enabled mutex profiling.
+		if before := runtime.SetMutexProfileFraction(-1); before == 0 {
 			runtime.SetMutexProfileFraction(mutexFraction)
 			defer runtime.SetMutexProfileFraction(0)
 		}
 		return errors.Join(sleep(ctx, during), pprof.Lookup("mutex").WriteTo(out, 0))
 	},
 	"block": func(ctx context.Context, out io.Writer, during time.Duration) error {
-		runtime.SetBlockProfileRate(blockedRate) // Go doesn't tell what it was before
+		// Go has no way to read the previous rate, so it can't be restored.
+		runtime.SetBlockProfileRate(blockedRate)
 		defer runtime.SetBlockProfileRate(0)
 		return errors.Join(sleep(ctx, during), pprof.Lookup("block").WriteTo(out, 0))
 	},
@@ -105,7 +108,7 @@ func snapshot(name string) func(context.Context, io.Writer, time.Duration) error
 	}
 }
 
-// sleep waits, or returns the error of ctx if that ends earlier.
+// sleep waits for d. If ctx is done first, it returns ctx.Err().
 func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -117,7 +120,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// limitedBuffer keeps what is written until it is too much.
+// limitedBuffer is a buffer of at most max bytes. A write that would exceed the limit fails, and so
+// do all later writes.
 type limitedBuffer struct {
 	bytes.Buffer
 	max  int
@@ -132,8 +136,9 @@ func (l *limitedBuffer) Write(b []byte) (int, error) {
 	return l.Buffer.Write(b)
 }
 
-// profileDuration returns how long the profile that a query asks for is recorded.
+// profileDuration returns the recording time that a profile request specifies in query.
 func profileDuration(query url.Values) time.Duration {
-	seconds, _ := intParam(query, "seconds", profileSeconds, 1, profileLongest) // the handler refuses what is wrong
+	// The handler rejects an invalid value.
+	seconds, _ := intParam(query, "seconds", profileSeconds, 1, profileLongest)
 	return time.Duration(seconds) * time.Second
 }

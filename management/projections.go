@@ -22,7 +22,8 @@ import (
 
 const (
 	projectionsPath = "/api/v1/projections"
-	// statusTimeout is how long the projections of a node may take to answer together.
+	// statusTimeout is the total time that one request waits for this node's projections, feeds or
+	// couriers to reply.
 	statusTimeout = 2 * time.Second
 )
 
@@ -31,8 +32,8 @@ type projectionsHandler struct {
 	peers *peers
 }
 
-// list answers with the projections of all nodes, or with those of this one if the
-// request names a node: other nodes have been asked instead of this one by then.
+// list responds with the projections of all nodes. If the request has a node parameter, it has
+// already been routed to that node, and list reports only the local projections.
 func (h projectionsHandler) list(w http.ResponseWriter, r *http.Request) {
 	if r.FormValue("node") != "" {
 		writeJSON(w, http.StatusOK, adminapi.Projections{Projections: h.local(r.Context()), Unasked: []adminapi.NodeError{}})
@@ -53,7 +54,7 @@ func (h projectionsHandler) local(ctx context.Context) []adminapi.Projection {
 }
 
 func (h projectionsHandler) statusOf(p projection.Instance, s projection.Status, err error) adminapi.Projection {
-	if err != nil { // what was last known is better than nothing
+	if err != nil { // fall back to the last known status
 		s = p.Status
 	}
 	b := adminapi.Projection{
@@ -78,8 +79,8 @@ func (h projectionsHandler) all(ctx context.Context) adminapi.Projections {
 	return body
 }
 
-// change pauses, resumes or rewinds a projection, or skips an event. Without a node in the
-// request, it first finds out where the projection runs.
+// change pauses, resumes or rewinds a projection, or skips an event. If the request names no node,
+// change forwards it to the node that runs the projection.
 func (h projectionsHandler) change(w http.ResponseWriter, r *http.Request) {
 	command, err := changeOf(r)
 	if err != nil {
@@ -123,7 +124,8 @@ func (h projectionsHandler) command(w http.ResponseWriter, r *http.Request, p pr
 	writeJSON(w, http.StatusOK, h.statusOf(p, s, nil))
 }
 
-// nodeOf returns the only node that runs a projection, or the status of the refusal.
+// nodeOf returns the address of the node that runs the projection name. If no node or several nodes
+// run it, nodeOf returns an HTTP status code and an error.
 func (h projectionsHandler) nodeOf(ctx context.Context, name string) (node string, status int, err error) {
 	all := h.all(ctx)
 	found := slices.DeleteFunc(all.Projections, func(p adminapi.Projection) bool { return p.Name != name })
@@ -139,7 +141,7 @@ func (h projectionsHandler) nodeOf(ctx context.Context, name string) (node strin
 	return "", http.StatusNotFound, fmt.Errorf("no projection [%s] runs", name)
 }
 
-// changeOf returns the command for the operation of a request.
+// changeOf converts r's operation parameter to the corresponding projection command.
 func changeOf(r *http.Request) (actor.Request[projection.Status], error) {
 	switch strings.ToLower(r.FormValue("operation")) {
 	case "pause":
@@ -149,7 +151,7 @@ func changeOf(r *http.Request) (actor.Request[projection.Status], error) {
 	case "rewind":
 		at, err := persistence.ParseOffset(r.FormValue("after"))
 		return projection.Rewind{After: at}, err
-	case "skip": // the event is named, so that a repeated request can't skip another one
+	case "skip": // require id and seq, so that a repeated request can't skip another event
 		seq, err := strconv.ParseUint(r.FormValue("seq"), 10, 64)
 		if err != nil || r.FormValue("id") == "" {
 			return nil, errors.New("name the failing event with id= and seq=, such as id=cart/17 and seq=4")

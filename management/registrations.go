@@ -15,16 +15,18 @@ import (
 
 const (
 	maxRefs             = 100
-	receptionistTimeout = 2 * time.Second // the receptionist may take to answer
+	receptionistTimeout = 2 * time.Second // how long to wait for the receptionist's reply
 )
 
-// lister is receptionist.Services or pubsub.Topics.
+// lister returns a page of receptionist registrations. It is implemented by receptionist.Services
+// and pubsub.Topics.
 type lister func(ctx context.Context, sys *actor.System, after string, limit int) ([]receptionist.Registration, error)
 
 type registrationsHandler struct{ cl *cluster.Cluster }
 
-// page returns a page of what is registered, and what after has to be for the next one.
-// If that fails, it refuses the request.
+// page calls list to fetch the page of registrations that r requests. next is the "after" parameter
+// for the following page, or "" on the last page. On failure, page writes an error response, and ok
+// is false.
 func (h registrationsHandler) page(w http.ResponseWriter, r *http.Request,
 	list lister) (page []receptionist.Registration, next string, ok bool) {
 	q := r.URL.Query()
@@ -47,7 +49,7 @@ func (h registrationsHandler) page(w http.ResponseWriter, r *http.Request,
 	return page, next, true
 }
 
-// services answers with the services of all nodes, as this one knows them.
+// services responds with the services of the whole cluster, as known to this node's receptionist.
 func (h registrationsHandler) services(w http.ResponseWriter, r *http.Request) {
 	page, next, ok := h.page(w, r, receptionist.Services)
 	if !ok {
@@ -80,7 +82,7 @@ func (h registrationsHandler) topics(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// refNames returns the paths of the first refs, with their nodes.
+// refNames returns the full names (node and path) of the first maxRefs refs.
 func (h registrationsHandler) refNames(refs []actor.PID) []string {
 	names := []string{}
 	for _, ref := range refs[:min(len(refs), maxRefs)] {

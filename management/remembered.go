@@ -14,8 +14,8 @@ import (
 
 const (
 	rememberedPath = "/api/v1/remembered/"
-	// verifyTimeout is how long the comparison of a node may take. The store is read again for it,
-	// one shard after the other.
+	// verifyTimeout limits the time for comparing this node's running entities with the store of
+	// remembered entities. The comparison rereads the store one shard at a time.
 	verifyTimeout = time.Minute
 )
 
@@ -26,10 +26,12 @@ func sampleOf(ids []string) adminapi.IDSample {
 // rememberedHandler verifies and rebuilds the store of remembered entities.
 type rememberedHandler struct{ cl *cluster.Cluster }
 
-// verify says what the store of remembered entities has lost.
+// verify responds with the differences between the store of remembered entities and the entities
+// that run on this node.
 func (h rememberedHandler) verify(w http.ResponseWriter, r *http.Request) { h.compare(w, r, false) }
 
-// rebuild also makes the store agree with the entities that run.
+// rebuild updates the store of remembered entities to match the entities that run on this node, and
+// responds with the differences.
 func (h rememberedHandler) rebuild(w http.ResponseWriter, r *http.Request) {
 	if !strings.EqualFold(r.FormValue("operation"), "rebuild") {
 		writeError(w, r, http.StatusBadRequest, "operation not supported: choose Rebuild")
@@ -63,11 +65,13 @@ func (h rememberedHandler) compare(w http.ResponseWriter, r *http.Request, rebui
 	})
 }
 
-// logRebuilt says what has been written. After an error, that is about the shards before.
+// logRebuilt logs how many remembered entities a rebuild added and removed. If err isn't nil, the
+// counts cover the shards processed before the error.
 func (h rememberedHandler) logRebuilt(region sharding.Region, found sharding.Remembered, err error) {
 	h.cl.System().Log().Warn().Str("sharding", region.Name()).Int("added", len(found.Missing)).Int("removed", len(found.Surplus)).Err(err).
 		Msg("management: the store of remembered entities was rebuilt")
 }
 
-// verifyDuration returns how long a comparison may take.
+// verifyDuration returns the time allowed for verifying or rebuilding the store of remembered
+// entities.
 func verifyDuration(url.Values) time.Duration { return verifyTimeout }

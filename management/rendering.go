@@ -15,12 +15,14 @@ import (
 const (
 	maxRenderDepth = 64
 	maxNotes       = 10
-	maxNote        = 500 // bytes
+	maxNote        = 500 // maximum length of an explanatory note, in bytes
 )
 
-// render returns a value of the program as encoding/json does, in about limit bytes at most. Unlike encoding/json, it
-// never fails: a part that JSON can't hold becomes a text in parentheses, and the notes say what is missing. It shows
-// nothing that encoding/json hides, and also calls the marshalers of pointers where encoding/json would skip them.
+// render encodes the application value v as JSON, truncated to about limit bytes. Unlike
+// encoding/json, it never fails: it replaces anything that it can't encode with a placeholder
+// string in parentheses, and notes explains the omissions. It never reveals a field that
+// encoding/json would hide. It calls marshalers with pointer receivers even for unaddressable
+// values, where encoding/json would skip them.
 func render(v any, limit int) (text json.RawMessage, notes []string) {
 	r := renderer{limit: limit, open: map[reference]bool{}, layouts: map[reflect.Type]layout{}}
 	r.value(reflect.ValueOf(v), 0)
@@ -31,11 +33,11 @@ type renderer struct {
 	out     []byte
 	limit   int
 	notes   []string
-	open    map[reference]bool // what encloses the current value
+	open    map[reference]bool // references being rendered, for detecting cycles
 	layouts map[reflect.Type]layout
 }
 
-// reference identifies a pointer, a map or a slice.
+// reference identifies a pointer, a map or a slice, so that the renderer can detect cycles.
 type reference struct {
 	typ    reflect.Type
 	at     uintptr
@@ -49,7 +51,7 @@ func (r *renderer) note(format string, args ...any) {
 	}
 }
 
-// clip shortens a text to most bytes and an ellipsis.
+// clip truncates text to most bytes, and appends an ellipsis if it removed anything.
 func clip(text string, most int) string {
 	if len(text) <= most {
 		return text
@@ -62,14 +64,15 @@ func (r *renderer) text(s string) {
 	r.out = append(r.out, quoted...)
 }
 
-// substitute writes a text in place of a value.
+// substitute writes a placeholder string in parentheses for a value that can't be rendered, and
+// adds a note about it.
 func (r *renderer) substitute(format string, args ...any) {
 	text := "(" + clip(fmt.Sprintf(format, args...), maxNote) + ")"
 	r.text(text)
 	r.note("%s stands for a part that can't be shown", text)
 }
 
-func (r *renderer) room() int { return r.limit - len(r.out) }
+func (r *renderer) spareCapacity() int { return r.limit - len(r.out) }
 
 func (r *renderer) value(v reflect.Value, depth int) {
 	switch {
@@ -105,15 +108,16 @@ func addressable(v reflect.Value) reflect.Value {
 	return copied
 }
 
-// leaf writes a value that isn't taken apart.
+// leaf writes a value that the renderer doesn't descend into, such as a scalar, a byte slice or a
+// value with its own marshaler.
 func (r *renderer) leaf(v reflect.Value) {
 	plain := !encodesItself(v.Type())
-	if plain && v.Kind() == reflect.String && v.Len() > r.room() {
-		r.text(clip(v.String(), max(0, r.room())/6)) // an escape takes up to six bytes
+	if plain && v.Kind() == reflect.String && v.Len() > r.spareCapacity() {
+		r.text(clip(v.String(), max(0, r.spareCapacity())/6)) // an escape takes up to six bytes
 		r.noteCut()
 		return
 	}
-	if plain && v.Kind() == reflect.Slice && v.Len() > max(r.room(), maxNote) {
+	if plain && v.Kind() == reflect.Slice && v.Len() > max(r.spareCapacity(), maxNote) {
 		r.substitute("%d bytes", v.Len())
 		return
 	}
@@ -125,7 +129,7 @@ func (r *renderer) leaf(v reflect.Value) {
 		r.substitute("%v", v.Type())
 	case err != nil:
 		r.substitute("%v: %v", v.Type(), err)
-	case len(text) > max(r.room(), maxNote):
+	case len(text) > max(r.spareCapacity(), maxNote):
 		r.substitute("%v of %d bytes", v.Type(), len(text))
 	default:
 		r.out = append(r.out, text...)
@@ -142,7 +146,8 @@ func marshal(v reflect.Value) (text []byte, err error) {
 
 func (r *renderer) noteCut() { r.note("the value is cut off after about %d bytes", r.limit) }
 
-// referenced writes what a pointer, a map or a slice refers to, unless that is being written already.
+// referenced writes the contents of the pointer, map or slice v. If v is already being written, it
+// writes "(cycle)" instead.
 func (r *renderer) referenced(v reflect.Value, depth int) {
 	ref := reference{typ: v.Type(), at: v.Pointer()}
 	if v.Kind() == reflect.Slice {
@@ -161,7 +166,7 @@ func (r *renderer) referenced(v reflect.Value, depth int) {
 		r.list(v, depth)
 	case reflect.Pointer:
 		if k := v.Elem().Kind(); k == reflect.Pointer || k == reflect.Interface {
-			depth++ // such a chain has no other levels
+			depth++ // otherwise a long chain of pointers would escape the depth limit
 		}
 		r.value(v.Elem(), depth)
 	}
@@ -171,7 +176,7 @@ func (r *renderer) list(v reflect.Value, depth int) {
 	r.out = append(r.out, '[')
 	for i := range v.Len() {
 		r.separate()
-		if r.room() <= 0 {
+		if r.spareCapacity() <= 0 {
 			r.text(fmt.Sprintf("(%d more)", v.Len()-i))
 			r.noteCut()
 			break
@@ -188,18 +193,19 @@ func (r *renderer) separate() {
 	}
 }
 
-// member is a name and a value of a JSON object.
+// member is one name-value pair of a JSON object.
 type member struct {
 	name   string
 	value  reflect.Value
-	quoted bool // the tag has the option string
+	quoted bool // the field's json tag has the ",string" option
 }
 
-// members writes an object. unlisted counts further members.
+// members writes all as a JSON object, followed by the number of omitted members, if any. unlisted
+// is the number of members that the caller has already omitted.
 func (r *renderer) members(all []member, unlisted, depth int) {
 	r.out = append(r.out, '{')
 	for i, m := range all {
-		if r.room() <= 0 {
+		if r.spareCapacity() <= 0 {
 			unlisted += len(all) - i
 			break
 		}
@@ -224,7 +230,7 @@ func (r *renderer) members(all []member, unlisted, depth int) {
 
 func (r *renderer) entries(v reflect.Value, depth int) {
 	var all []member
-	for entry, size := v.MapRange(), 0; entry.Next() && size < 4*r.room(); {
+	for entry, size := v.MapRange(), 0; entry.Next() && size < 4*r.spareCapacity(); {
 		name := r.key(entry.Key(), depth)
 		size += len(name) + len(`"":0,`)
 		all = append(all, member{name: name, value: entry.Value()})
@@ -233,7 +239,8 @@ func (r *renderer) entries(v reflect.Value, depth int) {
 	r.members(all, v.Len()-len(all), depth)
 }
 
-// key returns the name for a key of a map. A key that JSON has no name for, such as a struct, is named by its JSON.
+// key converts the map key k to a JSON member name. For a key type that encoding/json doesn't
+// support, such as a struct, the name is the key's own JSON encoding.
 func (r *renderer) key(k reflect.Value, depth int) string {
 	if k.Kind() == reflect.String && !encodesItself(k.Type()) {
 		return clip(k.String(), maxNote)

@@ -18,10 +18,11 @@ type reporter struct {
 	cl          *cluster.Cluster
 	diagnostics diagnosticsHandler
 	dir         string
-	signal      os.Signal // nil: none
+	signal      os.Signal // signal that triggers a diagnostics report, or nil
 }
 
-// reportOnFailure makes the node leave a report behind if it ends in another way than by leaving.
+// reportOnFailure registers a shutdown task that writes a diagnostics archive if the node stops for
+// a reason other than leaving the cluster gracefully.
 func (r reporter) reportOnFailure() error {
 	return r.cl.System().OnStop(actor.PhaseActorSystemTerminate, "write diagnostics", func(ctx context.Context) error {
 		if why := r.cl.Err(); why == nil || errors.Is(why, cluster.ErrLeft) {
@@ -31,8 +32,9 @@ func (r reporter) reportOnFailure() error {
 	})
 }
 
-// reportOnSignal makes the node write a report each time the chosen signal comes. Signals that come
-// while it writes count as one. A system that stops waits for a report that has begun.
+// reportOnSignal starts a goroutine that writes a diagnostics archive whenever the process receives
+// r.signal. Signals that arrive during a write are coalesced into one. A shutdown waits for a write
+// in progress.
 func (r reporter) reportOnSignal() {
 	if r.signal == nil {
 		return
@@ -58,11 +60,11 @@ func (r reporter) reportOnSignal() {
 		end.Open()
 		return sys.Wait(ctx, &ended)
 	}); err != nil {
-		end.Open() // it is stopping already
+		end.Open() // the system is already stopping
 	}
 }
 
-// report writes an archive about this node into the folder for reports.
+// report writes a diagnostics archive for this node to a new file in r.dir.
 func (r reporter) report(ctx context.Context) error {
 	path := filepath.Join(r.dir, folderOf(r.cl.Self().Addr)+"-"+r.diagnostics.archiveName())
 	if err := r.reportTo(ctx, path); err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// responder is the management's actor: it answers other nodes, and follows the events of the
-// cluster.
+// responder is the actor that serves management requests from other nodes. It also records the
+// history of cluster events.
 type responder struct {
 	cl      *cluster.Cluster
 	peers   *peers
@@ -60,7 +60,9 @@ func (a *responder) Receive(ctx *actor.Context) {
 	}
 }
 
-// respond handles a request outside of the actor's turn, because an inspection takes time.
+// respond serves the request q on a separate goroutine, so that a slow handler doesn't block the
+// actor, and replies to the sender. It replies with status 503 if maxPeerRequests requests are
+// already in progress.
 func (a *responder) respond(ctx *actor.Context, method string, q peerRequest) {
 	if a.busy == maxPeerRequests {
 		ctx.Reply(peerResponse{Status: http.StatusServiceUnavailable, Kind: "text/plain", Body: []byte("too many nodes ask at the same time")})

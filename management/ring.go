@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// ring keeps the latest values: at most max of them, or maxRing if that is 0.
+// ring is a ring buffer of the latest max values, or of maxRing values if max is 0. It isn't safe
+// for concurrent use.
 type ring[T any] struct {
 	max  int
 	all  []T
-	next int // where the next one goes, once the ring is full
+	next int // index to overwrite next, once the ring is full
 }
 
 const maxRing = 1000
@@ -26,7 +27,7 @@ func (r *ring[T]) add(v T) {
 
 // latest returns up to limit values, newest first.
 func (r *ring[T]) latest(limit int) []T {
-	all := append([]T{}, r.all[r.next:]...) // not nil, which JSON would call null
+	all := append([]T{}, r.all[r.next:]...) // never nil, so that JSON shows [] instead of null
 	all = append(all, r.all[:r.next]...)
 	slices.Reverse(all)
 	return all[:min(limit, len(all))]

@@ -9,24 +9,30 @@ import (
 	"time"
 )
 
-// handlers are the functions behind a path, by method.
+// handlers maps HTTP methods to the handler functions of one route.
 type handlers map[string]http.HandlerFunc
 
-// route is a path that needs the token. If the path ends in a slash, more has to follow,
-// such as the address of a member. Handlers find it with [pathRest].
+// route is an API endpoint that requires authentication. A path that ends in a slash is a prefix,
+// which must be followed by an argument such as a member's address. Handlers read that argument
+// with [pathRest].
 type route struct {
-	path         string
-	handlers     handlers
-	perNode      bool // the response is about a single node, so ?node=… forwards the request
-	takesMessage bool // a PUT sends a message, which may be the whole body
-	// duration returns how long the handler itself may work. nil: less than the forwarding timeout.
+	path     string
+	handlers handlers
+	// perNode is set if a client can use ?node=… to have the request forwarded to another node.
+	perNode bool
+	// takesMessage is set if a PUT to the route sends a message to an actor. The request body may
+	// then be the message's JSON.
+	takesMessage bool
+	// duration returns the handler's time allowance, which is added to forwardTimeout when the
+	// request is forwarded to another node. It is nil for routes that need no extra time.
 	duration func(query url.Values) time.Duration
 }
 
-// routeTable has all routes that need the token.
+// routeTable lists all routes that require authentication.
 type routeTable []route
 
-// find returns the route for a path as it was sent, and what follows it.
+// find returns the route that matches the escaped URL path, or nil if there is none. For a prefix
+// route, rest is the unescaped remainder of the path.
 func (t routeTable) find(path string) (found *route, rest string) {
 	for i := range t {
 		r := &t[i]

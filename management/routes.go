@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 )
 
-// dependencies are what the handlers of one management server are built from. Each handler gets only
-// those that it needs.
+// dependencies holds the shared components from which the handlers of one management server are
+// built. Each handler receives only the components that it uses.
 type dependencies struct {
 	cl        *cluster.Cluster
 	sys       *actor.System
@@ -20,7 +20,8 @@ type dependencies struct {
 	metrics   *metricsHandler
 	slowTurns *slowTurnLog
 
-	// These are nil without a token.
+	// These buffers of recent events are nil if Config.Token is empty, because no client could read
+	// them.
 	deadLetters *deadLetterLog
 	log         *logBuffer
 	history     *eventHistory
@@ -32,13 +33,13 @@ const (
 	put = http.MethodPut
 )
 
-// clusterRoute makes a route that any node serves itself.
+// clusterRoute returns a route that is always served by the node that receives the request.
 func clusterRoute(path string, h handlers) route { return route{path: path, handlers: h} }
 
-// nodeRoute makes a route about a single node, which ?node=… chooses.
+// nodeRoute returns a route whose requests can be forwarded to another node with ?node=….
 func nodeRoute(path string, h handlers) route { return route{path: path, handlers: h, perNode: true} }
 
-// messageRoute is nodeRoute for a route that sends messages.
+// messageRoute is like nodeRoute, but the request body may be a JSON message for an actor.
 func messageRoute(path string, h handlers) route {
 	return route{path: path, handlers: h, perNode: true, takesMessage: true}
 }
@@ -47,7 +48,7 @@ func (d *dependencies) routes() routeTable {
 	return slices.Concat(d.akkaRoutes(), d.applicationRoutes(), d.nodeRoutes())
 }
 
-// akkaRoutes are the routes that Akka Management has, too.
+// akkaRoutes returns the routes that are compatible with Akka Management.
 func (d *dependencies) akkaRoutes() routeTable {
 	members, shards, levels := membersHandler{d.cl}, shardsHandler{d.cl}, logLevelsHandler{d.sys, d.cfg.Writes}
 	return routeTable{
@@ -62,7 +63,8 @@ func (d *dependencies) akkaRoutes() routeTable {
 	}
 }
 
-// applicationRoutes are about what the program runs and stores.
+// applicationRoutes returns the routes for the application's components and data, such as actors,
+// entities, projections and stored events.
 func (d *dependencies) applicationRoutes() routeTable {
 	tree := &walker{tree: d.sys.Tree}
 	actors, messages, shards := actorsHandler{d.sys, tree, d.peers}, messagesHandler{d.sys}, shardsHandler{d.cl}
@@ -102,7 +104,8 @@ func (d *dependencies) applicationRoutes() routeTable {
 	}
 }
 
-// nodeRoutes are about the state of nodes and their processes.
+// nodeRoutes returns the routes for the state of nodes and their processes, such as health, logs
+// and profiles.
 func (d *dependencies) nodeRoutes() routeTable {
 	nodes, profiles := nodesHandler{d.cl, d.peers, d.doctor}, profilesHandler{d.sys, make(chan struct{}, 1)}
 	return routeTable{

@@ -20,7 +20,7 @@ import (
 
 type runtimeHandler struct{ sys *actor.System }
 
-// get answers with what Go's runtime says about this process.
+// get responds with the Go runtime statistics and the resource limits of this process.
 func (h runtimeHandler) get(w http.ResponseWriter, _ *http.Request) {
 	memory := h.sys.Memory()
 	now := readMetrics(
@@ -43,8 +43,8 @@ func (h runtimeHandler) get(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// readMetrics returns metrics of Go's runtime. Those that it doesn't have are 0, and those that are
-// off are -1.
+// readMetrics returns the values of the named Go runtime metrics. The value is 0 for an unknown
+// metric, and -1 for a disabled setting, such as GOGC=off.
 func readMetrics(names ...string) []float64 {
 	samples, values := make([]gometrics.Sample, len(names)), make([]float64, len(names))
 	for i, name := range names {
@@ -65,21 +65,23 @@ func readMetrics(names ...string) []float64 {
 	return values
 }
 
-// busySeconds returns the processor time that this process has taken. Go's own figure changes only
-// with a garbage collection.
+// busySeconds returns the CPU time that this process has used, or 0 if it is unknown. It reads
+// /proc/self/stat, because the Go runtime updates its own CPU metrics only at a garbage collection.
 func busySeconds(read func(string) ([]byte, error)) float64 {
 	stat, _ := read("/proc/self/stat")
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])) // the name of the program may contain anything
+	// Skip the program name, which may contain spaces and parentheses.
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	if len(fields) < 13 {
 		return 0
 	}
 	user, _ := strconv.ParseFloat(fields[11], 64)
 	system, _ := strconv.ParseFloat(fields[12], 64)
+	// The kernel reports these times in ticks of 1/100 s.
 	return (user + system) / 100
 }
 
-// serveGoroutines answers with the stacks of all goroutines. Equal ones stand there once, with
-// their number.
+// serveGoroutines responds with the stacks of all goroutines. Identical stacks are listed once,
+// with a count.
 func serveGoroutines(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_ = pprof.Lookup("goroutine").WriteTo(w, 1) // fails only if the client has disconnected

@@ -22,7 +22,8 @@ import (
 
 const (
 	sagasPath = "/api/v1/sagas"
-	// sagaTimeout limits a request about sagas. It is below the default timeout of the command line.
+	// sagaTimeout limits the duration of a request about sagas. It is shorter than the troupe
+	// command's default timeout.
 	sagaTimeout = 8 * time.Second
 )
 
@@ -30,13 +31,14 @@ type sagasHandler struct {
 	cl         *cluster.Cluster
 	peers      *peers
 	showStates bool
-	reads      chan struct{} // a slot for each call of a state's Inspect method that runs
+	reads      chan struct{} // semaphore that limits concurrent Inspect calls on saga states
 }
 
 // sagaDuration returns how long a request about sagas may take.
 func sagaDuration(url.Values) time.Duration { return sagaTimeout }
 
-// types answers with the types of all nodes, or with those of this node if the request names a node.
+// types responds with the saga types of all nodes. If the request has a node parameter, it has
+// already been routed to that node, and types reports only the local saga types.
 func (h sagasHandler) types(w http.ResponseWriter, r *http.Request) {
 	if r.FormValue("node") == "" {
 		writeJSON(w, http.StatusOK, h.allTypes(r.Context()))
@@ -57,7 +59,7 @@ func (h sagasHandler) types(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// allTypes adds up the figures of all members.
+// allTypes queries all members and combines their statistics for each saga type.
 func (h sagasHandler) allTypes(ctx context.Context) adminapi.SagaTypes {
 	answers, unasked := askMembers[adminapi.SagaTypes](ctx, h.peers, sagasPath)
 	all := []adminapi.SagaType{}
@@ -92,7 +94,8 @@ func (h sagasHandler) get(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// change retries, cancels or deletes a saga, or skips its step, and answers with the saga afterwards.
+// change retries, cancels or deletes a saga, or skips its current step. It responds with the saga's
+// status after the change.
 func (h sagasHandler) change(w http.ResponseWriter, r *http.Request) {
 	h.serve(w, r, func(ctx context.Context, t *saga.Type, id string) (_ any, err error) {
 		switch operation := strings.ToLower(r.FormValue("operation")); {
@@ -116,7 +119,7 @@ func (h sagasHandler) change(w http.ResponseWriter, r *http.Request) {
 		}
 		d, err := t.Inspect(ctx, id)
 		switch {
-		case errors.Is(err, saga.ErrNotFound): // it has ended, and its KeepFor has passed
+		case errors.Is(err, saga.ErrNotFound): // the saga has finished, and its KeepFor period has expired
 			return adminapi.Saga{Type: t.Name(), ID: id, Status: adminapi.SagaDeleted}, nil
 		case err != nil:
 			return nil, fmt.Errorf("the change is stored, but: %w", err)
@@ -125,8 +128,9 @@ func (h sagasHandler) change(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// serve answers with the result of do for the type and the id in the path. If this node hasn't started the
-// type, a member that has started it answers.
+// serve calls do with the saga type and id from r's path, and writes the result or error as the
+// response. If this node hasn't started the saga type, serve forwards the request to a member that
+// has.
 func (h sagasHandler) serve(w http.ResponseWriter, r *http.Request, do func(ctx context.Context, t *saga.Type, id string) (any, error)) {
 	name, id, _ := strings.Cut(pathRest(r), "/")
 	types := saga.Types(h.cl.System())
@@ -161,7 +165,8 @@ type badSagaRequest string
 
 func (e badSagaRequest) Error() string { return string(e) }
 
-// forward passes a request to a member that has started the type, unless the request names a node.
+// forward forwards r to a member that has started the saga type name. It responds with 404 if there
+// is no such member, or if r has a node parameter and so is meant for this node only.
 func (h sagasHandler) forward(w http.ResponseWriter, r *http.Request, name string) {
 	if r.FormValue("node") != "" {
 		writeError(w, r, http.StatusNotFound, fmt.Sprintf("%s hasn't started the sagas %.80q", h.cl.Self().Addr, name))
@@ -208,8 +213,9 @@ func (h sagasHandler) inspect(ctx context.Context, t *saga.Type, id string) (adm
 	return body, err
 }
 
-// shownState applies the state's Inspect method, if there is one. If that fails, a text replaces the
-// state, because the operator still needs the other details.
+// shownState returns a saga's stored state as clients may see it: filtered by the state's Inspect
+// method, if it has one. If Inspect fails, the error text is returned in place of the state, so
+// that the operator still sees the saga's other details.
 func (h sagasHandler) shownState(ctx context.Context, t *saga.Type, stored json.RawMessage) (json.RawMessage, error) {
 	kind, err := redact.KindOf(h.cl.System(), "saga-"+t.Name()+"/")
 	if err != nil {

@@ -18,17 +18,18 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
-// Server serves the management of a node. Make one with [Start].
+// Server is a node's HTTP management server. Create one with [Start].
 type Server struct {
 	http       *http.Server
 	listener   net.Listener
-	socket     *socket // nil: there is none
+	socket     *socket // Unix socket listener; nil if Config.Socket is empty
 	advertised string  // the address by which clients reach the server
 }
 
-// Start serves on a separate port until the system stops. The server outlives the node's
-// membership in the cluster, so health can be checked while the node leaves. The server limits its
-// connections and open requests by the memory and descriptor limits of the process, and never refuses a probe.
+// Start starts a management server for cl on its own port. The server runs until the actor system
+// stops, so health can still be checked while the node leaves the cluster. Its limits on
+// connections and concurrent requests are derived from the process's memory and file descriptor
+// limits. Health probes are never refused.
 func Start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	s, err := start(cl, cfg)
 	if err != nil {
@@ -89,7 +90,8 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 
 const portName = "management"
 
-// newPort returns the limits of the port. They ignore a shortage of memory, which an operator must be able to examine.
+// newPort returns the limiter for the management port's connections and requests. It doesn't refuse
+// requests when memory is low, because operators need the server to diagnose that condition.
 func newPort(sys *actor.System, cfg Config) (port *httpserver.Port) {
 	return httpserver.NewPort(httpserver.PortConfig{
 		Name: portName, Limits: httpserver.ResourcesOf(sys.Memory().Limit()).Auxiliary(cfg.eventsMax()), Random: sys.Rand("management/http"),
@@ -100,7 +102,8 @@ func newPort(sys *actor.System, cfg Config) (port *httpserver.Port) {
 	})
 }
 
-// limited applies the limits of the port, except to the socket, which must work while the port is flooded.
+// limited wraps handler with the request limits of port. Requests through the Unix socket are
+// exempt, so that the socket still works while the TCP port is flooded.
 func limited(port *httpserver.Port, handler http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if cameBySocket(r) {
@@ -111,7 +114,7 @@ func limited(port *httpserver.Port, handler http.Handler) http.Handler {
 	})
 }
 
-// serve serves until the server closes. It logs any other error.
+// serve runs the given accept loop, and logs its error unless the server was closed normally.
 func (s *Server) serve(cl *cluster.Cluster, serve func() error) {
 	if err := serve(); !errors.Is(err, http.ErrServerClosed) {
 		cl.System().Log().Error().Err(err).Msg("management isn't served any more")
@@ -121,15 +124,16 @@ func (s *Server) serve(cl *cluster.Cluster, serve func() error) {
 // Addr returns the address on which the server listens.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// Advertised returns the address by which others reach the server: Config.Advertise, or else that
-// on which it listens. Register it where nodes look for their cluster.
+// Advertised returns the address at which clients and other nodes reach the server:
+// [Config.Advertise] if it is set, and otherwise the listening address. Use this address when you
+// register the node with service discovery.
 func (s *Server) Advertised() string { return s.advertised }
 
-// closeTimeout is how long pending answers may take when the server closes.
+// closeTimeout is how long Server.Close waits for requests in progress.
 const closeTimeout = time.Second
 
-// Close stops the server. It waits for pending answers, for one second at most. Closing it
-// again does nothing.
+// Close stops the server. It waits up to one second for requests in progress. Further calls do
+// nothing.
 func (s *Server) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

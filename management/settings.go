@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// flatConfig has the values of a configuration by their keys.
+// flatConfig maps dotted configuration keys, such as "management.listen", to their formatted
+// values.
 type flatConfig map[string]string
 
 type settingsHandler struct {
@@ -41,9 +42,9 @@ func (h settingsHandler) get(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, adminapi.Settings{Settings: body})
 }
 
-// add adds a field, or all fields of a struct, under the names that they have in configuration
-// files. Behind interfaces and pointers there may be passwords and keys, so it only names their
-// type.
+// add stores the setting v under name. It adds the fields of a struct recursively, under the keys
+// used in configuration files. For an interface or a pointer it stores only the type name, because
+// the value may contain passwords or keys.
 func (b flatConfig) add(name string, v reflect.Value) {
 	if s, ok := v.Interface().(downing.Strategy); ok {
 		b[name] = s.String()
@@ -76,7 +77,8 @@ func (b flatConfig) add(name string, v reflect.Value) {
 	}
 }
 
-// addAll adds the elements of a slice: texts in one line, structs one by one.
+// addAll stores the slice v under name. Structs are added individually as name[i]; other elements
+// are joined into one comma-separated value.
 func (b flatConfig) addAll(name string, v reflect.Value) {
 	var texts []string
 	for i := range v.Len() {

@@ -14,7 +14,8 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// findRegion finds a type of entities by its name. If there is none, it refuses the request.
+// findRegion returns the region of the entity type name. If there is none, it writes a 404 response
+// and returns nil.
 func findRegion(w http.ResponseWriter, r *http.Request, sys *actor.System, name string) sharding.Region {
 	region := regionNamed(sys, name)
 	if region == nil {
@@ -84,11 +85,13 @@ func (h shardsHandler) allocation(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// drainTimeout is how long the answer to a drain waits for its end. The drain itself goes on.
+// drainTimeout is how long a drain request waits for the shards to leave the node before it
+// responds. The drain continues in the background after that.
 const drainTimeout = 2 * time.Second
 
-// changeRegion moves all shards of a type away from this node, lets it host some again, or moves
-// one shard to another node.
+// changeRegion performs an operation on the shards of one entity type: "drain" moves all of them
+// off this node, "resume" lets this node host shards again, and "move" moves one shard to a given
+// node.
 func (h shardsHandler) changeRegion(w http.ResponseWriter, r *http.Request) {
 	region := findRegion(w, r, h.cl.System(), pathRest(r))
 	if region == nil {
@@ -136,8 +139,8 @@ func (h shardsHandler) moveShard(w http.ResponseWriter, r *http.Request, region 
 	})
 }
 
-// entityOf returns the type and the id of the entity that a request is about. If there is no such
-// type, it refuses the request.
+// entityOf returns the region and id of the entity named in r's path. If the entity type is
+// unknown, it writes a 404 response and returns a nil region.
 func entityOf(w http.ResponseWriter, r *http.Request, sys *actor.System) (region sharding.Region, id string) {
 	name, id, _ := strings.Cut(pathRest(r), "/")
 	return findRegion(w, r, sys, name), id

@@ -10,12 +10,13 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// instancesTimeout is how long other nodes may take to say where singletons run.
+// instancesTimeout is how long a request waits for other nodes to report where the singletons run.
 const instancesTimeout = 2 * time.Second
 
 type singletonsHandler struct{ sys *actor.System }
 
-// list answers with the singletons that were started on this node, and where they run.
+// list responds with the singletons that are configured on this node, and the node on which each
+// instance currently runs.
 func (h singletonsHandler) list(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), instancesTimeout)
 	defer cancel()

@@ -11,18 +11,19 @@ import (
 
 const (
 	maxSlowTurns = 100
-	maxStack     = 8 << 10 // bytes
+	maxStack     = 8 << 10 // maximum size of a recorded stack trace, in bytes
 )
 
 // slowTurnLog keeps the latest turns that took too long.
 type slowTurnLog struct {
 	sys   *actor.System
-	total atomic.Uint64 // since they are collected
+	total atomic.Uint64 // number of slow turns since recording started
 	mu    sync.Mutex
 	ring  ring[adminapi.SlowTurn]
 }
 
-// slowTurnLogOf returns the slow turns of a system, and begins to collect them.
+// slowTurnLogOf returns the slowTurnLog of sys. The first call creates the log and starts
+// recording.
 func slowTurnLogOf(sys *actor.System) (*slowTurnLog, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*slowTurnLog, error) {
 		s := &slowTurnLog{sys: sys, ring: ring[adminapi.SlowTurn]{max: maxSlowTurns}}

@@ -16,10 +16,11 @@ import (
 type socket struct {
 	net.Listener
 	path string
-	file fs.FileInfo // of the socket, to recognize it
+	file fs.FileInfo // identity of the socket file, to detect its replacement
 }
 
-// listenAt opens a socket. It replaces one that a dead process has left behind.
+// listenAt listens on a Unix socket at path. It replaces a stale socket file left by a dead
+// process, but fails if another process is still listening there.
 func listenAt(path string) (*socket, error) {
 	if runtime.GOOS == "windows" {
 		return nil, errors.New("Socket needs permissions of files that Windows doesn't have")
@@ -35,7 +36,8 @@ func listenAt(path string) (*socket, error) {
 			return nil, errors.Join(fmt.Errorf("another process serves %s; choose another path with Socket", path), c.Close())
 		}
 	}
-	// Nobody else can enter the folder, so nobody connects before the permissions are set.
+	// Create the socket in a private folder, so that no other user can connect before its
+	// permissions are set.
 	folder, err := os.MkdirTemp(filepath.Dir(path), ".")
 	if err != nil {
 		return nil, err
@@ -44,7 +46,8 @@ func listenAt(path string) (*socket, error) {
 	return openSocket(filepath.Join(folder, "s"), path)
 }
 
-// openSocket opens a socket at a path, and moves it to its final one.
+// openSocket listens on a Unix socket at the temporary path first, restricts its permissions to the
+// owner, and then renames it to path.
 func openSocket(first, path string) (s *socket, err error) {
 	l, err := net.Listen("unix", first)
 	if err != nil {
@@ -64,7 +67,7 @@ func openSocket(first, path string) (s *socket, err error) {
 	return &socket{l, path, file}, nil
 }
 
-// remove removes the file, unless another process has replaced it.
+// remove deletes the socket file, unless another process has replaced it.
 func (s *socket) remove() error {
 	if now, err := os.Lstat(s.path); err != nil || !os.SameFile(now, s.file) {
 		return nil
@@ -72,10 +75,11 @@ func (s *socket) remove() error {
 	return os.Remove(s.path)
 }
 
-// bySocket marks requests that came through the socket.
+// bySocket is the context key that marks requests received through the Unix socket.
 type bySocket struct{}
 
-// markSocket is the ConnContext of the server.
+// markSocket adds the bySocket key to ctx if c is a Unix socket connection. It is used as
+// http.Server.ConnContext.
 func markSocket(ctx context.Context, c net.Conn) context.Context {
 	if _, ok := c.(*net.UnixConn); ok {
 		return context.WithValue(ctx, bySocket{}, true)

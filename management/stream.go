@@ -6,17 +6,20 @@ import (
 	"time"
 )
 
-// Limits of a stream of events.
+// Limits for streams of server-sent events.
 const (
-	maxEventsBuffer   = 1000             // a client that falls this far behind is dropped
-	writeTimeout      = 10 * time.Second // so is one that accepts no data for this long
-	keepAliveInterval = 10 * time.Second // proxies close silent streams
+	maxEventsBuffer = 1000             // events buffered before a slow client is disconnected
+	writeTimeout    = 10 * time.Second // a client that blocks a write this long is disconnected
+	// keepAliveInterval is the time between keep-alive comments, which prevent proxies from closing
+	// an idle stream.
+	keepAliveInterval = 10 * time.Second
 )
 
 // streamSlots limits the number of clients that receive server-sent events.
 type streamSlots chan struct{}
 
-// acquire takes a slot, which the caller must release. If none is free, it refuses the request.
+// acquire reserves a slot for one stream, which the caller must release. If no slot is free, it
+// writes a 503 response and returns false.
 func (s streamSlots) acquire(w http.ResponseWriter, r *http.Request) bool {
 	select {
 	case s <- struct{}{}:
@@ -29,8 +32,8 @@ func (s streamSlots) acquire(w http.ResponseWriter, r *http.Request) bool {
 
 func (s streamSlots) release() { <-s }
 
-// stream sends text, then texts as they come, until the client disconnects or there are no
-// more.
+// stream writes text to w, followed by each string received from texts and by periodic keep-alive
+// comments. It returns when texts is closed, ctx is done or a write fails.
 func stream(ctx context.Context, w http.ResponseWriter, text string, texts <-chan string) {
 	control := http.NewResponseController(w)
 	ticks := time.Tick(keepAliveInterval)
@@ -43,7 +46,7 @@ func stream(ctx context.Context, w http.ResponseWriter, text string, texts <-cha
 			var ok bool
 			select {
 			case text, ok = <-texts:
-				if !ok { // the node has ended, or the client was too slow
+				if !ok { // the node has stopped, or the client was too slow
 					return
 				}
 			case <-ticks:

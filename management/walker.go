@@ -15,17 +15,19 @@ import (
 // yieldEvery is how many actors a walk visits before it lets other goroutines run.
 const yieldEvery = 256
 
-// walkDuration allows for the wait for another walk, and a walk through millions of actors.
+// walkDuration returns the time allowed for a request that walks the actor tree. It covers waiting
+// for a walk in progress and then visiting millions of actors.
 func walkDuration(url.Values) time.Duration { return 10 * time.Second }
 
-// walker visits the actors of a node. A million actors take seconds, and one page of the dashboard sends many requests. So one walk
-// runs at a time, and all requests that arrive meanwhile share the next walk. A walker is safe for concurrent use.
+// walker traverses a node's actor tree on behalf of requests. Visiting a million actors takes
+// seconds, and one dashboard page sends many requests, so only one walk runs at a time, and all
+// requests that arrive during it share the next walk. A walker is safe for concurrent use.
 type walker struct {
 	tree func() iter.Seq[actor.ActorInfo]
 
-	walking sync.Mutex // taken before mu
+	walking sync.Mutex // held for the duration of a walk; lock before mu
 	mu      sync.Mutex
-	next    *walk // nil: no request waits
+	next    *walk // upcoming walk that requests join; nil if none is waiting
 }
 
 type walk struct {
@@ -38,8 +40,8 @@ type visitor struct {
 	visit func(actor.ActorInfo)
 }
 
-// each calls visit for the actors in the order of the tree, perhaps on another goroutine. The calls stop soon after ctx has
-// ended, and before each returns.
+// each calls visit for every actor in tree order, possibly on another goroutine. If ctx is
+// cancelled, the calls stop shortly afterwards. visit is never called after each has returned.
 func (w *walker) each(ctx context.Context, visit func(actor.ActorInfo)) {
 	next, isFirst := w.join(visitor{ctx, visit})
 	if !isFirst {
@@ -49,13 +51,16 @@ func (w *walker) each(ctx context.Context, visit func(actor.ActorInfo)) {
 	defer close(next.done)
 	w.walking.Lock()
 	defer w.walking.Unlock()
+	// Other requests could join while this one waited for the previous walk. From here on, they
+	// must start a new walk, or they would miss the actors already visited.
 	w.mu.Lock()
 	w.next = nil
 	w.mu.Unlock()
 	w.run(next.visitors)
 }
 
-// join adds a visitor to the next walk. The first visitor has to run that walk.
+// join adds v to the next walk and returns that walk. If isFirst is true, v is its first visitor,
+// and the caller must run the walk.
 func (w *walker) join(v visitor) (_ *walk, isFirst bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
