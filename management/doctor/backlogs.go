@@ -10,25 +10,29 @@ import (
 )
 
 const (
-	// minBacklog is the number of waiting messages from which on an actor is tracked, and maxBacklogs
-	// the number of tracked actors.
+	// minBacklog is the mailbox length at which the doctor starts to track an actor. maxBacklogs is
+	// the maximum number of tracked actors.
 	minBacklog, maxBacklogs = 10, 100
-	// An actor is overloaded if it has had a backlog for overloadedAfter, and needs at least
-	// overloadDelay for the messages that wait now.
+	// An actor counts as overloaded if it has had a backlog for overloadedAfter, and would need at
+	// least overloadDelay to process its queued messages at its current rate.
 	overloadedAfter, overloadDelay = 4 * time.Second, 2 * time.Second
-	// The rate of an actor is measured over one to two times rateWindow.
+	// rateWindow is the interval between checkpoints of an actor's message count. The processing
+	// rate is measured from the older of two checkpoints, so it covers one to two windows.
 	rateWindow = 15 * time.Second
 )
 
-// backlogs tells overloaded actors from blocked ones, by the messages that they handle.
+// backlogs tracks the progress of the actors with the longest mailboxes, in order to distinguish
+// overloaded actors, which still process messages, from blocked ones.
 type backlogs map[actor.PID]*backlog
 
 type backlog struct {
-	older, newer progress // the rate is measured from older on
-	last         progress // when the count last changed
+	// older and newer are the last two checkpoints of the actor's message count. The processing
+	// rate is measured since older.
+	older, newer progress
+	last         progress // latest observed change of the actor's message count
 }
 
-// progress is the number of messages that an actor had handled at some time.
+// progress is a timestamped reading of the number of messages that an actor has processed.
 type progress struct {
 	at        time.Time
 	processed uint64
@@ -54,7 +58,8 @@ func byWaiting(a, b actor.ActorInfo) int {
 	return cmp.Or(cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(a.Path, b.Path))
 }
 
-// track replaces the tracked actors, and keeps the history of those that stay.
+// track replaces the set of tracked actors with fullest. Actors that were already tracked keep
+// their history.
 func (b *backlogs) track(fullest []actor.ActorInfo, now time.Time) {
 	next := backlogs{}
 	for _, a := range fullest {
@@ -68,8 +73,9 @@ func (b *backlogs) track(fullest []actor.ActorInfo, now time.Time) {
 	*b = next
 }
 
-// classify looks at the tracked actors. It adds those that don't return from a message to blocked,
-// and describes those that are overloaded.
+// classify returns two lists. The first is blocked, extended by the paths of the tracked actors
+// that are stuck in one message. The second describes the tracked actors that are overloaded.
+// Actors whose backlog has cleared are removed from b.
 func (b backlogs) classify(sys *actor.System, now time.Time, blocked []string) (_, overloaded []string) {
 	var all []actor.ActorInfo
 	for pid := range b {

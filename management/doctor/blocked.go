@@ -8,21 +8,23 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// blocked remembers which actors took too long for a message, to see later whether they still do.
+// blocked records the actors for which a slow turn was reported, so that the doctor can check later
+// whether they are still stuck in that turn.
 type blocked struct {
 	sys *actor.System
 	mu  sync.Mutex
-	all []suspect // oldest first
+	all []suspect // actors reported for a slow turn, oldest report first
 }
 
-// suspect is an actor when its slow turn was noticed.
+// suspect is an actor that may be blocked, with its message count at the time when it was reported.
 type suspect struct {
 	actor     actor.PID
 	since     time.Time
 	processed uint64
 }
 
-// inSameTurn reports whether the actor hasn't returned since.
+// inSameTurn returns the actor's current statistics, and reports whether it is still busy and has
+// processed no further message since s was recorded.
 func (s suspect) inSameTurn(sys *actor.System) (actor.ActorInfo, bool) {
 	info, _ := sys.Info(s.actor)
 	return info, info.Busy && info.Processed == s.processed
@@ -30,7 +32,8 @@ func (s suspect) inSameTurn(sys *actor.System) (actor.ActorInfo, bool) {
 
 const (
 	maxSuspects = 100
-	// blockedAfter is how long an actor may take before the doctor mentions it.
+	// blockedAfter is how long an actor may spend on one message before the doctor reports it as
+	// blocked.
 	blockedAfter = 10 * time.Second
 )
 
@@ -52,7 +55,8 @@ func (b *blocked) Deliver(event any, _ actor.PID) error {
 	return nil
 }
 
-// paths returns the actors that are still in the turn that was too slow, and forgets the others.
+// paths returns the paths of the actors that have been in the same turn for at least blockedAfter.
+// It removes the records of actors whose slow turn has finished.
 func (b *blocked) paths(now time.Time) (all []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -6,7 +6,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/loadshed"
 )
 
-// bottlenecks lists the overloaded types that more nodes would relieve, or those that more nodes wouldn't.
+// bottlenecks returns a rule check that lists overloaded actor types after the heading what. If
+// scales is true, it lists the types that more nodes would relieve; otherwise it lists the
+// remaining types.
 func bottlenecks(what string, scales bool) func(*facts) string {
 	return func(f *facts) string {
 		var all []string
@@ -26,7 +28,8 @@ func subjectOf(r loadshed.Report) string {
 	return fmt.Sprintf("%s in the class %q", r.Name, r.Class)
 }
 
-// declareClass is the advice for asks that are refused although they don't need the bottleneck.
+// declareClass is appended to the advice of the overload findings. It explains how to avoid
+// shedding requests that don't use the overloaded resource.
 const declareClass = "; if only some requests need the bottleneck, declare their class, or a fixed limit, in actor.RequestTraits"
 
 var waitingPlaces = map[loadshed.Place]string{

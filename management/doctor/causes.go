@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// cause is a rule whose fault makes other rules fire.
+// cause describes a rule whose fault can also trigger other rules, as a journal outage also stops
+// projections.
 type cause struct {
 	rule string
-	// explains has the rules that can be consequences, each with an optional further condition.
+	// explains is keyed by the rules whose findings can result from this cause. A non-nil value is
+	// an extra condition that must hold for the finding to count as a consequence.
 	explains map[string]func(*facts) bool
 }
 
-// causes are in the order of their precedence.
+// causes lists the known root causes. If several could explain a finding, the first one applies.
 var causes = []cause{
 	{"journal-down", map[string]func(*facts) bool{
 		"not-ready":           (*facts).onlyJournalFails,
@@ -30,19 +32,25 @@ var causes = []cause{
 }
 
 const (
-	// noticedWithin is how much later than its consequences a cause may be noticed. An older finding has another cause.
+	// noticedWithin is the longest time by which a finding may precede the detection of a root
+	// cause and still count as its consequence. A finding that started earlier is assumed to be
+	// unrelated.
 	noticedWithin = 30 * time.Second
-	// maxRecovery is how long a consequence may outlast its cause, because of a backoff, before it is a finding of its own.
+	// maxRecovery is how long a consequence stays suppressed after its root cause has cleared,
+	// because the affected component may still be in a backoff. After that, it is reported as a
+	// separate finding.
 	maxRecovery = maxCrashGap
 )
 
-// attribution says that a finding is the consequence of a cause.
+// attribution records the root cause that a finding is attributed to.
 type attribution struct {
 	cause string
-	seen  time.Time // when the cause was last present
+	seen  time.Time // when the root cause was last observed
 }
 
-// attribute returns the causes of the findings that are consequences, by their rules. before is the previous result.
+// attribute determines which findings are consequences of another fault, and returns a map from
+// their rule names to their root causes. before is the result of the previous call; it lets an
+// attribution outlast its cause by up to maxRecovery.
 func attribute(findings []Finding, f *facts, before map[string]attribution) map[string]attribution {
 	all := map[string]attribution{}
 	for _, found := range findings {
@@ -63,7 +71,9 @@ func attribute(findings []Finding, f *facts, before map[string]attribution) map[
 	return all
 }
 
-// fold removes the accepted findings, and moves each consequence into the finding of its cause.
+// fold removes the findings whose rules are listed in accepted. It also removes each finding listed
+// in consequences, and appends its text to the finding of its root cause. A consequence of an
+// accepted rule remains a separate finding.
 func fold(findings []Finding, consequences map[string]attribution, accepted []string) []Finding {
 	findings = slices.DeleteFunc(findings, func(f Finding) bool { return slices.Contains(accepted, f.Rule) })
 	folded, texts := []Finding{}, map[string][]string{}

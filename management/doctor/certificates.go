@@ -10,11 +10,13 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// certificateMargin is how long before its end a certificate should be replaced.
+// certificateMargin is how long before a certificate expires the doctor starts to report it.
 const certificateMargin = 14 * 24 * time.Hour
 
-// certificatesOf returns the certificates of all components, except those of remote.Config.Keys, which
-// remote.Stats has. Servers register their own certificates; those of the lower layers are found here.
+// certificatesOf returns the expiry times of the certificates that the node's components use. It
+// omits remote.Config.Keys, whose expiry is reported in remote.Stats. Servers register their own
+// certificates for monitoring; certificatesOf registers those of the transport and the lease
+// stores.
 func certificatesOf(cl *cluster.Cluster) []certificate.Expiry {
 	sys := cl.System()
 	if cfg := cl.Remote().Config(); cfg.Keys == nil {

@@ -39,73 +39,94 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// facts are what the rules judge.
+// facts is a snapshot of a node's configuration and state. It is the only input of the doctor's
+// rules.
 type facts struct {
 	now              time.Time
 	checks           health.Result
-	shutdown         string // why the node stops in order; empty: it doesn't
+	shutdown         string // reason for the graceful shutdown in progress, or ""
 	status           membership.Status
 	unreachableZones []string
-	config           cluster.Config // in force
+	config           cluster.Config // effective cluster configuration
 	self             membership.Node
 	members          []membership.Member
 	unreachable      []membership.Member // members that can't be reached
 	remote           remote.Stats
-	lifelines        []lifeline.Report // none without ProofOfDeath
+	lifelines        []lifeline.Report // state of each peer's lifeline; nil if ProofOfDeath is off
 	certificates     []certificate.Expiry
 	database         dbusage.Usage
 	diagnoses        []diagnoses.Finding
 	process          process
 	work             work
-	leaveTimeout     time.Duration // how long this node waits for the others when it leaves
+	leaveTimeout     time.Duration // how long a leaving node waits for the cluster to let it exit
 }
 
-// process has the limits of this process, and of what it runs in. 0 means no limit.
+// process holds the resource limits of this process and its container. A value of 0 means no limit.
 type process struct {
-	threads     int     // GOMAXPROCS
-	processors  float64 // of the control group
-	memoryLimit int64   // GOMEMLIMIT
-	groupMemory int64   // of the control group
-	gcEnabled   bool    // garbage is collected before the memory limit is reached
+	threads     int     // value of GOMAXPROCS
+	processors  float64 // CPU quota of the cgroup, in processors
+	memoryLimit int64   // value of GOMEMLIMIT, in bytes
+	groupMemory int64   // memory limit of the cgroup, in bytes
+	gcEnabled   bool    // false if GOGC is off
 	openFiles   int
 }
 
-// work is what the node does. Counts are those of a current or recent episode, see [episode].
+// work holds the facts about the node's workload: its actors, entities, projections and other
+// components. Counts of lost messages and similar events cover only the current or recent burst;
+// see [episode].
 type work struct {
-	unreplicated   string                // a topic or service that is used without the cluster's receptionist
-	waiting, stuck map[string]int        // messages that wait for entities, and shards that can't be stopped, by type
+	// unreplicated names a topic or service that other nodes can't see, because it is used without
+	// the cluster's receptionist. It is empty if there is none.
+	unreplicated string
+	// waiting counts the messages that are buffered until a shard or entity starts, and stuck
+	// counts the shards that can't be stopped. Both are keyed by entity type.
+	waiting, stuck map[string]int
 	mailboxDrops   uint64                // messages lost because mailboxes were full
-	undecodable    uint64                // messages from other nodes
-	duplicates     uint64                // singletons and shards that were found to run twice
-	roles          map[string]string     // that singletons need, by their names; a type of entities has one, too
-	unbounded      bool                  // nothing limits what waits in all mailboxes
-	remembered     []string              // types of entities that must always run
-	blocked        []string              // actors that haven't returned from a message for long
-	overloaded     []string              // actors whose messages wait for long, with their figures
-	crashing       []string              // actors that fail again and again, with their errors
+	undecodable    uint64                // messages from other nodes that could not be decoded
+	duplicates     uint64                // singletons and shards found running on two nodes
+	roles          map[string]string     // role required by each singleton or shard coordinator, by name
+	unbounded      bool                  // the total size of all mailboxes has no limit
+	remembered     []string              // entity types that use remembered entities
+	blocked        []string              // paths of actors that are stuck in one message
+	overloaded     []string              // descriptions of actors with a lasting mailbox backlog
+	crashing       []string              // actors in a crash loop, with their errors
 	journalErr     string                // why event-sourced actors can't use their store
-	leaseWarning   string                // what maintenance a store of leases needs
-	projections    []projection.Instance // without those of couriers
+	leaseWarning   string                // warning from a lease store that needs maintenance
+	projections    []projection.Instance // local projections, except those that couriers use
 	outboxes       []courier.Status
 	stranded       []courier.Stranded
 
-	crashesByStore   bool // a store's failure explains all of crashing
-	leasesInDatabase bool // the lease stores that fail are stores of package persistence
+	crashesByStore bool // all crash loops are caused by store failures
+	// leasesInDatabase is set if lease stores are failing, and all of them with errors of package
+	// persistence. A journal outage can then explain their failures.
+	leasesInDatabase bool
 
-	refusals    overload.Episode // zero: nothing is refused
+	refusals    overload.Episode // work recently refused due to overload; zero if none
 	bottlenecks []loadshed.Report
 
-	parkedSagas, overdueSteps map[string]int // by the type of the sagas
+	// parkedSagas counts the parked sagas, and overdueSteps the steps still running after their
+	// timeout. Both are keyed by saga type.
+	parkedSagas, overdueSteps map[string]int
 
-	leaseStores, dataStores, reminderStores, singletons []string // that have a fault, with the reasons
+	// These lists describe the failing stores of each kind and the singletons that aren't running,
+	// as "name (reason)".
+	leaseStores, dataStores, reminderStores, singletons []string
 	absent                                              []string // components that don't run where they should
-	deletions                                           error    // why deletions of events wait
-	feedBrokers, feedsStopped, feedsBehind              []string // likewise
-	failingSagas, failingReminders, neverIdleEntities   []string // likewise
-	routers, workers, producers                         []string // likewise
+	// Reason why event deletions are delayed, or nil.
+	deletions error
+	// These lists describe the feeds that can't use their broker, have stopped partitions or are
+	// lagging, as "name (reason)".
+	feedBrokers, feedsStopped, feedsBehind []string
+	// These lists describe the sagas and reminders that fail repeatedly, and the lingering entities
+	// that never become idle.
+	failingSagas, failingReminders, neverIdleEntities []string
+	// These lists describe routers without routees, pools whose workers can't start, and stalled
+	// producers of reliable delivery, as "name (reason)".
+	routers, workers, producers []string
 }
 
-// factsOf returns the facts that need no history.
+// factsOf collects the facts that can be read from the node's current state. The monitor adds the
+// facts that depend on earlier samples.
 func factsOf(cl *cluster.Cluster) *facts {
 	sys, view := cl.System(), cl.State()
 	f := &facts{
@@ -184,7 +205,8 @@ func lifelinesOf(sys *actor.System) []lifeline.Report {
 	return keeper.Reports()
 }
 
-// joined reports whether the node knows a cluster. Until then, it can't judge the members.
+// joined reports whether the node knows any members. Rules about missing members don't apply until
+// it does.
 func (f *facts) joined() bool { return len(f.members) > 0 }
 
 func processOf(read func(string) ([]byte, error), memory actor.Memory) process {
@@ -202,8 +224,8 @@ func gcEnabled() bool {
 	return s[0].Value.Kind() != metrics.KindUint64 || s[0].Value.Uint64() != math.MaxUint64
 }
 
-// openFiles reads /proc/self/limits: how many files and connections the process may have
-// open, or 0 if that is unknown.
+// openFiles returns the limit on open file descriptors from limits, the content of
+// /proc/self/limits. It returns 0 if the limit is unknown.
 func openFiles(limits string) int {
 	for line := range strings.Lines(limits) {
 		if rest, ok := strings.CutPrefix(line, "Max open files"); ok {
@@ -216,7 +238,8 @@ func openFiles(limits string) int {
 	return 0
 }
 
-// voters returns how many members with the role have a say in who survives.
+// voters returns the number of members that are up and have the given role, and so count in a
+// downing decision. An empty role matches all members.
 func (f *facts) voters(role string) (n int) {
 	for _, m := range f.members {
 		if m.HasRole(role) && m.Status.IsUp() {
@@ -226,7 +249,8 @@ func (f *facts) voters(role string) (n int) {
 	return n
 }
 
-// downing returns the strategy with its role, and the times that are in force.
+// downing returns the configured downing strategy, the role of the members that it counts, and its
+// timing with the defaults applied.
 func (f *facts) downing() (s downing.Strategy, role string, t downing.Timing) {
 	s = f.config.Downing
 	switch x := s.(type) {

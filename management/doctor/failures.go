@@ -17,14 +17,17 @@ const (
 	// An actor is in a crash loop after minCrashes failures, each within maxCrashGap of the previous
 	// one. The gap allows for the longest default backoff.
 	minCrashes, maxCrashGap = 5, 45 * time.Second
-	// The loop has ended if the actor hasn't failed for three of its last gaps, but at least for
-	// minCrashQuiet and at most for maxCrashGap.
+	// minCrashQuiet is the minimum time without a failure after which a crash loop counts as over.
+	// The required time is three times the gap between the actor's last two failures, clamped to
+	// [minCrashQuiet, maxCrashGap].
 	minCrashQuiet = 10 * time.Second
-	// So many failures within minCrashQuiet are a loop even if each is that of another actor.
+	// minMassFailures is the number of failures within minCrashQuiet that is reported as a crash
+	// loop even if each failure is in a different actor.
 	minMassFailures = 20
 )
 
-// crashLoops describes the actors that keep failing. failures are in the order of time.
+// crashLoops returns the path and latest error of each actor that is in a crash loop. failures must
+// be sorted oldest first.
 func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 	type streak struct {
 		count int
@@ -35,7 +38,7 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 	for _, f := range failures {
 		path := f.Path
 		if at := strings.LastIndex(path, "/$"); at >= 0 && !strings.Contains(path[at+1:], "/") {
-			path = path[:at] + "/$*" // the replacement of an actor without a name has another path
+			path = path[:at] + "/$*" // group anonymous siblings, because each replacement has a new name
 		}
 		next := streak{count: 1, last: f}
 		if s, ok := streaks[path]; ok && f.Time.Sub(s.last.Time) <= maxCrashGap {
@@ -58,16 +61,16 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 	return all
 }
 
-// journalFailures notices that event-sourced actors can't use their store, also on nodes whose
-// management doesn't know the journal.
+// journalFailures detects a journal outage from the failures of event-sourced actors. This works
+// even if management.Config.Journal isn't set, so that the journal has no health check.
 type journalFailures struct {
 	sys *actor.System
 
 	mu          sync.Mutex
-	err         error // of the last failure; nil: the store has worked since
+	err         error // latest journal error; nil once the journal has recovered
 	at          time.Time
-	successes   uint64 // at that time
-	checkFailed bool   // the last check of the journal has failed
+	successes   uint64 // total successful writes and recoveries at the latest failure
+	checkFailed bool   // the journal's latest health check failed
 }
 
 func (j *journalFailures) Deliver(event any, _ actor.PID) error {
@@ -86,8 +89,8 @@ func (j *journalFailures) countSuccesses() uint64 {
 	return s.Writes + s.Recoveries
 }
 
-// checked takes the latest results of the checks. A journal that has recovered ends the failure, even
-// if no actor has used it since.
+// checked records the latest health check results r. If the journal's check passes after having
+// failed, it clears the recorded error, even if no actor has used the journal since.
 func (j *journalFailures) checked(r health.Result) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -98,7 +101,8 @@ func (j *journalFailures) checked(r health.Result) {
 	j.checkFailed = fails
 }
 
-// reason returns the last failure, unless the store has worked since, or nobody has tried for long.
+// reason returns the text of the latest journal error. It returns "" if there is none, if a write
+// or recovery has succeeded since, or if the error is older than maxCrashGap.
 func (j *journalFailures) reason(now time.Time) string {
 	successes := j.countSuccesses()
 	j.mu.Lock()

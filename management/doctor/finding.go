@@ -8,18 +8,19 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// Finding is a current condition of a node, or a setting that should be changed.
+// Finding is a problem that the doctor has detected on a node: a current fault, or a setting that
+// should be changed.
 type Finding struct {
 	// Rule is the name of the rule, such as "one-seed". It doesn't change between versions.
 	Rule string `json:"rule"`
-	// Critical findings keep the node or a part of its work from running, can cost the whole
-	// cluster, or can let something run twice. All others are warnings.
+	// Critical is set if the problem stops the node or part of its work, could bring down the whole
+	// cluster, or could let a singleton or shard run on two nodes. All other findings are warnings.
 	Critical bool `json:"critical"`
-	// Problem says what is wrong, and Cure what to do.
+	// Problem describes what is wrong, and Cure describes how to fix it.
 	Problem string `json:"problem"`
 	Cure    string `json:"cure"`
-	// Setting says that the finding is about the configuration or the deployment, and not about
-	// a current fault.
+	// Setting is true if the finding concerns the configuration or the deployment, and false if it
+	// reports a current fault.
 	Setting bool `json:"setting,omitempty"`
 	// Since is when the node first noticed the finding, by its own clock.
 	Since time.Time `json:"since,omitzero"`
@@ -28,21 +29,25 @@ type Finding struct {
 // String returns problem and cure in one line.
 func (f Finding) String() string { return f.Problem + ": " + f.Cure }
 
-// Examine returns the findings of a node: critical ones first, and current faults before settings.
-// A consequence of another finding is part of that finding.
-// Rules named in accepted are left out. It doesn't block, and is safe to call from anywhere.
+// Examine returns the findings of the local node, except for the rules named in accepted. Critical
+// findings come first, and within each severity, current faults precede findings about settings. A
+// problem that results from another finding is included in that finding's text. Examine doesn't
+// block, and is safe to call from any goroutine or actor.
 //
-// It includes the latest results of the checks in management.Config, and runs them again in the
-// background. From the first call on, the node samples its mailboxes and counters.
+// Examine uses the latest results of the health checks in management.Config, and reruns those
+// checks in the background. The first call also starts the periodic sampling of the node's
+// mailboxes and counters.
 func Examine(cl *cluster.Cluster, accepted ...string) []Finding {
 	health.Of(cl).RefreshLater()
 	return monitorOf(cl).examine(accepted...)
 }
 
-// Rule describes a rule of the doctor.
+// Rule describes one of the checks that the doctor performs.
 type Rule struct {
-	// Name, Critical and Setting are what the findings of the rule have as Rule, Critical and Setting.
-	Name              string
+	// Name identifies the rule, and appears in its findings as [Finding.Rule].
+	Name string
+	// Critical and Setting are the values of [Finding.Critical] and [Finding.Setting] in every
+	// finding of this rule.
 	Critical, Setting bool
 }
 
@@ -59,7 +64,8 @@ func Known(name string) bool {
 	return slices.ContainsFunc(all(), func(r rule) bool { return r.name == name })
 }
 
-// rule is a rule. Its check returns what is wrong, or "" if nothing is.
+// rule defines one of the doctor's checks. Its check function returns a description of the problem,
+// or "" if there is none, and fix is the advice for the operator.
 type rule struct {
 	name     string
 	critical bool

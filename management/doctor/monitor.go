@@ -15,46 +15,54 @@ import (
 )
 
 const (
-	// sampleInterval is the shortest time between two samples. If a sample takes long because there
-	// are many actors, the next one waits for samplePauseFactor times as long.
+	// sampleInterval is the minimum pause between two background samples of the node. To limit the
+	// overhead on nodes with many actors, the pause grows to samplePauseFactor times the duration
+	// of the last mailbox scan, up to episodeEnd.
 	sampleInterval    = 2 * time.Second
 	samplePauseFactor = 200
-	// examineEvery is the number of samples after which the node examines itself, so that the start
-	// of a finding is known even if nobody asks.
+	// examineEvery is the number of samples between background evaluations of all rules. These
+	// record when a finding started, even if no client is calling Examine.
 	examineEvery = 5
-	// episodeEnd is how long a counter must stand still until its finding disappears.
+	// episodeEnd is how long an error counter must remain unchanged before its finding disappears.
 	episodeEnd = 30 * time.Second
-	// duplicatesEnd is the same for owners that ran twice, which an operator must not miss.
+	// duplicatesEnd is how long the finding about a singleton or shard that ran on two nodes
+	// remains after the last occurrence. It is long, so that an operator doesn't miss the finding.
 	duplicatesEnd = 10 * time.Minute
-	// maxWaiting is how long messages may wait for entities without a break.
+	// maxWaiting is how long a region may continuously have messages waiting for a shard or entity
+	// to start before the doctor reports it.
 	maxWaiting = 5 * time.Second
 )
 
-// monitor keeps the history that tells a lasting condition from a moment. A system has one.
+// monitor samples a node periodically, and keeps the history that the doctor needs to distinguish
+// lasting problems from brief ones. Each actor system has one monitor.
 type monitor struct {
 	cl      *cluster.Cluster
 	blocked *blocked
 	journal *journalFailures
 	stuck   *stuckShards
 
-	mu           sync.Mutex
-	timer        actor.Timer
-	since        map[string]time.Time // of the current findings, by rule
-	backlogs     backlogs
-	waiting      map[string]time.Time // since when messages wait for entities, by type
+	mu       sync.Mutex
+	timer    actor.Timer
+	since    map[string]time.Time // start time of each current finding, by rule name
+	backlogs backlogs
+	// waiting holds, for each entity type, the time since which its region has continuously had
+	// buffered messages.
+	waiting      map[string]time.Time
 	consequences map[string]attribution
 
 	mailboxDrops, undecodable, duplicates episode
 }
 
-// episode turns a counter that only grows into a condition that ends.
+// episode tracks the current burst of increases in a cumulative error counter, so that a finding
+// based on the counter can disappear once the errors stop.
 type episode struct {
-	before, total uint64 // the counter before the episode, and now
+	before, total uint64 // counter value before the current burst, and latest value
 	changed       time.Time
 }
 
-// update takes the counter, and returns its increase during the episode. The episode ends when the
-// counter has stood still for quiet.
+// update records the counter's current value total, and returns its increase during the current
+// burst. A burst is over, and the result returns to 0, once the counter has been unchanged for the
+// duration quiet.
 func (e *episode) update(total uint64, now time.Time, quiet time.Duration) uint64 {
 	if now.Sub(e.changed) >= quiet {
 		e.before = e.total
@@ -89,7 +97,8 @@ func newMonitor(cl *cluster.Cluster) *monitor {
 		waiting: map[string]time.Time{}}
 }
 
-// schedule plans the nth sample.
+// schedule sets a timer to take sample number n after the given delay, unless the actor system has
+// stopped.
 func (m *monitor) schedule(after time.Duration, n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -127,8 +136,8 @@ func (m *monitor) sample(n int) {
 	m.schedule(min(max(sampleInterval, samplePauseFactor*took), episodeEnd), n+1)
 }
 
-// addHistory brings the history up to date, and adds the facts that follow from it. The caller
-// holds the lock.
+// addHistory updates the monitor's history from the node's current counters, and fills in the
+// fields of w that depend on that history. The caller must hold m.mu.
 func (m *monitor) addHistory(w *work, now time.Time) {
 	sys := m.cl.System()
 	w.mailboxDrops = m.mailboxDrops.update(sys.Dropped(actor.DropMailboxFull), now, episodeEnd)
@@ -150,7 +159,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	}
 }
 
-// examine returns the current findings, except the accepted ones.
+// examine returns the current findings, except for the rules named in accepted.
 func (m *monitor) examine(accepted ...string) []Finding {
 	f := factsOf(m.cl)
 	m.journal.checked(f.checks)
@@ -164,7 +173,9 @@ func (m *monitor) examine(accepted ...string) []Finding {
 	return m.judge(f, accepted)
 }
 
-// judge applies the rules, and remembers the starts and causes of the findings. The caller holds the lock.
+// judge evaluates all rules against f and returns the findings, except for the rules named in
+// accepted. It records each finding's start time and root cause for the next call. The caller must
+// hold m.mu.
 func (m *monitor) judge(f *facts, accepted []string) []Finding {
 	findings, since := examine(f), map[string]time.Time{}
 	for i, found := range findings {

@@ -13,9 +13,9 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// probeIdle uses the components whose faults an idle node would not notice. The components report
-// the results to the system's [condition.Board]. probeIdle blocks until the stores have answered
-// or timed out.
+// probeIdle exercises components, such as singleton proxies and the downing lease store, whose
+// faults would otherwise go unnoticed on an idle node. The components report the results to the
+// system's [condition.Board]. probeIdle blocks until the stores have responded or timed out.
 func probeIdle(cl *cluster.Cluster) {
 	sys, cfg := cl.System(), cl.Config()
 	if !cl.Up().IsOpen() || sys.Stopping() {
@@ -23,9 +23,10 @@ func probeIdle(cl *cluster.Cluster) {
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	singleton.Instances(ended, sys) // the proxies keep looking until they have found their instances
+	singleton.Instances(ended, sys) // don't wait: the proxies continue the lookup in the background
 
-	if _, leased := cfg.Downing.(downing.LeaseMajority); leased { // its store is otherwise first used in a partition
+	// Otherwise the lease store would be unused until a partition.
+	if _, leased := cfg.Downing.(downing.LeaseMajority); leased {
 		timeout := lease.Settings{TTL: cfg.Lease.TTL}.OrDefaults().Timeout
 		_, _ = lease.WithTimeout(sys, cfg.Lease.Store, timeout).Get(context.Background(), owner.DowningLease(cfg.Lease.Name, cl.Scope()))
 	}
@@ -33,7 +34,8 @@ func probeIdle(cl *cluster.Cluster) {
 	courier.SearchStranded(sys)
 }
 
-// faultsOf describes the current faults of a kind.
+// faultsOf returns the current faults of the given kind on board, each formatted as "name
+// (reason)".
 func faultsOf(board *condition.Board, kind condition.Kind) (all []string) {
 	for _, f := range board.Faults(kind) {
 		all = append(all, f.Name+" ("+excerpt(f.Reason)+")")

@@ -8,7 +8,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 )
 
-// downingRules judge who survives when members can't reach each other.
+// downingRules check the downing configuration, which decides which members survive a network
+// partition.
 var downingRules = []rule{
 	{"downing-off", true, "set Downing to KeepMajority, or watch for unreachable members and down them: troupe cluster down",
 		func(f *facts) string {
@@ -96,7 +97,9 @@ var downingRules = []rule{
 	}},
 }
 
-// quorum makes a check for clusters with a StaticQuorum.
+// quorum returns a rule check that calls check with the quorum size and the number of members that
+// count towards it. The rule applies only if the node has joined a cluster and uses StaticQuorum
+// downing.
 func quorum(check func(size, members int) string) func(*facts) string {
 	return func(f *facts) string {
 		if s, ok := f.config.Downing.(downing.StaticQuorum); ok && f.joined() {

@@ -11,10 +11,11 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// pauseLong is an AcceptablePause that is too long.
+// pauseLong is the threshold above which the doctor reports Heartbeat.AcceptablePause as too long.
 const pauseLong = 15 * time.Second
 
-// memberRules judge how nodes find and watch each other.
+// memberRules check the seed nodes, the failure detector's settings and how the members are
+// deployed.
 var memberRules = []rule{
 	{"one-seed", false, "list at least two seeds, the same ones in the same order on all nodes", func(f *facts) string {
 		if f.config.Bootstrap != nil || len(f.config.Seeds) != 1 || f.voters("") < 2 {

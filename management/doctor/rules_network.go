@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifeline"
 )
 
-// networkRules judge the connections between nodes.
+// networkRules check the configuration of the connections between nodes.
 var networkRules = []rule{
 	{"plaintext", true, "set TLS, or listen on the loopback interface", func(f *facts) string {
 		if !f.remote.Plaintext {
@@ -47,7 +47,8 @@ var networkRules = []rule{
 	}},
 }
 
-// peersWithLifeline describes the peers whose lifelines are in a state.
+// peersWithLifeline returns the addresses of the peers whose lifeline is in the given state, with
+// details in parentheses where available.
 func (f *facts) peersWithLifeline(state lifeline.State) (peers []string) {
 	for _, r := range f.lifelines {
 		switch {

@@ -10,16 +10,17 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// A database should have this many connections free. A further node needs at least minConnectionsFree.
+// The doctor warns if less than connectionsFreePercent of a database's connection limit is free, or
+// fewer than minConnectionsFree connections, the minimum that one more node needs.
 const connectionsFreePercent, minConnectionsFree = 15, 4
 
-// nodeRules judge the current state of the node and of its connections.
+// nodeRules check the current health of the node, its stores and its connections.
 var nodeRules = []rule{
 	{"journal-down", true, "look at the database and the way to it; the node recovers by itself", func(f *facts) string {
 		if len(f.checks.Journal) > 0 {
 			return "the journal is down: " + f.checks.Journal[0].Reason
 		}
-		if health.StoreFailure(f.checks.Cluster) { // management doesn't know the journal
+		if health.StoreFailure(f.checks.Cluster) { // covers nodes without management.Config.Journal
 			return "the journal is down: " + strings.TrimPrefix(f.checks.Cluster.Error(), fmt.Sprintf("%v: node %v: ", cluster.ErrNotReady, f.self))
 		}
 		if f.work.journalErr != "" {

@@ -10,10 +10,11 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// maxMessageWait is how long a durable message may wait without a finding. A failover and the next attempt take less time.
+// maxMessageWait is how long a durable message may remain undelivered before the doctor reports it.
+// It allows enough time for a failover and the next delivery attempt.
 const maxMessageWait = 30 * time.Second
 
-// outboxRules judge the couriers that run on the node.
+// outboxRules check the delivery of durable messages by the couriers that run on this node.
 var outboxRules = []rule{
 	{"outbox-failing", true, "remove the cause; the courier loses no message, and retries by itself. troupe outbox list shows the backlog",
 		outboxes("couriers of durable messages can't work", func(s courier.Status) []string {
@@ -38,7 +39,8 @@ func strandedMessages(f *facts) string {
 	return listed("types have pending durable messages, but no outbox", all)
 }
 
-// outboxes makes a check that lists what describe returns for each courier.
+// outboxes returns a rule check that calls describe for each local courier, and lists the resulting
+// problems after the heading what.
 func outboxes(what string, describe func(courier.Status) []string) func(*facts) string {
 	return func(f *facts) string {
 		var all []string
@@ -75,8 +77,9 @@ func lagOfOutbox(s courier.Status) []string {
 	return []string{s.Senders + " (" + text + ")"}
 }
 
-// withoutCouriers removes the projections that read for couriers. The advice for other projections, such as to skip an event, would
-// lose messages.
+// withoutCouriers removes from all the projections through which couriers read the journal. The
+// projection rules must not apply to them, because advice such as skipping an event would lose
+// durable messages.
 func withoutCouriers(all []projection.Instance, couriers []courier.Status) []projection.Instance {
 	return slices.DeleteFunc(all, func(p projection.Instance) bool {
 		return slices.ContainsFunc(couriers, func(s courier.Status) bool { return courier.Name(s.Senders) == p.Name })

@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// minOpenFiles is how many open files a node with a hundred members and some clients needs.
+// minOpenFiles is the file descriptor limit below which the doctor warns. It is enough for a node
+// in a cluster with a hundred members and some clients.
 const minOpenFiles = 4096
 
 var processRules = []rule{

@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/diagnoses"
 )
 
-// storeRules report what the stores say about the settings of their databases; see persistence.Diagnoser.
+// storeRules report the problems that stores have detected in their databases' settings; see
+// persistence.Diagnoser.
 var storeRules = []rule{storeRule(diagnoses.RuleLosesData, true), storeRule(diagnoses.RuleSettings, false)}
 
 func storeRule(name string, critical bool) rule {
@@ -16,7 +17,8 @@ func storeRule(name string, critical bool) rule {
 	}}
 }
 
-// storeAdvice returns what the stores add to the fix of a rule.
+// storeAdvice returns the stores' own advice for the given rule, formatted as a suffix for the
+// finding's Cure, or "" if there is none.
 func storeAdvice(rule string, f *facts) string {
 	if advice := f.diagnosed(rule, func(d diagnoses.Finding) string { return d.Advice }); advice != "" {
 		return ": " + advice
@@ -24,7 +26,8 @@ func storeAdvice(rule string, f *facts) string {
 	return ""
 }
 
-// diagnosed joins the different texts of a rule's diagnoses.
+// diagnosed applies textOf to each store diagnosis for rule, and joins the distinct, non-empty
+// results with semicolons.
 func (f *facts) diagnosed(rule string, textOf func(diagnoses.Finding) string) string {
 	var texts []string
 	for _, d := range f.diagnoses {

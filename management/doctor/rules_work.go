@@ -10,10 +10,12 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// maxProjectionLag is also the limit of the alert TroupeProjectionBehind.
+// maxProjectionLag is the lag above which the doctor reports a projection as behind. The alert
+// TroupeProjectionBehind uses the same threshold.
 const maxProjectionLag = 5 * time.Minute
 
-// workRules judge what the node does at the moment.
+// workRules check the node's running workload, such as actors, shards, projections, sagas and
+// feeds.
 var workRules = []rule{
 	{"runs-twice", true, "look for the alarm in the log, which names both nodes", func(f *facts) string {
 		if f.work.duplicates == 0 {
@@ -147,7 +149,8 @@ var workRules = []rule{
 	}},
 }
 
-// nonZero lists the types of entities or sagas with a figure above zero.
+// nonZero formats the positive counts in byType as "what: type (count), …". It returns "" if there
+// are none.
 func nonZero(what string, byType map[string]int) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(byType)) {
@@ -161,7 +164,8 @@ func nonZero(what string, byType map[string]int) string {
 	return what + ": " + strings.Join(all, ", ")
 }
 
-// projections makes a check that lists the projections for which describe returns a text.
+// projections returns a rule check that lists, after the heading what, each projection for which
+// describe returns a non-empty string.
 func projections(what string, describe func(projection.Status) string) func(*facts) string {
 	return func(f *facts) string {
 		var all []string
@@ -174,7 +178,8 @@ func projections(what string, describe func(projection.Status) string) func(*fac
 	}
 }
 
-// failingAt names the event at which a projection fails, as troupe projection skip takes it.
+// failingAt returns the prefix "at ID SEQ: " for the event at which a projection is failing, or ""
+// if there is none. ID and SEQ are the arguments for the command "troupe projection skip".
 func failingAt(s projection.Status) string {
 	if s.Failing.ID == "" {
 		return ""
@@ -182,7 +187,8 @@ func failingAt(s projection.Status) string {
 	return fmt.Sprintf("at %s %d: ", s.Failing.ID, s.Failing.Seq)
 }
 
-// listed names the first few items, or returns "" if there are none.
+// listed formats the heading what, followed by the first three items of all and the number of
+// remaining items. It returns "" if all is empty.
 func listed(what string, all []string) string {
 	const shown = 3
 	switch {
@@ -204,8 +210,10 @@ func failsAtEvent(p projection.Instance) bool {
 	return !p.Status.Stopped && p.Status.Failing.ID != "" && !p.Status.Temporary
 }
 
-// skipAdvice returns what a rule of projections or feeds adds to its fix if events are at fault for all their failures. During an outage
-// or a rollout, skipping would lose a good event.
+// skipAdvice returns the suggestion to skip the failing event or record, as a suffix for the Cure
+// of a projection or feed rule. It returns "" for other rules, and whenever a failure may have
+// another cause, such as an outage or a rolling update, because skipping would then lose a valid
+// event.
 func skipAdvice(rule string, f *facts) string {
 	stopped := rule == "projection-stopped"
 	blameless := func(p projection.Instance) bool {

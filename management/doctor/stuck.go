@@ -9,7 +9,8 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// stuckShards remembers the entities that have kept a shard from stopping, until they return.
+// stuckShards tracks the shards that could not be stopped, for as long as any of their entities is
+// still blocked in the same message.
 type stuckShards struct {
 	sys *actor.System
 	mu  sync.Mutex
@@ -43,7 +44,8 @@ func (s *stuckShards) Deliver(event any, _ actor.PID) error {
 	return nil
 }
 
-// count returns the shards whose entities still haven't returned, by type, and forgets the others.
+// count returns, for each entity type, the number of stuck shards that still have a blocked entity.
+// It stops tracking the other shards.
 func (s *stuckShards) count() map[string]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

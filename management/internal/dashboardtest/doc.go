@@ -1,8 +1,8 @@
-// Package dashboardtest tests the dashboard of package management in a browser. It is a
-// module of its own, so that users of Troupe don't pull in what controls the browser.
+// Package dashboardtest tests the dashboard of package management in a browser. It is a separate
+// module, so that users of Troupe don't depend on the browser automation library.
 //
-// The page that testkit/simtest writes for a failing seed is tested here too.
+// The HTML report that testkit/simtest writes for a failing seed is also tested here.
 //
-// The tests need Chromium. Without it they are skipped, and say what to install; with
-// CI=true they fail. With -artifacts they leave pictures of every page.
+// The tests need Chromium. If it is missing, they are skipped with installation instructions, or
+// fail if CI=true. With -artifacts, they save a screenshot of every page.
 package dashboardtest

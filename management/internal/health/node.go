@@ -14,17 +14,18 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// Probes are the checks of one management server.
+// Probes holds the health checks of one management server.
 type Probes struct {
-	// Journal and Ready decide about readiness, together with [ClusterReady].
+	// Journal and Ready determine the node's readiness, together with [ClusterReady]. Alive
+	// determines its liveness.
 	Journal, Ready, Alive *Probe
-	// Accepted are the rules of the doctor that the node may break.
+	// Accepted names the doctor's rules whose findings are suppressed on this node.
 	Accepted []string
 }
 
-// Result has the failed checks of a node.
+// Result lists the failed health checks of a node. The zero value means that the node is healthy.
 type Result struct {
-	Cluster               error // see [ClusterReady]
+	Cluster               error // why the node isn't ready as a cluster member, or nil
 	Journal, Ready, Alive []Failure
 }
 
@@ -37,22 +38,25 @@ func (r Result) NotReady() []Failure {
 	return slices.Concat(own, r.Journal, r.Ready)
 }
 
-// ClusterReady is Cluster.Ready, but it also fails from the first phase of a shutdown on.
+// ClusterReady returns an error if the node isn't ready. It is like Cluster.Ready, but also fails
+// as soon as a graceful shutdown begins.
 func ClusterReady(cl *cluster.Cluster) (err error) {
-	defer contain.Panic(func(p *actor.PanicError) { err = errors.New(p.Error()) }) // in a function that was given to ReadyWhen
+	// A function passed to ReadyWhen may panic.
+	defer contain.Panic(func(p *actor.PanicError) { err = errors.New(p.Error()) })
 	if ShuttingDown(cl) {
 		return fmt.Errorf("%w: node %v is shutting down: %s", cluster.ErrNotReady, cl.Self(), cl.System().StopReason())
 	}
 	return cl.Ready()
 }
 
-// ShuttingDown reports whether the node stops in order, and not because it was downed or has failed.
+// ShuttingDown reports whether the node is shutting down gracefully. It returns false if the node
+// is stopping because it was downed or has failed.
 func ShuttingDown(cl *cluster.Cluster) bool {
 	why := cl.Err()
 	return cl.System().Stopping() && (why == nil || errors.Is(why, cluster.ErrLeft))
 }
 
-// Node has the probes of all management servers of a node.
+// Node combines the health checks of all management servers of one node.
 type Node struct {
 	cl         *cluster.Cluster
 	refreshing atomic.Bool
@@ -62,7 +66,7 @@ type Node struct {
 	refreshed time.Time
 }
 
-// Of returns the node of a cluster.
+// Of returns the Node that holds the health checks of cl's actor system, creating it on first use.
 func Of(cl *cluster.Cluster) *Node {
 	n, err := actor.Extension(cl.System(), func(*actor.System) (*Node, error) { return &Node{cl: cl}, nil })
 	if err != nil { // another goroutine is stalled in the function above
@@ -84,11 +88,13 @@ func (n *Node) all() []Probes {
 	return slices.Clone(n.probes)
 }
 
-// refreshWait is less than the time for which a node waits for the response of another one.
+// refreshWait is how long Refresh waits for the health checks. It is shorter than the timeout of a
+// forwarded management request, so that the response still arrives in time.
 const refreshWait = 2 * time.Second
 
-// Refresh runs all checks. It waits until they have ended or timed out, but for two seconds at most,
-// so that a check with a long timeout can't silence the views. Its previous result then stays in force.
+// Refresh runs all health checks, and waits up to two seconds for them, so that a slow check can't
+// stall the metrics or the API. A probe that is still running after that keeps its previous result
+// until it finishes.
 func (n *Node) Refresh(ctx context.Context) {
 	limit, cancel := context.WithTimeout(context.Background(), refreshWait)
 	defer cancel()
@@ -111,7 +117,8 @@ func (n *Node) runAll(ctx context.Context) {
 // freshFor is how long RefreshLater reuses the last results.
 const freshFor = time.Second
 
-// RefreshLater is Refresh for callers that must not block. It does nothing if the results are fresh.
+// RefreshLater runs all health checks in the background, for callers that must not block. It does
+// nothing if the results are less than a second old, or a background run is in progress.
 func (n *Node) RefreshLater() {
 	n.mu.Lock()
 	stale := len(n.probes) > 0 && n.cl.System().Clock().Now().Sub(n.refreshed) >= freshFor
@@ -124,8 +131,8 @@ func (n *Node) RefreshLater() {
 	}
 }
 
-// Latest returns the current state of the cluster and the latest results of the checks. It doesn't
-// block.
+// Latest returns the current result of [ClusterReady] and the cached results of the other health
+// checks. It doesn't block.
 func (n *Node) Latest() Result {
 	r := Result{Cluster: ClusterReady(n.cl)}
 	for _, p := range n.all() {
@@ -134,7 +141,8 @@ func (n *Node) Latest() Result {
 	return r
 }
 
-// Accepted returns the rules that any management server of the node accepts.
+// Accepted returns the doctor's rules that at least one of the node's management servers
+// suppresses.
 func (n *Node) Accepted() (rules []string) {
 	for _, p := range n.all() {
 		rules = union(rules, p.Accepted)

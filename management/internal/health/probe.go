@@ -22,12 +22,12 @@ type Check struct {
 // Failure is a check that has failed.
 type Failure struct{ Name, Reason string }
 
-// Failed returns the failure of a check, with the reason in one line.
+// Failed returns the Failure of the check name, with the text of err joined into one line.
 func Failed(name string, err error) Failure {
 	return Failure{name, strings.ReplaceAll(fmt.Sprint(err), "\n", "; ")} // fmt survives an Error method that panics
 }
 
-// Describe returns failures with their reasons, in one line.
+// Describe formats the names and reasons of the failures as one line.
 func Describe(all []Failure) string {
 	var texts []string
 	for _, f := range all {
@@ -42,17 +42,17 @@ type Probe struct {
 	timeout time.Duration
 
 	mu      sync.Mutex
-	running chan struct{} // closes when the current run ends; nil: there is none
+	running chan struct{} // closed when the checks finish; nil if they aren't running
 	latest  []Failure
 }
 
-// NewProbe returns a probe whose checks may take timeout together.
+// NewProbe returns a probe that runs checks concurrently, with the given timeout for each run.
 func NewProbe(timeout time.Duration, checks ...Check) *Probe {
 	return &Probe{checks: checks, timeout: timeout}
 }
 
-// Run runs all checks concurrently, and returns those that fail. Concurrent callers share one run,
-// so the end of ctx doesn't end it.
+// Run runs all checks concurrently, and returns the failures. Concurrent callers share one run, so
+// cancelling ctx doesn't interrupt the checks; only the probe's timeout does.
 func (p *Probe) Run(ctx context.Context) []Failure {
 	p.mu.Lock()
 	if running := p.running; running != nil {
@@ -97,8 +97,9 @@ func (p *Probe) runChecks(ctx context.Context) (failures []Failure) {
 	return failures
 }
 
-// Call calls a function of the program, which may panic, end its goroutine or never return. It
-// stops waiting when ctx ends.
+// Call runs the application function f on a separate goroutine and returns its result. It returns
+// an error if f panics or calls runtime.Goexit. If ctx is done first, it returns ctx.Err() and
+// leaves f running.
 func Call[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	var value, none T
 	done := make(chan error, 1)

@@ -8,13 +8,15 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// StoreFailure reports whether err says that a store of package persistence can't be used.
+// StoreFailure reports whether err indicates that a persistence store is unavailable or closed, or
+// left a write in doubt.
 func StoreFailure(err error) bool {
 	return errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrInDoubt) || errors.Is(err, persistence.ErrClosed)
 }
 
-// Unsettled reports whether the journal is down, or the members run different versions of the application. A
-// projection may then fail at a good event, so nothing may advise skipping that event.
+// Unsettled reports whether the journal is down or the members run different application versions.
+// In either case a projection may fail at a valid event, so callers must not advise the operator to
+// skip that event.
 func (r Result) Unsettled(members []membership.Member) bool {
 	return len(r.Journal) > 0 || StoreFailure(r.Cluster) ||
 		slices.ContainsFunc(members, func(m membership.Member) bool { return m.AppVersion != members[0].AppVersion })
