@@ -13,18 +13,21 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// unacked has the told messages that were written to one connection, and that the gateway hasn't
-// acknowledged. They are never sent again: they are kept to be reported if the connection ends.
-// While there are any, a request for an acknowledgement is on its way, so they span about two
-// round trips.
+// unacked tracks the tells that were written to one connection and that the gateway hasn't
+// acknowledged. They are never resent; they are kept so that they can be reported as dead letters
+// if the connection closes. An acknowledgement request is always outstanding while any remain, so a
+// message is kept for up to about two round trips.
 type unacked struct {
-	messages []queued // in order, without their frames
-	requests []int    // for each open request, how many messages it covers
-	bytes    int      // of messages
-	covered  int      // the sum of requests
+	messages []queued // unacknowledged tells, oldest first, without their frames
+	// requests holds, for each outstanding acknowledgement request, the number of messages that it
+	// covers.
+	requests []int
+	bytes    int // send window bytes used by the unacknowledged tells
+	covered  int // messages for which an acknowledgement has been requested
 }
 
-// request asks the gateway to acknowledge the messages that no request covers yet.
+// request queues an acknowledgement request on conn for the messages that no earlier request
+// covers. The caller must flush conn.
 func (u *unacked) request(conn *framing.Conn) {
 	if n := len(u.messages) - u.covered; n > 0 {
 		u.requests, u.covered = append(u.requests, n), u.covered+n
@@ -32,14 +35,15 @@ func (u *unacked) request(conn *framing.Conn) {
 	}
 }
 
-// isAcknowledged reports whether the loss of a message is the client's to report. Asks and streams
-// report their own.
-func (q queued) isAcknowledged() bool {
+// needsAck reports whether the client tracks q until the gateway acknowledges it. That applies only
+// to ordinary tells, because asks and streams detect lost messages themselves.
+func (q queued) needsAck() bool {
 	_, streamed := q.msg.(flow.Frame)
 	return q.frame.Kind == core.Tell && !streamed
 }
 
-// losses sums up the told messages that the client accepted and may not have delivered.
+// losses counts the tells that the client accepted but may not have delivered, and keeps the cause
+// of the latest loss.
 type losses struct {
 	count uint64
 	last  error
@@ -51,7 +55,8 @@ func (l *losses) add(count uint64, cause error) {
 	}
 }
 
-// track records a told message that was written to conn. The caller holds the lock.
+// track records that the tell q was written to conn and uses the given number of bytes of the send
+// window. It requests an acknowledgement if none is outstanding. The caller must hold o.mu.
 func (o *sendQueue) track(conn *framing.Conn, q queued, bytes int) {
 	u := o.unacked[conn]
 	if u == nil {
@@ -65,8 +70,9 @@ func (o *sendQueue) track(conn *framing.Conn, q queued, bytes int) {
 	}
 }
 
-// acknowledged handles the answer to the oldest request on conn. The gateway has refused that
-// many of the messages, the last one for the given reason.
+// acknowledged handles the gateway's reply to the oldest acknowledgement request on conn. refused
+// is the number of covered messages that the gateway rejected, and reason explains the last
+// rejection.
 func (o *sendQueue) acknowledged(conn *framing.Conn, refused uint64, reason string) {
 	o.mu.Lock()
 	if u := o.unacked[conn]; u != nil && len(u.requests) > 0 {
@@ -91,8 +97,8 @@ func (o *sendQueue) acknowledged(conn *framing.Conn, refused uint64, reason stri
 	o.notifyIfFlushed()
 }
 
-// abandon makes the unacknowledged messages of a connection dead letters; nil means all
-// connections.
+// abandon reports the unacknowledged tells of conn as dead letters, and counts them as lost. If
+// conn is nil, it does so for all connections.
 func (o *sendQueue) abandon(conn *framing.Conn, cause error) {
 	var messages []queued
 	o.mu.Lock()
@@ -110,12 +116,12 @@ func (o *sendQueue) abandon(conn *framing.Conn, cause error) {
 	o.notifyIfFlushed()
 }
 
-// flush waits until the latch of flushed opens, ctx ends, or limit has passed.
+// flush waits until every tell has been acknowledged or dropped, ctx is done, or limit has elapsed.
 func (o *sendQueue) flush(ctx context.Context, limit time.Duration) {
-	await.Within(ctx, o.sys, o.flushed(), limit) // the caller reports what remains
+	await.Within(ctx, o.sys, o.flushed(), limit) // remaining tells are reported when the connector stops
 }
 
-// flushed returns a latch that opens when no told message waits for a connection or for an
+// flushed returns a latch that opens when no tell is waiting for a connection or an
 // acknowledgement.
 func (o *sendQueue) flushed() *actor.Latch {
 	o.mu.Lock()

@@ -14,18 +14,21 @@ import (
 	"github.com/troupe-go/troupe/pubsub"
 )
 
-// Client is the access to a cluster. Make one with [Start]. All methods are safe for
-// concurrent use.
+// Client gives a process that isn't a member access to a cluster, through the cluster's gateways.
+// Create one with [Start]. All methods are safe for concurrent use.
 type Client struct {
-	sys            *actor.System
-	connector      actor.PID
-	cancelStopTask *func() bool // to nil if the system was already stopping; a pointer keeps Client comparable
+	sys       *actor.System
+	connector actor.PID
+	// cancelStopTask points to the function that unregisters the client's shutdown task. The
+	// function is nil if the system was already stopping. The indirection keeps Client comparable.
+	cancelStopTask *func() bool
 	out            *sendQueue
 }
 
-// Start starts a client of a cluster. It returns at once: messages wait until the client
-// is connected. The client ends by [Client.Close], or with the system, whose shutdown waits up
-// to Config.Timeout for the messages that were told.
+// Start creates a client and connects it to the cluster in the background. It returns immediately;
+// messages are buffered until the client is connected. The client runs until [Client.Close] is
+// called or sys stops. The shutdown of sys waits up to Config.Timeout for a gateway to acknowledge
+// the messages sent with Tell.
 func Start(sys *actor.System, cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("start client: %w", err)
@@ -38,7 +41,7 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 	}
 	cancel, _ := sys.AddStopTask(actor.PhaseBeforeSystemTerminate, "send the messages of a client", func(ctx context.Context) error {
 		out.flush(ctx, cfg.Timeout)
-		return nil // the connector reports what remains
+		return nil // the connector reports undelivered messages when it stops
 	})
 	return &Client{sys: sys, connector: pid, out: out, cancelStopTask: &cancel}, nil
 }
@@ -46,14 +49,14 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 // maxClose is how long Close waits if its context has no deadline.
 const maxClose = 5 * time.Second
 
-// Close takes no more messages, waits until a gateway has acknowledged those that were told, and
-// ends the client. If necessary it waits for a connection: until ctx ends, or for 5 s if ctx has no
-// deadline. Then the remaining messages become dead letters, and requests without an answer fail
-// with [ErrClosed].
+// Close stops accepting messages, waits until a gateway has acknowledged all messages sent with
+// Tell, and then stops the client. The wait, which may include waiting for a connection, lasts
+// until ctx is done, or at most 5 s if ctx has no deadline. Any remaining messages then become dead
+// letters, and unanswered asks fail with [ErrClosed].
 //
-// Close returns an error with the number and the last cause if the client has ever accepted a told
-// message that was then dropped, refused by the gateway, or not acknowledged. Closing again does
-// nothing.
+// Close returns an error if any tell that the client accepted during its lifetime was later
+// dropped, refused by the gateway or left unacknowledged. The error gives the number of such
+// messages and the latest cause. Further calls do nothing.
 func (c *Client) Close(ctx context.Context) error {
 	limit := maxClose
 	if deadline, ok := ctx.Deadline(); ok {
@@ -64,7 +67,8 @@ func (c *Client) Close(ctx context.Context) error {
 	if cancel := *c.cancelStopTask; cancel != nil {
 		cancel()
 	}
-	// The connector never blocks, and its end completes the count of losses.
+	// Wait for the connector even if ctx has expired, because the count of lost messages is
+	// complete only after it has stopped. The connector never blocks, so the wait is short.
 	err := actor.GracefulStop(context.WithoutCancel(ctx), c.connector)
 	if err = errors.Join(c.out.takeLosses(), err); err != nil {
 		return fmt.Errorf("close client: %w", err)
@@ -72,38 +76,40 @@ func (c *Client) Close(ctx context.Context) error {
 	return nil
 }
 
-// Actor returns the ref to the actor with a path, such as "/user/api", on whichever node
-// the client is connected to. The ref can be watched. Its actor also counts as ended when the
-// client turns to another node.
+// Actor returns a ref to the actor at path, such as "/user/api", on whichever node the client is
+// currently connected to. The ref can be watched. Watchers are also notified of termination when
+// the client fails over to another node.
 func Actor[M any](c *Client, path string) actor.Ref[M] {
 	r := &actorRef{remoteRef{out: c.out, target: core.Target{Kind: core.Actor, Name: path}}, c.connector}
 	r.pid = ref.New(c.sys, "/client/"+r.target.String(), r)
 	return actor.Narrow[M](r.pid)
 }
 
-// Singleton returns the ref to a singleton.
+// Singleton returns a ref to the singleton that the gateway exposes under name.
 func Singleton[M any](c *Client, name string) actor.Ref[M] {
 	return refTo[M](c, core.Target{Kind: core.Singleton, Name: name})
 }
 
-// Entity returns the ref to the entity id of a type, such as "account".
+// Entity returns a ref to the entity with the given id. name is the entity type, such as "account".
 func Entity[M any](c *Client, name, id string) actor.Ref[M] {
 	return refTo[M](c, core.Target{Kind: core.Entity, Name: name, ID: id})
 }
 
-// Service returns a ref whose messages go to the actors registered under a key, in turns.
+// Service returns a ref that distributes messages round-robin among the actors registered under
+// key.
 func Service[M any](c *Client, key receptionist.ServiceKey[M]) actor.Ref[M] {
 	return refTo[M](c, core.Target{Kind: core.Service, Name: string(key)})
 }
 
-// Topic returns a ref whose messages are published to a topic. Asking it fails.
+// Topic returns a ref that publishes each message to topic. An ask sent to this ref fails.
 func Topic[M any](c *Client, topic pubsub.Topic[M]) actor.Ref[M] {
 	return refTo[M](c, core.Target{Kind: core.Publication, Name: string(topic)})
 }
 
-// Subscribe makes an actor of this process receive what is published to a topic, until it
-// unsubscribes or stops. The subscription outlives connections. Messages that are published
-// while the client has none are missed. While it changes gateways, a message may come twice.
+// Subscribe subscribes the local actor who to a topic of the cluster, until the actor unsubscribes
+// or stops. The subscription is renewed automatically after a reconnection. Messages published
+// while the client is disconnected are missed, and a message may arrive twice while the client
+// switches gateways.
 func Subscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) error {
 	if who.IsZero() || !who.IsLocal() {
 		return fmt.Errorf("subscribe %v to topic %q: only an actor of this process can: %w", who, string(topic), actor.ErrNoRecipient)
@@ -112,7 +118,7 @@ func Subscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) error 
 	return c.connector.TryTell(subscriber{who.PID()})
 }
 
-// Unsubscribe ends a subscription.
+// Unsubscribe cancels the subscription of the actor who to topic.
 func Unsubscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) error {
 	c.out.subscribe(false, subscription{topic: string(topic), who: who.PID()})
 	return c.connector.TryTell(subscriber{who.PID()})
@@ -124,17 +130,19 @@ func refTo[M any](c *Client, t core.Target) actor.Ref[M] {
 	return actor.Narrow[M](r.pid)
 }
 
-// remoteRef is the receiver behind a ref to something in the cluster.
+// remoteRef implements a client's ref to a target in the cluster, such as an entity or a topic.
 type remoteRef struct {
 	out    *sendQueue
 	target core.Target
 	pid    actor.PID
 }
 
-// Send encodes a message on the sender's goroutine. A patient sender waits while the gateway is behind.
+// Send encodes the message on the sender's goroutine and queues it for the gateway. If a tell from
+// a sender that may block must wait for free capacity, Send instead returns actor.ErrBackpressure
+// and a latch that opens when the sender should retry.
 func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 	if _, asked := actor.AskDeadline(e.From); e.MayBlock && !asked {
-		if retry := r.out.awaitRoom(); retry != nil {
+		if retry := r.out.capacityLatch(); retry != nil {
 			return retry, actor.ErrBackpressure
 		}
 	}
@@ -144,7 +152,8 @@ func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 
 func (r *remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true, Canceller: r.out} }
 
-// Explain returns why there is no connection.
+// Explain returns the reason why the client is disconnected, if it is, for inclusion in an ask's
+// timeout error.
 func (r *remoteRef) Explain(any) ref.Explanation {
 	r.out.mu.Lock()
 	defer r.out.mu.Unlock()

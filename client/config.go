@@ -12,22 +12,24 @@ import (
 
 // Config configures a client. Contacts are required.
 type Config struct {
-	// Contacts are the "host:port" of gateways of the cluster; see package client/gateway.
-	// Name at least two, so that the client finds another one when a node is gone. If the
-	// gateways announce themselves, these are only the ones to begin with.
+	// Contacts lists the "host:port" addresses of the cluster's gateways; see package
+	// client/gateway. List at least two, so that the client can fail over when a node is down. If
+	// the gateways advertise their addresses, the client learns the remaining ones after it
+	// connects.
 	Contacts []string
-	// Transport carries the bytes. Default [transport.TCP], which encrypts if its TLS is
-	// set. A gateway that other machines can reach demands TLS.
+	// Transport provides the network connections to the gateways. Default [transport.TCP], which
+	// encrypts if its TLS is set. A gateway that other machines can reach requires TLS.
 	Transport transport.Transport
-	// Timeout is how long a gateway may be silent, or take to let the client in, before the
-	// client turns to another one. Default 2 s; at least 100 ms. With a lower value, a dead
-	// node is noticed sooner, but a slow one may be taken for dead.
+	// Timeout is how long the client waits for a gateway's handshake or next heartbeat before it
+	// tries another gateway. Default 2 s; at least 100 ms. With a lower value, a dead node is
+	// detected sooner, but a slow node may be mistaken for dead.
 	Timeout time.Duration
-	// BufferMax is how many bytes of messages may wait while there is no connection, or
-	// while the gateway takes them too slowly. Default 4 MiB. Without a connection the
-	// messages that have waited longest give way to new ones; on a slow connection Tell
-	// waits, and other new ones are refused. Either way they become dead letters, and their asks fail. A higher
-	// value bridges longer gaps, but takes more memory.
+	// BufferMax is the maximum size, in bytes, of the messages that are buffered while the client
+	// is disconnected or the gateway reads too slowly. Default 4 MiB. If the buffer overflows while
+	// the client is disconnected, the oldest messages are dropped. If it fills on a slow
+	// connection, Tell blocks, and other new messages are dropped. A dropped tell becomes a dead
+	// letter, and a dropped ask fails. A larger buffer bridges longer outages, but uses more
+	// memory.
 	BufferMax int
 	// GiveUpAfter is how long the client looks for a gateway before it closes itself.
 	// Default 0: it never gives up.

@@ -16,29 +16,32 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 )
 
-// The messages of the connector.
+// Messages that the connector actor receives.
 type (
-	// incoming is a frame from a gateway that is about the connection.
+	// incoming carries a gateway's control frame, such as Welcome or Goodbye, to the connector.
 	incoming struct {
 		conn  *framing.Conn
 		frame core.Frame
 	}
+	// ended notifies the connector that conn has closed because of err.
 	ended struct {
 		conn *framing.Conn
 		err  error
 	}
-	// subscriber says that the subscriptions of an actor have changed.
+	// subscriber notifies the connector that the actor who has subscribed to a topic or
+	// unsubscribed. The connector watches subscribers, to remove their subscriptions when they
+	// stop.
 	subscriber struct{ who actor.PID }
 
-	tick           struct{}                     // it is time for a heartbeat
-	redial         struct{}                     // the pause is over
-	goodbyeTimeout struct{ conn *framing.Conn } // a gateway that stops has taken too long
+	tick           struct{}                     // timer for sending a heartbeat
+	redial         struct{}                     // timer for the next connection attempt
+	goodbyeTimeout struct{ conn *framing.Conn } // timer for closing the connection to a stopping gateway
 	giveUp         struct{}                     // Config.GiveUpAfter has passed
 )
 
 const (
 	pingsPerTimeout = 4
-	maxGoodbye      = 30 * time.Second // how long a gateway that stops may take to answer
+	maxGoodbye      = 30 * time.Second // time allowed for pending replies from a stopping gateway
 )
 
 var (
@@ -46,30 +49,35 @@ var (
 	errLeaving = errors.New("the gateway stops")
 )
 
-// connector is the actor that owns the connection.
+// connector is the actor that manages the client's connection: it dials gateways, exchanges
+// heartbeats and fails over.
 type connector struct {
 	cfg      Config
 	out      *sendQueue
 	contacts core.Contacts
 	random   *rand.Rand
 
-	conn      *framing.Conn   // nil: the client pauses
-	conns     []*framing.Conn // all that haven't ended, also those that the client has left
-	stopped   *atomic.Bool    // for the handlers of the connections
-	refs      *refs           // that were in messages of the cluster
-	addr      string          // of the gateway at the other end
-	connected bool            // the gateway has let the client in
-	received  uint64          // bytes on the connection at the last tick
-	silent    int             // ticks without any
+	conn      *framing.Conn   // current connection; nil during the backoff between attempts
+	conns     []*framing.Conn // all open connections, including those to previous gateways
+	stopped   *atomic.Bool    // set when the connector stops; read by each connection's inbox
+	refs      *refs           // resolves the refs in messages from the cluster
+	addr      string          // address of the current gateway
+	connected bool            // the current gateway has accepted the handshake
+	received  uint64          // the connection's Progress value at the last heartbeat tick
+	silent    int             // consecutive heartbeat ticks without incoming data
 
 	watches      map[uint64]*watch
-	watchNumbers map[actor.PID]uint64 // the keys of watches, by ref
+	watchNumbers map[actor.PID]uint64 // protocol number of the watch on each watched ref
 	lastWatch    uint64
 	gaveUp       error
 
-	otherVersion map[string]error // the contact points whose last answer was that they speak another version
-	refusedOn    *framing.Conn    // the last connection on which a gateway has refused the client
-	failures     map[string]error // why the contact points have failed since the last connection
+	// otherVersion holds the error, by address, of each gateway that refused the latest attempt
+	// because it uses another protocol version.
+	otherVersion map[string]error
+	refusedOn    *framing.Conn // the last connection on which a gateway has refused the client
+	// failures holds the latest connection error of each gateway address. It is cleared when the
+	// client connects.
+	failures map[string]error
 }
 
 func newConnector(sys *actor.System, cfg Config, out *sendQueue) *connector {
@@ -92,7 +100,8 @@ func (c *connector) PreStart(ctx *actor.Context) error {
 
 func component(ctx *actor.Context) string { return "the client " + ctx.Self().Path() }
 
-// PostStop ends the connection and tells everybody who waits.
+// PostStop closes all connections, fails the pending messages and asks, notifies all watchers, and
+// publishes [Closed].
 func (c *connector) PostStop(ctx *actor.Context) {
 	c.stopped.Store(true)
 	certificate.Forget(ctx.System(), component(ctx))
@@ -104,7 +113,7 @@ func (c *connector) PostStop(ctx *actor.Context) {
 	ctx.System().Publish(Closed{Err: c.gaveUp})
 }
 
-// Receive handles messages of the program, of the connection and of timers.
+// Receive handles connection events, timers, and changes to subscriptions and watches.
 func (c *connector) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case incoming:
@@ -139,14 +148,15 @@ func (c *connector) Receive(ctx *actor.Context) {
 	}
 }
 
-// startGiveUpTimer limits the search for a gateway.
+// startGiveUpTimer schedules the client to close unless it connects within Config.GiveUpAfter. It
+// does nothing if that setting is 0.
 func (c *connector) startGiveUpTimer(ctx *actor.Context) {
 	if c.cfg.GiveUpAfter > 0 {
 		ctx.AfterKey(giveUp{}, c.cfg.GiveUpAfter, giveUp{})
 	}
 }
 
-// dial turns to the next contact point.
+// dial starts connecting to the next gateway address, and queues the Hello frame.
 func (c *connector) dial(ctx *actor.Context) {
 	in := &inbox{connector: ctx.Self(), out: c.out, refs: c.refs, scope: ctx.System().Scope(), stopped: c.stopped}
 	in.scope.System = c.refs
@@ -159,7 +169,7 @@ func (c *connector) dial(ctx *actor.Context) {
 
 func (c *connector) write(f core.Frame) { c.conn.Send(f.Append(nil)) }
 
-// tick sends a heartbeat, and leaves a gateway that has given none for too long.
+// tick sends a heartbeat, or fails over if the gateway has sent nothing for Config.Timeout.
 func (c *connector) tick(ctx *actor.Context) {
 	if c.conn == nil {
 		return
@@ -179,7 +189,8 @@ func (c *connector) tick(ctx *actor.Context) {
 	}
 }
 
-// ended handles the end of the current connection, or of an earlier one.
+// ended fails the requests that were pending on a closed connection. If that was the current
+// connection, it also fails over to another gateway.
 func (c *connector) ended(ctx *actor.Context, m ended) {
 	c.conns = slices.DeleteFunc(c.conns, func(l *framing.Conn) bool { return l == m.conn })
 	if m.conn == c.conn {
@@ -189,14 +200,17 @@ func (c *connector) ended(ctx *actor.Context, m ended) {
 	c.out.fail(m.conn, fmt.Errorf("%w: %w", ErrDisconnected, m.err))
 }
 
-// lost turns to another gateway. It pauses only if none has answered lately.
+// lost handles the failure of the current connection: it fails the pending asks, reports the
+// unacknowledged tells as dead letters, and fails over to another gateway.
 func (c *connector) lost(ctx *actor.Context, err error) {
 	c.out.disconnect()
 	c.out.fail(c.conn, fmt.Errorf("%w: %w", ErrDisconnected, err))
 	c.failOver(ctx, err)
 }
 
-// failOver turns away from the current connection, which may still bring answers.
+// failOver stops using the current connection and dials the next gateway, after a backoff if all
+// gateways have failed in a row. It doesn't close the old connection, on which replies may still
+// arrive.
 func (c *connector) failOver(ctx *actor.Context, err error) {
 	if c.connected {
 		ctx.Log().Warn().Str("gateway", c.addr).Err(err).Msg("disconnected from the cluster")
@@ -216,10 +230,11 @@ func (c *connector) failOver(ctx *actor.Context, err error) {
 	c.dial(ctx)
 }
 
-// attemptFailed records why the current contact point hasn't let the client in.
+// attemptFailed records that the attempt to connect to the current gateway failed with err, and
+// adds a troubleshooting hint where possible.
 func (c *connector) attemptFailed(ctx *actor.Context, err error) {
 	if c.conn == c.refusedOn {
-		return // the gateway has said why
+		return // the gateway's own reason is already recorded
 	}
 	delete(c.otherVersion, c.addr)
 	switch {
@@ -231,8 +246,9 @@ func (c *connector) attemptFailed(ctx *actor.Context, err error) {
 	c.contactFailed(ctx, err)
 }
 
-// contactFailed keeps the failure of the current contact point for askers. It warns once for each
-// contact point until the client is connected again.
+// contactFailed records err as the connection error of the current gateway address, so that failing
+// asks can report it. It logs one warning per address and outage, and further failures at debug
+// level.
 func (c *connector) contactFailed(ctx *actor.Context, err error) {
 	event := ctx.Log().Debug
 	if c.failures[c.addr] == nil {
@@ -243,7 +259,8 @@ func (c *connector) contactFailed(ctx *actor.Context, err error) {
 	c.out.setOffline(c.offline())
 }
 
-// offline returns why the client has no connection.
+// offline returns an error that explains why the client is disconnected, with the latest failure of
+// each gateway address.
 func (c *connector) offline() error {
 	err := errors.New("the client has no connection")
 	for _, addr := range c.contacts.All() {
@@ -254,10 +271,10 @@ func (c *connector) offline() error {
 	return err
 }
 
-// arrived handles a frame from a gateway.
+// arrived handles a control frame from a gateway.
 func (c *connector) arrived(ctx *actor.Context, m incoming) {
 	if m.conn != c.conn {
-		return // from a gateway that the client has left
+		return // the frame is from a previous gateway
 	}
 	switch m.frame.Kind {
 	case core.Welcome:
@@ -290,8 +307,9 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 	}
 }
 
-// refusedVersion handles a gateway that speaks another version of the protocol. If all contact
-// points do, waiting asks fail with that cause. The client keeps dialing: they may be upgraded.
+// refusedVersion handles a gateway's refusal of the client's protocol version. If all known
+// gateways have refused it, the buffered asks fail with that error. The client keeps dialling,
+// because the gateways may be upgraded.
 func (c *connector) refusedVersion(ctx *actor.Context, f core.Frame) {
 	err := fmt.Errorf("the gateway at %s refuses the client: %s", c.addr, f.Text)
 	if c.otherVersion[c.addr] == nil {
@@ -305,7 +323,8 @@ func (c *connector) refusedVersion(ctx *actor.Context, f core.Frame) {
 	}
 }
 
-// welcomed sends what has waited for a connection.
+// welcomed completes the handshake. It marks the client as connected, and sends the watches, the
+// subscriptions and the buffered messages to the gateway.
 func (c *connector) welcomed(ctx *actor.Context) {
 	c.connected = true
 	clear(c.failures)

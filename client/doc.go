@@ -1,63 +1,86 @@
 // Package client connects a process to a cluster without making the process a member. Typical
 // clients are command-line tools, web servers in another network, and devices behind NAT. A client
-// gets refs to actors, singletons, entities, services and topics, and uses them like any other ref.
+// obtains refs to actors, singletons, entities, services and topics, and uses them like any other
+// ref.
+//
+// # Usage
+//
+// [Start] returns a [Client] immediately, and connects to a gateway in the background. [Actor],
+// [Singleton], [Entity], [Service] and [Topic] return refs, and [Subscribe] subscribes an actor to
+// a topic. The events [Connected], [Disconnected], [ContactsChanged], [Refused] and [Closed] are
+// published on the actor system's event stream.
 //
 // # Guarantees
 //
-//   - A client reaches only what the cluster allows; by default, the cluster allows nothing. See
+//   - A client can reach only the targets that the gateway allows; by default, it allows none. See
 //     package [github.com/troupe-go/troupe/client/gateway].
-//   - Only the client dials. The cluster never needs to reach the client's address.
-//   - A message arrives at most once. Messages from one sender to one ref stay in order, as
+//   - Only the client opens connections. The cluster never needs to reach the client's address.
+//   - A message is delivered at most once. Messages from one sender to one ref stay in order, as
 //     long as the connection lasts.
 //   - When the connected node dies, the client notices within 1.25 times Config.Timeout (2.5 s by
 //     default; immediately if the connection breaks), and fails over to another node. Requests in
 //     flight fail with [ErrDisconnected]. A node that shuts down gracefully answers its requests
 //     first, so no request fails.
-//   - Messages wait while there is no connection, up to Config.BufferMax. A message that doesn't
-//     fit becomes a dead letter, and an asker learns the cause.
-//   - Tell waits while the gateway, or the way from there to the target, is behind.
+//   - While there is no connection, messages are buffered, up to Config.BufferMax bytes. If the
+//     buffer overflows, the oldest messages are dropped: tells become dead letters, and asks fail
+//     with [ErrBufferFull].
+//   - Tell blocks while the gateway can't keep up, or the target applies backpressure to the
+//     gateway.
 //   - A message sent with Tell is acknowledged by the gateway, or becomes a dead letter.
 //     [Client.Close] waits for the acknowledgements, and returns an error if a message was lost.
-//   - An ask keeps its deadline, and gets the same errors as inside the cluster. If the ask times
-//     out without a connection, the error says why there is no connection. If the ask has stayed open
-//     after a failure of its handler, the timeout names that failure.
+//   - An ask's deadline is passed to the cluster, and the ask fails with the same errors as inside
+//     the cluster. If it times out while the client is disconnected, the error explains why there
+//     is no connection. If its handler failed without replying, the timeout error includes that
+//     failure.
 //
 // # Duties
 //
-//   - Configure more than one contact point, or let the gateways announce themselves.
-//   - Register the types of messages under the same names as in the cluster.
+//   - List more than one gateway address (contact point) in [Config.Contacts], or configure the
+//     gateways to advertise their addresses.
+//   - Register the message types under the same wire names as in the cluster.
 //   - Keep messages below 1 MiB in their encoded form.
 //   - Inside the cluster, use the cluster's own refs, which bypass the gateway.
 //
 // # Refs and watches
 //
-//   - The cluster can answer the sender of a message until the sender has sent nothing for 30 s.
+//   - The cluster can reply to an actor of the client that has sent a message, until that actor has
+//     sent nothing for 30 s.
 //   - If a message contains a ref to an actor of the client, the cluster can use and watch that ref
-//     until it has been unused for 10 minutes, or the connection ends. When such a ref is sent back
+//     until it has been unused for 10 minutes, or the connection closes. When that ref is sent back
 //     to the client, it refers to the client's own actor again.
-//   - Refs made by [Actor] can be watched. Their actors also count as terminated when the client
-//     fails over. A watch on an entity, a singleton, a service or a topic ends immediately, because
-//     these targets never terminate. A client can watch 1000 refs at a time; further watches end immediately.
+//   - Refs returned by [Actor] can be watched. Their actors also count as terminated when the
+//     client fails over. Entities, singletons, services and topics never terminate, so they can't
+//     be watched: the watcher is notified immediately. The same happens if the client already
+//     watches 1000 refs.
 //   - Refs in messages from the cluster work in the client, if the gateway's Config.Allow lists
-//     their targets. These refs can be told, asked, watched, compared and sent back, and stay valid
-//     after a failover.
-//   - Streams (package stream) work in both directions, and end when the client fails over.
-//   - The cluster can ask actors of the client. Other senders can be answered if Config.Allow lists
-//     them.
-//
-// # Tour
-//
-// [Start] returns a [Client] immediately, and connects in the background. [Actor], [Singleton],
-// [Entity], [Service] and [Topic] return refs, and [Subscribe] subscribes an actor to a topic.
-// [Connected], [Disconnected], [ContactsChanged], [Refused] and [Closed] are published on the
-// system's event stream.
-//
-// An actor, the connector, owns the connection. Messages don't pass through the connector: the
-// sendQueue sends them on the goroutines of their senders, and the inbox delivers incoming messages.
-// Clients don't use package remote, whose nodes dial each other: one connection carries both
-// directions.
+//     their targets. The client can send to them, watch them, compare them and send them back, and
+//     they stay valid after a failover.
+//   - Streams (package stream) work in both directions, but don't survive a failover.
+//   - An actor of the client can always reply to an ask from the cluster. It can reply to the
+//     sender of a tell only if the gateway's Config.Allow lists that sender.
 package client
 
-// Reading order: config, events, client, refs, queue, outbox, acks, inbox, connector,
-// watch; then internal/core, which has
-// the protocol as values, and internal/framing, which carries its frames.
+// Design
+//
+// Nodes dial each other through package remote, but a client may not be reachable from the cluster.
+// Clients therefore use their own protocol, in which one connection carries both directions.
+// Package internal/core defines the frames, and internal/framing transmits them.
+//
+// The connector is an actor that manages the connection: dialling, the handshake, heartbeats,
+// watches and failover. Application messages don't pass through it. The sendQueue encodes and sends
+// them on their senders' goroutines, or buffers them while the client is disconnected. The inbox
+// delivers incoming messages and replies on the connection's reading goroutine.
+//
+// A message is written to at most one connection and is never resent. Tells are kept in unacked
+// until the gateway acknowledges them, so that their loss can be reported. The unacknowledged bytes
+// also form a send window: when it is full, Tell blocks.
+//
+// New messages use one connection at a time. After a gateway has sent Goodbye, however, its
+// connection stays open for outstanding replies while the client connects elsewhere. Pending asks
+// and unacknowledged tells are therefore tracked per connection.
+//
+// sendQueue.mu guards all sending state. Frames are appended to the connection while it is held,
+// which fixes their order. Flushing the connection, notifying askers and reporting dead letters
+// happen after it is released.
+//
+// Start reading with client.go, then send_queue.go and connector.go.

@@ -11,14 +11,15 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// inbox passes on what arrives on a connection, on the goroutine that reads: messages and answers to
-// those who get them, everything about the connection to the connector.
+// inbox handles the incoming frames of one connection, on the connection's reading goroutine. It
+// delivers messages and replies directly to their recipients, and forwards control frames to the
+// connector.
 type inbox struct {
 	connector actor.PID
 	out       *sendQueue
 	refs      *refs
-	stopped   *atomic.Bool // the connector doesn't listen any more
-	scope     codec.Scope  // resolves refs to the cluster
+	stopped   *atomic.Bool // set once the connector actor has stopped
+	scope     codec.Scope  // decoding scope that resolves refs to the cluster's actors
 	conn      *framing.Conn
 }
 
@@ -44,14 +45,14 @@ func (i *inbox) Frame(b []byte) error {
 		i.deliver(f)
 		return nil
 	case core.Ping:
-		return nil // the connection has counted it
+		return nil // its bytes already count as a sign of life
 	}
-	f.Actor, f.Body = nil, nil // b is valid during the call only
+	f.Actor, f.Body = nil, nil // these point into b, which is valid only during this call
 	return i.connector.TryTell(incoming{i.conn, f})
 }
 
 func (i *inbox) Aborted(b []byte, cause error) {
-	f, _ := core.Decode(b) // Frame has decoded it before
+	f, _ := core.Decode(b) // can't fail: Frame has already decoded b
 	if f.Kind == core.Answer {
 		i.out.answered(f.Number, actor.Failure{Err: fmt.Errorf("decode the answer: %w", cause)})
 		return
@@ -65,7 +66,7 @@ func (i *inbox) undecodable(to actor.PID, cause error) {
 }
 
 func (i *inbox) answer(f core.Frame) {
-	if f.Number == 0 { // see core.AckRequest
+	if f.Number == 0 { // an older gateway's acknowledgement; see core.AckRequest
 		i.out.acknowledged(i.conn, 0, "")
 		return
 	}
@@ -79,7 +80,7 @@ func (i *inbox) answer(f core.Frame) {
 // deliver passes a message from the cluster to an actor of this process.
 func (i *inbox) deliver(f core.Frame) {
 	if f.Target.Kind == core.Subscription && !i.out.isOpen(i.conn) {
-		return // the next gateway brings what is published
+		return // it could arrive after newer publications from the next gateway
 	}
 	msg, _, err := i.scope.Registry.Read(i.scope, f.Body)
 	var loc actor.Location
@@ -87,11 +88,12 @@ func (i *inbox) deliver(f core.Frame) {
 		i.undecodable(i.refs.sys.RefOf(loc), errors.Join(err, unknown))
 		return
 	}
-	_ = i.refs.sys.RefOf(loc).TellFrom(msg, i.refs.sender(f.Text)) // drops are counted
+	// A failure is already reported as a dead letter.
+	_ = i.refs.sys.RefOf(loc).TellFrom(msg, i.refs.sender(f.Text))
 }
 
 func (i *inbox) Closed(cause error) {
 	if !i.stopped.Load() {
-		_ = i.connector.TryTell(ended{i.conn, cause}) // a drop has been counted
+		_ = i.connector.TryTell(ended{i.conn, cause}) // a failure is already reported as a dead letter
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// queued is a message on its way to the cluster. For an ask, deadline is when the asker
-// gives up.
+// queued is an outgoing message to the cluster, with its encoded frame. For an ask, deadline is the
+// time at which the ask times out.
 type queued struct {
 	metadata wire.Metadata
 	frame    core.Frame
@@ -18,23 +18,25 @@ type queued struct {
 	msg      any
 	from     actor.PID
 	deadline time.Time
-	sent     int // bytes that it counts for in the window, once it was sent
+	sent     int // bytes of the send window that the message uses once sent
 
-	forwarded bool // a handler has had the request of the ask
+	// forwarded is set for an ask whose request a handler has already received and then forwarded
+	// to the cluster.
+	forwarded bool
 }
 
-const overhead = 200 // what a queued message takes besides its body, about
+const overhead = 200 // estimated bytes per queued message, excluding its body
 
 func (q queued) size() int { return len(q.frame.Body) + overhead }
 
-// queue has the messages that wait for a connection, of max bytes in all.
+// queue buffers outgoing messages while the client is disconnected, up to a total of max bytes.
 type queue struct {
 	max, size int
 	all       []queued
 }
 
-// add appends a message and returns those that have to give way: the oldest ones first, and
-// at last the message itself if there is no room for it at all.
+// add appends q, then removes and returns the oldest messages until the queue is within its size
+// limit. If q alone exceeds the limit, q is dropped too.
 func (s *queue) add(q queued) (dropped []queued) {
 	s.all = append(s.all, q)
 	s.size += q.size()
@@ -47,14 +49,14 @@ func (s *queue) add(q queued) (dropped []queued) {
 	return dropped
 }
 
-// take returns all messages and leaves none.
+// take removes and returns all queued messages.
 func (s *queue) take() []queued {
 	all := s.all
 	s.all, s.size = nil, 0
 	return all
 }
 
-// hasTells reports whether a message waits that isn't an ask.
+// hasTells reports whether the queue contains any tells, as opposed to asks.
 func (s *queue) hasTells() bool {
 	return slices.ContainsFunc(s.all, func(q queued) bool { return q.frame.Kind == core.Tell })
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// refs resolves the refs in messages from the cluster. Refs to the same actor are equal, as long
-// as one of them is in use.
+// refs resolves the refs in messages from the cluster. It interns them while they are in use, so
+// that two refs to the same actor compare equal.
 type refs struct {
 	sys       *actor.System
 	connector actor.PID
@@ -16,13 +16,13 @@ type refs struct {
 	all       intern.Map[actor.Location, actorRef]
 }
 
-// RefOf returns the ref by which the client reaches what has a location in the cluster.
+// RefOf returns a ref through which the client can reach the actor at the cluster location at.
 func (r *refs) RefOf(at actor.Location) actor.PID {
 	if at == (actor.Location{}) {
 		return actor.PID{}
 	}
 	if own, ok := core.ProxyOf(at.Path); ok && own.UID == r.sys.UID() && own.Addr == r.sys.Addr() {
-		return r.sys.RefOf(own) // an actor of this process, whose ref comes back
+		return r.sys.RefOf(own) // the cluster has sent back a ref to an actor of this process
 	}
 	return r.all.GetOrMake(at, func() *actorRef {
 		to := &actorRef{remoteRef{out: r.out, target: core.RefTo(at)}, r.connector}
@@ -31,8 +31,8 @@ func (r *refs) RefOf(at actor.Location) actor.PID {
 	}).pid
 }
 
-// sender returns the ref to the sender of a message, from its location in bytes; or no ref if
-// there is no sender.
+// sender decodes the location of a message's sender and returns a ref to it. It returns the zero
+// PID if the location is empty or invalid.
 func (r *refs) sender(location string) actor.PID {
 	var at actor.Location
 	if _, err := at.Decode([]byte(location)); err != nil {

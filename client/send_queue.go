@@ -19,30 +19,32 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// sendQueue sends messages to the cluster on the goroutines of their senders, and passes on the
-// answers. Without a connection the messages wait. The connector opens it when a gateway has let the
-// client in, and disconnects it when that connection is over.
+// sendQueue sends messages to the cluster on their senders' goroutines, and matches replies to
+// pending asks. It buffers messages while the client is disconnected. The connector calls open when
+// a gateway has accepted the client, and disconnect when the client stops using that connection.
 type sendQueue struct {
 	sys *actor.System
-	max int // Config.BufferMax
+	max int // buffer limit in bytes, from Config.BufferMax
 
-	mu               sync.Mutex
-	conn             *framing.Conn // nil: there is no connection
-	closed           bool          // the client has ended
-	closing          bool          // Close was called
-	offline          error         // why there is no connection; nil if there is one
-	queue            queue
-	unacked          map[*framing.Conn]*unacked
-	senders          backpressure.Waiters // for room in the window, or for a connection
-	lost             losses
-	flushing         *actor.Latch // see flushed; nil: nobody waits
-	asks             map[uint64]pendingAsk
-	lastAsk          uint64
-	subscriptions    map[subscription]uint64 // with their serial numbers, from 1
+	mu       sync.Mutex
+	conn     *framing.Conn // connection for new messages; nil while disconnected
+	closed   bool          // the client has stopped
+	closing  bool          // Client.Close was called, so new messages are refused
+	offline  error         // why the client is disconnected; nil while it is connected
+	queue    queue
+	unacked  map[*framing.Conn]*unacked
+	senders  backpressure.Waiters // senders blocked by a full send window or a missing connection
+	lost     losses
+	flushing *actor.Latch // opens when no tells are pending; nil if no caller is waiting
+	asks     map[uint64]pendingAsk
+	lastAsk  uint64
+	// subscriptions maps each active subscription to a serial number, starting at 1, that records
+	// the order of creation.
+	subscriptions    map[subscription]uint64
 	lastSubscription uint64
 }
 
-// subscription is an actor of this process that hears a topic.
+// subscription identifies one local actor's subscription to a topic of the cluster.
 type subscription struct {
 	topic string
 	who   actor.PID
@@ -66,9 +68,9 @@ func newSendQueue(sys *actor.System, bufferMax int) *sendQueue {
 	}
 }
 
-const bodyCapacity = 128 // the encoded form of most messages is shorter
+const bodyCapacity = 128 // initial encoding buffer in bytes; enough for most messages
 
-// send sends a message to the cluster, or keeps it until there is a connection.
+// send encodes msg and sends it to the cluster, or buffers it until the client is connected.
 func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried) error {
 	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
 	if deadline, asked := actor.AskDeadline(from); asked {
@@ -88,16 +90,19 @@ func (o *sendQueue) send(to *remoteRef, msg any, from actor.PID, carried wire.Ca
 }
 
 const (
-	// maxStall is how long Tell waits for a gateway that neither reads nor acknowledges, and maxOfflineWait how long
-	// for a connection once half of the buffer is full.
+	// maxStall is how long Tell blocks for a gateway that neither reads nor acknowledges messages.
+	// maxOfflineWait is how long Tell blocks for a connection when the client is disconnected and
+	// the buffer is half full.
 	maxStall, maxOfflineWait = 5 * time.Second, 500 * time.Millisecond
-	// frameOverhead is what a gateway needs to keep a frame, besides its bytes.
+	// frameOverhead is the number of extra bytes that a gateway charges for each frame that it
+	// buffers. The client counts them in its send window too.
 	frameOverhead = 32
 )
 
-// awaitRoom returns nil if a sender may send now, or has waited in vain. Otherwise it returns a latch that opens when
-// it is worth asking again.
-func (o *sendQueue) awaitRoom() *actor.Latch {
+// capacityLatch decides whether a sender that may block must wait. If so, it returns a latch that
+// opens when the sender should check again. It returns nil if there is free capacity, the wait has
+// timed out, or the client is closing.
+func (o *sendQueue) capacityLatch() *actor.Latch {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch u := o.unacked[o.conn]; {
@@ -135,7 +140,8 @@ func (o *sendQueue) submit(q queued) error {
 	return nil
 }
 
-// put adds a message to the connection. The caller holds the lock, which keeps the order.
+// put appends the frames for q to connection l, without flushing it. The caller must hold o.mu, so
+// that frames from different senders don't interleave.
 func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
 	if q.frame.Kind == core.Ask {
 		o.lastAsk++
@@ -153,12 +159,12 @@ func (o *sendQueue) put(l *framing.Conn, q queued, now time.Time) {
 	}
 	b := q.frame.Append(nil)
 	l.Put(b)
-	if q.isAcknowledged() {
+	if q.needsAck() {
 		o.track(l, q, size+len(b)+frameOverhead)
 	}
 }
 
-// CancelAsk tells the gateway that an asker has given up.
+// CancelAsk notifies the gateway that asker no longer waits for a reply.
 func (o *sendQueue) CancelAsk(asker actor.PID) {
 	var l *framing.Conn
 	o.mu.Lock()
@@ -176,14 +182,15 @@ func (o *sendQueue) CancelAsk(asker actor.PID) {
 	}
 }
 
-// dropQueued gives up messages that have waited for a connection.
+// dropQueued drops messages that were buffered while the client was disconnected. It adds the
+// reason for the disconnection to cause, and counts the tells as lost.
 func (o *sendQueue) dropQueued(all []queued, reason actor.DropReason, cause error) {
 	o.mu.Lock()
 	if o.offline != nil {
 		cause = fmt.Errorf("%w; %w", cause, o.offline)
 	}
 	for _, q := range all {
-		if q.isAcknowledged() {
+		if q.needsAck() {
 			o.lost.add(1, cause)
 		}
 	}
@@ -200,7 +207,8 @@ func (o *sendQueue) setOffline(cause error) {
 	o.offline = cause
 }
 
-// drop gives up a message. An asker learns the cause; other messages become dead letters.
+// drop discards q and returns cause. An ask fails with cause, and any other message becomes a dead
+// letter.
 func (o *sendQueue) drop(q queued, reason actor.DropReason, cause error) error {
 	warned := reason == actor.DropEncode && unregistered.Report(o.sys, cause)
 	if q.frame.Kind == core.Ask {
@@ -214,14 +222,16 @@ func (o *sendQueue) drop(q queued, reason actor.DropReason, cause error) error {
 	return cause
 }
 
-// start makes messages wait for a connection, also after the connector was restarted.
+// start makes the queue accept messages. It clears the closed flag, which is set if the connector
+// was stopped in order to restart.
 func (o *sendQueue) start() {
 	o.mu.Lock()
 	o.closed = false
 	o.mu.Unlock()
 }
 
-// open sends what has waited, and from now on everything at once.
+// open makes l the connection for new messages. It first renews the subscriptions on l and sends
+// the buffered messages, except for asks that have expired.
 func (o *sendQueue) open(l *framing.Conn) {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
@@ -239,11 +249,12 @@ func (o *sendQueue) open(l *framing.Conn) {
 	l.Flush()
 }
 
-// disconnect makes messages wait. Those that were sent may still be answered.
+// disconnect detaches the current connection, so that new messages are buffered. Asks that were
+// already sent can still receive replies.
 func (o *sendQueue) disconnect() {
 	o.mu.Lock()
 	if u := o.unacked[o.conn]; u != nil {
-		u.request(o.conn) // no request may follow a goodbye
+		u.request(o.conn) // last chance: the client sends nothing after its Goodbye
 	}
 	o.conn = nil
 	defer backpressure.Open(o.senders.Release())
@@ -259,14 +270,15 @@ func (o *sendQueue) beginClose() {
 	o.failWaitingAsks(ErrClosed)
 }
 
-// isOpen reports whether messages go to a connection.
+// isOpen reports whether l is the connection that is currently used for new messages.
 func (o *sendQueue) isOpen(l *framing.Conn) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.conn == l
 }
 
-// close gives up what waits, and everything that comes later.
+// close drops all buffered and unacknowledged messages, fails the pending asks with ErrClosed, and
+// refuses later messages.
 func (o *sendQueue) close() {
 	o.mu.Lock()
 	o.conn, o.closed = nil, true
@@ -285,7 +297,7 @@ func (o *sendQueue) failWaitingAsks(cause error) {
 		if q.frame.Kind == core.Ask {
 			asks = append(asks, q)
 		} else {
-			o.queue.add(q) // it had room before
+			o.queue.add(q) // drops nothing, because these messages fitted before
 		}
 	}
 	o.mu.Unlock()
@@ -303,12 +315,13 @@ func (o *sendQueue) answered(number uint64, answer any) {
 		return
 	}
 	if _, failed := answer.(actor.Failure); failed && !o.sys.Clock().Now().Before(ask.deadline) {
-		return // the asker knows that its time is up
+		return // let the ask fail with its own timeout error
 	}
 	_ = ask.from.TryTell(answer) // the asker may have given up
 }
 
-// handlerFailed gives an open ask the failure that its timeout will name.
+// handlerFailed records that the handler of the pending ask with the given number has failed. The
+// ask stays pending; if it times out, its error includes cause.
 func (o *sendQueue) handlerFailed(number uint64, cause string) {
 	o.mu.Lock()
 	ask, waits := o.asks[number]
@@ -318,8 +331,8 @@ func (o *sendQueue) handlerFailed(number uint64, cause string) {
 	}
 }
 
-// fail answers the requests that were sent on a connection, and reports its unacknowledged
-// messages; nil means all connections.
+// fail fails the pending asks of the connection on with err, and reports its unacknowledged tells
+// as dead letters. If on is nil, it does so for all connections.
 func (o *sendQueue) fail(on *framing.Conn, err error) {
 	var askers []actor.PID
 	o.mu.Lock()
@@ -336,8 +349,8 @@ func (o *sendQueue) fail(on *framing.Conn, err error) {
 	o.abandon(on, err)
 }
 
-// subscribe begins or ends subscriptions. Like a message, it keeps its place among those of its
-// sender.
+// subscribe adds the given subscriptions if yes is true, and removes them otherwise. If the client
+// is connected, the change is sent in order with the caller's other messages.
 func (o *sendQueue) subscribe(yes bool, all ...subscription) {
 	o.mu.Lock()
 	l := o.conn
@@ -374,7 +387,8 @@ func (o *sendQueue) subscribed(who actor.PID) (all []subscription) {
 	return o.inOrder(all)
 }
 
-// inOrder sorts subscriptions by age, so that a simulation repeats. The caller holds the lock.
+// inOrder sorts the subscriptions oldest first, to keep simulations deterministic. The caller must
+// hold o.mu.
 func (o *sendQueue) inOrder(all []subscription) []subscription {
 	slices.SortFunc(all, func(a, b subscription) int { return cmp.Compare(o.subscriptions[a], o.subscriptions[b]) })
 	return all

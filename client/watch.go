@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// actorRef is the receiver behind a ref that can be watched.
+// actorRef is a remoteRef that also supports watches. It implements a client's ref to an actor in
+// the cluster.
 type actorRef struct {
 	remoteRef
 	connector actor.PID
@@ -18,24 +19,25 @@ type actorRef struct {
 
 func (r *actorRef) Traits() ref.Traits { return ref.Traits{Watchable: r, Isolated: true} }
 
-// watched tells the connector whether a ref has watchers.
+// watched notifies the connector that ref has gained its first watcher (yes is true) or lost its
+// last one.
 type watched struct {
 	ref actor.PID
 	at  core.Target
 	yes bool
 }
 
-// Watched passes on that the ref has its first watcher, or none any more. It returns false if
-// the client is closed.
+// Watched notifies the connector that the ref has gained its first watcher (yes is true) or lost
+// its last one. It returns false if the client is closed.
 func (r *actorRef) Watched(yes bool) bool {
 	return r.connector.TryTell(watched{r.pid, r.target, yes}) == nil
 }
 
-// watch is a ref that has watchers.
+// watch is the connector's record of a cluster actor that local actors are watching.
 type watch struct {
 	ref    actor.PID
 	target core.Target
-	conn   *framing.Conn // where the gateway watches the actor; nil: the client isn't connected
+	conn   *framing.Conn // connection on which the watch was sent; nil if not yet sent
 }
 
 func (c *connector) watched(m watched) {
@@ -61,7 +63,7 @@ func (c *connector) forgetWatch(n uint64) {
 	delete(c.watches, n)
 }
 
-// sendWatches asks the gateway to watch what it doesn't watch yet.
+// sendWatches sends the gateway all watches that aren't yet registered on the current connection.
 func (c *connector) sendWatches() {
 	for _, n := range slices.Sorted(maps.Keys(c.watches)) {
 		c.sendWatch(n)
@@ -75,7 +77,7 @@ func (c *connector) sendWatch(n uint64) {
 	}
 }
 
-// endWatch tells the watchers of a ref that its actor has ended.
+// endWatch removes watch number n, and notifies its watchers that the actor has terminated.
 func (c *connector) endWatch(ctx *actor.Context, n uint64) {
 	if w := c.watches[n]; w != nil {
 		c.forgetWatch(n)
@@ -83,9 +85,11 @@ func (c *connector) endWatch(ctx *actor.Context, n uint64) {
 	}
 }
 
-// endWatches ends the watches on the current connection, because refs made by [Actor] lead to another
-// node from now on. Refs that the cluster has sent still lead to the same actor, so the next gateway
-// watches it; but a stream ends with its gateway. With all, endWatches ends every watch.
+// endWatches updates the watches when the client leaves a gateway. Refs returned by [Actor] are
+// reported as terminated, because they will address another node, and so are stream endpoints,
+// because streams don't survive a failover. Other refs received from the cluster still address the
+// same actor, so their watches are resent to the next gateway. If all is set, every watched ref is
+// reported as terminated.
 func (c *connector) endWatches(ctx *actor.Context, all bool) {
 	for _, n := range slices.Sorted(maps.Keys(c.watches)) {
 		w := c.watches[n]

@@ -9,19 +9,23 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 )
 
-// contact is the type of messages that announcers take: none.
+// contact is the placeholder message type of the gateways' service key. No such message is ever
+// sent.
 type contact struct{}
 
-// gateways are the announcers of all gateways in the cluster.
+// gateways is the service key under which every gateway in the cluster registers its announcer
+// actor.
 const gateways = receptionist.ServiceKey[contact]("troupe client gateways")
 
-// announcer makes a gateway known to the others, and learns of them. Its name contains the
-// address for clients, if there is one, so others can read it from the ref.
+// announcer is the actor that registers a gateway with the receptionist and discovers the other
+// gateways. Its name contains the gateway's advertised address, if any, so that other gateways can
+// read the address from its ref.
 type announcer struct{ gateway *Gateway }
 
 const announcerPrefix = "client-gateway-"
 
-// announcerName returns an empty name for a gateway that clients don't hear of.
+// announcerName returns the actor name that encodes the advertised address addr. If addr is empty,
+// it returns "", so that the announcer is anonymous and the gateway isn't announced to clients.
 func announcerName(addr string) string {
 	if addr == "" {
 		return ""

@@ -14,14 +14,16 @@ import (
 
 var errNoAnswers = errors.New("a topic doesn't answer; tell it instead")
 
-// openAsk is a request without an answer. It is zero until the promise exists.
+// openAsk is a client's ask that hasn't been answered yet. The zero value is a placeholder that
+// reserves a slot until the ask's promise is created.
 type openAsk struct {
 	actor.Promise
-	client uint64 // the client's number for the request
+	client uint64 // request number chosen by the client
 }
 
-// ask passes a request on. Its sender is a promise, so the answer comes straight back from whichever
-// node, and the client learns at once if the request becomes a dead letter there.
+// ask forwards the client's request in f to its target. It uses a promise as the sender, so that
+// the reply returns directly from any node, and the client is notified immediately if the request
+// becomes a dead letter.
 func (s *session) ask(f core.Frame) {
 	to, msg, err := s.read(f)
 	if err == nil && to.silent {
@@ -39,8 +41,9 @@ func (s *session) ask(f core.Frame) {
 		if err != nil {
 			answer = actor.Failure{Err: err}
 		}
-		s.whenRoom(func() { // until then the request counts towards AsksMax
-			defer s.finish(func() { delete(s.asks, number) }) // even if the encoder ends the goroutine
+		s.whenWritable(func() { // until the reply is sent, the ask counts towards AsksMax
+			// Deferred, in case the encoder calls runtime.Goexit.
+			defer s.finish(func() { delete(s.asks, number) })
 			s.answer(client, answer)
 		})
 	})
@@ -55,15 +58,17 @@ func (s *session) ask(f core.Frame) {
 	}
 }
 
-// reportFailure tells the client the failure that the timeout of its ask will name. The report is skipped while the client is
-// behind, so that it takes no room from answers.
+// reportFailure notifies the client that the handler of its ask number client has failed, so that a
+// later timeout error can include cause. The notification is skipped if the send buffer is full, to
+// leave the capacity for replies.
 func (s *session) reportFailure(client uint64, cause string) {
-	if s.awaitRoom() == nil {
+	if s.capacityLatch() == nil {
 		s.conn.Send(core.Frame{Kind: core.Failed, Number: client, Text: wire.BoundedErrorText(cause)}.Append(nil))
 	}
 }
 
-// begin gives a request a number, unless there are too many without an answer.
+// begin reserves an entry in s.asks for a new ask, and returns its key. It fails if the client
+// already has Config.AsksMax pending asks.
 func (s *session) begin() (number uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,7 +80,8 @@ func (s *session) begin() (number uint64, err error) {
 	return s.lastAsk, nil
 }
 
-// track notes the promise of a request, unless it has ended already. The end of the session ends it.
+// track stores asker in the entry that begin reserved, unless the ask has already completed. If the
+// session has closed in the meantime, track fails the ask.
 func (s *session) track(number uint64, asker openAsk) {
 	s.mu.Lock()
 	ended := s.ended
@@ -88,7 +94,8 @@ func (s *session) track(number uint64, asker openAsk) {
 	}
 }
 
-// cancel ends the request whose asker has given up.
+// cancel fails the pending ask that the client has cancelled. The parameter is the client's number
+// for that ask.
 func (s *session) cancel(client uint64) {
 	var found openAsk
 	s.mu.Lock()
@@ -103,7 +110,8 @@ func (s *session) cancel(client uint64) {
 	}
 }
 
-// answer sends an answer to the client. If it can't be sent, the client learns why.
+// answer sends msg to the client as the reply to its ask with the given number. If msg can't be
+// encoded or is too large, it sends that error instead.
 func (s *session) answer(number uint64, msg any) {
 	if endpoint, ok := msg.(actor.PID); ok {
 		refs{s}.EndpointSent(endpoint)
@@ -121,6 +129,6 @@ func (s *session) answer(number uint64, msg any) {
 	if _, failed := msg.(actor.Failure); failed {
 		s.send(f)
 	} else {
-		s.conn.Send(f.Append(nil)) // the caller has waited for room
+		s.conn.Send(f.Append(nil)) // the caller has already waited for buffer capacity
 	}
 }

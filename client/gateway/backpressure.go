@@ -11,21 +11,28 @@ import (
 )
 
 const (
-	// maxStall is how long a client with a full buffer may read nothing.
+	// maxStall is how long a client whose send buffer is full may go without reading before it is
+	// disconnected.
 	maxStall = 5 * time.Second
-	// minBuffer is how many bytes may wait for a client, however short the node is of memory.
+	// minBuffer is the size, in bytes, below which a client's send buffer isn't reduced when the
+	// node is low on memory.
 	minBuffer = 16 << 10
-	// maxOverdraft is how many bytes of small frames may go into a full buffer.
-	maxOverdraft = 1 << 20
-	// maxTunnelMailbox is how many messages may wait for one actor or subscription of a client behind a full buffer.
+	// maxOverflow is how many bytes of control frames and error replies may be added to a client's
+	// full send buffer. Beyond that, the client is disconnected.
+	maxOverflow = 1 << 20
+	// maxTunnelMailbox is how many messages may queue at the gateway for one actor or subscription
+	// of a client while the connection's send buffer is full.
 	maxTunnelMailbox = 100_000
-	// maxBacklog is how many bytes of a client's frames may wait behind a message whose way is full.
+	// maxBacklog is how many bytes of a client's frames the gateway buffers while a target applies
+	// backpressure. Beyond that, it stops reading from the connection.
 	maxBacklog = 2 * core.WindowMax
 )
 
 var errAborted = errors.New("a decoder or another function of the program has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
 
-// counter returns the function that counts the buffer of one client in the node's account.
+// counter returns the framing.Conn.Counted callback for one client. The callback charges the
+// client's send buffer to the node's memory budget, and maintains the count of clients with
+// non-empty buffers.
 func (g *Gateway) counter() func(change int) {
 	bytes := 0
 	return func(change int) {
@@ -40,14 +47,17 @@ func (g *Gateway) counter() func(change int) {
 	}
 }
 
-// bufferMax returns how many bytes may wait for one client now: its part of what the node has room for.
+// bufferMax returns the current limit of one client's send buffer, in bytes. The node's memory
+// allowance is divided among the clients that have buffered data. The share is raised to minBuffer
+// if necessary, and capped at Config.BufferMax.
 func (g *Gateway) bufferMax() int {
 	return int(min(int64(g.cfg.BufferMax), max(g.account.Allowance(&g.buffers)/max(g.waiting.Load(), 1), minBuffer)))
 }
 
-// awaitRoom returns nil if the buffer for the client has room, and otherwise a latch that opens when it is worth
-// asking again. It disconnects a client that has stopped reading.
-func (s *session) awaitRoom() *actor.Latch {
+// capacityLatch returns nil if the client's send buffer has free capacity, and otherwise a latch
+// that opens when the caller should check again. If the client has stopped reading, it closes the
+// connection and returns nil.
+func (s *session) capacityLatch() *actor.Latch {
 	ok, retry := s.conn.Room(s.gateway.bufferMax(), s.stall)
 	if !ok && retry == nil {
 		s.conn.Close(errSlow)
@@ -55,41 +65,45 @@ func (s *session) awaitRoom() *actor.Latch {
 	return retry
 }
 
-// whenRoom calls f as soon as the buffer for the client has room, or the connection has ended.
-func (s *session) whenRoom(f func()) {
-	retry := s.awaitRoom()
+// whenWritable calls f as soon as the client's send buffer has free capacity or the connection has
+// closed. If it must wait, it returns immediately and calls f later on another goroutine.
+func (s *session) whenWritable(f func()) {
+	retry := s.capacityLatch()
 	if retry == nil {
 		f()
 		return
 	}
-	retry.Notify(func() { s.gateway.sys.Executor().Go(func() { s.whenRoom(f) }) })
+	retry.Notify(func() { s.gateway.sys.Executor().Go(func() { s.whenWritable(f) }) })
 }
 
-// send writes a small frame, without waiting for room.
+// send sends the small frame f, such as a ping or an acknowledgement, even if the send buffer is
+// full. It disconnects the client if more than maxOverflow bytes accumulate that way.
 func (s *session) send(f core.Frame) {
 	b := f.Append(nil)
-	if s.awaitRoom() == nil {
-		s.overdraft.Store(0)
-	} else if s.overdraft.Add(int64(len(b))) > maxOverdraft {
+	if s.capacityLatch() == nil {
+		s.overflowBytes.Store(0)
+	} else if s.overflowBytes.Add(int64(len(b))) > maxOverflow {
 		s.conn.Close(errSlow)
 		return
 	}
 	s.conn.Send(b)
 }
 
-// wayFull is the result of a patient message that its target's connection or buffer has no room for.
-type wayFull struct{ retry *actor.Latch }
+// backpressureError indicates that a client's tell wasn't sent, because a connection or buffer
+// between the gateway and the target is full. The session tries again when retry opens.
+type backpressureError struct{ retry *actor.Latch }
 
-func (wayFull) Error() string { return "the way to the target is full" }
+func (backpressureError) Error() string { return "the way to the target is full" }
 
-// backlog has the frames of a client that wait behind a message whose way is full. Requests for acknowledgements
-// wait there too, which makes the client's senders wait. While there are any, a goroutine of the session handles
-// them instead of the reader.
+// backlog queues a client's incoming frames while an earlier message is blocked by backpressure.
+// Acknowledgement requests queue there too, which passes the backpressure on to the client's
+// senders. While the backlog isn't empty, a separate goroutine handles the frames instead of the
+// connection's reading goroutine.
 type backlog struct {
 	mu     sync.Mutex
-	frames [][]byte // the first one is being handled
+	frames [][]byte // queued frames; the first one is being handled
 	bytes  int
-	room   *actor.Latch // that the reader waits for; nil: it doesn't wait
+	resume *actor.Latch // opens when the paused reader may resume; nil if not paused
 }
 
 func backlogSize(frame []byte) int { return len(frame) + 32 }
@@ -100,18 +114,22 @@ func (q *backlog) isEmpty() bool {
 	return len(q.frames) == 0
 }
 
-// add keeps a copy of a frame. room is not nil if the reader has to wait.
-func (q *backlog) add(frame []byte) (first bool, room *actor.Latch) {
+// add appends a copy of frame. first reports whether the backlog was empty, in which case the
+// caller must start a goroutine to drain it. If resume isn't nil, the backlog is over its limit,
+// and the caller must wait for that latch before reading more.
+func (q *backlog) add(frame []byte) (first bool, resume *actor.Latch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.frames, q.bytes = append(q.frames, bytes.Clone(frame)), q.bytes+backlogSize(frame)
 	if q.bytes > maxBacklog {
-		q.room = &actor.Latch{}
+		q.resume = &actor.Latch{}
 	}
-	return len(q.frames) == 1, q.room
+	return len(q.frames) == 1, q.resume
 }
 
-// next removes the first frame if it is done, and returns the frame to handle; nil if there is none.
+// next returns the next frame to handle, or nil if the backlog is empty. If done is true, it first
+// removes the frame that the previous call returned. A frame stays queued while it is being
+// handled, so that newly read frames can't overtake it.
 func (q *backlog) next(done bool) []byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,9 +137,9 @@ func (q *backlog) next(done bool) []byte {
 		q.bytes -= backlogSize(q.frames[0])
 		q.frames[0], q.frames = nil, q.frames[1:]
 	}
-	if q.room != nil && q.bytes <= maxBacklog/2 {
-		q.room.Open()
-		q.room = nil
+	if q.resume != nil && q.bytes <= maxBacklog/2 {
+		q.resume.Open()
+		q.resume = nil
 	}
 	if len(q.frames) == 0 {
 		q.frames = nil
@@ -130,33 +148,36 @@ func (q *backlog) next(done bool) []byte {
 	return q.frames[0]
 }
 
-// handleInOrder handles a frame, or keeps its bytes b for later. A publication is always kept, because Publish
-// blocks. The reader only blocks for a client that ignores its window, as release 0.3 does.
+// handleInOrder handles frame f immediately if it can, and otherwise adds its encoding b to the
+// backlog. A publication always goes through the backlog, because publishing can block.
+// handleInOrder itself blocks only if the client exceeds its send window, as clients of release 0.3
+// do.
 func (s *session) handleInOrder(f core.Frame, b []byte) {
 	if s.backlog.isEmpty() && (f.Kind != core.Tell || f.Target.Kind != core.Publication) && s.handle(f) == nil {
 		return
 	}
-	first, room := s.backlog.add(b)
+	first, resume := s.backlog.add(b)
 	if first {
 		s.gateway.sys.Executor().Go(func() { s.handleBacklog(false) })
 	}
-	if room != nil {
-		s.gateway.sys.Executor().Wait(room)
+	if resume != nil {
+		s.gateway.sys.Executor().Wait(resume)
 	}
 }
 
-// handleBacklog handles frames until there are none. done says that the first one is handled already.
+// handleBacklog handles the queued frames until the backlog is empty. If done is true, the first
+// frame has already been handled and is skipped.
 func (s *session) handleBacklog(done bool) {
 	var f core.Frame
 	returned := false
 	defer func() {
-		if !returned { // a decoder has ended the goroutine
+		if !returned { // application code, such as a decoder, called runtime.Goexit
 			s.abort(f, errAborted)
 			s.gateway.sys.Executor().Go(func() { s.handleBacklog(true) })
 		}
 	}()
 	for b := s.backlog.next(done); b != nil; b = s.backlog.next(true) {
-		f, _ = core.Decode(b) // Frame has decoded it before
+		f, _ = core.Decode(b) // can't fail: Frame has already decoded b
 		for retry := s.handle(f); retry != nil; retry = s.handle(f) {
 			s.gateway.sys.Executor().Wait(retry)
 		}

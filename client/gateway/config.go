@@ -13,38 +13,41 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// Config configures a gateway. The zero value lets clients of the same machine connect, and
-// reach nothing.
+// Config configures a gateway. The zero value accepts clients from the same machine, but allows
+// them no targets.
 type Config struct {
-	// Listen is the "host:port" to accept clients at. An empty host means the loopback
-	// interface; anything wider needs TLS. Default "127.0.0.1:2560".
+	// Listen is the "host:port" on which the gateway accepts clients. An empty host means the
+	// loopback interface; any other interface requires TLS. Default "127.0.0.1:2560".
 	Listen string
-	// Advertise is the "host:port" by which clients reach this gateway. If it is set, the
-	// gateways of the cluster tell their clients about each other, which needs package
-	// receptionist. Leave it empty if clients connect through a load balancer. Default
-	// empty: clients know the contact points that they were configured with.
+	// Advertise is the "host:port" at which clients can reach this gateway. Gateways that set it
+	// send each other's addresses to their clients, which requires the cluster's receptionist
+	// (package receptionist). Leave it empty if clients connect through a load balancer. Default
+	// empty: clients know only the addresses that they were configured with.
 	Advertise string
-	// Transport carries the bytes. Default [transport.TCP]. With its TLS, only clients with
-	// a certificate of its authorities are let in, and TLS.Allow says which of them.
+	// Transport provides the network connections for clients. Default [transport.TCP]. If its TLS
+	// field is set, clients need a certificate from one of the configured certificate authorities,
+	// and TLS.Allow can restrict them further.
 	Transport transport.Transport
-	// Allow lists what clients may reach. Default: nothing. All clients of a gateway have
-	// the same rights; start another one for those that may do more.
+	// Allow lists the targets that clients may reach. Default: nothing. All clients of a gateway
+	// have the same permissions; start a separate gateway for clients that need more.
 	Allow []Target
 	// Metadata lists the keys of actor.Metadata that clients may set; other keys are ignored. A client can claim any value, so
 	// don't list a key that grants access. Default: none.
 	Metadata []string
-	// ClientsMax is how many clients may be connected. Others turn to another gateway.
-	// Default 1000. Together they take at most ClientsMax times BufferMax and 7 MiB for buffers.
+	// ClientsMax is the maximum number of connected clients. Further clients are refused, and try
+	// another gateway. Default 1000. The buffers of each client use at most BufferMax plus 7 MiB.
 	ClientsMax int
-	// AsksMax is how many requests of one client may wait for their answers. Further ones
-	// fail with actor.ErrOverloaded. Default 1000.
+	// AsksMax is the maximum number of pending asks per client. Further asks fail with
+	// actor.ErrOverloaded. Default 1000.
 	AsksMax int
-	// BufferMax is how many bytes may wait for one client. Further messages wait in mailboxes, and a client
-	// that reads nothing for 5 s meanwhile is disconnected. The streams of a client share half of it as their windows. Default 4 MiB.
+	// BufferMax is the size of the send buffer for each client, in bytes. When it is full, further
+	// messages queue in mailboxes, and a client that then reads nothing for 5 s is disconnected.
+	// The flow-control windows of a client's streams share half of this size. Default 4 MiB.
 	BufferMax int
-	// DropWhenBehind makes Tell drop a message instead of waiting for a client that is far behind. The message becomes a
-	// dead letter. Set it if actors send live updates to many clients, so that one slow client delays no other; an export
-	// to a client may then be incomplete. Default false: Tell waits, and only Offer and TryTell don't.
+	// DropWhenBehind makes Tell drop a message instead of blocking when too many messages are
+	// queued for a slow client. The message becomes a dead letter. Set it if actors send live
+	// updates to many clients, so that one slow client doesn't delay the others; a bulk transfer to
+	// a client may then be incomplete. Default false: Tell waits, and only Offer and TryTell don't.
 	DropWhenBehind bool
 }
 
@@ -98,13 +101,13 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// checkExposed returns an error if other machines can reach the address that was bound, and
-// nothing keeps them out.
+// checkExposed returns an error if other machines can reach the listening address bound, and
+// transport t doesn't use TLS.
 func checkExposed(t transport.Transport, bound string) error {
 	s, can := t.(transport.SecureTransport)
 	at, err := netip.ParseAddrPort(bound)
 	if err != nil || at.Addr().IsLoopback() || can && s.Secure() {
-		return nil // an address that isn't an IP is one of a network in memory
+		return nil // a non-IP address belongs to an in-memory network
 	}
 	return fmt.Errorf("every machine that reaches %s could connect; set the TLS of Transport, or listen on the loopback interface", bound)
 }

@@ -3,46 +3,71 @@
 // clients may connect to. A gateway has its own port, so the cluster's port can stay closed to
 // clients.
 //
+// # Usage
+//
+// Call [Start] with a [Config] whose Allow field lists the targets that clients may reach. Create
+// the targets with [Actor], [Singleton], [Entities], [Service], [Publish] and [Subscribe]. The
+// events [ClientConnected] and [ClientGone] are published on the actor system's event stream, and
+// [Gateway.Clients] lists the connected clients.
+//
 // # Guarantees
 //
 //   - Clients reach only the targets in Config.Allow, which is empty by default. Holding a ref
-//     grants no further access, except that a client can answer an actor's ask, and can take part in
-//     a stream that it was given (package stream).
+//     grants no further access, except that a client can answer an actor's ask, and can take part
+//     in a stream that it was given (package stream).
 //   - Clients can't stop, start or search for actors, or send messages whose types require a
 //     permission.
 //   - Other machines can only connect with TLS, with a certificate from one of the gateway's
 //     certificate authorities.
 //   - No input on the port makes the process panic. Each client has its own limits for requests,
 //     senders and bytes, so a client that exceeds them affects no other client.
-//   - A client that keeps reading stays connected. On the gateway's node, Tell waits for an actor of the client that is
-//     50,000 messages behind, or earlier if memory is short, until that backlog has not shrunk for a minute. To
-//     publishers and other nodes, the client is an actor with a mailbox of 100,000 messages. The end of a watched actor
-//     reaches the client after that actor's messages.
-//   - Offer, TryTell and topics never wait for a client, and with Config.DropWhenBehind neither does Tell. The messages
-//     without room become dead letters. Once senders have waited 3 s for a client, the log warns, once for each connection.
-//   - A stopping gateway redirects its clients to other gateways, answers its pending requests, and sends the messages
-//     that wait for their actors. Waiting publications precede the redirection; see [Gateway.Close].
+//   - A slow client stays connected as long as it keeps reading. On the gateway's node, a Tell to
+//     an actor of the client blocks once 50,000 messages are queued for that actor, or earlier if
+//     the node is low on memory. It stops blocking if the queue hasn't shrunk for a minute. For
+//     publishers and for senders on other nodes, the client's actor behaves like an actor whose
+//     mailbox holds 100,000 messages.
+//   - Offer, TryTell and topics never wait for a client, and with Config.DropWhenBehind neither
+//     does Tell. Messages that don't fit in the queue become dead letters. When senders have been
+//     blocked by a client for 3 s, the gateway logs a warning, once per connection.
+//   - A client that watches an actor receives the actor's messages before it is notified of the
+//     actor's termination.
+//   - A stopping gateway first sends the queued publications, and then redirects its clients to
+//     other gateways. It still delivers the replies to pending asks and the messages queued for the
+//     clients' actors; see [Gateway.Close].
 //
 // # Duties
 //
-//   - Start the gateway after its targets, so that the first messages find them.
-//   - Treat clients as untrusted: validate their messages. A ref inside a message is data, and may
-//     point at any actor. An actor that must not wait for a slow client sends with Offer.
-//   - If clients get refs to actors of other nodes, start a gateway and package receptionist on all
-//     nodes. Gateways then know each node's address some seconds after the node has joined. They
-//     send to no other address on behalf of a client.
+//   - Start the gateway after its targets, so that they exist when the first messages arrive.
+//   - Treat clients as untrusted: validate their messages. A ref inside a message is chosen by the
+//     client, and may point at any actor. Use Offer in actors that must not wait for a slow client.
+//   - If clients receive refs to actors on other nodes, start a gateway and the cluster's
+//     receptionist on all nodes. A gateway forwards a client's messages only to the nodes that it
+//     has discovered this way, which takes a few seconds after a node joins.
 //   - Issue certificates for clients from a separate certificate authority, or set TLS.Allow at the
 //     cluster's own port: otherwise a client could join the cluster as a node.
-//
-// # Tour
-//
-// [Start] takes a Config, whose Allow is a list of targets: [Actor], [Singleton], [Entities],
-// [Service], [Publish], [Subscribe]. [ClientConnected] and [ClientGone] are published on the
-// system's event stream, and [Gateway.Clients] lists the connected clients.
-//
-// Each connection has a session. The session handles frames on the reading goroutine, so the
-// messages of a client keep their order. An answer goes to the ask or to the tunnel that stands for
-// the client's actor, since nothing in the cluster can reach the client itself.
 package gateway
 
-// Reading order: config, target, gateway, announcer, session, metadata, backpressure, version, refs, ask, lag, front, tunnel, watch, stream, goodbye.
+// Design
+//
+// Clients are untrusted, may be slow, and can't be dialled. The gateway must therefore check every
+// target, bound the memory used for each client, and relay all traffic to a client over that
+// client's own connection, which a session represents.
+//
+// Incoming frames are handled one at a time, so a client's messages keep their order. The session
+// resolves each frame's target to a route, built from Config.Allow, and normally sends the message
+// on the connection's reading goroutine. If the target applies backpressure, that frame and all
+// later ones except pings enter the backlog, which a separate goroutine drains. Acknowledgements
+// are delayed with them, which makes the client's senders block.
+//
+// The reply to a client's ask completes a promise, which writes it to the connection. Other
+// messages for a client go through a tunnel: an actor on the gateway's node that is the proxy for
+// one actor or subscription of the client. A tunnel pauses while the connection's send buffer is
+// full, so messages queue in its bounded mailbox. Senders on the same node reach the tunnel through
+// a front, which blocks Tell before that mailbox overflows.
+//
+// Gateway.mu guards the set of sessions and the known addresses. session.mu guards one client's
+// asks, tunnels, subscriptions, watchers and heartbeat state. The backlog and each front have their
+// own mutex. The fields that session.handle uses need no lock, because the reading goroutine calls
+// handle only while the backlog is empty.
+//
+// Start reading with target.go, then session.go and tunnel.go.

@@ -10,40 +10,48 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// maxTellWait is how long Tell waits for the mailbox of a tunnel to get shorter. The limit keeps a very slow client, or senders
-// that refill the mailbox, from blocking an actor. A client that doesn't read at all is disconnected earlier.
+// maxTellWait is how long a Tell to a client's actor blocks while the queue for that actor doesn't
+// shrink. Without this limit, a very slow client, or other senders that keep refilling the queue,
+// could block an actor indefinitely. A client that doesn't read at all is disconnected sooner.
 const maxTellWait = time.Minute
 
-// front is this node's ref to an actor of a client. It passes all messages to the tunnel, and makes
-// Tell wait before the tunnel's mailbox would drop them. It is safe for concurrent use.
+// front implements the ref that senders on the gateway's node use for an actor of a client. It
+// forwards all messages to that actor's proxy, the [tunnel], and blocks Tell before the tunnel's
+// mailbox overflows. It is safe for concurrent use.
 type front struct {
 	session *session
-	tunnel  actor.PID // set before the ref is used
+	tunnel  actor.PID // proxy for the client's actor; set before the ref is used
 
 	mu       sync.Mutex
 	senders  backpressure.Waiters
-	shortest int       // the least length of the mailbox that waiting senders have seen
-	since    time.Time // when they first saw that length; zero: a sender has found room since
-	lag      lag
+	shortest int // shortest mailbox length seen since senders began to block
+	// since is when blocked senders last saw the mailbox shrink to a new minimum; their timeout
+	// runs from that time. It is reset to zero when a sender finds free capacity.
+	since time.Time
+	lag   lag
 }
 
-// Actor makes watches, and other nodes, use the tunnel.
+// Actor returns the tunnel actor behind this ref. Watches and messages from other nodes go directly
+// to that actor.
 func (f *front) Actor() actor.PID { return f.tunnel }
 
-// Traits makes a ref to the tunnel that comes back from another node equal to the ref of the front.
+// Traits declares that this ref represents the tunnel actor, so that it still compares equal after
+// being sent to another node and back.
 func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true} }
 
 func (f *front) Explain(any) ref.Explanation { return ref.Explained(f.tunnel, nil) }
 
-// Send passes a message to the tunnel. A patient sender waits while the client is behind, unless the gateway drops.
+// Send forwards a message to the tunnel, the proxy for the client's actor. If too many messages are
+// queued and the sender may block, Send returns a latch to wait for before retrying, or drops the
+// message if Config.DropWhenBehind is set.
 func (f *front) Send(e ref.Envelope) (*actor.Latch, error) {
 	if !e.MayBlock {
 		return nil, f.tunnel.TellFrom(e.Msg, e.From)
 	}
 	g := f.session.gateway
-	retry, hasRoom := f.room(g.account.SizeOf(e.Plain()), e.AtOnce)
+	retry, hasCapacity := f.checkCapacity(g.account.SizeOf(e.Plain()), e.AtOnce)
 	switch {
-	case hasRoom:
+	case hasCapacity:
 		return nil, f.tunnel.Offer(overload.Admitted{Msg: e.Msg}, e.From)
 	case retry != nil:
 		return retry, ref.ErrClientBehind
@@ -54,8 +62,11 @@ func (f *front) Send(e ref.Envelope) (*actor.Latch, error) {
 	return nil, f.tunnel.TellFrom(e.Msg, e.From)
 }
 
-// room reports whether the mailbox has room for a patient message. If not, the latch is nil if the sender must not wait.
-func (f *front) room(size int64, atOnce bool) (retry *actor.Latch, hasRoom bool) {
+// checkCapacity reports whether the tunnel's mailbox can accept a message of size bytes from a
+// sender that may block. If it can't, retry opens when the sender should try again. retry is nil if
+// the sender must not wait, because the wait has timed out or Config.DropWhenBehind is set. atOnce
+// indicates that the caller won't wait for retry.
+func (f *front) checkCapacity(size int64, atOnce bool) (retry *actor.Latch, hasCapacity bool) {
 	g := f.session.gateway
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -63,7 +74,8 @@ func (f *front) room(size int64, atOnce bool) (retry *actor.Latch, hasRoom bool)
 	if f.lag.waited > 0 && queued == 0 && f.session.conn.Waiting() == 0 {
 		f.lag.waited = 0
 	}
-	// The mailbox is taken to hold messages of this size. Half of its bound stays free for senders that can't wait.
+	// Estimate the mailbox's memory by assuming that all its messages have this size. Half of its
+	// capacity is reserved for senders that can't block.
 	if queued == 0 || queued < maxTunnelMailbox/2 && int64(queued+1)*size <= g.account.Allowance(&overload.Queue{}) {
 		f.since = time.Time{}
 		return nil, true
@@ -73,11 +85,12 @@ func (f *front) room(size int64, atOnce bool) (retry *actor.Latch, hasRoom bool)
 	}
 	clock := g.sys.Clock()
 	now := clock.Now()
-	if queued < f.shortest || now.Sub(f.since) >= 2*maxTellWait { // senders that gave up wait again later
+	// After a timeout, senders start blocking again one maxTellWait later.
+	if queued < f.shortest || now.Sub(f.since) >= 2*maxTellWait {
 		f.shortest, f.since = queued, now
 	}
 	retry = f.senders.Wait(&f.mu, backpressure.Idle(clock, maxTellWait-now.Sub(f.since), nil))
-	if retry != nil && !atOnce { // a topic gets a latch only to pick another member of a group
+	if retry != nil && !atOnce { // a topic doesn't wait; it picks another subscriber of the group
 		f.lag.beginWait(f.session, now)
 	}
 	return retry, false

@@ -20,51 +20,53 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// The events of gateways, for actor.Subscribe.
+// Events that a gateway publishes on its actor system's event stream. Receive them with
+// [actor.Subscribe].
 type (
-	// ClientConnected is published when a client was let in.
+	// ClientConnected is published when the gateway has accepted a client from the address Addr.
 	ClientConnected struct{ Addr string }
-	// ClientGone is published when the connection of a client has ended.
+	// ClientGone is published when a client's connection has closed. Err is the reason.
 	ClientGone struct {
 		Addr string
 		Err  error
 	}
 )
 
-// Gateway lets clients into the cluster. Make one with [Start]. All methods are safe for
-// concurrent use.
+// Gateway accepts connections from clients, and relays messages between them and the cluster.
+// Create one with [Start]. All methods are safe for concurrent use.
 type Gateway struct {
 	streams streams
 
 	sys    *actor.System
 	cfg    Config
 	routes map[core.Target]route
-	// finders find the way to refs that clients were given, in the order of Config.Allow.
+	// finders are the lookup functions of the targets in Config.Allow, in order. Each returns the
+	// route to an actor's location if its target permits access to that actor.
 	finders []func(at actor.Location) (route, bool)
 
 	account *overload.Account
-	buffers overload.Queue // of all clients
-	waiting atomic.Int64   // clients whose buffers aren't empty
+	buffers overload.Queue // memory accounting for the send buffers of all clients
+	waiting atomic.Int64   // number of clients whose send buffer isn't empty
 
 	listener transport.Listener
 	helpers  []actor.PID
-	tunnels  atomic.Uint64 // how many there were, for their names
+	tunnels  atomic.Uint64 // counter that makes the names of tunnel actors unique
 
 	mu          sync.Mutex
 	open        bool
-	handshaking []*session          // haven't said hello yet, the oldest first
-	clients     map[*session]uint64 // with their serial numbers, from 1
+	handshaking []*session          // sessions that haven't sent their Hello yet, oldest first
+	clients     map[*session]uint64 // accepted sessions, numbered from 1 in order of arrival
 	admitted    uint64
-	contacts    string          // the addresses of all gateways, or empty
+	contacts    string          // advertised addresses of all gateways, separated by commas
 	nodes       map[string]bool // the addresses of all nodes with a gateway
-	idle        *actor.Latch    // opens when there are no sessions; nil: nobody waits
+	idle        *actor.Latch    // opens when the last session closes; nil unless Close is waiting
 
 	nextVersionWarning time.Time
 	cancelStopTask     func() bool
 }
 
-// Start accepts clients until the system stops, or until [Gateway.Close]. Start it after
-// what it allows.
+// Start starts a gateway, which accepts clients until sys stops or [Gateway.Close] is called. Start
+// the targets listed in cfg.Allow first.
 func Start(sys *actor.System, cfg Config) (*Gateway, error) {
 	g, err := start(sys, cfg)
 	if err != nil {
@@ -126,7 +128,7 @@ func (g *Gateway) start() (err error) {
 	return nil
 }
 
-// component names the gateway in findings.
+// component returns the gateway's name for the doctor's findings about expiring certificates.
 func (g *Gateway) component() string { return "the gateway at " + g.Addr() }
 
 // Addr returns the address on which the gateway listens.
@@ -146,9 +148,10 @@ func (g *Gateway) Clients() []string {
 
 var errClosed = errors.New("the gateway stops")
 
-// Close sends the clients to other gateways, and waits until they have the answers to what
-// they have asked and the messages for their actors, or until ctx ends. Waiting publications go first, and may
-// take half of the time to the deadline of ctx. Closing again does nothing.
+// Close stops the gateway and redirects its clients to other gateways. It waits until the replies
+// to their pending asks and the messages queued for their actors have been sent, or until ctx is
+// done. Queued publications are sent before the redirection, and may use up to half of the time
+// until ctx's deadline. Close returns an error if it runs out of time. Further calls do nothing.
 func (g *Gateway) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.open {
@@ -206,11 +209,11 @@ func (g *Gateway) sessions() []*session {
 	return slices.Concat(g.handshaking, slices.SortedFunc(maps.Keys(g.clients), byAge))
 }
 
-// maxHandshaking is how many connections may be open that haven't said hello yet.
+// maxHandshaking is the maximum number of open connections that haven't completed the handshake.
 const maxHandshaking = 512
 
-// accept begins a session. If too many connections haven't said hello, it closes the oldest of
-// them.
+// accept starts a session for a new connection. If too many connections haven't completed the
+// handshake, it closes the oldest of them.
 func (g *Gateway) accept(stream transport.Conn) {
 	s := newSession(g, stream.Peer())
 	g.mu.Lock()
@@ -232,7 +235,8 @@ func (g *Gateway) accept(stream transport.Conn) {
 	s.start(stream)
 }
 
-// admit counts a session as a client after its hello.
+// admit registers s as a connected client after its Hello frame. It fails if the gateway is closing
+// or already has Config.ClientsMax clients.
 func (g *Gateway) admit(s *session) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -249,6 +253,7 @@ func (g *Gateway) admit(s *session) error {
 	return nil
 }
 
+// remove unregisters the closed session s, and reports whether it had been accepted as a client.
 func (g *Gateway) remove(s *session) (client bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -268,7 +273,8 @@ func (g *Gateway) setNodes(nodes map[string]bool) {
 	g.nodes = nodes
 }
 
-// announce tells all clients, also later ones, the addresses of the gateways.
+// announce sends the gateway addresses addrs to all connected clients, and stores them for clients
+// that connect later.
 func (g *Gateway) announce(addrs []string) {
 	g.mu.Lock()
 	g.contacts = strings.Join(addrs, ",")
@@ -279,7 +285,8 @@ func (g *Gateway) announce(addrs []string) {
 	}
 }
 
-// known returns the addresses of the gateways as clients get them.
+// known returns the advertised addresses of all gateways, as the comma-separated list that is sent
+// to clients.
 func (g *Gateway) known() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

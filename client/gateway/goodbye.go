@@ -7,8 +7,9 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 )
 
-// goodbye sends the client to another gateway. The waiting publications go first: a client ignores publications after
-// the goodbye, because those could arrive after newer publications from the next gateway.
+// goodbye sends the queued publications to the client, and then redirects it to another gateway.
+// The order matters: a client ignores publications that follow the Goodbye frame, because they
+// could arrive after newer ones from its next gateway.
 func (s *session) goodbye() {
 	s.mu.Lock()
 	handshaking := s.pingEvery == 0
@@ -21,8 +22,9 @@ func (s *session) goodbye() {
 	s.drainSubscriptions(math.MaxInt)
 }
 
-// drainSubscriptions flushes the subscriptions repeatedly, while each flush leaves fewer publications than the flush
-// before. Then drainSubscriptions redirects the client.
+// drainSubscriptions flushes the queued publications to the client, and then redirects it. New
+// publications may arrive meanwhile, so it repeats the flush as long as the queue keeps shrinking.
+// before is the number of publications left by the previous flush.
 func (s *session) drainSubscriptions(before int) {
 	afterFlush(s.subscriptionTunnels(), func() {
 		waiting := 0
@@ -38,8 +40,9 @@ func (s *session) drainSubscriptions(before int) {
 	})
 }
 
-// redirect says goodbye, and reports whether this call was the first. Publications that still wait become dead letters.
-// The client answers with a goodbye, after which the client sends nothing more.
+// redirect sends the Goodbye frame, which makes the client switch to another gateway. It returns
+// false if that has already been done. Publications that are still queued become dead letters. The
+// client replies with its own Goodbye as its last frame.
 func (s *session) redirect() (first bool) {
 	if s.redirected.Swap(true) {
 		return false

@@ -6,14 +6,16 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// lagWarnAfter is how long senders wait for a client before the log says so. A burst to a fast client is over by then.
+// lagWarnAfter is how long senders may be blocked by a slow client before a warning is logged. It
+// is long enough that a burst of messages to a fast client causes no warning.
 const lagWarnAfter = 3 * time.Second
 
-// lag adds up the time for which senders wait for one actor of a client. The lock of the front guards it.
+// lag measures the total time for which senders have been blocked by one slow actor of a client. It
+// is guarded by front.mu.
 type lag struct {
-	waited  time.Duration // in finished waits, since the client last caught up
-	began   time.Time     // of the current wait
-	warning actor.Timer   // nil: no wait is being measured
+	waited  time.Duration // total of completed waits since the client last caught up
+	began   time.Time     // when senders began their current wait
+	warning actor.Timer   // timer for the slow-client warning; nil if no wait is being timed
 }
 
 func (l *lag) beginWait(s *session, now time.Time) {
@@ -31,7 +33,7 @@ func (l *lag) endWait(s *session) {
 	}
 }
 
-// logLag warns once for each connection.
+// logLag logs a warning that a slow client is blocking senders, at most once per connection.
 func (s *session) logLag() {
 	if !s.lagLogged.Swap(true) {
 		s.gateway.sys.Log().Warn().Str("client", s.addr).Stringer("waited", lagWarnAfter).

@@ -7,7 +7,8 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// noteMetadata keeps the allowed part of the metadata for the client's next message.
+// noteMetadata stores the encoded metadata text for the client's next message. It keeps only the
+// keys listed in Config.Metadata, and discards metadata that is too large.
 func (s *session) noteMetadata(text string) {
 	s.metadata = ""
 	if len(text) > wire.MetadataMax {
@@ -19,7 +20,8 @@ func (s *session) noteMetadata(text string) {
 	}
 }
 
-// carried returns the trace and the metadata of the message in a frame.
+// carried returns the trace context and metadata to attach to the message in f. An oversized trace
+// context is omitted.
 func (s *session) carried(f core.Frame) wire.Carried {
 	if len(f.Text) > wire.TraceMax {
 		return wire.Carried{Metadata: s.metadata}

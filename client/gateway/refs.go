@@ -14,8 +14,10 @@ import (
 // refs resolves the refs in a client's messages.
 type refs struct{ *session }
 
-// RefOf returns a ref by which the cluster reaches an actor of the client, or what a ref that the
-// client was given leads to. All other refs are those of this node's system.
+// RefOf resolves a location in a client's message to a ref that works in the cluster. An actor of
+// the client resolves to its proxy on this node (see [tunnel]). A ref that the client received from
+// the cluster resolves to its original target. Any other location is resolved by this node's actor
+// system.
 func (r refs) RefOf(at actor.Location) actor.PID {
 	if target, ok := core.TargetOfRef(at); ok {
 		return r.gateway.refOf(target)
@@ -30,8 +32,9 @@ func (r refs) RefOf(at actor.Location) actor.PID {
 	return pid
 }
 
-// refOf resolves a location that a client has sent. An endpoint on an unknown node leads nowhere: if the
-// ref came back to the client, the gateway would trust its address.
+// refOf resolves a location sent by a client. For a stream endpoint on an unknown node, it
+// substitutes this node's address, which yields a dead ref. Otherwise a client could have the ref
+// echoed back to it, after which the gateway would trust the address and dial it.
 func (g *Gateway) refOf(at actor.Location) actor.PID {
 	if flow.IsEndpoint(at.Path) && !g.hostsStreams(at.Addr) {
 		at.Addr, at.UID = g.sys.Addr(), g.sys.UID()
@@ -39,8 +42,9 @@ func (g *Gateway) refOf(at actor.Location) actor.PID {
 	return g.sys.RefOf(at)
 }
 
-// sentBy returns the location of a sender in bytes. If the sender asks, the session notes that the
-// client may answer, whatever Config.Allow says: an ask takes one answer and nothing else.
+// sentBy returns the encoded location of sender, for a message to the client. If the message is an
+// ask, it also permits the client to reply, regardless of Config.Allow. That is safe because an ask
+// accepts only a single reply.
 func (s *session) sentBy(sender actor.PID) string {
 	at := sender.Location()
 	text := string(at.Append(nil))
@@ -52,17 +56,18 @@ func (s *session) sentBy(sender actor.PID) string {
 	return text
 }
 
-// asked reports whether an ask at a location waits for the client's answer.
+// asked reports whether the encoded location at belongs to an ask that was recently sent to the
+// client, so that the client may reply to it.
 func (s *session) asked(at string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.askers.Contains(at)
 }
 
-// route returns the way to a target. It is empty if the client may not reach the target.
+// route returns the route to target t, or the zero route if this client isn't allowed to reach t.
 func (s *session) route(t core.Target) route {
 	if t.Kind == core.Ref && s.asked(t.Name) {
-		at, _ := t.Location() // it was one when it was noted
+		at, _ := t.Location() // can't fail: sentBy encoded this location
 		return toActor(s.gateway.sys.RefOf(at))
 	}
 	if t.IsEndpoint() {
@@ -76,7 +81,7 @@ func (g *Gateway) route(t core.Target) route {
 		return r
 	}
 	at, ok := t.Location()
-	if t.Kind == core.Actor { // a pattern may allow it
+	if t.Kind == core.Actor { // a wildcard path in Config.Allow may match
 		at, ok = actor.Location{System: g.sys.Name(), Addr: g.sys.Addr(), UID: g.sys.UID(), Path: t.Name}, true
 	}
 	if !ok || !g.isNode(at.Addr) {
@@ -90,7 +95,7 @@ func (g *Gateway) route(t core.Target) route {
 	return route{}
 }
 
-// refusal returns why clients may not reach a target.
+// refusal returns the error that explains to a client why it may not reach target t.
 func (g *Gateway) refusal(t core.Target) error {
 	if at, ok := t.Location(); ok && !g.isNode(at.Addr) {
 		return fmt.Errorf("%w: this gateway knows no other one at %q; start one there, and package receptionist on all nodes", codec.ErrDenied, at.Addr)
@@ -98,8 +103,9 @@ func (g *Gateway) refusal(t core.Target) error {
 	return fmt.Errorf("%w: clients may not reach it; the gateway's Config.Allow would have to name it", codec.ErrDenied)
 }
 
-// isNode reports whether an address is a node with a gateway. A client must not make this node
-// dial any other address. Virtual refs, such as those to entities, have no address.
+// isNode reports whether addr is the address of a node that runs a gateway. The check prevents
+// clients from making this node dial arbitrary addresses. It also accepts an empty addr, as found
+// in virtual refs such as those of entities.
 func (g *Gateway) isNode(addr string) bool {
 	if addr == "" || addr == g.sys.Addr() {
 		return true
@@ -109,7 +115,8 @@ func (g *Gateway) isNode(addr string) bool {
 	return g.nodes[addr]
 }
 
-// matches reports whether a pattern of Actor stands for a path.
+// matches reports whether the actor path at matches pattern, a path with optional wildcards as
+// passed to [Actor].
 func matches(pattern, at string) bool {
 	ok, _ := path.Match(pattern, at) // Validate has checked the pattern
 	return ok || pattern == at

@@ -28,12 +28,14 @@ import (
 )
 
 const (
-	helloTimeout = 5 * time.Second       // how long a new connection may take to say hello
-	minPing      = 25 * time.Millisecond // the shortest and the longest time between pings
-	maxPing      = 10 * time.Second      //
-	maxSilent    = 20                    // times between pings after which a silent client is gone
-	maxRefusals  = 10                    // refusals on one connection that are logged and reported
-	maxActors    = 1000                  // actors of one client that can be answered, and as many subscriptions
+	helloTimeout = 5 * time.Second       // time allowed for a new connection to send its Hello
+	minPing      = 25 * time.Millisecond // shortest ping interval that a client can request
+	maxPing      = 10 * time.Second      // longest ping interval that a client can request
+	maxSilent    = 20                    // silent ping intervals before a client is disconnected
+	maxRefusals  = 10                    // limit on refusals logged and reported per connection
+	// maxActors is the limit per client on each of the following: actors that can receive replies,
+	// subscriptions, watches, and asks that the client may answer.
+	maxActors = 1000
 )
 
 var (
@@ -43,63 +45,71 @@ var (
 	errMany    = limitError(fmt.Sprintf("more than %d actors of this client have sent or subscribed lately; each open stream counts as one", maxActors))
 )
 
-// limitError is an actor.ErrOverloaded that a limit for one client causes, and not the memory of the node.
+// limitError reports that a client has exceeded a per-client limit. It matches actor.ErrOverloaded,
+// although the node itself need not be low on memory.
 type limitError string
 
 func (e limitError) Error() string { return string(e) }
 
 func (limitError) Unwrap() error { return actor.ErrOverloaded }
 
-// session is the connection of one client. Frames are handled where they are read, so that
-// the messages of a client keep their order, and a client that sends more than the node can
-// take has to wait.
+// session is the gateway's state for one client connection. It handles incoming frames one at a
+// time, normally on the reading goroutine. This preserves the order of the client's messages, and
+// slows down a client that sends faster than the node can process.
 type session struct {
-	// Whoever handles the frames owns these.
-	metadata  wire.Metadata // of the next message
-	forwarded uint64        // the client's number for its latest request that a handler has forwarded; 0: none
+	// metadata is attached to the client's next message. Only the goroutine that is handling frames
+	// accesses it.
+	metadata wire.Metadata
+	// forwarded is the ask number from the client's latest Forwarded frame, or 0. A handler has
+	// already received that ask's request and passed it on. Only the goroutine that is handling
+	// frames accesses this field.
+	forwarded uint64
 
 	gateway *Gateway
 	conn    *framing.Conn
 	addr    string
-	scope   codec.Scope // lacks all permissions
+	scope   codec.Scope // codec scope that rejects message types needing a permission
 
-	helloReceived bool           // used by Frame only
-	refusals      int            // used by handle only
-	self          actor.Location // of the client; set by the handshake
-	refusedTells  uint64         // since the last acknowledgement; used by handle only
-	lastRefusal   string         // used by handle only
+	helloReceived bool           // the handshake is complete; accessed only by Frame
+	refusals      int            // refusals on this connection so far; accessed only by handle
+	self          actor.Location // the client's own location, from its Hello frame
+	refusedTells  uint64         // tells refused since the last Ack; accessed only by handle
+	lastRefusal   string         // why the latest tell was refused; accessed only by handle
 
-	backlog    backlog
-	stall      backpressure.After // until a client with a full buffer counts as not reading
-	clientRead atomic.Uint64      // what the client's last ping has said about its progress
-	overdraft  atomic.Int64       // bytes of small frames that were sent since the buffer is full
-	redirected atomic.Bool        // the gateway has said goodbye
-	lagLogged  atomic.Bool        // the log has said that senders wait for the client
+	backlog       backlog
+	stall         backpressure.After // timeout that detects a client that has stopped reading
+	clientRead    atomic.Uint64      // read progress that the client reported in its last ping
+	overflowBytes atomic.Int64       // bytes of small frames added since the send buffer filled
+	redirected    atomic.Bool        // the client has been told to switch to another gateway
+	lagLogged     atomic.Bool        // the warning about this slow client has been logged
 
 	mu            sync.Mutex
 	ended         bool
 	timer         actor.Timer
-	pingEvery     time.Duration      // between pings; 0: it hasn't said hello
-	received      uint64             // bytes at the last ping
-	silent        int                // pings since then
-	asks          map[uint64]openAsk // requests without an answer
+	pingEvery     time.Duration      // interval between pings; 0 before the handshake
+	received      uint64             // total bytes received as of the last heartbeat tick
+	silent        int                // consecutive heartbeat ticks without incoming data
+	asks          map[uint64]openAsk // the client's pending asks, by gateway-assigned number
 	lastAsk       uint64
-	saidGoodbye   bool // the client asks nothing more
+	saidGoodbye   bool // the client has sent Goodbye, and will send no more frames
 	tunnels       map[string]*replyTunnel
-	streams       int // tunnels to endpoints
+	streams       int // number of the client's open streams
 	subscriptions map[string]actor.PID
-	watchers      map[uint64]actor.PID             // by the number of the client's watch
-	askers        *simplelru.LRU[string, struct{}] // locations of asks that wait for the client, the latest ones
+	// Actors that watch on the client's behalf, by watch number.
+	watchers map[uint64]actor.PID
+	// Locations of the latest asks that the client may reply to.
+	askers *simplelru.LRU[string, struct{}]
 }
 
-// replyTunnel is a tunnel for answers, and how often it was used.
+// replyTunnel is the session's record of the proxy (see [tunnel]) for one actor of the client. It
+// tracks usage, so that an idle proxy can be stopped.
 type replyTunnel struct {
 	pid     actor.PID
-	ref     actor.PID // that programs get for pid
+	ref     actor.PID // ref that application code receives for the client's actor
 	used    uint64
-	idle    int  // checks since it was last used
-	maxIdle int  // the number of idle checks after which it ends
-	stream  bool // it leads to the endpoint of a stream
+	idle    int  // consecutive idle checks that found the tunnel unused
+	maxIdle int  // number of idle checks after which an unused tunnel stops
+	stream  bool // the client's actor is the endpoint of a stream
 }
 
 func newSession(g *Gateway, addr string) *session {
@@ -123,7 +133,7 @@ func (s *session) start(stream transport.Conn) {
 	s.conn.Attach(stream)
 }
 
-// schedule calls tick after a while.
+// schedule sets a timer to call tick after d, unless the session has closed.
 func (s *session) schedule(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,16 +142,19 @@ func (s *session) schedule(d time.Duration) {
 	}
 }
 
-// tick sends a heartbeat and expects one.
+// tick sends a heartbeat and schedules the next one. It closes the connection instead if the client
+// hasn't completed the handshake, or has been silent for maxSilent intervals.
 func (s *session) tick() {
 	s.mu.Lock()
 	every := s.pingEvery
+	// While there is a backlog, the gateway may have stopped reading, so a lack of input doesn't
+	// mean that the client is dead.
 	if now := s.conn.Received(); now != s.received || !s.backlog.isEmpty() {
 		s.received, s.silent = now, 0
 	} else {
 		s.silent++
 	}
-	silent := s.silent >= maxSilent && !s.saidGoodbye // a client that has said goodbye only waits for answers
+	silent := s.silent >= maxSilent && !s.saidGoodbye // after its Goodbye, a client sends no pings
 	s.mu.Unlock()
 	switch {
 	case every == 0:
@@ -156,7 +169,8 @@ func (s *session) tick() {
 
 func (s *session) Frame(b []byte) error {
 	f, err := core.Decode(b)
-	if !s.helloReceived && f.Kind == core.Hello && f.Number != 0 && f.Number != core.Version { // its other fields may have another layout
+	// Ignore err: another version may encode the other fields differently.
+	if !s.helloReceived && f.Kind == core.Hello && f.Number != 0 && f.Number != core.Version {
 		s.refuseVersion(f)
 		return nil
 	}
@@ -166,7 +180,9 @@ func (s *session) Frame(b []byte) error {
 	if !s.helloReceived {
 		return s.handshake(f)
 	}
-	if f.Kind == core.Ping { // the network may buffer many seconds of data, so only the client knows that it reads
+	// The network can buffer many seconds of data, so writes may stall although the client is still
+	// reading. Its pings therefore report its progress.
+	if f.Kind == core.Ping {
 		s.clientRead.Store(min(f.Number, 2*s.conn.Sent()))
 		return nil
 	}
@@ -174,10 +190,12 @@ func (s *session) Frame(b []byte) error {
 	return nil
 }
 
-// handle handles a frame after the handshake. If the way to the target of a told message is full,
-// it does nothing, and returns a latch that opens when it is worth trying again.
+// handle processes a frame received after the handshake. If the frame is a tell whose target
+// applies backpressure, the message isn't sent, and handle returns a latch; the caller must pass
+// the same frame again when it opens. Otherwise handle returns nil.
 func (s *session) handle(f core.Frame) (retry *actor.Latch) {
 	defer func() {
+		// Metadata applies to one frame only, but must survive the retries of that frame.
 		if retry == nil && f.Kind != core.Metadata {
 			s.metadata = ""
 		}
@@ -214,11 +232,12 @@ func (s *session) handle(f core.Frame) (retry *actor.Latch) {
 }
 
 func (s *session) Aborted(b []byte, cause error) {
-	f, _ := core.Decode(b) // Frame has decoded it before
+	f, _ := core.Decode(b) // can't fail: Frame has already decoded b
 	s.abort(f, cause)
 }
 
-// abort reports a frame whose handling has ended its goroutine.
+// abort refuses the tell or fails the ask in f, after application code called runtime.Goexit while
+// handling it.
 func (s *session) abort(f core.Frame, cause error) {
 	switch f.Kind {
 	case core.Tell:
@@ -228,7 +247,8 @@ func (s *session) abort(f core.Frame, cause error) {
 	}
 }
 
-// handshake lets a client in.
+// handshake processes the client's first frame, which must be a Hello. It replies with Welcome and
+// starts the heartbeats, or refuses the client if the gateway is full or closing.
 func (s *session) handshake(f core.Frame) error {
 	if f.Kind != core.Hello || f.Number != core.Version {
 		return errors.New("it doesn't begin with a hello")
@@ -265,8 +285,8 @@ func (s *session) announce() {
 	}
 }
 
-// finish changes the state of the session, and ends it if the client has left and has all
-// its answers and messages.
+// finish calls change while holding s.mu. If the client has then sent Goodbye and has no pending
+// asks, finish closes the connection once the queued messages have been written.
 func (s *session) finish(change func()) {
 	s.mu.Lock()
 	change()
@@ -277,7 +297,8 @@ func (s *session) finish(change func()) {
 	}
 }
 
-// read finds the way to a target and decodes the message for it.
+// read looks up the route to f's target, and decodes f's message. It fails without decoding if the
+// client may not send to that target.
 func (s *session) read(f core.Frame) (to route, msg any, err error) {
 	to = s.route(f.Target)
 	if to.send == nil {
@@ -305,44 +326,49 @@ func (s *session) tell(f core.Frame) (retry *actor.Latch) {
 	} else if err = to.pass(envelope{f.Target.ID, msg, from, s.carried(f), true}); err == nil {
 		return nil
 	}
-	if full, ok := err.(wayFull); ok {
+	if full, ok := err.(backpressureError); ok {
 		return full.retry
 	}
 	s.refuseTell(f, to.actor, msg, err)
 	return nil
 }
 
-// refuseTell reports a told message that wasn't delivered.
+// refuseTell reports that the tell in f wasn't delivered. It records a dead letter unless one
+// exists already, and counts the refusal for the next acknowledgement to the client.
 func (s *session) refuseTell(f core.Frame, to actor.PID, msg any, err error) {
 	if _, uncounted := errors.AsType[notSent](err); uncounted {
 		s.gateway.sys.Drop(to, msg, actor.PID{}, actor.DropRefused)
 	}
-	if !s.asked(f.Target.Name) { // a late answer is no loss
+	if !s.asked(f.Target.Name) { // a late reply to an ask doesn't count as a lost message
 		s.refusedTells++
 		s.lastRefusal = fmt.Sprintf("%v: %.1000v", f.Target, err)
 	}
 	s.refuse(f.Target, err)
 }
 
-// acknowledge tells the client that its frames up to here are handled.
+// acknowledge sends an Ack frame, which confirms that the client's earlier frames have been
+// handled, and reports how many tells were refused since the previous Ack.
 func (s *session) acknowledge() {
 	s.send(core.Frame{Kind: core.Ack, Number: s.refusedTells, Text: s.lastRefusal})
 	s.refusedTells, s.lastRefusal = 0, ""
 }
 
-// notSent is the error for a message that has reached no ref, so no dead letter counts it yet.
+// notSent wraps the error of a message that failed before it was passed to any ref, and so hasn't
+// been reported as a dead letter yet.
 type notSent struct{ error }
 
 func (e notSent) Unwrap() error { return e.error }
 
-// pass sends a message. The way to a target can lead through functions of the program, such
-// as one that finds the shard of an entity: if one panics, only this message fails.
+// pass sends m along the route, and converts a panic to an error. Sending can call application
+// code, such as the function that selects an entity's shard, and a panic there must fail only this
+// message.
 func (r route) pass(m envelope) (err error) {
 	defer contain.Panic(func(p *actor.PanicError) { err = notSent{p} })
 	return r.send(m)
 }
 
-// refuse reports a message, a subscription or a watch that the gateway refuses.
+// refuse logs that a message, subscription or watch for target t was refused, and notifies the
+// client. It does so only for the first maxRefusals refusals on a connection.
 func (s *session) refuse(t core.Target, err error) {
 	s.refusals++
 	if s.refusals > maxRefusals {
@@ -382,12 +408,13 @@ func (s *session) unsubscribe(f core.Frame) {
 	key := subscriptionKey(f)
 	if pid := s.subscriptions[key]; !pid.IsZero() {
 		delete(s.subscriptions, key)
-		s.gateway.sys.StopActor(pid) // the topic forgets it
+		s.gateway.sys.StopActor(pid) // stopping the actor also unsubscribes it
 	}
 }
 
-// tunnel returns the ref that stands for an actor of the client. It lasts until it wasn't used
-// for so many idle checks.
+// tunnel returns a ref to the proxy for the client's actor at the encoded location to, and spawns
+// the proxy if necessary. The proxy is kept until at least maxIdle consecutive idle checks have
+// found it unused.
 func (s *session) tunnel(to string, maxIdle int) (actor.PID, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -421,7 +448,8 @@ func (s *session) tunnel(to string, maxIdle int) (actor.PID, error) {
 	return l.ref, nil
 }
 
-// forgetTunnel removes a tunnel that exists. The caller holds the lock.
+// forgetTunnel removes the entry for key, which must exist, from s.tunnels. The caller must hold
+// s.mu.
 func (s *session) forgetTunnel(key string) {
 	if s.tunnels[key].stream {
 		s.streams--
@@ -433,8 +461,10 @@ func (s *session) spawn(name string, t *tunnel) (actor.PID, error) {
 	return s.gateway.sys.Internal().Spawn(name, func() actor.Actor { return t }, actor.Bounded(maxTunnelMailbox))
 }
 
-// expire ends a tunnel that wasn't used for too long. It was used if busy is true, or if the
-// client has sent something since seen.
+// expire performs one idle check for the tunnel with the given key. The tunnel counts as active if
+// busy is true, or if its use count differs from seen, the count returned by the previous check.
+// expire returns the current use count. If ended is true, the tunnel has been removed from the
+// session and must stop.
 func (s *session) expire(key string, seen uint64, busy bool) (used uint64, ended bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -453,7 +483,8 @@ func (s *session) expire(key string, seen uint64, busy bool) (used uint64, ended
 	return l.used, false
 }
 
-// deliver sends a message to an actor of the client, which hears a topic or was sent to.
+// deliver sends msg to the client's actor at the encoded location to. topic identifies the
+// subscription for a publication, and is zero for a direct message.
 func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID) {
 	f := core.Frame{Kind: core.Deliver, Target: topic, Actor: to}
 	if !from.IsZero() && topic == (core.Target{}) {
@@ -467,7 +498,7 @@ func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID)
 		asker.Refuse(s.gateway.sys, actor.PID{}, msg, from, actor.DropEncode, err)
 		return
 	}
-	s.conn.Send(f.Append(nil)) // the tunnel has waited for room
+	s.conn.Send(f.Append(nil)) // the tunnel has already waited for buffer capacity
 }
 
 func (s *session) encode(msg any) ([]byte, error) {
@@ -495,6 +526,7 @@ func (s *session) Closed(cause error) {
 	}
 	asks := byKey(s.asks)
 	s.mu.Unlock()
+	// Fail the asks after unlocking, because their callbacks call finish, which locks s.mu.
 	for _, a := range asks {
 		a.Fail(errClosed)
 	}
@@ -506,7 +538,7 @@ func (s *session) Closed(cause error) {
 	s.gateway.sys.Publish(ClientGone{Addr: s.addr, Err: cause})
 }
 
-// byKey returns the values of a map in the order of their keys, so that a simulation repeats.
+// byKey returns the values of m sorted by key, to keep simulations deterministic.
 func byKey[K cmp.Ordered, V any](m map[K]V) []V {
 	values := make([]V, 0, len(m))
 	for _, k := range slices.Sorted(maps.Keys(m)) {

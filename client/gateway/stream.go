@@ -13,18 +13,22 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// streams is what a gateway knows of package stream. A client needs no entry in Config.Allow to reach
-// the endpoint of a stream: the endpoint's path can't be guessed, and the endpoint takes only frames.
+// streams holds the gateway's state for relaying streams (package stream). A client can reach a
+// stream's endpoint without an entry in Config.Allow, because the endpoint's path can't be guessed,
+// and the endpoint accepts only stream frames.
 type streams struct {
 	register sync.Once
 
-	mu    sync.Mutex
-	nodes *simplelru.LRU[string, struct{}] // addresses of endpoints that clients were given; nil: none
+	mu sync.Mutex
+	// nodes holds the addresses of the nodes whose stream endpoints were recently sent to clients.
+	// It is nil until the first endpoint is sent.
+	nodes *simplelru.LRU[string, struct{}]
 }
 
 const maxStreamNodes = 4096
 
-// usesStreams registers the frames when the first stream passes, so that a node without streams keeps its schema.
+// usesStreams registers the message types of streams on first use. Doing so lazily leaves the
+// message schema of a node without streams unchanged.
 func (g *Gateway) usesStreams() {
 	g.streams.register.Do(func() {
 		if err := flow.Register(g.sys.Registry()); err != nil {
@@ -33,7 +37,8 @@ func (g *Gateway) usesStreams() {
 	})
 }
 
-// EndpointSent implements flow.Relay. It lets clients reach an endpoint on a node without a gateway.
+// EndpointSent implements flow.Relay. It records the node of a stream endpoint that is being sent
+// to a client, so that clients can reach the endpoint even if that node runs no gateway.
 func (r refs) EndpointSent(endpoint actor.PID) {
 	at := endpoint.Location()
 	if !flow.IsEndpoint(at.Path) {
@@ -48,7 +53,7 @@ func (r refs) EndpointSent(endpoint actor.PID) {
 	s.nodes.Add(at.Addr, struct{}{})
 }
 
-// hostsStreams reports whether an address is a node to whose endpoints a client may send.
+// hostsStreams reports whether clients may send to stream endpoints on the node at addr.
 func (g *Gateway) hostsStreams(addr string) bool {
 	if g.isNode(addr) {
 		return true
@@ -70,8 +75,8 @@ func (g *Gateway) routeToEndpoint(t core.Target) route {
 	return r
 }
 
-// shareWindow limits the credit that passes, so that the streams of a client together fill at most half of
-// Config.BufferMax.
+// shareWindow caps the flow-control window in f if f is a Credit frame, so that all streams of the
+// client together use at most half of Config.BufferMax. It returns other frames unchanged.
 func (s *session) shareWindow(f flow.Frame) flow.Frame {
 	if f.Kind == flow.Credit {
 		s.mu.Lock()
@@ -81,8 +86,9 @@ func (s *session) shareWindow(f flow.Frame) flow.Frame {
 	return f
 }
 
-// tellFrame passes on a frame of a client. The stream repairs or reports losses, so the client's
-// acknowledgements don't count them. A refusal closes the stream.
+// tellFrame forwards a stream frame from the client along the route to. A lost frame isn't counted
+// in the acknowledgements, because the stream protocol handles losses itself. If the gateway
+// refuses the frame, it closes the stream.
 func (s *session) tellFrame(f core.Frame, to route, frame flow.Frame) {
 	from, err := s.tunnel(string(f.Actor), senderIdleChecks)
 	if err != nil {
@@ -101,17 +107,20 @@ func (s *session) tellFrame(f core.Frame, to route, frame flow.Frame) {
 	}
 }
 
-// closedByClient tells a tunnel that the client's endpoint has acknowledged a close of peer.
+// closedByClient notifies a stream's tunnel that the client has confirmed the closing of the
+// stream. peer is the stream's endpoint in the cluster.
 type closedByClient struct{ peer actor.PID }
 
-// frameOverhead bounds the bytes of a frame besides its elements, with an error.
+// frameOverhead is the number of bytes reserved in a stream frame for everything except the
+// elements, including a possible error.
 const frameOverhead = 8 << 10
 
-// relay passes a frame to the client's endpoint. The tunnel ends with its stream.
+// relay forwards the stream frame f to the client's endpoint. It stops the tunnel when the stream
+// has closed.
 func (t *tunnel) relay(ctx *actor.Context, f flow.Frame) {
 	s, from := t.session, ctx.Sender()
 	if t.peer.IsZero() {
-		t.peer = from // like the endpoint, which refuses later senders
+		t.peer = from // the first sender is the peer; the endpoint refuses all others
 		refs{s}.EndpointSent(from)
 	}
 	if len(f.Body) > core.MessageMax-frameOverhead {

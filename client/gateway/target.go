@@ -21,45 +21,52 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Target is something that clients may reach: an entry of Config.Allow.
+// Target is an entry of [Config.Allow]. It grants clients access to an actor, singleton, entity
+// type, service or topic.
 type Target struct {
-	at   core.Target // without the id of an entity
+	at   core.Target // kind and name of the target; its entity ID is always empty
 	open func(sys *actor.System) (route, error)
 }
 
-// route is the way to a target.
+// route holds the operations that clients may perform on one target. The zero value permits
+// nothing.
 type route struct {
-	// send sends a message to the target. nil: it takes no messages.
+	// send delivers a client's message to the target. It is nil if clients can't send to the
+	// target.
 	send func(m envelope) error
-	// find returns the route to a ref, if this target allows its actor.
-	// nil: the target includes no refs.
+	// find returns the route to the actor at the given location, and reports whether this target
+	// grants access to that actor. It is nil for targets that can't be addressed by ref, such as
+	// topics.
 	find func(at actor.Location) (route, bool)
-	// subscribe makes an actor hear the target until it stops. nil: clients can't hear it.
+	// subscribe subscribes the actor who to the target's topic until that actor stops. It is nil if
+	// clients can't subscribe to the target.
 	subscribe func(who actor.PID) error
-	// actor is the actor that clients may watch; zero: none.
+	// actor is the actor that clients may watch. It is zero if the target can't be watched.
 	actor actor.PID
-	// silent targets never answer.
+	// silent is set if the target never replies, as with a topic. Asks to it are refused.
 	silent bool
-	// helper is an actor that ends with the gateway.
+	// helper is an optional actor that supports the route, such as the listener that tracks a
+	// service's actors. It is stopped when the gateway closes.
 	helper actor.PID
 }
 
-// envelope is a message of a client on its way to a target.
+// envelope is a decoded message from a client, together with its sender and delivery options.
 type envelope struct {
-	id      string // of the entity, if the target is a type of entities
+	id      string // entity id, if the target is an entity type
 	msg     any
 	from    actor.PID
 	carried wire.Carried
-	// mayBlock says that the session keeps the message while the way to the target is full; see wayFull.
+	// mayBlock is set if the session can hold the message and retry when the target applies
+	// backpressure; see backpressureError.
 	mayBlock bool
 }
 
 // Parts implements forward.Message.
 func (m envelope) Parts() (any, actor.PID) { return m.msg, m.from }
 
-// Actor lets clients send to the actor at a path of this node, such as "/user/api", and watch
-// it. A * stands for any name: "/user/session/*". If a message to a client contains a ref to an
-// actor with such a path, it may live on another node, too.
+// Actor allows clients to send to and watch the actor at path on this node, such as "/user/api". A
+// * matches any single name, as in "/user/session/*". A client can also reach an actor with a
+// matching path on another node, through a ref that it has received in a message.
 func Actor(path string) Target {
 	return Target{core.Target{Kind: core.Actor, Name: path}, func(sys *actor.System) (route, error) {
 		r := route{}
@@ -76,19 +83,19 @@ func Actor(path string) Target {
 	}}
 }
 
-// Clients lets clients send to actors of other clients to which they were given refs, and watch
-// them. The messages travel through the cluster.
+// Clients allows a client to send to and watch the actors of other clients, using refs that it has
+// received in messages. The messages are relayed through the cluster.
 func Clients() Target { return Actor(core.ProxyRoot + "*") }
 
-// toActor returns the way to an actor that clients may watch.
+// toActor returns a route that lets clients both send to pid and watch it.
 func toActor(pid actor.PID) route {
 	r := routeTo(pid)
 	r.actor = pid
 	return r
 }
 
-// Singleton lets clients send to a singleton, by the ref that singleton.Start has returned.
-// The name is the one that clients use. Any other ref works too, such as a router's.
+// Singleton allows clients to send to ref, which they address by name. ref is normally the result
+// of singleton.Start, but any other ref works too, such as a router's.
 func Singleton[M any](name string, ref actor.Ref[M]) Target {
 	return Target{core.Target{Kind: core.Singleton, Name: name}, func(*actor.System) (route, error) {
 		r := routeTo(ref)
@@ -100,7 +107,7 @@ func Singleton[M any](name string, ref actor.Ref[M]) Target {
 // Entities lets clients send to all entities of a type.
 func Entities[M any](s *sharding.Sharding[M]) Target {
 	return Target{core.Target{Kind: core.Entity, Name: s.Name()}, func(sys *actor.System) (route, error) {
-		root := strings.TrimSuffix(s.Ref("any").Path(), "any") // of all refs to these entities
+		root := strings.TrimSuffix(s.Ref("any").Path(), "any") // path prefix of all refs to these entities
 		return route{
 			send: func(m envelope) error { return send(s.Ref(m.id), m) },
 			find: func(at actor.Location) (route, bool) {
@@ -113,7 +120,8 @@ func Entities[M any](s *sharding.Sharding[M]) Target {
 	}}
 }
 
-// Service lets clients send to the actors that are registered under a key. They take turns.
+// Service allows clients to send to the actors registered under key. Messages are distributed among
+// them round-robin.
 func Service[M any](key receptionist.ServiceKey[M]) Target {
 	return Target{core.Target{Kind: core.Service, Name: string(key)}, func(sys *actor.System) (route, error) {
 		p := newProviders[M](sys)
@@ -157,7 +165,7 @@ func send[M any](to actor.Ref[M], m envelope) error {
 	}
 	retry, err := actor.TellOrRetry(to.PID(), m.carried.On(msg), m.from, false)
 	if retry != nil {
-		return wayFull{retry}
+		return backpressureError{retry}
 	}
 	return err
 }
@@ -170,16 +178,18 @@ func narrow[M any](msg any) (M, error) {
 	return m, nil
 }
 
-// providers are the actors registered under a key.
+// providers distributes clients' messages among the actors that are registered under one service
+// key.
 type providers[M any] struct {
 	sys  *actor.System
-	refs atomic.Pointer[[]actor.Ref[M]] // nil until the first listing
+	refs atomic.Pointer[[]actor.Ref[M]] // registered actors; nil until the receptionist's first listing
 	turn atomic.Uint64
 
-	waiting *forward.Queue[envelope] // for the first listing
+	waiting *forward.Queue[envelope] // buffers messages until the receptionist's first listing
 }
 
-// maxWaiting is how many messages may wait for the first listing of a service.
+// maxWaiting is how many messages for a service may be buffered until the receptionist first lists
+// the service's actors.
 const maxWaiting = 1000
 
 var (
@@ -191,7 +201,8 @@ func newProviders[M any](sys *actor.System) *providers[M] {
 	gauges := &forward.Gauges{}
 	return &providers[M]{sys: sys, waiting: forward.New(forward.Config[envelope]{
 		System: sys, Max: maxWaiting, Gauges: gauges, Stall: gauges.Stall(sys),
-		Drop: func(envelope, actor.DropReason) error { return notSent{errNotListedYet} }, // the session counts the message
+		// The session reports the dead letter.
+		Drop: func(envelope, actor.DropReason) error { return notSent{errNotListedYet} },
 	})}
 }
 
@@ -201,12 +212,14 @@ func (p *providers[M]) send(m envelope) error {
 	}
 	retry, err := p.waiting.Send(m, m.mayBlock)
 	if retry != nil {
-		return wayFull{retry}
+		return backpressureError{retry}
 	}
 	return err
 }
 
-// forward is the target of the waiting messages.
+// forward sends m to the service's next actor in round-robin order. If that actor applies
+// backpressure, forward tries the others, or returns a latch to wait for before retrying. queued
+// indicates that m was buffered in p.waiting.
 func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err error) {
 	refs := *p.refs.Load()
 	if len(refs) == 0 {
@@ -230,7 +243,8 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 	}.SpillOrWait(p.sys.Clock(), retry)
 }
 
-// set replaces the providers, and passes on the messages that waited for them.
+// set replaces the list of the service's actors. The first call also forwards the messages that
+// were buffered until then.
 func (p *providers[M]) set(refs []actor.Ref[M]) {
 	if first := p.refs.Swap(&refs) == nil; first {
 		p.waiting.Open(p.forward)
@@ -248,7 +262,8 @@ func (p *providers[M]) find(at actor.Location) (route, bool) {
 	return route{}, false
 }
 
-// listener keeps the providers up to date.
+// listener is the actor that subscribes to a service key at the receptionist, and updates providers
+// with each new listing.
 type listener[M any] struct {
 	key       receptionist.ServiceKey[M]
 	providers *providers[M]

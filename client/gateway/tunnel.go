@@ -12,39 +12,49 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// tunnel stands for an actor of a client. What it gets travels to that actor. The cluster
-// can't reach the client in any other way.
+// tunnel is an actor on the gateway's node that acts as the proxy for one actor of a client. It
+// forwards the messages that it receives over the client's connection, because the cluster can't
+// reach the client directly.
 type tunnel struct {
 	lifecycle.BaseHost[actor.PID]
 	session *session
-	to      []byte      // the location of the actor, in the client's own words
-	topic   core.Target // what the actor hears; empty: it gets answers
-	// key is the session's key for a tunnel for answers, which ends when it isn't used for a
-	// while. It is empty for a subscription.
+	to      []byte      // location of the client's actor, as encoded by the client
+	topic   core.Target // subscribed topic; zero if the tunnel carries direct messages
+	// key identifies this tunnel in session.tunnels, for the checks that stop an idle tunnel. It is
+	// empty if the tunnel serves a subscription, which doesn't expire.
 	key string
 
-	front   *front       // nil unless refs on this node lead through a front
-	holding *heldMessage // nil: none
+	// front blocks local senders while the tunnel's mailbox is too full. It is nil for streams and
+	// subscriptions.
+	front   *front
+	holding *heldMessage // message that is waiting for send buffer capacity, or nil
 
-	used uint64    // how often the session had used it when it last checked
-	peer actor.PID // the other end, if the tunnel leads to the endpoint of a stream
-	busy bool      // it has passed on something since then
+	used uint64    // the tunnel's use count at the last idle check
+	peer actor.PID // cluster-side endpoint of the relayed stream, or zero
+	busy bool      // a message was forwarded since the last idle check
 }
 
 var _ lifecycle.Host[actor.PID] = (*tunnel)(nil)
 
-// tunnelIdle is the time between two checks whether a tunnel is in use.
+// tunnelIdle is the interval at which a tunnel, the proxy for a client's actor, checks whether it
+// is still in use.
 const tunnelIdle = 30 * time.Second
 
-// The idle checks after which a tunnel without use ends.
+// Number of idle checks, tunnelIdle apart, after which the unused proxy for a client's actor is
+// stopped.
 const (
-	senderIdleChecks = 1  // a client's actor has sent a message
-	refIdleChecks    = 20 // a message contained a ref to it, which somebody may keep
+	// senderIdleChecks is the number of idle checks for a client's actor that has only appeared as
+	// the sender of a message.
+	senderIdleChecks = 1
+	// refIdleChecks is the number of idle checks for a client's actor whose ref was sent inside a
+	// message. It is higher, because the receiver may store the ref.
+	refIdleChecks = 20
 )
 
 type expire struct{}
 
-// PreStart sets the timer that ends a tunnel without use.
+// PreStart starts the periodic check that stops an idle tunnel. Tunnels for subscriptions don't
+// expire.
 func (t *tunnel) PreStart(ctx *actor.Context) error {
 	if t.topic == (core.Target{}) {
 		ctx.Every(tunnelIdle, expire{})
@@ -72,17 +82,18 @@ func (t *tunnel) Receive(ctx *actor.Context) {
 	}
 }
 
-// releaseSenders wakes the senders that wait for room in the mailbox.
+// releaseSenders wakes the senders that are waiting for free capacity in the tunnel's mailbox.
 func (t *tunnel) releaseSenders() {
 	if t.front != nil {
 		t.front.release()
 	}
 }
 
-// pass sends a message to the client, once its buffer has room. Later messages wait in the mailbox.
+// pass sends msg to the client. If the send buffer is full, it suspends the actor until there is
+// free capacity, so later messages stay in the mailbox.
 func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	access.Turn(ctx).Release()
-	if retry := t.session.awaitRoom(); retry != nil {
+	if retry := t.session.capacityLatch(); retry != nil {
 		t.holding = &heldMessage{msg, asker.Peek(ctx)}
 		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
 			retry.Notify(func() { done(struct{}{}, nil) })
@@ -99,23 +110,26 @@ func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	}
 }
 
-// heldMessage is a message that waits for room in the buffer for the client.
+// heldMessage is a message that has left the tunnel's mailbox, but is waiting for free capacity in
+// the client's send buffer.
 type heldMessage struct {
 	msg  any
 	from actor.PID
 }
 
-// PostStop counts the message that the client won't get any more.
+// PostStop reports the message that was waiting for send buffer capacity, if any, as a dead letter.
 func (t *tunnel) PostStop(ctx *actor.Context) {
 	if m := t.holding; m != nil {
 		ctx.System().Drop(ctx.Self(), m.msg, m.from, actor.DropStopped)
 	}
 }
 
-// flush asks a tunnel to open done when it has passed on its earlier messages.
+// flush is a marker message. A tunnel opens done when it receives the marker, which means that it
+// has forwarded all earlier messages to the client's connection.
 type flush struct{ done *actor.Latch }
 
-// afterFlush calls f when tunnels have passed on the messages that they have now.
+// afterFlush calls f once each of the tunnel actors has forwarded the messages currently in its
+// mailbox. It doesn't block. Tunnels that have stopped or whose mailbox is full are skipped.
 func afterFlush(tunnels []actor.PID, f func()) {
 	for i, t := range tunnels {
 		var flushed actor.Latch
@@ -127,7 +141,8 @@ func afterFlush(tunnels []actor.PID, f func()) {
 	f()
 }
 
-// TakeUnhandled ends the waits of senders, and answers the flushes that are still in the mailbox.
+// TakeUnhandled runs when the tunnel stops. It wakes the blocked senders and completes the flush
+// requests left in the mailbox, so that neither keeps waiting for a stopped actor.
 func (t *tunnel) TakeUnhandled(end lifecycle.End[actor.PID]) {
 	t.releaseSenders()
 	for i, left := range end.Messages {

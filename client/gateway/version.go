@@ -8,10 +8,12 @@ import (
 	"github.com/troupe-go/troupe/internal/base/release"
 )
 
-// versionWarningEvery limits the warnings about clients of another version, which dial every second.
+// versionWarningEvery is the minimum interval between warnings about clients with an incompatible
+// protocol version. Such clients reconnect every second, and would flood the log.
 const versionWarningEvery = time.Minute
 
-// refuseVersion turns away a client whose hello is of another version of the protocol.
+// refuseVersion rejects a client whose Hello frame has an unsupported protocol version. It sends
+// the reason and closes the connection.
 func (s *session) refuseVersion(hello core.Frame) {
 	g := s.gateway
 	own := release.Protocol{Oldest: core.Version, Newest: core.Version, Release: release.Current()}

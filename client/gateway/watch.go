@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// watcher watches an actor for a client.
+// watcher is an actor that watches another actor in the cluster on behalf of a client.
 type watcher struct {
 	session *session
 	number  uint64
@@ -21,7 +21,9 @@ func (s *watcher) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive tells the client that the actor has ended, once the tunnels have passed on the actor's last messages.
+// Receive notifies the client when the watched actor terminates. It first flushes the messages
+// queued for the client's actors, so that the notification doesn't overtake the watched actor's
+// last messages.
 func (s *watcher) Receive(ctx *actor.Context) {
 	if _, ended := ctx.Message().(actor.Terminated); ended {
 		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
@@ -33,7 +35,8 @@ func (s *watcher) Receive(ctx *actor.Context) {
 	}
 }
 
-// replyTunnels returns the tunnels to the client's actors.
+// replyTunnels returns the proxies that carry direct messages to the client's actors. It excludes
+// the tunnels for subscriptions.
 func (s *session) replyTunnels() (pids []actor.PID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,8 +46,8 @@ func (s *session) replyTunnels() (pids []actor.PID) {
 	return pids
 }
 
-// watch watches an actor for the client. If the client may not reach the actor, it learns that
-// there is none.
+// watch starts watching f's target on behalf of the client. If the client isn't allowed to watch
+// that actor, or has too many watches, the actor is reported as terminated.
 func (s *session) watch(f core.Frame) {
 	to := s.route(f.Target)
 	var err error
@@ -53,7 +56,7 @@ func (s *session) watch(f core.Frame) {
 	} else {
 		err = s.spawnWatcher(f.Number, to.actor)
 	}
-	if err != nil && !f.Target.IsEndpoint() { // a stream learns the cause from the refusal of its frames
+	if err != nil && !f.Target.IsEndpoint() { // a stream receives the error when its frames are refused
 		s.refuse(f.Target, err)
 		s.send(core.Frame{Kind: core.Ended, Number: f.Number})
 	}

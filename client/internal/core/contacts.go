@@ -7,33 +7,35 @@ import (
 	"slices"
 )
 
-// Contacts are the contact points of a client: those that it was configured with, and
-// those that the cluster has announced. They say which one to dial next.
+// Contacts holds a client's contact points, which are the gateway addresses from its configuration
+// and those announced by the cluster. It selects the address to dial next.
 type Contacts struct {
 	configured, announced []string
 
 	seed   uint64
-	last   string // the last one dialed
-	failed int    // attempts since the last success
+	last   string // gateway address that was dialled most recently
+	failed int    // consecutive connection failures
 }
 
-// NewContacts returns the contact points of a configuration. Each seed has its own order,
-// so the clients of a node that is gone spread over the others.
+// NewContacts returns a Contacts with the configured gateway addresses. seed determines the order
+// in which they are tried, so that the clients of a failed node spread over the remaining gateways.
 func NewContacts(configured []string, seed uint64) Contacts {
 	return Contacts{configured: unique(configured), seed: seed}
 }
 
-// All returns the contact points, sorted.
+// All returns the configured and announced gateway addresses, sorted.
 func (c *Contacts) All() []string { return unique(slices.Concat(c.announced, c.configured)) }
 
-// Announce replaces the announced contact points, and reports whether that changes anything.
+// Announce replaces the announced gateway addresses with addrs, and reports whether the set of
+// known addresses has changed.
 func (c *Contacts) Announce(addrs []string) bool {
 	before := c.All()
 	c.announced = unique(addrs)
 	return !slices.Equal(before, c.All())
 }
 
-// Next returns the contact point to dial next. All others come before one is repeated.
+// Next returns the gateway address to dial next. It cycles through all addresses before repeating
+// one.
 func (c *Contacts) Next() string {
 	all := c.All()
 	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(c.rank(a), c.rank(b)) })
@@ -47,18 +49,18 @@ func (c *Contacts) rank(addr string) uint64 {
 	return rand.NewPCG(c.seed, h.Sum64()).Uint64()
 }
 
-// Succeeded records that the last contact point answered.
+// Succeeded records a successful connection, which resets the failure count.
 func (c *Contacts) Succeeded() { c.failed = 0 }
 
-// Failed records that the last contact point didn't answer, or is gone. It returns how
-// many times in a row all of them have failed: the client should only pause if that isn't
-// zero.
+// Failed records a failed connection attempt or a lost connection. It returns the number of
+// consecutive rounds in which all addresses have failed. The client should back off only if that
+// number isn't zero.
 func (c *Contacts) Failed() (rounds int) {
 	c.failed++
 	return c.failed / (len(c.All()) + 1)
 }
 
-// unique returns the addresses sorted, without repetitions and empty ones.
+// unique returns a sorted copy of addrs without duplicates and empty strings.
 func unique(addrs []string) []string {
 	all := slices.Sorted(slices.Values(addrs))
 	return slices.DeleteFunc(slices.Compact(all), func(a string) bool { return a == "" })

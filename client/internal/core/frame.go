@@ -8,58 +8,95 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Version is the version of the protocol. A client says it in its Hello. Gateways answer
-// versions that they don't know with Refused. In all versions a Hello begins with its kind and
-// this number.
+// Version is the protocol version, which a client sends in its Hello frame. A gateway replies to an
+// unsupported version with Refused. In every version, a Hello must begin with its kind and the
+// version number.
 const Version = 1
 
-// Sizes in bytes. They are part of the protocol: both ends rely on them.
+// Size limits in bytes. They are part of the protocol: both client and gateway rely on them.
 const (
-	MessageMax = 1 << 20               // an encoded message
-	FrameMax   = MessageMax + HelloMax // any frame
-	HelloMax   = 4 << 10               // the first frame, which anybody may have sent
-	// WindowMax is how many bytes of told messages a client sends ahead of the acknowledgements before Tell waits.
+	MessageMax = 1 << 20               // maximum size of an encoded message
+	FrameMax   = MessageMax + HelloMax // maximum size of a frame
+	HelloMax   = 4 << 10               // maximum size of the first frame, whose sender is unknown
+	// WindowMax is the maximum size of the send window: Tell blocks once a client has sent this
+	// many bytes of unacknowledged tells.
 	WindowMax = 2 << 20
-	ActorMax  = 1 << 10 // the location of an actor of the client
+	ActorMax  = 1 << 10 // maximum size of the encoded location of a client's actor
 )
 
-// Kind says what a frame is about. A receiver ignores kinds that it doesn't know.
+// Kind is the type of a frame. A receiver ignores kinds that it doesn't know.
 type Kind byte
 
-// The kinds of frames, with the fields that they use. Ping and Refused travel in both
-// directions.
+// Frame kinds. Each comment names the fields of [Frame] that the kind uses.
 const (
-	Hello       Kind = iota + 1 // from the client: Number is the version, Within the time between pings, Actor its own location, Text its release of Troupe
-	Welcome                     // from the gateway
-	Tell                        // from the client: Target, Body, Text is the trace, and Actor the sender if there is one
-	Ask                         // from the client: Number, Target, Within, Body, Text is the trace
-	Answer                      // from the gateway: the Number of the ask, Body
-	Deliver                     // from the gateway: Body is for the client's Actor, which has subscribed to Target or was sent to; Text is the location of the sender
-	Subscribe                   // from the client: its Actor gets what is published to Target
-	Unsubscribe                 // from the client: Target, Actor
-	Gateways                    // from the gateway: Text has the addresses of all gateways, separated by commas
-	Goodbye                     // from the gateway: it stops soon, and only finishes what it was asked
-	Refused                     // from the gateway: Text says why it didn't accept something for Target; Number is its version if the Hello had another
-	Ping                        // a heartbeat; from the client, Number grows while it reads, and is 0 in release 0.3
-	Watch                       // from the client: it wants to know when the actor at Target ends; it chooses the Number
-	Unwatch                     // from the client: the Number of the Watch
-	Ended                       // from the gateway: the Number of the Watch; there is no such actor any more
-	Ack                         // from the gateway: it has handled all frames before an AckRequest; Number is how many Tells it has refused since the last Ack, Text why it refused the last
-	Metadata                    // from the client: Text is the metadata of the next Tell or Ask
-	Cancel                      // from the client: the asker with the Number has given up
-	Forwarded                   // from the client: a handler has forwarded the request of the Ask with the Number, which follows
-	Failed                      // from the gateway: a handler of the Ask with the Number has failed, and the ask stays open; Text is the cause
+	// Hello is the client's first frame. Number is the protocol version, Within the ping interval,
+	// Actor the client's own location, and Text its Troupe release.
+	Hello   Kind = iota + 1
+	Welcome      // Welcome is the gateway's reply to a Hello when it accepts the client.
+	// Tell carries the message Body from the client to Target. Text is the trace context, and Actor
+	// is the sender, if there is one.
+	Tell
+	// Ask carries the request Body from the client to Target. Number identifies the ask, Within is
+	// its timeout, and Text is the trace context.
+	Ask
+	// Answer carries the reply Body from the gateway to the client. Number identifies the ask.
+	Answer
+	// Deliver carries the message Body from the gateway to the client's actor Actor. For a
+	// publication, Target is the subscribed topic. For a direct message, Text is the sender's
+	// location.
+	Deliver
+	// Subscribe is sent by the client to subscribe its actor Actor to the topic Target.
+	Subscribe
+	// Unsubscribe is sent by the client to unsubscribe its actor Actor from the topic Target.
+	Unsubscribe
+	// Gateways is sent by the gateway. Text lists the advertised addresses of all gateways,
+	// separated by commas.
+	Gateways
+	// Goodbye is sent by a stopping gateway, which still finishes the pending requests. The client
+	// replies with Goodbye as its last frame, and connects to another gateway.
+	Goodbye
+	// Refused is sent by the gateway when it rejects a Hello or a frame for Target. Text is the
+	// reason. On a version mismatch, Number is the gateway's protocol version.
+	Refused
+	// Ping is a heartbeat, which both sides send. In a client's ping, Number increases as long as
+	// the client is reading; clients of release 0.3 send 0.
+	Ping
+	// Watch is sent by the client to be notified when the actor Target terminates. The client
+	// chooses Number to identify the watch.
+	Watch
+	// Unwatch is sent by the client to cancel the watch that is identified by Number.
+	Unwatch
+	// Ended is sent by the gateway when a watched actor has terminated or can't be watched. Number
+	// identifies the watch.
+	Ended
+	// Ack is sent by the gateway once it has handled all frames before an [AckRequest]. Number
+	// counts the Tell frames refused since the previous Ack, and Text is the reason for the last
+	// refusal.
+	Ack
+	// Metadata is sent by the client immediately before a Tell or Ask. Text is that message's
+	// metadata.
+	Metadata
+	// Cancel is sent by the client when it no longer waits for the reply to the ask identified by
+	// Number.
+	Cancel
+	// Forwarded is sent by the client before the Ask identified by Number, if a handler has already
+	// received that request and is forwarding it.
+	Forwarded
+	// Failed is sent by the gateway when a handler of the ask identified by Number has failed
+	// without replying. The ask remains pending, and Text is the cause.
+	Failed
 )
 
-// AckRequest returns the frame that asks a gateway to acknowledge the frames before it. It is an Ask
-// with the number 0 and no target, so a gateway that doesn't know Ack refuses it with an Answer of
-// the number 0, which proves the same.
+// AckRequest returns the frame that asks a gateway to acknowledge all preceding frames. For
+// compatibility, it is an Ask with number 0 and no target. An older gateway that doesn't support
+// Ack rejects it with an Answer numbered 0, which also shows that the preceding frames were
+// handled.
 func AckRequest() Frame { return Frame{Kind: Ask} }
 
 // IsAckRequest reports whether f is an [AckRequest].
 func (f Frame) IsAckRequest() bool { return f.Kind == Ask && f.Number == 0 && f.Target == Target{} }
 
-// TargetKind says what a Target names.
+// TargetKind is the type of a [Target], such as an actor, an entity or a service.
 type TargetKind byte
 
 // The kinds of targets.
@@ -70,14 +107,17 @@ const (
 	Service
 	Publication
 	Subscription
-	Ref // something that a message to the client referred to: Name is its location in bytes
+	// Ref is the kind of a ref that the client received in a message. Target.Name holds the ref's
+	// encoded location.
+	Ref
 )
 
-// Target is something in the cluster that clients may reach.
+// Target identifies the destination of a client's frame in the cluster, such as an actor, an entity
+// or a topic.
 type Target struct {
 	Kind TargetKind
 	Name string
-	ID   string // of an entity; otherwise empty
+	ID   string // entity id; empty for other kinds of target
 }
 
 // String describes the target in logs and errors.
@@ -95,21 +135,21 @@ func (t Target) String() string {
 	return fmt.Sprintf("%s %.100q", kind, t.Name)
 }
 
-// Frame is one message of the protocol. All kinds have the same form; a field that a kind
-// doesn't use takes one byte.
+// Frame is one protocol message between a client and a gateway. All kinds share one layout, in
+// which an unused field occupies one byte.
 type Frame struct {
 	Kind   Kind
 	Number uint64
 	Within time.Duration
 	Target Target
-	Actor  []byte // an actor.Location of the client; gateways never look inside
+	Actor  []byte // encoded actor.Location of one of the client's actors
 	Text   string
-	Body   []byte // a message as codec.Registry.Append writes it
+	Body   []byte // application message, encoded by codec.Registry.Append
 }
 
 // Append appends the frame to b.
 func (f Frame) Append(b []byte) []byte {
-	const numbers = 40 // bytes of the numbers and lengths, at most
+	const numbers = 40 // upper bound on the bytes for numeric fields and length prefixes
 	b = slices.Grow(b, numbers+len(f.Target.Name)+len(f.Target.ID)+len(f.Actor)+len(f.Text)+len(f.Body))
 	b = wire.AppendUvarint(append(b, byte(f.Kind)), f.Number)
 	b = wire.AppendDuration(b, f.Within)
@@ -120,7 +160,7 @@ func (f Frame) Append(b []byte) []byte {
 	return append(b, f.Body...)
 }
 
-// Decode returns the frame that b holds.
+// Decode parses the frame in b. The result's Actor and Body fields point into b.
 func Decode(b []byte) (Frame, error) {
 	r := wire.NewReader(b)
 	f := Frame{Kind: Kind(r.Byte()), Number: r.Uvarint(), Within: r.Duration()}

@@ -9,10 +9,12 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// RefTo returns the target for a ref that was in a message to the client.
+// RefTo returns the target that addresses the actor at the given location. Clients use it for refs
+// that they have received in messages.
 func RefTo(at actor.Location) Target { return Target{Kind: Ref, Name: string(at.Append(nil))} }
 
-// Location returns where a target of kind Ref is. ok is false for other targets.
+// Location decodes the actor location in a target of kind Ref. ok is false for other kinds, and if
+// the location is malformed.
 func (t Target) Location() (at actor.Location, ok bool) {
 	if t.Kind != Ref {
 		return at, false
@@ -21,22 +23,23 @@ func (t Target) Location() (at actor.Location, ok bool) {
 	return at, err == nil && len(rest) == 0 && at != actor.Location{}
 }
 
-// IsEndpoint reports whether a target is an end of a stream.
+// IsEndpoint reports whether t is a stream endpoint: the producer's or consumer's side of a stream.
 func (t Target) IsEndpoint() bool {
 	at, ok := t.Location()
 	return ok && flow.IsEndpoint(at.Path)
 }
 
-// refRoot is where the client's refs to actors of the cluster are.
+// refRoot is the path prefix of a client's refs to actors in the cluster.
 const refRoot = "/client"
 
-// RefPath returns the path of the client's ref to something in the cluster. It contains the whole
-// location, so that the cluster understands the ref when the client sends it back.
+// RefPath returns the path of a client's ref to the cluster actor at the given location. The path
+// embeds the whole location, so that a gateway can resolve the ref if the client sends it back.
 func RefPath(at actor.Location) string {
 	return refRoot + at.Path + "/" + base64.RawURLEncoding.EncodeToString(at.Append(nil))
 }
 
-// TargetOfRef returns what a ref made with RefPath leads to. ok is false for other refs.
+// TargetOfRef extracts the original cluster location from a ref whose path was created by
+// [RefPath]. ok is false for any other ref.
 func TargetOfRef(ref actor.Location) (at actor.Location, ok bool) {
 	if ref.Addr != "" || !strings.HasPrefix(ref.Path, refRoot+"/") {
 		return at, false
@@ -48,23 +51,24 @@ func TargetOfRef(ref actor.Location) (at actor.Location, ok bool) {
 	return Target{Kind: Ref, Name: string(b)}.Location()
 }
 
-// ProxyRoot begins the paths of the actors in the cluster that stand for actors of clients.
+// ProxyRoot is the path prefix of the proxy actors that represent clients' actors in the cluster.
 const ProxyRoot = "/system/client-"
 
-const maxOwn = 300 // bytes of a location that fits into a name
+const maxEmbeddedLocation = 300 // size limit in bytes for a location embedded in a proxy's name
 
-// ProxyName returns the name of the actor that stands for an actor of a client. The number makes
-// it unique. It contains the location of the client's actor, so that the client recognises the ref
-// when it comes back. Only a location that is too long is left out.
+// ProxyName returns the name of the proxy actor that represents a client's actor in the cluster.
+// number makes the name unique. The name embeds at, the encoded location of the client's actor, so
+// that the client recognises its own actor if the ref is sent back. A location longer than 300
+// bytes is omitted.
 func ProxyName(number uint64, at []byte) string {
-	if len(at) > maxOwn {
+	if len(at) > maxEmbeddedLocation {
 		at = nil
 	}
 	return fmt.Sprintf("client-%d-%s", number, base64.RawURLEncoding.EncodeToString(at))
 }
 
-// ProxyOf returns for which actor of a client an actor of the cluster stands. ok is false for all
-// other actors.
+// ProxyOf returns the location of the client's actor that the proxy actor at path represents. ok is
+// false if path isn't a proxy's path or embeds no location.
 func ProxyOf(path string) (at actor.Location, ok bool) {
 	name, ok := strings.CutPrefix(path, ProxyRoot)
 	_, own, _ := strings.Cut(name, "-")

@@ -15,8 +15,11 @@ import (
 
 const (
 	lengthSize = 4
-	maxKeep    = 64 << 10 // larger buffers are released when they are empty
-	maxWrite   = 64 << 10 // bytes that the transport gets at once; its next request shows that a slow peer still reads
+	maxKeep    = 64 << 10 // empty buffers with more capacity than this are freed
+	// maxWrite is the maximum number of bytes passed to the transport at once. Writing in small
+	// chunks makes progress visible, so that a slow peer isn't mistaken for one that has stopped
+	// reading.
+	maxWrite = 64 << 10
 )
 
 var (
@@ -24,55 +27,60 @@ var (
 	errExited = errors.New("a decoder or another function of the program has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
 )
 
-// Handler gets what happens on a connection. Its calls don't overlap.
+// Handler receives the incoming frames of a connection, and is notified when it closes. Its methods
+// are never called concurrently.
 type Handler interface {
 	// Frame handles one frame, which is valid during the call only. Nothing more is read
 	// while it runs. An error closes the connection.
 	Frame(frame []byte) error
-	// Closed reports the end of the connection, and why it ended.
+	// Closed is called once, when the connection has closed or could not be established.
 	Closed(cause error)
 }
 
-// AbortHandler is a [Handler] that can go on after Frame has ended its goroutine. For other handlers
-// that closes the connection.
+// AbortHandler is an optional interface for a [Handler] that can continue after its Frame method
+// has called runtime.Goexit. If the handler doesn't implement it, such a call closes the
+// connection.
 type AbortHandler interface {
-	// Aborted reports the frame whose handling has ended the goroutine.
+	// Aborted is called with the frame that was being handled when runtime.Goexit was called.
 	Aborted(frame []byte, cause error)
 }
 
-// Conn is one end of a connection. Make one with [New]. Its methods are safe for concurrent
-// use.
+// Conn is one end of a framed connection between a client and a gateway. Create one with [New]. Its
+// methods are safe for concurrent use.
 type Conn struct {
 	handler Handler
-	// Counted, if set before the first use, is told how the bytes that wait for the network change. It runs under a lock.
+	// Counted is an optional callback that receives each change in the number of unsent bytes. Set
+	// it before the Conn is first used. It is called with the Conn's lock held.
 	Counted  func(change int)
 	received atomic.Uint64
-	handled  atomic.Uint64 // frames
+	handled  atomic.Uint64 // number of frames that the handler has processed
 	sent     atomic.Uint64
 	frameMax atomic.Int64
-	in       []byte // the beginning of a frame; used by Data only
-	unread   []byte // the end of in that the handler hasn't seen; used by Data only
-	current  []byte // the frame that the handler has; used by Data only
-	// idle is true while the last frame that came was alone, and nothing has been sent since.
-	// Then no other frame is about to follow, and waking a goroutine takes longer than writing.
+	in       []byte // receive buffer, which keeps partial frames between Data calls
+	unread   []byte // received bytes not yet handled; accessed only during Data
+	current  []byte // frame being handled; accessed only during Data
+	// idle is true if the last frame arrived on its own and nothing has been sent since. Under such
+	// light traffic there is nothing to batch, so Flush writes on the caller's goroutine, which is
+	// faster than waking the writer.
 	idle atomic.Bool
 
 	mu               sync.Mutex
-	stream           transport.Conn // nil: not connected yet
-	cancel           func()         // ends the attempt to connect
-	out              []byte         // waits for the transport
-	writing          []byte         // is being written
-	written          int            // bytes of writing that the network has taken
-	handed           int            // bytes of writing that the transport has got
-	counted          int            // what Counted knows
+	stream           transport.Conn // underlying connection; nil until it is established
+	cancel           func()         // cancels the dial in progress
+	out              []byte         // outgoing frames queued for the next batch of writes
+	writing          []byte         // batch of outgoing frames that is being written
+	written          int            // bytes of the current batch that have been written
+	handed           int            // bytes of the current batch passed to the transport
+	counted          int            // number of unsent bytes last reported to Counted
 	senders          backpressure.Waiters
-	roomAt           int       // senders wait until no more bytes than this wait
-	pieces           [1][]byte // the bytes of writing, for the transport to consume
-	cause            error     // why the connection was closed here
-	closeWhenWritten bool      // it ends when everything is written
+	lowWatermark     int       // blocked senders wake when the unsent bytes fall to this level
+	pieces           [1][]byte // reusable result of Outgoing, to avoid an allocation
+	cause            error     // why the connection was closed; nil while it is open
+	closeWhenWritten bool      // close the connection once all queued frames are written
 }
 
-// New returns a Conn without a stream. What is sent on it waits for one.
+// New returns an unconnected Conn that passes incoming frames of up to frameMax bytes to h.
+// Outgoing frames are buffered until [Conn.Dial] or [Conn.Attach] connects it.
 func New(frameMax int, h Handler) *Conn {
 	c := &Conn{handler: h}
 	c.Limit(frameMax)
@@ -82,7 +90,7 @@ func New(frameMax int, h Handler) *Conn {
 // Limit sets the size of the largest frame that is accepted.
 func (c *Conn) Limit(frameMax int) { c.frameMax.Store(int64(frameMax)) }
 
-// Dial opens a stream to addr.
+// Dial connects to addr in the background. A failure is reported to Handler.Closed.
 func (c *Conn) Dial(t transport.Transport, addr string) {
 	cancel := t.Dial(addr, func(stream transport.Conn, err error) {
 		if err != nil {
@@ -95,12 +103,14 @@ func (c *Conn) Dial(t transport.Transport, addr string) {
 	c.cancel = cancel
 	ended := c.cause != nil
 	c.mu.Unlock()
+	// Close may have run before c.cancel was set, and then couldn't cancel the dial itself.
 	if ended {
 		cancel()
 	}
 }
 
-// Attach uses a stream that was accepted or dialed.
+// Attach starts reading from stream, an established transport connection, and sends the buffered
+// frames over it.
 func (c *Conn) Attach(stream transport.Conn) {
 	c.mu.Lock()
 	c.stream = stream
@@ -120,7 +130,7 @@ func (c *Conn) closed() bool {
 	return c.cause != nil
 }
 
-// Send sends a frame. After the end of the connection it does nothing.
+// Send queues frame and flushes the connection. It does nothing if the connection is closed.
 func (c *Conn) Send(frame []byte) {
 	c.Put(frame)
 	c.Flush()
@@ -137,7 +147,7 @@ func (c *Conn) Put(frame []byte) {
 	}
 }
 
-// count tells Counted what waits. The caller holds the lock.
+// count reports the change in the number of unsent bytes to c.Counted. The caller must hold c.mu.
 func (c *Conn) count() {
 	if c.Counted != nil {
 		c.Counted(c.waiting() - c.counted)
@@ -145,7 +155,7 @@ func (c *Conn) count() {
 	}
 }
 
-// Flush sends the frames that wait. It doesn't block.
+// Flush starts sending the queued frames. It doesn't block.
 func (c *Conn) Flush() {
 	c.mu.Lock()
 	stream, nothing := c.stream, len(c.out) == 0
@@ -160,7 +170,7 @@ func (c *Conn) Flush() {
 	stream.Flush()
 }
 
-// Waiting returns how many bytes the network hasn't taken yet.
+// Waiting returns the number of queued bytes that haven't been written to the network yet.
 func (c *Conn) Waiting() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -169,35 +179,41 @@ func (c *Conn) Waiting() int {
 
 func (c *Conn) waiting() int { return len(c.out) + len(c.writing) - c.written }
 
-// Room reports whether at most limit bytes wait. If more do, retry opens when it is worth asking again; it is nil if
-// the other end has stopped reading for the timeout.
+// Room reports whether the send buffer holds at most limit bytes, or the connection is closed. If
+// ok is false, retry opens when the caller should check again. If ok is false and retry is nil, the
+// peer has read nothing for the duration of timeout.
 func (c *Conn) Room(limit int, timeout backpressure.After) (ok bool, retry *actor.Latch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waiting() <= limit || c.cause != nil {
 		return true, nil
 	}
-	c.roomAt = limit / 2
+	c.lowWatermark = limit / 2
 	return false, c.senders.Wait(&c.mu, timeout)
 }
 
-// Sent returns how many bytes the transport has taken. If it doesn't grow, the other end doesn't read.
+// Sent returns the total number of bytes passed to the transport. If it stops increasing while data
+// is queued, the peer isn't reading.
 func (c *Conn) Sent() uint64 { return c.sent.Load() }
 
-// Established reports whether there is or was a stream.
+// Established reports whether the transport connection was ever established, even if it has closed
+// since.
 func (c *Conn) Established() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stream != nil
 }
 
-// Received returns how many bytes have arrived. If it doesn't grow, the other end is silent.
+// Received returns the total number of bytes received. Callers compare successive values to detect
+// a silent peer.
 func (c *Conn) Received() uint64 { return c.received.Load() }
 
-// Progress returns a number that grows while bytes arrive, or a slow handler works through those that have arrived.
+// Progress returns a counter that increases whenever bytes arrive or the handler finishes a frame.
+// Unlike Received, it keeps increasing while a slow handler processes buffered frames.
 func (c *Conn) Progress() uint64 { return c.received.Load() + c.handled.Load() }
 
-// Close ends the connection at once. The first cause counts.
+// Close closes the connection immediately, without waiting for queued frames. If it is called more
+// than once, Handler.Closed receives the first cause.
 func (c *Conn) Close(cause error) {
 	c.mu.Lock()
 	if c.cause == nil {
@@ -213,7 +229,8 @@ func (c *Conn) Close(cause error) {
 	}
 }
 
-// CloseWritten ends the connection when everything that was sent is written.
+// CloseWritten closes the connection once all queued frames have been written. Frames sent after
+// this call are discarded.
 func (c *Conn) CloseWritten() {
 	c.mu.Lock()
 	c.closeWhenWritten = true
@@ -234,7 +251,7 @@ func (c *Conn) Data(b []byte) {
 	c.unread = c.in
 	returned := false
 	defer func() {
-		for !returned { // the handler has ended the goroutine; the other frames must not suffer
+		for !returned { // the handler called runtime.Goexit; still handle the remaining frames
 			var panicked any
 			panicked, returned = callback.Isolate(c.resume)
 			if panicked != nil {
@@ -247,7 +264,8 @@ func (c *Conn) Data(b []byte) {
 	returned = true
 }
 
-// resume goes on after a frame whose handling has ended the goroutine.
+// resume continues with the remaining frames after the handler has called runtime.Goexit. It closes
+// the connection instead if the handler isn't an AbortHandler.
 func (c *Conn) resume() {
 	h, ok := c.handler.(AbortHandler)
 	if !ok {
@@ -261,7 +279,8 @@ func (c *Conn) resume() {
 	c.handleFrames()
 }
 
-// handleFrames passes the complete frames to the handler, and keeps the rest.
+// handleFrames passes each complete frame in the receive buffer to the handler, and keeps a
+// trailing partial frame for the next call.
 func (c *Conn) handleFrames() {
 	for {
 		frame, after, err := c.next(c.unread)
@@ -292,7 +311,8 @@ func (c *Conn) fail(cause error) {
 	c.Close(cause)
 }
 
-// next returns the first frame in b, or nil if it isn't complete.
+// next returns the first frame in b and the bytes after it. frame is nil if b doesn't hold a
+// complete frame yet.
 func (c *Conn) next(b []byte) (frame, after []byte, err error) {
 	if len(b) < lengthSize {
 		return nil, b, nil
@@ -311,6 +331,7 @@ func (c *Conn) next(b []byte) (frame, after []byte, err error) {
 // Outgoing implements [transport.Handler].
 func (c *Conn) Outgoing() [][]byte {
 	c.mu.Lock()
+	// The transport asks for more only after it has written the previous chunk.
 	c.written = c.handed
 	if c.written == len(c.writing) {
 		if cap(c.writing) > maxKeep {
@@ -323,7 +344,7 @@ func (c *Conn) Outgoing() [][]byte {
 	c.sent.Add(uint64(len(c.pieces[0])))
 	c.count()
 	var senders *actor.Latch
-	if c.waiting() <= c.roomAt {
+	if c.waiting() <= c.lowWatermark {
 		senders = c.senders.Release()
 	}
 	none := len(c.writing) == 0

@@ -1,7 +1,7 @@
-// Package framing carries frames over a connection of package transport. Each end of a
-// connection between a client and a gateway has a [Conn].
+// Package framing sends and receives length-prefixed frames over a connection of package transport.
+// The client and the gateway each use a [Conn] for their end of a connection.
 //
-// A Conn hands over frames one at a time and in order, and calls Handler.Closed exactly
-// once, also if there never was a connection. It never blocks. What a peer can make it
-// allocate is limited by the size of a frame.
+// A Conn delivers frames to its [Handler] one at a time and in order. It calls Handler.Closed
+// exactly once, even if the connection was never established. Sending never blocks. The frame size
+// limit bounds the memory that a peer can make a Conn allocate.
 package framing
