@@ -1,7 +1,7 @@
-// Requests to the node that serves this page. Their paths are relative, so the page works
-// wherever the program has mounted the management.
+// Sends API requests to the node that serves this page. The paths are relative, so the dashboard also
+// works if the management handler is mounted below a path prefix.
 
-const key = "troupe-token"; // kept until the tab is closed
+const key = "troupe-token"; // sessionStorage key; the token is kept until the tab closes
 
 export const token = {
 	get: () => sessionStorage.getItem(key),
@@ -9,7 +9,8 @@ export const token = {
 	forget: () => sessionStorage.removeItem(key),
 };
 
-// Refused is an answer other than the expected one. Its status is 0 if there was none.
+// Refused is the error for a failed request. status is the HTTP status, or 0 if there was no
+// response.
 export class Refused extends Error {
 	constructor(status, text) {
 		super(text);
@@ -31,7 +32,7 @@ async function reach(path, options) {
 	}
 }
 
-// request is send, but throws unless the node does what it is asked.
+// request is like send, but throws Refused unless the response has a success status.
 async function request(...args) {
 	const answer = await send(...args);
 	if (answer.ok) return answer;
@@ -40,16 +41,17 @@ async function request(...args) {
 	try {
 		body = JSON.parse(text);
 	} catch {
-		// a proxy may have answered
+		// The body isn't JSON; it may be a proxy's error page.
 	}
 	throw new Refused(answer.status, body.detail ?? body.message ?? `${answer.status} ${answer.statusText}`);
 }
 
-// get returns the body of an answer.
+// get sends a GET request and returns the parsed JSON body.
 export const get = async (path, query, signal) => (await request(path, query, signal)).json();
 
-// getExact is get for a body with the program's own values. JSON.stringify shows their numbers with all
-// digits, even those of 64 bits; in a browser without JSON.rawJSON, it shows such numbers in quotes.
+// getExact is like get, but preserves 64-bit integers in application data, which JavaScript would
+// round. JSON.stringify prints them with all their digits, in quotes if the browser lacks
+// JSON.rawJSON.
 export async function getExact(path, query, signal) {
 	const text = await (await request(path, query, signal)).text();
 	const rounded = (source) => /^-?\d{16,}$/.test(source) && !Number.isSafeInteger(Number(source));
@@ -57,21 +59,21 @@ export async function getExact(path, query, signal) {
 	return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (part) => (rounded(part) ? `"${part}"` : part)));
 }
 
-// fetched returns an answer as a file.
+// fetched sends a GET request and returns the body as a Blob.
 export const fetched = async (path, query, signal) => (await request(path, query, signal)).blob();
 
-// put makes a node change something.
+// put sends a PUT request, which changes something on the node.
 export const put = (path, query, signal) => request(path, query, signal, "PUT");
 
-// open returns an answer that needs no token: whether the request succeeded, and the text.
+// open fetches a public path without the token, and returns { ok, text }.
 export async function open(path, signal) {
 	const answer = await reach(path, { signal });
 	return { ok: answer.ok, text: (await answer.text()).trim() };
 }
 
-// follow calls heard for every event of a stream until signal ends. It connects again when the
-// connection breaks, and says through live whether there is one. EventSource can't send a token, so
-// this reads the stream itself.
+// follow calls heard for each server-sent event until signal is aborted. It reconnects after a
+// failure, and calls live with true or false to report whether it is connected. It parses the stream
+// itself, because EventSource can't send the Authorization header.
 export async function follow(path, query, heard, live, signal) {
 	while (!signal.aborted) {
 		try {

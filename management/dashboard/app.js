@@ -1,8 +1,8 @@
-// The frame around the pages: it chooses the page, refreshes it, and draws the bar.
+// The dashboard's entry point. It selects the page, refreshes it, and draws the navigation bar.
 //
-// A page exports a title, the seconds between two refreshes, load and view. load requests the
-// data from the node, and view turns it into elements. A page may also export drawn, which is called
-// once those elements are in the document. A hidden tab requests nothing.
+// A page module exports title, every (the refresh interval in seconds), load and view. load fetches
+// the data from the node, and view turns it into elements. A page may also export drawn, which is
+// called once those elements are in the document. A hidden tab sends no requests.
 
 import { Refused, follow, get, token } from "./api.js";
 import { h, mark, patch, svg } from "./dom.js";
@@ -29,30 +29,30 @@ const pages = { overview, busiest, shards, entity, actors, timeline, network, lo
 const bar = document.getElementById("bar");
 const main = document.getElementById("main");
 
-let cluster = null; // the members, in the form that the pages need
-let live = false; // whether events arrive
+let cluster = null; // cluster membership, as returned by describe
+let live = false; // whether the event stream is connected
 let reason = ""; // why the user has to sign in
-let looking = new AbortController(); // ends with the next refresh, or when the page is left or hidden
-let staying = new AbortController(); // ends when the page is left or hidden, or gets another address
+let looking = new AbortController(); // aborted at the next refresh, or when the page is left or hidden
+let staying = new AbortController(); // aborted when the page is left or hidden, or its URL changes
 let timer = 0;
 
-// route splits the address of the page: #actors?node=10.0.0.1:2551
+// route parses the URL fragment, such as #actors?node=10.0.0.1:2551, into a page name and a query.
 function route() {
 	const [name, query] = location.hash.slice(1).split("?");
 	return { name: pages[name] ? name : "overview", query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-// go changes the query of the current page. Undefined values are left out.
+// go merges change into the current page's query. Undefined and empty values remove a parameter.
 function go(change) {
 	const { name, query } = route();
 	const next = Object.entries({ ...query, ...change }).filter(([, v]) => v !== undefined && v !== "");
 	location.hash = name + (next.length ? "?" + new URLSearchParams(next) : "");
 }
 
-// describe puts the members into the form that the pages need.
+// describe converts the response of /cluster/members to the cluster object that the pages use.
 function describe(body) {
 	const members = body.members.map((m) => ({ ...m, address: address(m.node) }));
-	const nodes = [...new Set([...members.map((m) => m.address), address(body.selfNode)])]; // this node may be no member
+	const nodes = [...new Set([...members.map((m) => m.address), address(body.selfNode)])]; // this node may not be a member
 	const unreachable = new Map(body.unreachable.map((u) => [address(u.node), u.observedBy.map(address)]));
 	return {
 		name: body.selfNode.match(/([^/]*)@/)[1],
@@ -89,12 +89,12 @@ async function look() {
 		const notice = main.querySelector(":scope > .trouble") ?? h("p", { class: "notice trouble", role: "status" });
 		if (notice.textContent !== error.message) notice.textContent = error.message;
 		if (!notice.parentNode) main.prepend(notice);
-		if (!(error instanceof Refused)) console.error(error); // a mistake in a page
+		if (!(error instanceof Refused)) console.error(error); // a bug in the page's code
 	}
 	timer = setTimeout(look, again * 1000);
 }
 
-// soon refreshes the page shortly after an event, and only once for a burst of them.
+// soon schedules a refresh in 100 ms, so that a burst of events causes only one refresh.
 let due = 0;
 function soon() {
 	due ||= setTimeout(() => {
@@ -150,7 +150,7 @@ function nextTheme() {
 const moon = () => svg("svg", { viewBox: "0 0 16 16", "aria-hidden": "true", class: "icon" },
 	svg("circle", { cx: 8, cy: 8, r: 6, class: "stroke" }), svg("path", { d: "M8 2a6 6 0 0 1 0 12z" }));
 
-// frame draws the bar.
+// frame updates the document title and the navigation bar for the page with the given name.
 function frame(name) {
 	const titled = cluster ? `${pages[name].title} · ${cluster.name}` : "Troupe";
 	if (document.title !== titled) document.title = titled;
@@ -164,8 +164,9 @@ function frame(name) {
 			cluster && h("button", { type: "button", class: "quiet", onclick: () => signOut() }, "Sign out")));
 }
 
-// showPlace scrolls the pages' names, which are in one line on a phone, to the current one. The page
-// itself must stay: scrollIntoView would move it, too, when a phone hides its own bar.
+// showPlace scrolls the navigation bar, which is a single line on a phone, to the current page's
+// link. It avoids scrollIntoView, which would also scroll the page when a phone hides its address
+// bar.
 function showPlace() {
 	const here = bar.querySelector("[aria-current]"), names = here?.parentNode;
 	if (names) names.scrollLeft = here.offsetLeft - names.offsetLeft - (names.clientWidth - here.offsetWidth) / 2;

@@ -1,11 +1,12 @@
 // The differences between two JSON values.
 
-// A number of 64 bits is an object too; see getExact.
+// isContainer reports whether value is a JSON object or array. It excludes the raw JSON objects that
+// getExact uses for 64-bit integers.
 const isContainer = (value) => typeof value === "object" && value !== null && !JSON.isRawJSON?.(value);
 const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 
-// changes lists the places at which two values differ, each with its path and both values. A value
-// is undefined on the side that lacks the place.
+// changes lists the differences between two JSON values as { path, before, after }. before is
+// undefined for an added field or element, and after is undefined for a removed one.
 export function changes(before, after, path = "") {
 	if (!isContainer(before) || !isContainer(after) || Array.isArray(before) !== Array.isArray(after)) {
 		return same(before, after) ? [] : [{ path, before, after }];
@@ -20,8 +21,8 @@ function fieldPath(path, name) {
 	return path ? `${path}.${name}` : name;
 }
 
-// listChanges ignores the elements with which both lists begin and end. Otherwise the removal of one
-// element would appear as a change of all later ones.
+// listChanges compares two arrays, ignoring their common prefix and suffix. Otherwise the removal of
+// one element would appear as a change of all later ones.
 function listChanges(before, after, path) {
 	const shorter = Math.min(before.length, after.length);
 	let head = 0, tail = 0;

@@ -1,5 +1,5 @@
-// Elements, and how a page changes: a view returns new elements each time, and patch applies
-// only the differences. So focus, selection, scrolling and transitions survive.
+// Helpers for building and updating the DOM. A view returns new elements at each refresh, and patch
+// applies only the differences, which preserves focus, selection, scrolling and transitions.
 
 const handlers = ["onclick", "onchange", "onsubmit", "oninput"];
 
@@ -16,13 +16,14 @@ function make(element, props, children) {
 
 const flat = (children) => children.flat(Infinity).filter((c) => c !== undefined && c !== null && c !== false);
 
-// h makes an HTML element. A key keeps it the same element when its siblings change.
+// h creates an HTML element. If props has a key, patch uses it to match the element across refreshes,
+// even when its siblings change.
 export const h = (tag, props, ...children) => make(document.createElement(tag), props, children);
 
-// svg makes an SVG element.
+// svg creates an SVG element.
 export const svg = (tag, props, ...children) => make(document.createElementNS("http://www.w3.org/2000/svg", tag), props, children);
 
-// patch makes the children of an element look like the given ones.
+// patch updates parent's children to match the given children, reusing existing nodes where possible.
 export function patch(parent, ...children) {
 	const keyed = new Map();
 	for (const child of parent.childNodes) if (child.key !== undefined) keyed.set(child.key, child);
@@ -57,9 +58,10 @@ function update(old, next) {
 	if (old.nodeName === "SELECT" && old !== document.activeElement) old.value = next.value;
 }
 
-// table makes a table. A column has a head, a cell for each row, and perhaps the class "n"
-// for numbers. On narrow screens each row becomes a card, so the roles are spelled out: with
-// another display, browsers forget them. The kind "plain" stays a table.
+// table creates a table. Each column has a head, a function cell that renders a row's value, and
+// optionally the class "n" for numbers. On narrow screens each row is shown as a card, unless kind is
+// "plain". The ARIA roles are explicit, because browsers drop the implicit ones when CSS changes a
+// table's display property.
 export function table(name, columns, rows, empty = "Nothing", kind) {
 	if (rows.length === 0) return h("p", { class: "soft" }, empty);
 	return h("table", { role: "table", "aria-label": name, class: kind },
@@ -68,7 +70,8 @@ export function table(name, columns, rows, empty = "Nothing", kind) {
 			columns.map((c) => h("td", { role: "cell", class: c.class, "data-head": c.head }, c.cell(row)))))));
 }
 
-// mark is a small sign. Its shape says as much as its colour, and a word always follows.
+// mark returns a small status icon. Each kind has its own shape, so that the meaning doesn't depend
+// on colour. Always follow the icon with text.
 export function mark(kind) {
 	const shape = {
 		good: () => svg("circle", { cx: 6, cy: 6, r: 4 }),
@@ -80,7 +83,7 @@ export function mark(kind) {
 	return svg("svg", { class: "mark " + kind, viewBox: "0 0 12 12", "aria-hidden": "true" }, shape());
 }
 
-// line draws numbers over time, oldest first.
+// line draws a sparkline of values, which are ordered oldest first.
 export function line(values) {
 	if (values.length < 2) return svg("svg", { class: "line", "aria-hidden": "true" });
 	const max = Math.max(...values, 1e-9);

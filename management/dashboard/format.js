@@ -1,4 +1,4 @@
-// Numbers, times and names for people.
+// Formatting of numbers, times and names for display.
 
 const small = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
@@ -22,13 +22,14 @@ export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
 
 export const day = (time) => new Date(time).toLocaleDateString("en-GB", { weekday: "long", day: "numeric", month: "long", year: "numeric" });
 
-// moment writes a date and a time in the browser's time zone, and names that zone.
+// moment formats a date and time in the browser's time zone, including the zone's name.
 export const moment = (time) => new Date(time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });
 
 // address removes the scheme and the system from a node's name.
 export const address = (name) => name.slice(name.indexOf("@") + 1);
 
-// shortener returns a function that removes the part that all addresses have in common.
+// shortener returns a function that abbreviates an address by omitting the host or the port, if all
+// the given addresses share it.
 export function shortener(addresses) {
 	const split = (a) => [a.slice(0, a.lastIndexOf(":")), a.slice(a.lastIndexOf(":"))];
 	const hosts = new Set(addresses.map((a) => split(a)[0]));
@@ -38,7 +39,7 @@ export function shortener(addresses) {
 	return (a) => a;
 }
 
-// ranges writes sorted numbers, with consecutive ones as a range: 0–3, 7.
+// ranges formats sorted numbers, and collapses consecutive ones into a range: 0–3, 7.
 export function ranges(numbers) {
 	const out = [];
 	for (const n of numbers) {
@@ -49,10 +50,11 @@ export function ranges(numbers) {
 	return out.map(([a, b]) => (a === b ? `${a}` : b === a + 1 ? `${a}, ${b}` : `${a}–${b}`)).join(", ");
 }
 
-// latency writes a short time, given in seconds.
+// latency formats a short duration, given in seconds.
 export const latency = (s) => (s === undefined ? "–" : s === Infinity ? "over 5 s" : s < 1e-3 ? `${+(s * 1e6).toFixed(0)} µs` : s < 1 ? `${+(s * 1e3).toFixed(1)} ms` : `${+s.toFixed(1)} s`);
 
-// unescaped reverses the escapes in the name of an actor. Those that aren't UTF-8 stay as they are.
+// unescaped percent-decodes an actor's name. It returns the name unchanged if the result wouldn't be
+// valid UTF-8.
 export function unescaped(name) {
 	try {
 		return decodeURIComponent(name);

@@ -1,7 +1,8 @@
-// Reads the profiles of Go: protocol buffers, compressed with gzip. Their format is described at
+// Parses Go's pprof profiles, which are gzip-compressed protocol buffers. The format is described at
 // github.com/google/pprof/blob/main/proto/profile.proto.
 
-// fields calls on[number] for each field of a message, with its number or bytes.
+// fields parses a protobuf message. For each field it calls on[fieldNumber] with the field's value,
+// which is a number or a byte array.
 function fields(bytes, on) {
 	let at = 0;
 	const varint = () => {
@@ -24,7 +25,7 @@ function fields(bytes, on) {
 	}
 }
 
-// numbers reads a packed list. Short ones come as single numbers.
+// numbers decodes a repeated integer field, given as packed bytes or as one unpacked number.
 function numbers(bytes) {
 	if (typeof bytes === "number") return [bytes];
 	const all = [];
@@ -40,8 +41,8 @@ function numbers(bytes) {
 	return all;
 }
 
-// read returns the samples of a profile, each with the names of its functions, innermost first. The
-// value of a sample is the last one that it has, which is also what go tool pprof shows.
+// read parses a profile into samples, each with its stack of function names, innermost first. If a
+// sample has several values, read uses the last one, as go tool pprof does.
 export async function read(blob) {
 	const plain = blob.stream().pipeThrough(new DecompressionStream("gzip"));
 	const strings = [], functions = new Map(), locations = new Map(), samples = [];
@@ -70,8 +71,8 @@ export async function read(blob) {
 	return { unit: strings[unit], samples: samples.map((s) => ({ value: s.value, stack: s.at.flatMap((id) => locations.get(id).map(name)) })) };
 }
 
-// top returns the functions with the highest values of their own, and with those that they call.
-// Those that skip recognizes count for their callers.
+// top returns the functions with the highest own (flat) values, along with their cumulative totals.
+// The own value of a function for which skip returns true is attributed to its caller.
 export function top({ samples }, skip, most) {
 	const all = new Map();
 	const entry = (name) => all.get(name) ?? all.set(name, { name, own: 0, total: 0 }).get(name);
@@ -82,7 +83,7 @@ export function top({ samples }, skip, most) {
 	return [...all.values()].filter((f) => f.own > 0).sort((a, b) => b.own - a.own).slice(0, most);
 }
 
-// tree adds the samples up to a tree of calls, which begins with the outermost functions.
+// tree aggregates the samples into a call tree, with the outermost functions below the root.
 export function tree({ samples }) {
 	const root = { name: "All", value: 0, calls: new Map() };
 	for (const { value, stack } of samples) {

@@ -1,4 +1,5 @@
-// The actors of one node: as a tree, or those that stand out, and one of them in detail.
+// The page that lists one node's actors, as a tree or sorted by a statistic, and inspects one of
+// them.
 
 import { get } from "../api.js";
 import { h, mark, table } from "../dom.js";
@@ -8,7 +9,7 @@ import { entityHref, entityOf, nodePicker } from "./parts.js";
 export const title = "Actors";
 export const every = 3;
 
-// orders are the ways to list actors, each with the text for an empty list.
+// orders maps each sort order to its label and to the text shown for an empty list.
 const orders = {
 	"": ["Tree", "There are no actors."],
 	waiting: ["Furthest behind", "No message is waiting."],
@@ -21,13 +22,13 @@ const step = 100; // children that are shown at first, and with each "more"
 const stepMax = 1000;
 
 let node = "";
-let open = new Map(); // path of each open actor → how many of its children are shown
-let handled = new Map(); // path → messages handled at the last look, and since when that number holds
-let seen = 0; // when that was
+let open = new Map(); // path of each expanded actor → number of children shown
+let handled = new Map(); // path → message count at the last refresh, and when it last changed
+let seen = 0; // time of the last refresh
 
-let shown; // the actor in detail
+let shown; // the actor whose details are shown
 
-// reveal opens the ancestors of an actor.
+// reveal expands all ancestors of the actor at path.
 function reveal(path = "") {
 	for (let at = path.lastIndexOf("/"); at > 0; at = path.lastIndexOf("/", at - 1)) if (!open.has(path.slice(0, at))) open.set(path.slice(0, at), step);
 }
@@ -45,7 +46,7 @@ export async function load({ cluster, query, signal }) {
 	return { first, rows, total: list.total, detail };
 }
 
-// inspect returns what an actor says about itself, or why it doesn't.
+// inspect fetches the details of the actor at path, or the reason why they are unavailable.
 async function inspect(path, at, signal) {
 	try {
 		return await get("api/v1/actors" + pathOf(path), at, signal);
@@ -55,7 +56,7 @@ async function inspect(path, at, signal) {
 	}
 }
 
-// tree returns the visible part of the tree: a request for each open actor.
+// tree fetches the visible part of the actor tree, with one request for each expanded actor.
 async function tree(at, signal) {
 	const roots = await get("api/v1/actors", { ...at, depth: 1 }, signal);
 	const below = new Map(await Promise.all([...open].map(async ([path, limit]) => {
@@ -74,7 +75,7 @@ async function tree(at, signal) {
 	return { actors: rows };
 }
 
-// speeds adds how many messages each actor handles in a second.
+// speeds sets each row's speed to the actor's messages per second since the last refresh.
 function speeds(rows) {
 	const time = (Date.now() - seen) / 1000;
 	for (const row of rows) {
@@ -93,11 +94,12 @@ function toggle(path, look) {
 	look();
 }
 
-// work says that an actor has more to do than it gets done. It is stuck if it hasn't finished a
-// message for five seconds.
+// work returns a warning tag for a busy actor with queued messages. The tag reads "stuck" if the
+// actor hasn't finished a message for five seconds, and "busy" otherwise.
 const work = (row) => row.busy && row.waiting > 0 && h("span", { class: "tag" }, mark("warn"), row.stalled ? " stuck" : " busy");
 
-// name is the first cell of a row: in the tree only the last part of the path.
+// name renders the first cell of a row: the actor's name in the tree, or its full path in a sorted
+// list.
 function name(row, { query, go, look }) {
 	const label = query.sort ? row.path : unescaped(row.path.slice(row.path.lastIndexOf("/") + 1));
 	const link = h("a", { href: "#", onclick: (e) => { e.preventDefault(); go({ path: row.path }); }, "aria-current": row.path === query.path ? "true" : undefined }, h("code", {}, label));
@@ -114,7 +116,7 @@ function name(row, { query, go, look }) {
 
 function list(data, context) {
 	const { sort } = context.query;
-	const column = (narrow) => (narrow ? "n" : "n wide"); // a phone shows what the actors are sorted by
+	const column = (narrow) => (narrow ? "n" : "n wide"); // phones hide "wide" columns, but keep the sort column
 	return table("Actors", [
 		{ head: "Actor", class: "first", cell: (row) => name(row, context) },
 		{ head: "Waiting", class: "n", cell: (row) => (row.missing ? "" : count(row.waiting)) },

@@ -1,4 +1,4 @@
-// Which entities and shards have the most to do, and which handlers were slow?
+// The page that shows the busiest entities and shards, and recent slow turns.
 
 import { get } from "../api.js";
 import { h, table } from "../dom.js";
@@ -6,7 +6,7 @@ import { clock, count, rate } from "../format.js";
 import { entityHref, entityLink, place } from "./parts.js";
 
 export const title = "Busiest";
-export const every = 4; // and the nodes measure for a second
+export const every = 4; // seconds between refreshes; the measurement takes another second
 
 const nodesMax = 24;
 const rowsMax = 10;
@@ -14,7 +14,7 @@ const opened = new Set(); // keys of the slow turns whose stacks are shown
 
 export async function load({ cluster, signal }) {
 	const errors = new Map();
-	// ask returns the answers of all nodes that give one.
+	// ask queries up to nodesMax nodes and returns their responses. It records failures in errors.
 	const ask = async (path) => (await Promise.all(cluster.nodes.slice(0, nodesMax).map((node) => get(path, { node }, signal).then((body) => ({ ...body, node }), (error) => {
 		if (signal.aborted || error.status === 401) throw error;
 		errors.set(node, error.message);
@@ -47,7 +47,7 @@ function turn(t, { look }) {
 		t.stack && opened.has(key) && h("pre", { tabindex: "0", "aria-label": "Stack" }, t.stack)));
 }
 
-let revealed; // the latest stack is shown without a click
+let revealed; // key of the latest slow turn whose stack was expanded automatically
 
 export function view({ errors, entities, shards, turns }, context) {
 	const { cluster } = context, latest = turns.find((t) => t.stack);

@@ -1,4 +1,4 @@
-// What is in the distributed data of a node?
+// The page that shows the keys and values of a node's distributed data.
 
 import { get } from "../api.js";
 import { h, mark, table } from "../dom.js";
@@ -20,7 +20,7 @@ export async function load({ query, signal }) {
 	return { data, chosen, keys, value };
 }
 
-// shownValue shows one value.
+// shownValue renders the value of the selected key, or the reason why it can't be shown.
 function shownValue({ query, go }, value) {
 	return value && h("section", { class: "card", role: "status" },
 		h("div", { class: "head" }, h("h2", {}, h("code", {}, query.key)), value.type && h("p", { class: "soft" }, value.type),

@@ -24,7 +24,7 @@ export async function load({ cluster, query, signal }) {
 	return { counts, silent, groups: group(letters), skipped: answers.reduce((sum, a) => sum + a.skipped, 0) };
 }
 
-// group puts letters of the same type, to the same actor, for the same reason into one row.
+// group merges dead letters with the same message type, recipient, reason and node into one row.
 function group(letters) {
 	const groups = new Map();
 	for (const l of letters.sort((a, b) => (a.time < b.time ? 1 : -1))) {

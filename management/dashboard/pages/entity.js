@@ -1,4 +1,4 @@
-// Where does one entity run, what is its state, and how did it get there?
+// The page that shows one entity's host, state and event history.
 
 import { getExact } from "../api.js";
 import { changes } from "../changes.js";
@@ -11,7 +11,7 @@ export const every = 5;
 
 const eventsMax = 25;
 const changesMax = 50;
-const previewMax = 160; // characters of a changed value, or of an event that isn't selected
+const previewMax = 160; // length at which previews of values and events are truncated
 
 export async function load({ query, signal }) {
 	const { type, id, at, before } = query;
@@ -21,8 +21,9 @@ export async function load({ query, signal }) {
 		const entity = await read({ include: "all", at, before }), seq = Number(at);
 		if (!at || !entity.source) return { entity };
 		if (!entity.history.highest) return { entity: await read({ include: "all" }) }; // there is no event to select
-		// A link may name an event that isn't among the newest. Load the page around that event; or, if
-		// large events end that page too early, the page that begins with it.
+		// A link may select an event that isn't on the newest page. Load a page centred on that
+		// event. If large events fill the page before it is reached, load the page on which it is the
+		// newest event.
 		let page = before;
 		for (const later of [Math.floor(eventsMax / 2), 0]) {
 			if (before || seq >= (entity.history.earlier ?? 0)) break;
@@ -36,19 +37,20 @@ export async function load({ query, signal }) {
 	}
 }
 
-// stateBefore returns the stored state that an event has changed, unless there is nothing to compare.
-// The API has no state before the first event.
+// stateBefore fetches the entity's state before event seq, for comparison. It returns undefined if
+// there is no later state to compare with, and {} for the first event, before which the API has no
+// state.
 async function stateBefore(seq, { stored, history }, read) {
 	if (stored.error || stored.deleted || !stored.seq) return undefined;
-	const index = history.events.findIndex((e) => e.seq === seq); // -1 if the user has turned the page
+	const index = history.events.findIndex((e) => e.seq === seq); // -1 if the event is on another page of the history
 	const at = index > 0 ? history.events[index - 1].seq : seq - 1;
 	return at > 0 ? (await read({ include: "state", at })).stored : {};
 }
 
 let revealed = null; // the element of the selected event, once it has been scrolled to
 
-// drawn scrolls to the selected event. It does so once, so that a refresh doesn't undo the user's own
-// scrolling, and not at all if the user has just pressed the event.
+// drawn scrolls to the selected event. It does so only once, so that a refresh doesn't undo the
+// user's scrolling, and not at all if the user has just clicked the event.
 export function drawn(main) {
 	const chosen = main.querySelector(".history .chosen");
 	if (chosen && chosen !== revealed && !chosen.contains(document.activeElement)) {
@@ -66,7 +68,7 @@ const soft = (...text) => h("p", { class: "soft" }, text);
 const time = (at) => at && h("time", { datetime: at }, moment(at));
 const json = (value, label) => h("pre", { tabindex: "0", "aria-label": label }, JSON.stringify(value, null, 2));
 
-let unreadable = ""; // the last text in the finder that names no entity
+let unreadable = ""; // last search input that wasn't a valid entity name
 
 function finder({ go, look }) {
 	const submit = (event) => {
@@ -173,7 +175,8 @@ function stuck({ messages, notes }, own) {
 		notes?.map((note) => warning(note)));
 }
 
-// isUnknown reports whether every part was read, and none has a trace of the entity.
+// isUnknown reports whether the entity doesn't appear to exist: the reads succeeded, but found no
+// running actor, stored data, reminders or stuck messages.
 function isUnknown({ host, stored, history, reminders, stuck }) {
 	const failed = [host, stored, history, reminders].some((part) => part.error);
 	return !failed && !host.runs && !history.highest && !stored.seq && !reminders.total && stuck.messages.length === 0;

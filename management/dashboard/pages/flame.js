@@ -1,19 +1,20 @@
-// A flame graph: who calls whom, from the top down. The width of a function is its share.
+// Draws a flame graph, with callers above callees. A function's width is its share of the total.
 
 import { h } from "../dom.js";
 
-const least = 0.002; // the share below which a function is left out
-const named = 0.03; // the share below which its name doesn't fit
-const height = 20; // of a function, in px
+const least = 0.002; // functions with a smaller share of the total are omitted
+const named = 0.03; // functions with a smaller share are too narrow for a label
+const height = 20; // height of one row, in px
 
-// short leaves out the path of the package, but not that of type parameters.
+// short strips the import path from a function's name, but not from its type parameters.
 const short = (name) => name.replace(/^[^[(]*\//, "");
 
-// ofGo reports whether a function is one of Go itself: the path of any other package begins with the
-// name of a host, or is main.
+// ofGo reports whether the named function belongs to Go's standard library. Any other package is
+// either main or has an import path that starts with a host name.
 const ofGo = (name) => !name.startsWith("main.") && !/^[^/]*\.[^/]*\//.test(name);
 
-// flame draws the calls below top. choose gets the function that the user wants to see closer.
+// flame draws the call tree rooted at top. It calls choose with the function that the user zooms in
+// on.
 export function flame(top, amount, choose) {
 	const all = [];
 	let levels = 0;

@@ -1,4 +1,4 @@
-// Which events is an entity made of?
+// The page that lists persistence ids and their stored events.
 
 import { get, getExact } from "../api.js";
 import { h, mark, table } from "../dom.js";
@@ -29,7 +29,7 @@ export async function load({ query, signal }) {
 	}
 }
 
-// event shows a stored event. Its type is known to the node, or the reason why it isn't shown.
+// event renders a stored event with its JSON content, or with the reason why the node can't show it.
 const event = (e) => h("li", { key: e.seq },
 	h("div", { class: "head" }, h("strong", {}, count(e.seq)), h("code", {}, e.name),
 		h("span", { class: "soft" }, e.time ? h("time", { datetime: e.time }, `${day(e.time)}, ${clock(e.time)}, `) : "", bytes(e.bytes))),

@@ -1,4 +1,4 @@
-// What the nodes write to their logs, as they write it, and the levels of the logs.
+// The page that streams the nodes' logs, and shows and changes their log levels.
 
 import { follow, get, put } from "../api.js";
 import { h, mark, table } from "../dom.js";
@@ -6,14 +6,15 @@ import { clock } from "../format.js";
 import { nodePicker } from "./parts.js";
 
 export const title = "Log";
-export const every = 10; // new lines bring the page up to date earlier
+export const every = 10; // seconds between refreshes; new log lines also trigger one
 
 const linesMax = 500;
 const nodesMax = 24;
 const levels = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR"];
 const signs = { WARN: "warn", ERROR: "bad", FATAL: "bad", PANIC: "bad" };
 
-// What arrives while somebody looks, newest first. It begins again with each change of the query.
+// stream holds the log lines received while the page is open, newest first. It is reset whenever the
+// query changes.
 let stream = {};
 
 function listen({ query, staying, soon }) {
@@ -28,7 +29,8 @@ function listen({ query, staying, soon }) {
 	follow("api/v1/log/live", { node: query.node, level: query.level, logger: query.logger, text: query.text }, heard, () => {}, staying);
 }
 
-// The levels in force, by node. They are asked for again after a while, or a change.
+// known caches the nodes' current log levels. They are fetched again after knownFor ms, or after a
+// change.
 let known = {};
 const knownFor = 5000;
 
@@ -79,10 +81,10 @@ function filters({ query, go }) {
 		(query.text || query.logger) && h("button", { type: "button", class: "quiet", onclick: () => go({ text: undefined, logger: undefined }) }, "Show all"));
 }
 
-let refusal = ""; // why a level was not changed
-let next = "DEBUG"; // the level in the form for an actor
+let refusal = ""; // error from the last attempt to change a log level
+let next = "DEBUG"; // level selected in the form that sets an actor's log level
 
-// change sets the level of some nodes, or of an actor on them.
+// change sets the log level on the given nodes, for the whole node or for the actor path logger.
 async function change(nodes, logger, level, { staying, look }) {
 	refusal = "";
 	try {

@@ -8,7 +8,7 @@ export const title = "Network";
 export const every = 3;
 
 const nodesMax = 24;
-let last = new Map(); // "from to" → the previous figures
+let last = new Map(); // "from to" → traffic counters at the previous refresh
 let seen = 0;
 
 export async function load({ cluster, signal }) {

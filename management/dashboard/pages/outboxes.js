@@ -1,4 +1,4 @@
-// Which durable messages wait, for how long, and for whom?
+// The page that shows the backlog of durable messages and their stuck receivers.
 
 import { get } from "../api.js";
 import { h, mark, table } from "../dom.js";

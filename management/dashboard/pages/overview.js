@@ -1,4 +1,4 @@
-// Is the cluster well, and if not, what is wrong?
+// The start page, which summarises the cluster's health and lists its current problems.
 
 import { get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
@@ -8,16 +8,16 @@ import { eventLine, projectionLag, projectionState, status } from "./parts.js";
 export const title = "Overview";
 export const every = 2;
 
-let last = new Map(); // the previous figures, by node: rates are differences
-const samples = []; // of the whole cluster, for the lines
+let last = new Map(); // each node's counters at the previous refresh, for computing rates
+const samples = []; // history of cluster-wide totals, for the sparklines
 const samplesMax = 90;
-const pause = 15000; // ms without a sample, after which the lines start over
+const pause = 15000; // a gap of this many ms between samples resets the sparklines
 
 const projectionsMax = 5;
-let lag = {}; // the latest answer about projections, and the visit of this page that it belongs to
+let lag = {}; // latest projection statuses, cached for the current visit to this page
 
-// refreshLag asks for the projections in the background, one request at a time. The answer waits for
-// slow members and projections, and must not delay the rest of the page.
+// refreshLag fetches the projections' statuses in the background, one request at a time. A slow
+// member or projection can delay the response, which must not hold up the rest of the page.
 async function refreshLag(staying) {
 	if (lag.staying !== staying) lag = { staying, projections: [], unasked: [] };
 	const current = lag;
@@ -40,12 +40,13 @@ export async function load({ signal, staying }) {
 // rates returns the changes per second between two samples of a node.
 function rates(before, after) {
 	const time = before ? (Date.parse(after.time) - Date.parse(before.time)) / 1000 : 0;
-	if (time <= 0 || after.sent < before.sent) return {}; // another process has the address now
+	if (time <= 0 || after.sent < before.sent) return {}; // no usable earlier sample, for example after a restart
 	const per = (name) => (after[name] - before[name]) / time;
 	return { sentRate: per("sent"), receivedRate: per("received"), lettersRate: per("deadLetters"), types: after.types?.map((t) => typeRates(before.types?.find((b) => b.type === t.type), t, time)) };
 }
 
-// typeRates adds to the figures of an entity type its rates, and the latencies between the two samples.
+// typeRates extends an entity type's latest statistics with the rates and ask latencies for the
+// interval between two samples.
 function typeRates(before, after, time) {
 	if (!before) return after;
 	const per = (name) => (after[name] - before[name]) / time;
@@ -65,8 +66,8 @@ function sample(all) {
 	if (samples.length > samplesMax) samples.shift();
 }
 
-// conditions returns what somebody should look into: critical ones first, and current faults before
-// settings. What several nodes report is listed once.
+// conditions returns the problems that need attention: critical ones first, and current faults before
+// settings. A problem that several nodes report is listed once.
 function conditions({ nodes, now }, cluster) {
 	const all = new Map();
 	const add = (node, c) => {
@@ -81,7 +82,7 @@ function conditions({ nodes, now }, cluster) {
 	for (const m of cluster.members) if (m.status === "Down") add("", { rule: "down", critical: true, problem: `${m.address} was declared dead and is being removed` });
 	for (const n of nodes.nodes) {
 		if (n.error && !cluster.unreachable.has(n.node)) add("", { rule: "not-examined", problem: `${n.node} was not examined`, cure: n.error });
-		// Nodes of older versions send only the texts.
+		// Nodes that run older releases send only warning texts, not structured findings.
 		for (const f of n.figures?.findings ?? n.figures?.warnings.map((problem) => ({ rule: "", problem })) ?? []) {
 			if (f.rule !== "unreachable" || cluster.unreachable.size === 0) add(n.node, f);
 		}
@@ -94,7 +95,7 @@ function conditions({ nodes, now }, cluster) {
 	return [...all.values()].sort((a, b) => rank(a) - rank(b));
 }
 
-// membership sums up the members.
+// membership returns an icon kind and a one-line summary of the members' statuses.
 function membership(cluster) {
 	const up = cluster.members.filter((m) => m.status === "Up" && !cluster.unreachable.has(m.address)).length;
 	if (cluster.members.length === 0) return ["bad", "This node is in no cluster"];
@@ -102,10 +103,11 @@ function membership(cluster) {
 	return up < cluster.members.length ? ["moving", `${count(up)} of ${plural(cluster.members.length, "member")} up`] : ["good", `${plural(up, "member")} up, all reachable`];
 }
 
-// sentence begins a text with a capital letter.
+// sentence capitalises the first letter of text.
 const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-// headline shows the worst condition, without its details, or else the members.
+// headline renders a short form of the most severe problem, or the membership summary if there is
+// none.
 function headline(all, cluster) {
 	const [sign, members] = membership(cluster), worst = all[0];
 	if (!worst) return h("header", {}, h("h1", { class: "state" }, mark(sign), members));
@@ -137,7 +139,7 @@ function typeTotals(now) {
 	return [...all.values()];
 }
 
-// quantile returns the bound of the bucket in which a share of the asks is reached.
+// quantile returns the upper bound of the latency bucket that contains the quantile share (0 to 1).
 function quantile(latencies, share) {
 	let left = share * [...latencies.values()].reduce((a, b) => a + b, 0);
 	return [...latencies].sort(([a], [b]) => a - b).find(([, n]) => n > 0 && (left -= n) <= 0)?.[0];
@@ -156,7 +158,7 @@ function types(now) {
 	], typeTotals(now), "No node has started a type of entities.");
 }
 
-// projections lists those that are in trouble, and then those that are furthest behind.
+// projections renders the projections that most need attention: failing ones first, then by lag.
 function projections({ projections: all, unasked, error }) {
 	if (all.length === 0 && !error) return null;
 	const worst = all.toSorted((a, b) => !a.trouble - !b.trouble || b.behindSeconds - a.behindSeconds).slice(0, projectionsMax);
@@ -176,7 +178,7 @@ function figure(name, value, note, values) {
 
 function figures() {
 	const now = samples.at(-1);
-	const past = (name) => samples.slice(1).map((s) => s[name]); // the first has no rates
+	const past = (name) => samples.slice(1).map((s) => s[name]); // the first sample has no rates
 	return h("dl", { class: "figures" },
 		figure("Entities", count(now.entities), "running", past("entities")),
 		figure("Messages", samples.length > 1 ? rate(now.messages) : "–", "a second, between nodes", past("messages")),

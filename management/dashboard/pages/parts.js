@@ -3,7 +3,7 @@
 import { h, mark } from "../dom.js";
 import { address, clock, seconds, unescaped } from "../format.js";
 
-// Statuses of members, with the sign for each.
+// signs maps each member status to the kind of its icon.
 const signs = { Joining: "moving", WeaklyUp: "moving", Up: "good", Leaving: "moving", Exiting: "moving", Down: "bad", Removed: "gone", PreparingForShutdown: "moving", ReadyForShutdown: "moving" };
 const words = { WeaklyUp: "weakly up", PreparingForShutdown: "preparing for shutdown", ReadyForShutdown: "ready for shutdown" };
 
@@ -13,7 +13,8 @@ export function status(member, cluster) {
 	return h("span", { class: "state" }, mark("warn"), member.status === "Up" ? "unreachable" : `${word}, unreachable`);
 }
 
-// Events with a sign and words. All others show their own text.
+// told maps event types to an icon kind and a description. Other events are shown with their own
+// text.
 const told = {
 	MemberJoined: ["moving", "joined"],
 	MemberWeaklyUp: ["moving", "is weakly up"],
@@ -28,10 +29,10 @@ const told = {
 	RoleLeaderChanged: ["", "leads the role"],
 };
 
-// say writes the events that aren't about one member.
+// say returns the description of a cluster event that doesn't concern a single member.
 const say = (event) => ({ Snapshot: "This node began to follow the cluster", DowningDecision: `The downing strategy decides: ${event.text}` }[event.type] ?? event.text.replaceAll(/#[0-9a-f]+/g, ""));
 
-// kindOf returns the name of an event's sign, for filters.
+// kindOf returns the kind of an event's icon, such as "warn", by which events can be filtered.
 export const kindOf = (event) => (event.type === "DowningDecision" ? "warn" : told[event.type]?.[0] ?? "");
 
 export function eventLine(event) {
@@ -49,7 +50,8 @@ export function projectionState(p) {
 	return p.behindSeconds > 0 ? state("moving", "catching up") : state("good", "up to date");
 }
 
-// projectionLag writes how far a projection is behind. One that is in trouble may not know.
+// projectionLag formats a projection's lag. It shows a dash for a failing projection whose lag is
+// unknown.
 export const projectionLag = (p) => (p.trouble && !p.behindSeconds ? "–" : seconds(p.behindSeconds));
 
 // place removes the scheme and the system from a ref.
@@ -66,7 +68,8 @@ function unquoted(name) {
 	}
 }
 
-// entityOf returns the type and the id of the entity that a name stands for, or null. It reads the names that troupe entity show reads.
+// entityOf parses an entity's name or path into { type, id }, or returns null. It accepts the same
+// forms as the command "troupe entity show".
 export function entityOf(text) {
 	const name = unquoted(text);
 	const path = name.match(/^\s*(?:troupe:\/\/[^/]*|[^/\s]*[:@][^/\s]*)?\/(?:sharding\/([\w-]+)|system\/sharding-([\w-]+)\/[^/]+)\/([^/#\s]+)/);
@@ -75,17 +78,17 @@ export function entityOf(text) {
 	return plain && { type: plain[1], id: plain[2] === " " ? unquoted(plain[3]) : plain[3] };
 }
 
-// entityHref returns the address of the page about an entity.
+// entityHref returns the URL fragment of an entity's page.
 export const entityHref = ({ type, id }) => "#entity?" + new URLSearchParams({ type, id });
 
-// entityLink shows a name, which leads to the page about its entity if it names one.
+// entityLink renders label, as a link to the entity's page if name identifies an entity.
 export function entityLink(name, label = name) {
 	const entity = entityOf(name);
 	return entity ? h("a", { href: entityHref(entity) }, h("code", {}, label)) : h("code", {}, label);
 }
 
-// turner leads to the next page of a list, and back to the first. name is the parameter of the
-// address that says where the page begins.
+// turner renders the "First page" and "Next page" buttons of a list. name is the query parameter that
+// holds the cursor, and next is the cursor of the next page.
 export function turner({ query, go }, name, next) {
 	if (!next && !query[name]) return null;
 	return h("div", { class: "row" },
@@ -93,7 +96,7 @@ export function turner({ query, go }, name, next) {
 		next && h("button", { type: "button", onclick: () => go({ [name]: next }) }, "Next page"));
 }
 
-// finder narrows a list down to what begins with a text.
+// finder renders a form that filters a list by prefix.
 export function finder({ query, go }, label) {
 	const submit = (event) => {
 		event.preventDefault();
@@ -103,7 +106,8 @@ export function finder({ query, go }, label) {
 		h("input", { name: "prefix", value: query.prefix, placeholder: label, "aria-label": label, autocomplete: "off", spellcheck: "false" }), h("button", {}, "Show"));
 }
 
-// nodePicker chooses the node that a page is about.
+// nodePicker renders the selector for the node that a page shows. all is the optional label of an
+// entry that selects all nodes.
 export function nodePicker({ cluster, query, go }, all) {
 	const change = (event) => go({ node: event.target.value, path: undefined, after: undefined, afterTopic: undefined });
 	const chosen = query.node ?? (all ? "" : cluster.self);

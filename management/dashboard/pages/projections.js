@@ -1,4 +1,4 @@
-// How far are the projections, and what holds them up?
+// The page that shows the progress and errors of projections.
 
 import { get } from "../api.js";
 import { h, table } from "../dom.js";

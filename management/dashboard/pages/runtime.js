@@ -1,4 +1,4 @@
-// What Go's runtime says about a node's process, and profiles of it.
+// The page that shows a node's Go runtime statistics, and records profiles.
 
 import { fetched, get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
@@ -11,7 +11,7 @@ export const title = "Runtime";
 export const every = 2;
 
 const samplesMax = 90;
-const pause = 15000; // ms without a sample, after which the lines start over
+const pause = 15000; // a gap of this many ms between samples resets the sparklines
 let samples = [];
 
 export async function load({ cluster, query, signal }) {
@@ -62,8 +62,8 @@ function limits(now) {
 	]);
 }
 
-// The kinds of profiles: what they show, whether they take time, and which functions are only the way
-// in which others wait.
+// kinds describes each kind of profile. long is set if it records over a period. skip matches the
+// functions whose samples are attributed to their callers, such as Go's own waiting functions.
 const waiting = (name) => /^(runtime|sync|internal\/[\w/]+|time)\./.test(name);
 const kinds = {
 	cpu: { about: "where processor time goes", long: true, skip: () => false },
@@ -102,7 +102,7 @@ async function record(node, { staying, look }) {
 
 const amount = (n, unit) => ({ nanoseconds: () => seconds(n / 1e9), bytes: () => bytes(n) }[unit] ?? (() => count(n)))();
 
-// calls draws the flame graph of a recording. A click shows a function closer.
+// calls draws the flame graph of the recorded profile own. Clicking a function zooms in on it.
 function calls(own, look) {
 	const choose = (f) => {
 		own.closer = f;

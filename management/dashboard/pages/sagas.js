@@ -1,4 +1,4 @@
-// Which sagas are under way, and which wait for an operator?
+// The page that lists sagas, and lets an operator act on parked ones.
 
 import { get, put } from "../api.js";
 import { h, mark, table } from "../dom.js";
@@ -16,7 +16,8 @@ let changing = false; // whether a change is under way
 
 const pathOf = (type, id) => "api/v1/sagas/" + encodeURIComponent(id ? `${type}/${id}` : type);
 
-// part returns a body, or why the node refuses it, so that the rest of the page stays.
+// part is like get, but returns { refused } for an error response instead of throwing, so that the
+// rest of the page is still shown.
 const part = (path, query, signal) => get(path, query, signal).catch((error) => {
 	if (!error.status) throw error;
 	return { refused: error.message };
@@ -33,7 +34,8 @@ export async function load({ query, signal }) {
 	return { types, unasked, type, status, page, saga };
 }
 
-// change asks the node to change a saga, after the user has confirmed the question, if there is one.
+// change sends an operation on a saga to the node. If question is given, the user must confirm it
+// first.
 async function change(saga, fields, question, { staying, look }) {
 	if (changing || (question && !confirm(question))) return;
 	const path = pathOf(saga.type, saga.id);
@@ -98,7 +100,7 @@ function detail(saga, context) {
 
 function list({ type, status: chosen, page }, context) {
 	const { query } = context;
-	const go = (change) => context.go({ type, status: chosen, ...change }); // the defaults must not change under the user
+	const go = (change) => context.go({ type, status: chosen, ...change }); // pin type and status, whose defaults may change at a refresh
 	const find = (event) => {
 		event.preventDefault();
 		go({ id: event.target.elements.saga.value });

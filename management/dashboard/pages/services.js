@@ -1,4 +1,4 @@
-// Who offers a service, and who listens to a topic?
+// The page that lists the actors registered for each service, and the subscribers of each topic.
 
 import { get } from "../api.js";
 import { h, table } from "../dom.js";
@@ -17,7 +17,8 @@ export async function load({ query, signal }) {
 	return { services, topics };
 }
 
-// parts splits a key at its last space: names may have some, and most types don't.
+// parts splits a key into its name and message type. It splits at the last space, because names may
+// contain spaces and most types don't.
 function parts(key) {
 	const text = key.replaceAll("interface {}", "any");
 	const at = text.lastIndexOf(" ");
@@ -26,7 +27,7 @@ function parts(key) {
 
 const shownMax = 5;
 
-// few lists the first of some refs.
+// few renders the first shownMax refs, followed by the number of remaining ones.
 const few = (refs, total) => [
 	refs.slice(0, shownMax).map((ref, i) => [i > 0 && ", ", h("code", {}, place(ref))]),
 	total > shownMax && h("span", { class: "soft" }, ` and ${count(total - shownMax)} more`),

@@ -1,4 +1,4 @@
-// Which node hosts which shard, while they move.
+// The page that shows which node hosts each shard, and how the shards move.
 
 import { get } from "../api.js";
 import { h, mark, svg, table } from "../dom.js";
@@ -8,11 +8,11 @@ import { entityHref } from "./parts.js";
 export const title = "Shards";
 export const every = 1;
 
-// What the page remembers about one type of entities between two refreshes.
+// fresh returns the initial state that the page keeps for an entity type between refreshes.
 const fresh = (type) => ({ type, homes: new Map(), slots: new Map(), moves: [], began: new Date() });
 let memory = fresh("");
 const movesMax = 100;
-const highlighted = 6000; // ms after a move
+const highlighted = 6000; // how long a moved shard is highlighted, in ms
 
 export async function load({ query, signal }) {
 	const types = (await get("cluster/shards", {}, signal)).entityTypeKeys;
@@ -28,13 +28,13 @@ export async function load({ query, signal }) {
 	return { types, type, map, found };
 }
 
-// remember notes who hosts each shard now, and what has moved.
+// remember records each shard's current host, and detects the moves since the last refresh.
 function remember(map) {
 	const now = new Map();
 	for (const host of map.nodes) {
 		host.shards.forEach((shard, i) => now.set(shard, { node: host.node, why: host.why?.[i], entities: host.perShard?.[i] ?? memory.homes.get(shard)?.entities ?? 0 }));
 	}
-	for (const shard of memory.homes.keys()) if (!now.has(shard)) now.set(shard, { node: "", entities: 0 }); // its host has gone
+	for (const shard of memory.homes.keys()) if (!now.has(shard)) now.set(shard, { node: "", entities: 0 }); // the shard no longer has a host
 	for (const [shard, home] of now) {
 		const before = memory.homes.get(shard);
 		home.from = before && before.node === home.node ? before.from : before?.node || before?.from;
@@ -45,7 +45,7 @@ function remember(map) {
 	place([...map.nodes.map((n) => n.node), ""]);
 }
 
-// moved notes a move, together with others between the same nodes at the same time.
+// moved records a shard's move. Simultaneous moves between the same two nodes share one entry.
 function moved(shard, from, to) {
 	const time = clock(Date.now());
 	const same = memory.moves.find((m) => m.time === time && m.from === from && m.to === to);
@@ -54,8 +54,8 @@ function moved(shard, from, to) {
 	memory.moves.length = Math.min(memory.moves.length, movesMax);
 }
 
-// place gives each shard a slot at its node. Those that stay keep theirs, except for the
-// outermost, which fill gaps.
+// place assigns each shard a slot in its node's part of the diagram. Shards that haven't moved keep
+// their slots, except that those in the last slots fill any gaps.
 function place(nodes) {
 	const slots = new Map(nodes.map((n) => [n, memory.slots.get(n) ?? []]));
 	for (const [node, taken] of slots) {
@@ -71,9 +71,9 @@ function place(nodes) {
 	memory.slots = slots;
 }
 
-const dotsMax = 800; // with more shards, a dot stands for several
+const dotsMax = 800; // with more shards than this, each dot represents several
 
-// dots returns what the picture shows of each node, in the order of its slots.
+// dots groups each node's shards into the dots of the diagram, in slot order.
 function dots(found) {
 	const each = Math.ceil(memory.homes.size / dotsMax), all = new Map();
 	for (const [node, shards] of memory.slots) {
@@ -87,9 +87,9 @@ function dots(found) {
 	return { each, all };
 }
 
-// cells returns places for the dots of one node, as angles from the middle of its arc and distances
-// from the centre: rows along the arc, filled from the outermost one and from its middle. They are as
-// large as possible.
+// cells computes the positions of one node's dots, as angles from the middle of its arc and distances
+// from the centre. The dots are as large as possible. They form rows along the arc, which are filled
+// from the outermost row inwards, each starting at its middle.
 function cells(arc, outer, most) {
 	let size = outer * 0.168, rows = [], room = 0;
 	while (room < most) {
@@ -102,7 +102,7 @@ function cells(arc, outer, most) {
 	}
 	const all = [];
 	let left = most;
-	for (const row of rows) { // each takes its share, so that the last one isn't nearly empty
+	for (const row of rows) { // fill the rows proportionally, so that the last isn't nearly empty
 		const n = Math.min(row.room, Math.ceil((left * row.room) / room));
 		[left, room] = [left - n, room - row.room];
 		const own = Array.from({ length: n }, (_, i) => ({ angle: (i - (n - 1) / 2) * (arc / n), r: row.r }));
@@ -111,11 +111,11 @@ function cells(arc, outer, most) {
 	return { size, all, inner: rows.at(-1).r - size / 2 - 3 };
 }
 
-// picture draws the nodes as arcs of a ring, with their shards inside. Those without a host wait in the
-// middle.
+// picture draws the nodes as arcs of a ring, with their shards as dots. Shards without a host are
+// drawn in the centre.
 function picture(map, cluster, found) {
 	const hosting = map.nodes.filter((n) => n.shards.length > 0);
-	const nodes = hosting.length ? hosting : map.nodes; // the others may only send
+	const nodes = hosting.length ? hosting : map.nodes; // nodes without shards may be proxies
 	const size = Math.min(560, innerWidth - 32), centre = size / 2, outer = centre - 20;
 	const part = (2 * Math.PI) / nodes.length, arc = nodes.length > 1 ? part - Math.min(6 / outer, part * 0.15) : part - 1e-4;
 	const { each, all } = dots(found);
@@ -154,7 +154,7 @@ function picture(map, cluster, found) {
 const listedMax = 100;
 const reasonsMax = 300;
 
-// some lists the first of sorted numbers, and says how many there are besides.
+// some formats the first listedMax sorted numbers, followed by the count of the remaining ones.
 const some = (numbers) => ranges(numbers.slice(0, listedMax)) + (numbers.length > listedMax ? ` and ${count(numbers.length - listedMax)} more` : "");
 
 function hosts(map, cluster) {
@@ -167,7 +167,7 @@ function hosts(map, cluster) {
 	], map.nodes.map((n) => ({ ...n, key: n.node })));
 }
 
-// reasons lists the shards by why they are where they are.
+// reasons lists the shards, grouped by host and by the reason for their placement.
 function reasons(cluster) {
 	const groups = new Map();
 	for (const [shard, { node, why }] of memory.homes) {

@@ -1,4 +1,4 @@
-// What a node shows to everybody, and the field for the token.
+// The sign-in page, which shows the node's public health and metrics, and asks for the token.
 
 import { open } from "../api.js";
 import { h, mark, table } from "../dom.js";
@@ -7,7 +7,7 @@ import { bytes, count } from "../format.js";
 export const title = "Sign in";
 export const every = 5;
 
-// shown has the figures of /metrics that this page shows, with their names and formats.
+// shown maps the metrics that this page displays to their labels and formatters.
 const shown = {
 	troupe_cluster_members: ["Members", count],
 	troupe_cluster_unreachable: ["Unreachable members", count],

@@ -1,4 +1,4 @@
-// What has happened in the cluster, as one node has seen it.
+// The page that shows the history of cluster events, as recorded by one node.
 
 import { get } from "../api.js";
 import { h } from "../dom.js";
@@ -6,7 +6,7 @@ import { address, clock, day, plural } from "../format.js";
 import { eventLine, kindOf, nodePicker } from "./parts.js";
 
 export const title = "Timeline";
-export const every = 10; // events bring the page up to date earlier
+export const every = 10; // seconds between refreshes; cluster events also trigger one
 
 const spans = { 10: "Last 10 minutes", 60: "Last hour", 1440: "Last day", 0: "Everything" };
 const topics = {
@@ -20,13 +20,13 @@ export async function load({ query, signal }) {
 	return (await get("api/v1/events", { limit: 1000, node: query.node }, signal)).events;
 }
 
-// stateAfter is how a member is after an event.
+// stateAfter returns the member's state after the event, or "" if it was removed.
 function stateAfter(event) {
 	if (event.type === "UnreachableMember") return "unreachable";
 	return { Up: "up", Down: "down", Removed: "" }[event.member.status] ?? event.member.status.toLowerCase();
 }
 
-// lanes returns for each address the stretches of time in which its member was in one state.
+// lanes returns, for each member's address, the time intervals that the member spent in each state.
 function lanes(events, cluster, from, to) {
 	const all = new Map(cluster.members.map((m) => [m.address, []]));
 	for (const e of [...events].reverse()) {
@@ -34,7 +34,7 @@ function lanes(events, cluster, from, to) {
 		const at = address(e.member.node), time = Date.parse(e.time);
 		if (!all.has(at)) all.set(at, []);
 		const lane = all.get(at);
-		if (lane.length === 0 && e.type !== "MemberJoined") lane.push({ state: "up", from }); // it was there before the record
+		if (lane.length === 0 && e.type !== "MemberJoined") lane.push({ state: "up", from }); // the member joined before the history starts
 		if (lane.length) lane.at(-1).to = time;
 		lane.push({ state: stateAfter(e), from: time });
 	}
