@@ -1,36 +1,38 @@
 package ddata
 
-// batching decides when the core's buffered deltas and requests are sent. The core has two
-// drivers, the callers of reads and writes and the replicator, and both consult it under Data.mu.
+// batching decides when to send the deltas and requests that the protocol core has buffered. It is
+// guarded by Data.mu.
 //
-// The deltas of local writes are left to the replicator's next turn, so a burst needs one message. A
-// caller that waits for other nodes sends its request at once, unless a request is in flight. Then
-// the replicator sends it with the next answer or tick, together with the requests made meanwhile.
+// The deltas of writes with the level [Local] are left to the replicator's next turn, so a burst of
+// writes needs only one message. A caller that waits for other nodes sends its request immediately,
+// unless another request is in flight. In that case the replicator sends all accumulated requests
+// when it handles the next reply or tick.
 type batching struct {
 	inFlight bool // requests were sent during or since the replicator's last turn
-	woken    bool // the replicator has been told to flush, and hasn't had its turn yet
+	woken    bool // woken is set if the replicator was sent a flushDeltas message and hasn't flushed since.
 }
 
-// driver is who has called the core.
+// driver identifies the kind of goroutine that has called the protocol core.
 type driver uint8
 
 const (
 	byReplicator   driver = iota
-	byLocalCaller         // its level requires no other node
-	byQuorumCaller        // its level requires other nodes
+	byLocalCaller         // a read or write that needs only this node
+	byQuorumCaller        // a read or write that waits for other nodes
 )
 
-// flushing is what a driver must do about the core's buffer.
+// flushing specifies what a caller of the protocol core must do about the core's buffered messages.
 type flushing uint8
 
 const (
-	flushLater     flushing = iota // nothing: the replicator's next turn flushes
-	flushNow                       // send the buffer
+	flushLater     flushing = iota // leave the buffer to the replicator's next turn
+	flushNow                       // send the buffered messages immediately
 	wakeReplicator                 // tell the replicator to send the buffer
 )
 
-// next decides after a call of the core. unsent says that the core has something to send, and
-// awaited that an operation waits for it.
+// next decides, after a call of the protocol core, whether to send the core's buffered messages. by
+// identifies the caller. unsent is true if any messages are buffered, and awaited is true if a
+// pending read or write is waiting for them to be sent.
 func (b *batching) next(by driver, unsent, awaited bool) flushing {
 	switch {
 	case by == byReplicator:

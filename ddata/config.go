@@ -16,15 +16,16 @@ type Config struct {
 	// Name distinguishes the data from other distributed data in the cluster. It must be the
 	// same on all nodes. Default "data".
 	Name string
-	// Role is the role of the nodes that have the data. Start fails on a node without it, and
-	// a node with it that doesn't start the data is reported. Default: the nodes that call Start.
+	// Role is the role of the nodes that replicate the data. Start fails on a node without this
+	// role, and the cluster reports nodes that have the role but don't call Start. Default: the
+	// nodes that call Start.
 	Role string
-	// OwnZone keeps the data in this node's zone, so that each zone has its own. It must be the
-	// same on all nodes. Default: all zones of the cluster share the data.
+	// OwnZone restricts replication to this node's zone, so that each zone has independent data. It
+	// must be the same on all nodes. Default: all zones of the cluster share the data.
 	OwnZone bool
-	// GossipEvery is the time between two comparisons with another node. Default 2 s. With
-	// a higher value, lost changes are found later; with a lower one, there is more traffic
-	// while nothing changes.
+	// GossipEvery is the interval at which a node compares its data with another node's, to find
+	// changes that were lost in transit. Default 2 s. A higher value delays these repairs; a lower
+	// value causes more traffic while nothing changes.
 	GossipEvery time.Duration
 	// Timeout limits reads and writes whose context has no deadline. Default 5 s.
 	Timeout time.Duration
@@ -32,45 +33,50 @@ type Config struct {
 	// 24 h. A node or a zone that was cut off for half of that time may bring the key back. The
 	// time counts from the deletion, so the nodes' clocks must agree to well within half of it.
 	DeletedFor time.Duration
-	// PruneAfter is how long a node must have been removed from the cluster before its traces
-	// are removed from the data. Its changes stay. Default 1 h, or 24 h with durable
-	// keys. With a lower value, less memory is lost to nodes that were replaced. With a higher
-	// one, nodes that restart have more time to bring back changes that only they had stored:
-	// after it, such changes may be lost. Nothing is removed while another zone is unreachable.
+	// PruneAfter is how long after a node's removal from the cluster the metadata about that node
+	// is pruned from the data. The changes that the node made are kept. Default 1 h, or 24 h with
+	// durable keys.
+	//
+	// A lower value wastes less memory on nodes that were replaced. A higher value gives a stopped
+	// node more time to restart and contribute changes that exist only in its store; after
+	// PruneAfter, those changes may be lost. Nothing is pruned while another zone is unreachable.
 	PruneAfter time.Duration
-	// Durable says which keys are kept in Store: those that begin with one of these texts.
-	// They must be the same on all nodes, because only nodes that store a key can bring it
-	// back. The keys are there again before a node that restarts takes part, also when all
-	// nodes have stopped.
-	// An Update of them returns when the change is stored, on as many nodes as its [Level]
-	// requires. Default none.
+	// Durable lists the prefixes of the keys that are saved in Store. It must be the same on all
+	// nodes, because only nodes that store a key can restore it. A restarting node loads its
+	// durable keys before it takes part in replication, so these keys survive even if all nodes
+	// stop. An Update of a durable key returns when the change is stored, on as many nodes as its
+	// [Level] requires. Default none.
 	Durable []string
-	// Store keeps the durable keys. It is required if there are any. Nodes may share one, such
-	// as a database, or each has its own, such as a file. Keys that are stored but not durable
-	// any more stay in it until a node has run for PruneAfter. A node removes nothing from it while
-	// another node has other Durable, Expire or DeletedFor, nor for PruneAfter after that.
+	// Store is the storage for the durable keys. It must be set if Durable isn't empty. Nodes may
+	// share a store, such as a database, or each node may have its own, such as a file.
+	//
+	// Stored keys that no longer match Durable stay in the store until a node has run for
+	// PruneAfter. A node deletes nothing from the store while another node has different values of
+	// Durable, Expire or DeletedFor, nor for PruneAfter afterwards.
 	Store Store
-	// Expire limits how long keys are kept, or how many: for a cache that all nodes have. It
-	// must be the same on all nodes. Default none.
+	// Expire limits the age or the number of the keys with certain prefixes, for example to build a
+	// replicated cache. It must be the same on all nodes. Default none.
 	Expire []Expiry
-	// KeyBytes is the size of a key with its value from which on the log warns of it, and again
-	// each time it has doubled. Default 1 MiB. Large values are slow to compare and to copy, and
-	// one of more than 64 MiB can't reach other nodes as a whole. Divide such values among
-	// several keys, or raise the limit if they are meant to be large.
+	// KeyBytes is the encoded size of one key and its value at which a warning is logged. Default
+	// 1 MiB. The warning is repeated each time that the size doubles. Large values are slow to
+	// compare and to copy, and a value of more than 64 MiB can't be sent to other nodes as a whole.
+	// Divide large values among several keys, or raise the limit if their size is intended.
 	KeyBytes int
-	// AllBytes is the size of all keys together from which on the log warns, with the names of
-	// the largest, and again each time it has doubled. Default 256 MiB. In memory, small values
-	// take several times their size. Choose less if the nodes have little memory.
+	// AllBytes is the encoded size of all keys and values at which a warning is logged. Default
+	// 256 MiB. The warning names the largest keys, and is repeated each time that the size doubles.
+	// In memory, small values occupy several times their encoded size, so lower the limit if the
+	// nodes have little memory.
 	AllBytes int
 }
 
-// Expiry limits the keys that begin with its Prefix. They can only be used with an
-// [LWWRegister]. If several apply to a key, only the first does.
+// Expiry limits the age or the number of the keys that begin with its Prefix. These keys must hold
+// an [LWWRegister]. If several entries of [Config.Expire] match a key, the first applies.
 //
-// A key is forgotten when After has passed since it was last set, by the nodes' clocks, or
-// when there are more than KeysMax keys and the others were set later. Without After or
-// KeysMax there is no such limit. Both are checked every [Config.GossipEvery]; until then,
-// there may be an eighth more keys. Forgotten keys take no memory, and can be used again.
+// A key expires when After has passed since it was last set, according to the nodes' clocks. If
+// there are more than KeysMax keys, the least recently set keys are evicted. A zero After or
+// KeysMax disables that limit. Both limits are enforced every [Config.GossipEvery]; in between, the
+// number of keys may exceed KeysMax by an eighth. An expired or evicted key occupies no memory, and
+// can be used again.
 type Expiry = core.Expiry
 
 func prefixes(all []Expiry) (out []string) {
@@ -127,7 +133,7 @@ func (c Config) durable(key string) bool {
 	return slices.ContainsFunc(c.Durable, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// expires reports whether a key has limits.
+// expires reports whether one of the rules in c.Expire applies to key.
 func (c Config) expires(key string) bool {
 	return slices.ContainsFunc(c.Expire, func(e Expiry) bool { return strings.HasPrefix(key, e.Prefix) })
 }

@@ -5,7 +5,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// PNCounter is a number that every node can add to. The zero PNCounter is 0.
+// PNCounter is a replicated counter that every node can increase or decrease. The zero PNCounter is
+// 0.
 type PNCounter struct{ v view }
 
 func (c PNCounter) wrap(v view) PNCounter                    { return PNCounter{v} }
@@ -21,10 +22,10 @@ func (c PNCounter) Add(n int64) PNCounter {
 	return c
 }
 
-// Value returns the number.
+// Value returns the current count.
 func (c PNCounter) Value() int64 { return as[crdt.Counter](c.v).Count() }
 
-// GCounter is a number that only grows. The zero GCounter is 0.
+// GCounter is a replicated counter that can only be increased. The zero GCounter is 0.
 type GCounter struct{ v view }
 
 func (c GCounter) wrap(v view) GCounter                     { return GCounter{v} }
@@ -40,5 +41,5 @@ func (c GCounter) Add(n uint32) GCounter {
 	return c
 }
 
-// Value returns the number.
+// Value returns the current count.
 func (c GCounter) Value() uint64 { return uint64(as[crdt.Counter](c.v).Count()) }

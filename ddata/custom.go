@@ -9,25 +9,27 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Merger is a type V of your own that [Custom] shares. Merge must be commutative, associative
-// and idempotent, because nodes receive changes in any order, and more than once. So a change
-// must add something: a value that is smaller than before gets lost in the next merge. Check
-// your type with ddatatest.Laws.
+// Merger is implemented by a user-defined CRDT type V that is replicated in a [Custom]. Merge must
+// be commutative, associative and idempotent, because nodes receive changes in any order, and more
+// than once. Consequently every change must add information: if a change merely drops something
+// from the value, the next merge undoes that change. Check your type with ddatatest.Laws.
 type Merger[V any] interface {
-	// Merge returns a value with the changes of both, and changes neither of them.
+	// Merge returns a value that contains the changes of the receiver and of other. It must modify
+	// neither of them.
 	Merge(other V) V
 }
 
-// Custom shares a value of a type of your own. Register V with the system's registry. Only
-// nodes that use the value need to know its type; the others pass it on. The zero Custom has
-// the zero V.
+// Custom replicates a value of the user-defined CRDT type V. Register V with the system's registry.
+// Only nodes that use the value need to know its type; other nodes replicate the encoded bytes. The
+// zero Custom holds the zero V.
 //
-// Each read decodes the value. If nodes run two versions of a program, the older one may drop
-// fields of V that it doesn't know, so deploy a new field before you use it.
+// Each read decodes the value. If nodes run two versions of a program, the older version may drop
+// fields of V that it doesn't know, so deploy a new field to all nodes before you use it.
 type Custom[V Merger[V]] struct{ v view }
 
-// A Custom is a set of parts, each an encoded V, whose merged value is the one that users see.
-// So the nodes need no Go type to merge it. A change replaces the parts that it has merged.
+// A Custom is represented as a set of parts, each an encoded V. Users see the result of merging all
+// parts. Replication only merges the sets, so it doesn't need the Go type. A change may absorb
+// existing parts, which are then removed from the set.
 
 func (c Custom[V]) wrap(v view) Custom[V] { return Custom[V]{v} }
 func (Custom[V]) kind() crdt.Kind         { return crdt.KindKeyed }
@@ -39,7 +41,7 @@ func (c Custom[V]) typeName(reg *codec.Registry) (string, error) {
 func (Custom[V]) canonicalizer(codec.Scope) canonicalizer { return nil }
 func (c Custom[V]) render() any                           { return c.Value() }
 
-// Value returns the value.
+// Value decodes and returns the current value, with the concurrent changes merged.
 func (c Custom[V]) Value() (value V) {
 	first := true
 	for part := range elements[V](c.v, as[crdt.Keyed](c.v).All()) {
@@ -52,9 +54,10 @@ func (c Custom[V]) Value() (value V) {
 	return value
 }
 
-// Since yields what an earlier value of the same key lacks: merged into earlier.Value(), the results
-// give c.Value(). They may repeat what earlier has. On average their size follows the changes, not the
-// value, so Since suits a caller that keeps a large value decoded. earlier may be the zero Custom.
+// Since yields the changes that c contains and that earlier, a previous value of the same key,
+// lacks. Merging them into earlier.Value() produces c.Value(). They may repeat changes that earlier
+// already contains, but on average their size depends on the amount of change, not on the size of
+// the value. Use Since to keep a large decoded value up to date. earlier may be the zero Custom.
 func (c Custom[V]) Since(earlier Custom[V]) iter.Seq[V] {
 	return elements[V](c.v, func(yield func(string) bool) {
 		known := as[crdt.Keyed](earlier.v)
@@ -66,19 +69,21 @@ func (c Custom[V]) Since(earlier Custom[V]) iter.Seq[V] {
 	})
 }
 
-// smallPart is the length up to which a part is merged into the next change, in bytes.
+// smallPart is the size in bytes up to which [Custom.Merge] always combines an existing part of the
+// value with the new change.
 const smallPart = 200
 
-// Merge returns the value with a change merged into it. The change may be a whole new value,
-// or only what is new, which takes less traffic if the value is large.
+// Merge returns c with change merged into it. change may be a complete new value or only a delta. A
+// delta causes less network traffic if the value is large.
 func (c Custom[V]) Merge(change V) Custom[V] {
 	text, ok := encode(&c.v, change)
 	if !ok || as[crdt.Keyed](c.v).Has(text) {
 		c.v.omitted = true
 		return c
 	}
-	// The change takes along the parts that aren't much larger than all smaller ones together. So
-	// few parts are left, and most changes send little more than what is new.
+	// Absorb the existing parts, smallest first, until a part is more than twice as large as the
+	// total so far. This keeps the number of parts low, while most changes send little more than
+	// their delta.
 	parts := slices.SortedStableFunc(as[crdt.Keyed](c.v).All(), func(a, b string) int { return cmp.Compare(len(a), len(b)) })
 	size, taken := len(text), []string(nil)
 	for _, part := range parts {

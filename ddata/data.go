@@ -18,39 +18,51 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Data is one node's copy of the distributed data. Make it with [Start]. All methods are safe
-// for concurrent use.
+// Data is one node's copy of the distributed data. Create it with [Start]. All methods are safe for
+// concurrent use.
 type Data struct {
 	sys     *actor.System
 	cluster *cluster.Cluster
 	cfg     Config
 	self    membership.Node
 	env     env
-	nameSum uint64    // a hash of the name
+	nameSum uint64    // hash of Config.Name, from which Key.origin is derived
 	pid     actor.PID // the replicator on this node
 
-	mu             sync.Mutex // guards the fields below
-	core           *core.Core
-	waiting        map[uint64]*waiter // by operation
-	watching       map[string][]*actor.Latch
-	replicas       *core.Replicas
-	ended          bool // the node has ended, so nothing waits for changes
-	ticksPaused    bool // the next tick is that of the next round of gossip
-	batching       batching
-	indexes        map[string]*crdt.Index          // by key: of the version that was read last
-	hasSubscribers bool                            // there are subscriptions, so the replicator wants to know what has changed
-	renderers      map[string]func(crdt.Value) any // by type: how Value shows it
+	mu       sync.Mutex // guards the fields below
+	core     *core.Core
+	waiting  map[uint64]*waiter // blocked callers, by operation number
+	watching map[string][]*actor.Latch
+	replicas *core.Replicas
+	// ended is set once the node has left the cluster or stopped. [Key.Changes] then doesn't wait
+	// for further changes.
+	ended bool
+	// ticksPaused is set while the replicator is idle and skips its ticks until the next round of
+	// gossip.
+	ticksPaused bool
+	batching    batching
+	// indexes caches, for each key, the element index of the version that was read last.
+	indexes map[string]*crdt.Index
+	// hasSubscribers is set while any actor is subscribed. Only then is the replicator told which
+	// keys have changed.
+	hasSubscribers bool
+	// renderers maps a type name to the function that converts values of that type for
+	// [Data.Value].
+	renderers map[string]func(crdt.Value) any
 
 	sender sender
 	counts counts
 }
 
-// waiter waits for the end of a read or a write.
+// waiter passes the result of a pending read or write to the blocked caller. The result is valid
+// once done is open.
 type waiter struct {
-	done      actor.Latch
-	err       error
-	item      core.Item // what a read has found
-	survivors bool      // see [core.Result]
+	done actor.Latch
+	err  error
+	item core.Item // key and value that a read has found
+	// survivors is set if another node still has an element that the write removed; see
+	// [core.Result].
+	survivors bool
 }
 
 // Ready reports whether this node has received all data that existed when it joined. Until
@@ -69,7 +81,7 @@ func (d *Data) Keys(prefix string) []string {
 	return d.core.Keys(prefix)
 }
 
-// driver returns the driver that a caller with this level is.
+// driver classifies a caller that uses level l, for [batching].
 func (l Level) driver() driver {
 	if core.Level(l).Local() {
 		return byLocalCaller
@@ -77,7 +89,9 @@ func (l Level) driver() driver {
 	return byQuorumCaller
 }
 
-// run runs f on the core and dispatches the output, with the core's buffer if [batching] says so.
+// run calls f with the protocol core while holding d.mu, and then performs the actions that f
+// returns: it wakes blocked callers, sends messages and starts writes to the store. It also flushes
+// the core's buffered messages if [batching] allows that for the caller by.
 func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 	now := d.sys.Clock().Now()
 	d.mu.Lock()
@@ -113,8 +127,8 @@ func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 // isIdle reports whether the replicator needs no tick before the next round of gossip. The caller must hold mu.
 func (d *Data) isIdle() bool { return d.core.Idle() && d.replicas.Settled() }
 
-// finish wakes the callers that wait for operations or changes in out. The caller must hold
-// mu.
+// finish wakes the goroutines that are waiting for the completed operations or the changed keys
+// listed in out. The caller must hold mu.
 func (d *Data) finish(out *core.Output) {
 	for _, r := range out.Done {
 		if w := d.waiting[r.Op]; w != nil {
@@ -134,6 +148,8 @@ func (d *Data) finish(out *core.Output) {
 	}
 }
 
+// dispatch sends the messages in out to other nodes, and passes the warnings and the changed keys
+// to the replicator.
 func (d *Data) dispatch(out *core.Output) {
 	if len(out.Sends) > 0 {
 		out.Problems = append(out.Problems, d.sender.send(out.Sends)...)
@@ -149,13 +165,16 @@ func (d *Data) dispatch(out *core.Output) {
 	}
 }
 
+// lookup returns this node's item for key, and the number of local changes to it. ok is false if
+// the key is unknown.
 func (d *Data) lookup(key string) (item core.Item, own uint64, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core.Get(key)
 }
 
-// read is lookup for callers of Get. It fails if the node has only a part of the value.
+// read returns this node's item for key. Unlike lookup, it fails if the value is incomplete because
+// it was too large to copy when this node joined.
 func (d *Data) read(key string) (core.Item, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -163,14 +182,14 @@ func (d *Data) read(key string) (core.Item, error) {
 	return item, d.core.Incomplete(key)
 }
 
-// index returns the index that was last made for a key, or nil.
+// index returns the cached element index of key, or nil if there is none.
 func (d *Data) index(key string) *crdt.Index {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.indexes[key]
 }
 
-// keepIndex keeps an index, so that the next read only decodes new elements.
+// keepIndex caches the element index of key, so that the next read has to decode only new elements.
 func (d *Data) keepIndex(key string, index *crdt.Index) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -179,7 +198,8 @@ func (d *Data) keepIndex(key string, index *crdt.Index) {
 	}
 }
 
-// deadline returns the latest time at which a read or a write ends.
+// deadline returns the deadline for a read or write: the deadline of ctx if it has one, otherwise
+// now plus Config.Timeout.
 func (d *Data) deadline(ctx context.Context, now time.Time) time.Time {
 	if at, ok := ctx.Deadline(); ok {
 		return at
@@ -187,15 +207,21 @@ func (d *Data) deadline(ctx context.Context, now time.Time) time.Time {
 	return now.Add(d.cfg.timeout())
 }
 
-// change merges a delta, and returns the item with it, without a key if it has expired at once. ok
-// is false if another change was made on this node since own was read. partial says that the delta has
-// only a part of the update, whose rest other nodes may lack. Then, or if the delta hasn't had its full effect on
-// another node, a read makes sure that enough nodes have this node's value.
+// change merges delta into its key, waits until level is reached, and returns the updated item. The
+// item is zero if the key expired immediately.
+//
+// own is the count of local changes that lookup returned. If the key was changed locally since
+// then, change does nothing and ok is false.
+//
+// partial means that delta omits a part of the update that this node already had, but that other
+// nodes may lack. In that case, or if the delta didn't have its full effect on another node, change
+// also reads the key at level, which repairs the other nodes.
 func (d *Data) change(ctx context.Context, delta core.Item, own uint64, level Level, partial bool) (item core.Item, ok bool, err error) {
 	var op uint64
 	var w *waiter
 	d.run(level.driver(), func(c *core.Core, now time.Time) (out core.Output) {
 		op, ok, out, err = c.Change(now, d.deadline(ctx, now), delta, own, core.Level(level))
+		// Register the waiter under the lock, because out may already contain the result.
 		w = d.wait(op)
 		if ok && err == nil {
 			d.counts.updates.Add(1)
@@ -212,7 +238,8 @@ func (d *Data) change(ctx context.Context, delta core.Item, own uint64, level Le
 	return item, ok, err
 }
 
-// wait returns the waiter for an operation, or nil if op is 0. The caller must hold mu.
+// wait registers and returns a waiter for operation op. It returns nil if op is 0, which means that
+// there is nothing to wait for. The caller must hold mu.
 func (d *Data) wait(op uint64) *waiter {
 	if op == 0 {
 		return nil
@@ -222,8 +249,8 @@ func (d *Data) wait(op uint64) *waiter {
 	return w
 }
 
-// query merges the values that enough other nodes have for a key into this node's value, and
-// returns the result, without a key if there is none.
+// query reads key from as many nodes as level requires, merges their values into this node's value,
+// and returns the result. The item is zero if the key doesn't exist.
 func (d *Data) query(ctx context.Context, key string, level Level) (core.Item, error) {
 	var op uint64
 	var w *waiter
@@ -236,7 +263,8 @@ func (d *Data) query(ctx context.Context, key string, level Level) (core.Item, e
 	return w.item, err
 }
 
-// await waits for the end of an operation.
+// await blocks until operation op, whose waiter is w, has completed, and returns its error. If ctx
+// is done first, await cancels the operation.
 func (d *Data) await(ctx context.Context, op uint64, w *waiter) error {
 	if w == nil {
 		return nil
@@ -244,6 +272,7 @@ func (d *Data) await(ctx context.Context, op uint64, w *waiter) error {
 	if err := d.sys.Wait(ctx, &w.done); err != nil {
 		d.mu.Lock()
 		delete(d.waiting, op)
+		// The operation may have completed since Wait returned. If so, keep its result.
 		if !w.done.IsOpen() {
 			w.err = fmt.Errorf("%w: %w", d.core.Explain(op), err)
 			d.core.Cancel(op)
@@ -265,10 +294,12 @@ func (d *Data) endError() error {
 	return fmt.Errorf("%w: the system has stopped: %s", actor.ErrStopped, d.sys.StopReason())
 }
 
-// end is called when the node is no member any more. It ends all waits for other nodes and for changes.
+// end is called when the node is no longer a cluster member. It wakes all callers that are waiting
+// for other nodes or for changes.
 func (d *Data) end() { d.endWith((*core.Core).End) }
 
-// stop is called when the replicator has stopped. It also ends the waits for the store.
+// stop is called when the replicator has stopped. It wakes all blocked callers, including those
+// that are waiting for the store.
 func (d *Data) stop() { d.endWith((*core.Core).Stop) }
 
 func (d *Data) endWith(end func(c *core.Core, now time.Time, why error) core.Output) {
@@ -286,7 +317,8 @@ func (d *Data) hasEnded() bool {
 	return d.ended
 }
 
-// watch returns a latch that opens when the value of a key changes, or the node ends.
+// watch returns a latch that opens when the value of key changes, or when the node leaves the
+// cluster or stops. Call stop to unregister the latch.
 func (d *Data) watch(key string) (l *actor.Latch, stop func()) {
 	l = new(actor.Latch)
 	d.mu.Lock()

@@ -1,30 +1,57 @@
 // Package ddata replicates CRDTs (conflict-free replicated data types), such as counters, sets and
-// maps, across the nodes of a cluster. Every node has all of this distributed data in memory, and
+// maps, across the nodes of a cluster. Every node holds all of this distributed data in memory, and
 // can read and update a key at any time, even during a partition. Concurrent changes merge
 // automatically.
+//
+// # Usage
+//
+// Call [Start] on each node to obtain its [Data]. [Use] returns a [Key] for a name and a type, with
+// the methods [Key.Get], [Key.Update], [Key.Changes] and [Key.Subscribe]. Each read or write
+// specifies a [Level], the number of nodes that must answer it.
+//
+// [Running], [Data.Page], [Data.Value] and [Data.Stats] are for inspection. An [Entity] keeps a
+// CRDT as the state of an event-sourced entity that has replicas in several places.
+//
+// # Choosing a type
+//
+//	ORSet         a set; if an element is added and removed concurrently, the addition wins
+//	GSet          a set that only grows, and needs less memory
+//	PNCounter     a number that every node can increase or decrease
+//	GCounter      a number that every node can increase
+//	LWWRegister   a single value; the last writer by timestamp wins, so a change may be lost
+//	Flag          a switch that can only be turned on
+//	LWWMap        a value for each key, as in an LWWRegister
+//	PNCounterMap  a number for each key
+//	ORMultiMap    a set for each key
+//	ORMap         a value of any of these types for each key
+//	Custom        a value of your own type, which defines how two values merge
+//
+// A [VersionVector] isn't replicated by itself. Custom types use it to track the causal order of
+// changes.
 //
 // # Guarantees
 //
 //   - Nodes that can reach each other converge on the same data, even if messages were lost or
 //     delayed. No change is lost, except in last-writer-wins types.
-//   - A change is sent to all nodes immediately. Nodes that miss the message get the change within
-//     some seconds.
+//   - A change is sent to all nodes immediately. Nodes that miss the message receive the change
+//     within a few seconds.
 //   - Once an Update with [Majority] is acknowledged, every later Get with Majority sees the
-//     update, and no such Get returns an older value than an earlier Get. While nodes join or
-//     leave, this guarantee may lag by a few seconds. After all nodes have stopped, it holds again
-//     once they are back.
-//   - A change of a durable key is stored before Update returns, on as many nodes as the
-//     [Level] requires.
-//   - Members that haven't started the data count for no [Level], from about two seconds after they
-//     are up. A member that doesn't answer counts until it is removed.
+//     update, and never returns an older value than an earlier Get with Majority. While nodes join
+//     or leave, this guarantee may lag by a few seconds. After all nodes have stopped, it holds
+//     again once they are back.
+//   - A change of a durable key is stored before Update returns, on as many nodes as the [Level]
+//     requires.
+//   - A member that hasn't called Start stops counting towards a [Level] about two seconds after it
+//     is Up. A member that doesn't answer counts until it is removed from the cluster.
 //   - A node that leaves gracefully hands its changes to a remaining node, which is in another zone
-//     if the local zone is ending. Later changes fail. Every wait ends when the node ends.
+//     if the whole local zone is leaving. Later changes on the leaving node fail. All blocked calls
+//     return when the node stops.
 //   - Elements of sets and keys of maps are identified by value, even if a release adds a field to
 //     their type.
-//   - A node that missed the deletion of a key can't bring the key back, unless it was cut
+//   - A node that missed the deletion of a key can't bring the key back, unless the node was cut
 //     off for half of [Config.DeletedFor].
-//   - Nodes that were removed from the cluster leave nothing behind but their changes and 8
-//     bytes, see [Config.PruneAfter].
+//   - The metadata about a removed node is eventually pruned to 8 bytes, while the node's changes
+//     are kept. See [Config.PruneAfter].
 //   - If the cluster has zones, all zones share the data, but reads and writes wait only for nodes
 //     of the local zone: [Majority] means a majority of that zone. A change usually reaches the
 //     other zones 100 ms later than a message would. A zone that is cut off keeps working, and the
@@ -32,40 +59,32 @@
 //
 // # Duties
 //
-//   - The data must fit into the memory of each node. When all nodes have stopped, only the
-//     durable keys are left, see [Config.Durable].
-//   - Use each key with one type, the same on all nodes, and register the types of elements
-//     with the system's registry.
-//   - Functions given to [Key.Update] must be pure: they may run more than once. They should derive
-//     their result from their argument.
-//
-// # Which type
-//
-//	ORSet         a set; if an element is added and removed at the same time, the addition wins
-//	GSet          a set that only grows, which takes less memory
-//	PNCounter     a number that every node can add to
-//	GCounter      the same, but it only grows
-//	LWWRegister   a single value; the last writer by timestamp wins, so a change may be lost
-//	Flag          a switch that can only be turned on
-//	LWWMap        a value for each key, as in an LWWRegister
-//	PNCounterMap  a number for each key
-//	ORMultiMap    a set for each key
-//	ORMap         a value of any of these types for each key
-//	Custom        a value of a type of your own, which says how two values merge
-//
-// A [VersionVector] isn't replicated by itself. Custom types use it to track the causal order of
-// changes.
-//
-// # Tour
-//
-// [Start] returns the [Data] of a node. [Use] returns a [Key] for a name and a type, which has the
-// methods [Key.Get], [Key.Update], [Key.Changes] and [Key.Subscribe]. [Running], [Data.Page],
-// [Data.Value] and [Data.Stats] are for inspection. An [Entity] keeps a CRDT as the state of an
-// event-sourced entity that has replicas in several places.
+//   - The data must fit into the memory of each node. Only durable keys survive when all nodes
+//     stop; see [Config.Durable].
+//   - Use each key with one type, the same on all nodes, and register the types of elements with
+//     the system's registry.
+//   - Functions passed to [Key.Update] must be pure, because they may run more than once. They
+//     should derive their result from their argument.
 package ddata
 
-// Read level.go, errors.go, store.go, config.go, settings.go, view.go, identity.go, rebase.go,
-// set.go, counter.go, register.go, map.go, maps.go,
-// custom.go, version.go, encoding.go, entity.go, wire.go, messages.go, batching.go, data.go, value.go, key.go,
-// subscriptions.go, saver.go, health.go, members.go, replicator.go,
-// running.go, leave.go, start.go, memory.go, sql.go, stats.go.
+// # Design
+//
+// A node must be able to merge and forward values whose Go types it doesn't know, and local reads
+// and writes should not wait for an actor. The code therefore has three layers. Package
+// internal/crdt implements four untyped CRDTs whose elements are bytes. Package internal/core is
+// the replication protocol, as a state machine without I/O. This package adds the typed API, the
+// lock, the timers, the network and the store.
+//
+// Each public type, such as ORSet, wraps a view: an immutable untyped value, together with the
+// delta of the changes that were made since the value was read. Key.Update is optimistic. It reads
+// the value, calls the user's function without a lock, and passes the delta to the core. The core
+// rejects the delta if another local update of the key came first, and Update then starts again.
+// This upholds the main invariant of the CRDTs: a node makes its changes to a key one after
+// another, so it never uses a sequence number twice.
+//
+// Data owns the core, and Data.mu guards it. Both the goroutines of users and the replicator actor
+// call the core through Data.run, which sends the resulting messages after it has released the
+// lock. The replicator receives the messages of other nodes, supplies the ticks and the membership,
+// writes to the store, and notifies subscribers. Its own state needs no lock.
+//
+// Start reading with key.go, then data.go and replicator.go.

@@ -7,11 +7,11 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Values can be in messages, answers and snapshots. They use the replication encoding,
-// without the name of their type. A received value is read-only, because changes to it
-// would belong to no node.
+// The methods in this file allow CRDT values to be included in messages, replies and snapshots.
+// They use the same encoding as replication, without the type name. A decoded value is read-only,
+// because it has no replica id to which changes could be attributed.
 
-// append appends the encoded value: nothing if there is none.
+// append appends the encoded value to b. It appends nothing if v has no value yet.
 func (v view) append(b []byte) ([]byte, error) {
 	if v.value == nil {
 		return b, nil

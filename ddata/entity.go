@@ -12,35 +12,36 @@ import (
 	"github.com/troupe-go/troupe/persistence/replicated"
 )
 
-// Entity merges the changes of a replicated entity (package persistence/replicated) whose state
-// is a T, such as an ORSet. Embed it in the behaviour: only Decide is left to write. It doesn't
-// need a cluster. Make one with [NewEntity].
+// Entity helps to implement a replicated entity (package persistence/replicated) whose state is a
+// CRDT of type T, such as an ORSet. Create it with [NewEntity] and embed it in your behaviour,
+// which then only has to implement Decide. It doesn't need a cluster.
 //
-// An [LWWRegister] in it takes the change that has seen the most others, not the latest by the
-// clocks.
+// An [LWWRegister] in the state uses a logical clock instead of the wall clock: of two concurrent
+// writes, the one that was preceded by more writes wins.
 type Entity[T Type[T]] struct {
 	persistence.Effects[T, Change]
 	me    crdt.Replica
 	scope codec.Scope
 }
 
-// Change is the event of an [Entity]: what a command has changed.
+// Change is the event type of an [Entity]. It holds the CRDT delta that one command produced.
 type Change struct {
-	// Type is the name of the entity's type of data.
+	// Type is the name of the entity's CRDT type, such as "ORSet of string".
 	Type string
-	// Delta is the change in the form in which nodes share it.
+	// Delta is the change, in the binary encoding that replication uses.
 	Delta []byte
 }
 
-// NewEntity returns the entity for a replica with this name, which is that in its
-// replicated.Config. Register the events with [Register].
+// NewEntity returns an Entity that makes changes on behalf of the named replica. The name must
+// match the replica's name in its replicated.Config. Register the event type with [Register].
 func NewEntity[T Type[T]](sys *actor.System, replica string) Entity[T] {
 	return Entity[T]{me: crdt.Replica(xxhash.Sum64String(replica)), scope: sys.Scope()}
 }
 
-// Update stores what modify changes in a value, which is the state given to Decide. modify
-// returns the new value and must be pure. If it changes nothing, nothing is stored. An element
-// that can't be encoded is refused, and so is a result that can't take effect, see [Key.Update].
+// Update returns an effect that persists the changes which modify makes to value. Pass the state
+// that Decide received as value. modify returns the new value and must be pure. If it changes
+// nothing, nothing is stored. The command is refused if an element can't be encoded, or if the
+// result of modify can't be applied as a change of its argument; see [Key.Update].
 func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Change] {
 	name, err := value.typeName(e.scope.Registry)
 	if err != nil {
@@ -58,19 +59,21 @@ func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Chang
 	return e.Persist(Change{Type: name, Delta: crdt.Append(nil, v.storedChange())})
 }
 
-// Evolve merges a change of this or another replica. The order makes no difference.
+// Evolve merges the event c, from this or another replica, into value. The result doesn't depend on
+// the order of the events.
 func (e Entity[T]) Evolve(value T, c Change, _ replicated.Origin) T {
 	merged, err := merge(value.unwrap().stored(), c.Delta)
 	if name, _ := value.typeName(e.scope.Registry); err == nil && name != c.Type && !sameType(e.scope.Registry, name, c.Type) {
 		err = fmt.Errorf("it is a change of %s, not of %s", c.Type, name)
 	}
 	if err != nil {
-		panic(fmt.Errorf("merge a change: %w", err)) // the recovery or the write fails with it
+		panic(fmt.Errorf("merge a change: %w", err)) // fails the entity's recovery or write
 	}
 	return value.wrap(e.view(merged, value))
 }
 
-// view returns this replica's view of a value. earlier is the state from which the value was made.
+// view wraps stored in a view whose changes are attributed to this replica. earlier is the entity's
+// previous state, whose element index is reused.
 func (e Entity[T]) view(stored crdt.Value, earlier T) view {
 	v := view{env: &env{me: e.me, scope: e.scope}}
 	v.load(stored, earlier.unwrap().index, earlier.canonicalizer(e.scope))

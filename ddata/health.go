@@ -11,10 +11,11 @@ import (
 // copyTimeout is how long a node that is up may take to copy the data before it counts as not ready.
 const copyTimeout = 15 * time.Second
 
-// copyWatch reports a node that is up but can't copy the data. It belongs to the replicator.
+// copyWatch fails this node's readiness check if the node is Up but hasn't copied the existing data
+// from another node within copyTimeout. It is part of the replicator actor's state.
 type copyWatch struct {
 	d     *Data
-	since time.Time // when the node was first seen up without the data
+	since time.Time // since is when this node was first seen to be Up with its initial copy unfinished.
 	done  bool
 	stuck atomic.Bool
 }
@@ -22,7 +23,8 @@ type copyWatch struct {
 var errNoCopy = fmt.Errorf("this node has been up for more than %v and hasn't copied the data from another node yet, so local reads may miss keys; "+
 	"check that the nodes which have the data are reachable", copyTimeout)
 
-// check is a condition of the cluster's readiness. It is safe for concurrent use.
+// check is a readiness check that fails while the initial copy of the data is overdue. It is safe
+// for concurrent use.
 func (w *copyWatch) check() error {
 	if w.stuck.Load() {
 		return errNoCopy
@@ -30,7 +32,8 @@ func (w *copyWatch) check() error {
 	return nil
 }
 
-// checkCopy is called at each tick.
+// checkCopy records and logs when the initial copy of the data becomes overdue, and when an overdue
+// copy completes. The replicator calls it at each tick.
 func (w *copyWatch) checkCopy(ctx *actor.Context) {
 	switch {
 	case w.done || !w.d.cluster.Up().IsOpen():

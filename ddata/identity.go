@@ -27,7 +27,8 @@ func canonicalizerOf[E any](s codec.Scope) canonicalizer {
 	return func(text string) string { return canonical[E](node, text) }
 }
 
-// canonical returns this release's encoding of an encoded element. Text that it can't decode stays.
+// canonical decodes the element in text and encodes it again, which yields the encoding that this
+// release of the program uses. If that fails, it returns text unchanged.
 func canonical[E any](node *env, text string) string {
 	v := view{env: node}
 	if element, ok := decode[E](v, text); ok {
@@ -38,9 +39,11 @@ func canonical[E any](node *env, text string) string {
 	return text
 }
 
-// identify returns the text under which a set or a map has an element, or would have it. has reports
-// whether it has a text. Decoding may change a value, such as the zone of a time, so the element's own
-// encoding need not be canonical.
+// identify returns the encoding under which the set or map v stores element, or would store it. has
+// reports whether v contains a given encoding. ok is false if element can't be encoded.
+//
+// Encoding the element isn't always enough, because a round trip may change a value, such as the
+// zone of a time. If v lacks the direct encoding, identify returns the encoding after a round trip.
 func identify[E any](v *view, element E, has func(text string) bool) (text string, ok bool) {
 	if text, ok = encode(v, element); ok && v.index != nil && !fixedEncoding[E]() && !has(text) {
 		text = canonical[E](v.env, text)

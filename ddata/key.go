@@ -14,23 +14,28 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Key is the name of distributed data of one type. Make it with [Use]. It is safe for concurrent
-// use.
+// Key is a handle for reading and updating one named, replicated value of type T. Create it with
+// [Use]. It is safe for concurrent use.
 type Key[T Type[T]] struct {
 	data *Data
 	name string
 	typ  string
 
-	origin  uint64 // see view
-	indexed bool   // the elements have several encodings
+	// origin is a hash of the names of the data and the key. It marks the values that were read
+	// from this key.
+	origin uint64
+	// indexed is set if releases may encode one element differently, so that reads need a
+	// [crdt.Index].
+	indexed bool
 }
 
-// Use returns the key with a name, of 1 to 1024 bytes, for data of type T:
+// Use returns a handle for the key called name, whose value has type T. The name must be 1 to 1024
+// bytes long.
 //
 //	carts, err := ddata.Use[ddata.ORSet[string]](data, "carts")
 //
-// It fails if a type of elements isn't registered. If nodes use a key for different types,
-// they log this and don't merge each other's values.
+// Use fails if an element type of T isn't registered. If nodes use one key with different types,
+// they log an error and don't merge each other's values.
 func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 	var zero T
 	typ, err := zero.typeName(d.sys.Registry())
@@ -51,7 +56,8 @@ func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 // Name returns the name of the key.
 func (k Key[T]) Name() string { return k.name }
 
-// wrap returns a replicated value as a T. earlier is the index of another version of the value, or nil.
+// wrap converts the untyped value stored to a T. earlier is nil, or the element index of another
+// version of the value, which saves decoding the unchanged elements.
 func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
 	var zero T
 	v := view{value: stored, base: stored, env: &k.data.env, origin: k.origin}
@@ -81,8 +87,8 @@ func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 	return value, nil
 }
 
-// Get returns the value of the key, or the empty value if it was never set. With [Local] it
-// doesn't wait.
+// Get reads the key from as many nodes as level requires and returns its value, or the empty value
+// if it was never set. With [Local], Get doesn't block.
 func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 	var item core.Item
 	var err error
@@ -105,19 +111,23 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 	return value, nil
 }
 
-// Update changes the value of the key and returns this node's new value, even with an error. modify
-// gets the current value and returns the new one; it must be pure, because it may run more than
-// once. With [Local], Update only waits if the key is durable. After [ErrNotEnough],
-// [ErrTooFewNodes] or [ErrNotStored] the change was still made on this node, and will spread; after
-// any other error it wasn't made. Once the node has handed over its data to leave the cluster, or has
-// ended, the error wraps [actor.ErrStopped] and says why.
+// Update changes the value of the key, waits until level is reached, and returns this node's value,
+// even if there is an error. modify receives the current value and returns the new one. It must be
+// pure, because it may run more than once. With [Local], Update blocks only if the key is durable.
 //
-// modify should make its result from its argument. Another value, such as a zero value or that of an
-// earlier read, takes effect where the intent is clear: it replaces the content of a register, its
-// elements are added to a [GSet], and it becomes the value of an empty key. Otherwise Update fails.
+// After [ErrNotEnough], [ErrTooFewNodes] or [ErrNotStored] the change was nevertheless made on this
+// node, and will be replicated; after any other error it wasn't made. Once the node has handed over
+// its data in order to leave the cluster, or has stopped, the error wraps [actor.ErrStopped] and
+// gives the reason.
 //
-// If part of an update has no effect on this node, as in a retry, or another node still has an entry that the
-// update removes, Update also reads at its level, which repairs the other nodes.
+// modify should derive its result from its argument. A result that is built from something else,
+// such as a zero value or an earlier read, is accepted only where the intent is clear: it replaces
+// the content of a register, its elements are added to a [GSet], or it becomes the value of an
+// empty key. Otherwise Update fails.
+//
+// Update also performs a read at level, which repairs the other nodes, in two cases: if part of the
+// update has no effect on this node, as in a retry, or if another node still has an entry that the
+// update removes.
 func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (value T, err error) {
 	fail := func(err error) (T, error) { return value, fmt.Errorf("update %q: %w", k.name, err) }
 	for {
@@ -131,12 +141,16 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 		switch {
 		case v.err != nil:
 			return fail(v.err)
-		case v.delta == nil: // nothing to write, but this value may not be stored, or on other nodes
+		case v.delta == nil:
+			// There is nothing to write, but the current value may not have reached the store or
+			// enough other nodes yet. A read at the same level ensures both.
 			if _, err := k.data.query(ctx, k.name, level); err != nil {
 				return fail(err)
 			}
 			return k.Get(ctx, Local)
 		}
+		// modify ran without the lock. If another local update came first, done is false and the
+		// loop starts again, because both deltas may use the same sequence numbers.
 		item, done, err := k.data.change(ctx, core.Item{Key: k.name, Type: cmp.Or(item.Type, k.typ), Value: v.storedChange()}, own, level, omitted)
 		if err != nil {
 			value, _ = k.value(item, item.Key != "")
@@ -160,9 +174,9 @@ func (k Key[T]) Delete(ctx context.Context, level Level) error {
 	}
 }
 
-// Changes yields the current value of the key, and then each new value, until ctx or the
-// node ends or the key is deleted. It blocks until there is a new value. If values change
-// faster than they are consumed, only the latest is yielded.
+// Changes yields the current value of the key and then each new value, blocking in between. The
+// iteration stops when ctx is done, the key is deleted, or the node leaves the cluster or stops. If
+// the value changes faster than the caller consumes it, only the latest value is yielded.
 func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		var last core.Item
@@ -171,9 +185,10 @@ func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	}
 }
 
-// yieldNext yields the current value and waits for a change. It returns false if the iteration is over. last
-// is the item that was yielded before, unless this is the first.
+// yieldNext yields the current value and waits until it changes. It returns false if the iteration
+// is over. *last holds the item that the previous call yielded, and is ignored if first is true.
 func (k Key[T]) yieldNext(ctx context.Context, yield func(T) bool, last *core.Item, first bool) bool {
+	// Watch before reading, so that a change right after the read isn't missed.
 	latch, stop := k.data.watch(k.name)
 	defer stop()
 	ended := k.data.hasEnded()
@@ -186,23 +201,24 @@ func (k Key[T]) yieldNext(ctx context.Context, yield func(T) bool, last *core.It
 	return yield(value) && !ended && k.data.sys.Wait(ctx, latch) == nil
 }
 
-// Changed is the message that subscribers get.
+// Changed is the message that tells a subscriber the current value of a key. See [Key.Subscribe].
 type Changed[T any] struct {
 	// Key is the name of the key.
 	Key string
 	// Value is the current value.
 	Value T
-	// Deleted says that the key was deleted or has expired; Value is empty then.
+	// Deleted is true if the key was deleted or has expired. Value is then empty.
 	Deleted bool
 }
 
-// Subscribe sends an actor of this node a [Changed] with the current value, and another one
+// Subscribe sends who, an actor on this node, a [Changed] with the current value, and another one
 // after each change, until the actor stops or is unsubscribed. A subscriber whose mailbox is full
-// misses changes, and gets the current value within a second of having room. The ref of an entity
-// stays subscribed until it is unsubscribed or this node ends.
+// misses changes, but receives the current value within a second after the mailbox has free
+// capacity again. The ref of an entity stays subscribed until it is unsubscribed or this node
+// stops.
 func (k Key[T]) Subscribe(who actor.Addressable) { k.subscribe(k.name, who) }
 
-// SubscribePrefix is like Subscribe, but for all keys that begin with the name of this one.
+// SubscribePrefix is like Subscribe, but subscribes to all keys whose names begin with k's name.
 func (k Key[T]) SubscribePrefix(who actor.Addressable) { k.subscribe(k.name+"*", who) }
 
 func (k Key[T]) subscribe(name string, who actor.Addressable) {
@@ -215,7 +231,8 @@ func (k Key[T]) subscribe(name string, who actor.Addressable) {
 	}})
 }
 
-// Unsubscribe ends subscriptions made with Subscribe and SubscribePrefix.
+// Unsubscribe cancels the subscriptions of who that were made with k.Subscribe and
+// k.SubscribePrefix.
 func (k Key[T]) Unsubscribe(who actor.Addressable) {
 	k.data.pid.Tell(unsubscribe{k.name, who.PID()})
 	k.data.pid.Tell(unsubscribe{k.name + "*", who.PID()})

@@ -14,16 +14,20 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// planLeave adds the data's tasks to the coordinated shutdown. The first handover does most of the work
-// while the node leaves. The second follows the singletons' last changes, and the node stays a member until
-// it is over, because nodes ignore former members.
+// planLeave registers the shutdown tasks that hand this node's data to a remaining node and finish
+// the writes to the store.
+//
+// There are two hand-overs. The first transfers most of the data while the node is leaving. The
+// second runs after the singletons have made their last changes. The node stays a member until the
+// second has finished, because other nodes ignore messages from former members.
 func (d *Data) planLeave() error {
 	var handedOver actor.Latch
 	var last atomic.Bool
 	title := "distributed data " + d.Name()
 	err := errors.Join(
 		d.sys.OnStop(actor.PhaseClusterLeave, "hand over "+title, func(ctx context.Context) error {
-			_ = d.handOver(ctx, transit.Patience(d.sys, actor.PhaseClusterLeave)) // the second one reports
+			// The second hand-over reports failures.
+			_ = d.handOver(ctx, transit.Patience(d.sys, actor.PhaseClusterLeave))
 			return nil
 		}),
 		d.sys.OnStop(actor.PhaseClusterExitingDone, "hand over the last changes of "+title, func(ctx context.Context) error {
@@ -41,7 +45,8 @@ func (d *Data) planLeave() error {
 	return started.Put(d.sys, title, started.ExitHold{Over: &handedOver})
 }
 
-// seal refuses further changes, unless no other node stays; then it returns true.
+// seal makes this node refuse further changes before its final hand-over. If no other node with the
+// data remains, changes stay allowed and seal returns true.
 func (d *Data) seal() (last bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -49,10 +54,11 @@ func (d *Data) seal() (last bool) {
 		actor.ErrStopped, actor.PhaseClusterExitingDone))
 }
 
-// handOver waits until a node that stays has this node's data.
+// handOver sends this node's data to a node that isn't leaving, and waits up to limit for the
+// confirmation.
 func (d *Data) handOver(ctx context.Context, limit time.Duration) error {
 	if d.cluster.Ended().IsOpen() {
-		return nil // the cluster has logged why
+		return nil // the cluster has logged why the membership ended
 	}
 	var op uint64
 	var w *waiter
@@ -67,8 +73,9 @@ func (d *Data) handOver(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// finishStoring waits until all changes are stored. The last node first checks that the store still has all
-// durable keys, because no other node will have them.
+// finishStoring waits until all changes are stored. last is true if no other node with the data
+// remains. In that case finishStoring also rewrites any durable keys that the store has lost,
+// because the store will be their only copy.
 func (d *Data) finishStoring(ctx context.Context, last bool) error {
 	if d.cfg.Store == nil {
 		return nil
@@ -96,5 +103,5 @@ func (d *Data) finishStoring(ctx context.Context, last bool) error {
 	}
 }
 
-// storePollEvery is how often a node that stops checks whether the store is done.
+// storePollEvery is how often a stopping node checks whether all changes have been stored.
 const storePollEvery = 5 * time.Millisecond

@@ -2,10 +2,11 @@ package ddata
 
 import "github.com/troupe-go/troupe/ddata/internal/core"
 
-// Level says how many nodes a read or a write requires, including this one. Only nodes of
-// this node's zone count. The zero Level is [Local].
+// Level is a consistency level: it specifies how many nodes, including this one, must answer a read
+// or acknowledge a write. Only nodes of this node's zone count. The zero Level is [Local].
 type Level struct {
-	// Nodes is a number of nodes. With Majority, it is added to the majority.
+	// Nodes is the number of nodes required. If Majority is set, it is the number required in
+	// addition to the majority.
 	Nodes int
 	// Majority requires more than half of the nodes.
 	Majority bool
@@ -18,8 +19,8 @@ type Level struct {
 
 // The usual levels.
 var (
-	// Local requires only this node and never waits. Others receive a change within
-	// milliseconds.
+	// Local requires only this node, and never waits for other nodes. They receive a change
+	// asynchronously, within milliseconds.
 	Local = Level{}
 	// Majority requires more than half of the nodes.
 	Majority = Level{Majority: true}

@@ -9,11 +9,14 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// ORMap has a value of type V for each key, such as an [ORSet] or another ORMap. Values that are
-// changed at the same time merge. If a key is changed while another node removes it, the key stays.
-// A set or a map then keeps only what was added at that time, and a [Custom] perhaps no more; values
-// of other types keep everything that the first node had seen. A key whose set or map is empty counts as missing. The zero ORMap
-// is empty.
+// ORMap is a replicated map whose values are CRDTs of type V, such as an [ORSet] or another ORMap.
+// Concurrent changes to a value are merged. A key whose value is an empty set or map counts as
+// missing. The zero ORMap is empty.
+//
+// If one node updates a key while another node removes it, the key stays in the map. A value that
+// is a set or a map then keeps only the concurrently added entries, and a [Custom] may keep only
+// the concurrent change. A value of any other type keeps everything that the updating node had
+// seen.
 type ORMap[K any, V Type[V]] struct{ v view }
 
 func (m ORMap[K, V]) wrap(v view) ORMap[K, V] { return ORMap[K, V]{v} }
@@ -58,9 +61,11 @@ func (m ORMap[K, V]) render() any {
 	return all
 }
 
-// All maps are flat: the key and, if the value is a set or a map, the element are one key of
-// a single map. So everything in it has the same history, and what was removed stays removed
-// whatever is added at the same time.
+// pathOf returns the length-prefixed form of an encoded map key.
+//
+// Nested maps and sets are flattened into a single crdt.Keyed, whose keys are paths: the result of
+// pathOf, followed by the nested key or element, if any. All levels thus share one causal context,
+// so a removed element stays removed regardless of what else is added concurrently.
 func pathOf(key string) string { return string(wire.AppendString(nil, key)) }
 
 func keyOf(path string) string {
@@ -68,10 +73,10 @@ func keyOf(path string) string {
 	return r.String()
 }
 
-// after returns the first path that doesn't begin with a prefix but follows those that do.
+// after returns the smallest string that sorts after all paths that begin with prefix.
 func after(prefix string) string {
 	last := len(prefix) - 1
-	for prefix[last] == 0xff { // ends: a path begins with the length of the key, which has a smaller byte
+	for prefix[last] == 0xff { // terminates: the path's length prefix has a smaller byte
 		last--
 	}
 	return prefix[:last] + string([]byte{prefix[last] + 1})
@@ -91,8 +96,8 @@ func (m ORMap[K, V]) at(path string) V {
 	return zero.wrap(v)
 }
 
-// Update returns the map with the value of a key changed. modify gets the current value, or
-// an empty one, and must make its result from that value.
+// Update returns the map with the value of key changed by modify. modify receives the current
+// value, or an empty value if the key is missing, and must derive its result from that argument.
 func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 	k, ok := identify(&m.v, key, m.has)
 	if !ok {
@@ -134,7 +139,7 @@ func (m ORMap[K, V]) Remove(key K) ORMap[K, V] {
 	return m
 }
 
-// Get returns the value of a key, or an empty one.
+// Get returns the value of key, or an empty value if the key is missing.
 func (m ORMap[K, V]) Get(key K) V {
 	k, ok := identify(&m.v, key, m.has)
 	if !ok {

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// LWWMap has a value for each key: the last one set, see [LWWRegister]. If a key is set and
-// removed at the same time, it stays. The zero LWWMap is empty.
+// LWWMap is a replicated map in which the last write to each key wins, as in an [LWWRegister]. If a
+// key is set and removed concurrently, it stays in the map. The zero LWWMap is empty.
 type LWWMap[K, V any] struct{ m ORMap[K, LWWRegister[V]] }
 
 func (m LWWMap[K, V]) wrap(v view) LWWMap[K, V]                      { return LWWMap[K, V]{m.m.wrap(v)} }
@@ -18,7 +18,7 @@ func (m LWWMap[K, V]) typeName(reg *codec.Registry) (string, error)  { return m.
 func (m LWWMap[K, V]) canonicalizer(scope codec.Scope) canonicalizer { return m.m.canonicalizer(scope) }
 func (m LWWMap[K, V]) render() any                                   { return m.m.render() }
 
-// Put returns the map with a value for a key.
+// Put returns the map with key set to value.
 func (m LWWMap[K, V]) Put(key K, value V) LWWMap[K, V] {
 	return LWWMap[K, V]{m.m.Update(key, func(r LWWRegister[V]) LWWRegister[V] { return r.Set(value) })}
 }
@@ -43,9 +43,9 @@ func (m LWWMap[K, V]) All() iter.Seq2[K, V] {
 	}
 }
 
-// PNCounterMap has a number for each key. If one node adds to a key while another removes
-// it, the key stays, with everything that the first node had added before. The zero
-// PNCounterMap is empty.
+// PNCounterMap is a replicated map of counters. If one node adds to a key while another node
+// removes it, the key stays in the map, and its count includes everything that the adding node had
+// added before. The zero PNCounterMap is empty.
 type PNCounterMap[K any] struct{ m ORMap[K, PNCounter] }
 
 func (m PNCounterMap[K]) wrap(v view) PNCounterMap[K]                  { return PNCounterMap[K]{m.m.wrap(v)} }
@@ -57,8 +57,7 @@ func (m PNCounterMap[K]) canonicalizer(scope codec.Scope) canonicalizer {
 }
 func (m PNCounterMap[K]) render() any { return m.m.render() }
 
-// Add returns the map with the number of a key increased by n, or decreased if n is
-// negative.
+// Add returns the map with the count of key increased by n, or decreased if n is negative.
 func (m PNCounterMap[K]) Add(key K, n int64) PNCounterMap[K] {
 	return PNCounterMap[K]{m.m.Update(key, func(c PNCounter) PNCounter { return c.Add(n) })}
 }
@@ -66,13 +65,13 @@ func (m PNCounterMap[K]) Add(key K, n int64) PNCounterMap[K] {
 // Remove returns the map without a key.
 func (m PNCounterMap[K]) Remove(key K) PNCounterMap[K] { return PNCounterMap[K]{m.m.Remove(key)} }
 
-// Get returns the number of a key, or 0 if there is none.
+// Get returns the count of key, or 0 if the key is missing.
 func (m PNCounterMap[K]) Get(key K) int64 { return m.m.Get(key).Value() }
 
 // Len returns the number of keys.
 func (m PNCounterMap[K]) Len() int { return as[crdt.Keyed](m.m.v).Len() }
 
-// All yields the keys with their numbers, in an order that is the same on all nodes.
+// All yields the keys with their counts, in an order that is the same on all nodes.
 func (m PNCounterMap[K]) All() iter.Seq2[K, int64] {
 	return func(yield func(K, int64) bool) {
 		for key, c := range m.m.All() {
@@ -83,9 +82,9 @@ func (m PNCounterMap[K]) All() iter.Seq2[K, int64] {
 	}
 }
 
-// ORMultiMap has a set for each key. If an element is added while another node removes it,
-// or the whole key, that element stays and the others are removed. The zero ORMultiMap is
-// empty.
+// ORMultiMap is a replicated map of sets. If one node adds an element while another node removes
+// that element or its whole key, the added element stays. The removal of a key still removes its
+// other elements. The zero ORMultiMap is empty.
 type ORMultiMap[K, E any] struct{ m ORMap[K, ORSet[E]] }
 
 func (m ORMultiMap[K, E]) wrap(v view) ORMultiMap[K, E]                 { return ORMultiMap[K, E]{m.m.wrap(v)} }
@@ -115,7 +114,7 @@ func (m ORMultiMap[K, E]) RemoveKey(key K) ORMultiMap[K, E] {
 // Get yields the elements of a key, in an order that is the same on all nodes.
 func (m ORMultiMap[K, E]) Get(key K) iter.Seq[E] { return m.m.Get(key).All() }
 
-// Has reports whether a key has an element.
+// Has reports whether the set under key contains e.
 func (m ORMultiMap[K, E]) Has(key K, e E) bool { return m.m.Get(key).Has(e) }
 
 // Len returns the total number of elements of all keys.

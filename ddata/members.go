@@ -10,7 +10,7 @@ import (
 // maxGateways is how many nodes of each zone exchange data with other zones.
 const maxGateways = 5
 
-// topology derives from a view of the cluster who has the data.
+// topology determines from a membership view which nodes replicate the data.
 type topology struct {
 	cfg          Config
 	self         membership.Node
@@ -31,8 +31,8 @@ func isLeaving(m membership.Member) bool {
 	return m.Status == membership.Leaving || m.Status == membership.Exiting
 }
 
-// members returns the nodes that have the data. They count from when they are up until they
-// are removed.
+// members returns the nodes that replicate the data, grouped by status and zone. A node counts
+// towards a [Level] from the moment that it is Up until it is removed.
 func (t topology) members() (all core.Members) {
 	for _, m := range t.view.Members() {
 		if isLeaving(m) {
@@ -78,7 +78,8 @@ func (t topology) members() (all core.Members) {
 	return all
 }
 
-// gateways returns the oldest reachable nodes of a zone that have the data.
+// gateways returns the nodes of zone that exchange data with other zones: the oldest reachable
+// nodes that replicate the data, up to maxGateways.
 func (t topology) gateways(zone membership.View) (nodes []membership.Node) {
 	unreachable := zone.Unreachable()
 	for _, m := range zone.ByAge(t.cfg.Role) {
@@ -90,9 +91,13 @@ func (t topology) gateways(zone membership.View) (nodes []membership.Node) {
 	return nodes
 }
 
-// candidates returns the other members with the role. all is the result of members. Of the nodes of other
-// zones, a gateway must know about the gateways, and the node that may begin a pruning round about the
-// node that may come before it.
+// candidates returns the other members that have the data's role, and marks which of them to probe
+// for a running replicator. all is the result of t.members.
+//
+// All members of the local zone are probed. Members of other zones are probed in two cases. A zone
+// gateway probes the other zones' gateways. The node with the lowest address in its zone probes one
+// node with a lower address in each other zone, because only the lowest of all replicas may start a
+// pruning round.
 func (t topology) candidates(all core.Members) (found []core.Candidate) {
 	for _, m := range t.view.Members() {
 		if m.Node != t.self && m.HasRole(t.cfg.Role) {

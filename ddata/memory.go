@@ -7,11 +7,11 @@ import (
 	"sync"
 )
 
-// Memory is a [Store] in memory: for tests, in which nodes that start again can use it. The
-// zero Memory is ready for use. It must not be copied.
+// Memory is an in-memory [Store] for tests. To simulate a restart, pass the same Memory to the new
+// node. The zero Memory is ready for use. It must not be copied.
 type Memory struct {
 	mu      sync.Mutex
-	records map[string]map[string]Record // by data and key
+	records map[string]map[string]Record // stored records, by Config.Name and then by key
 }
 
 // Load implements [Store].

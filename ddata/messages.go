@@ -13,8 +13,9 @@ type (
 	changed     struct{ keys []string }
 	save        struct{ batch []Replacement }
 	problem     struct{ err error }
-	// subscribe makes an actor receive changes of a key, or of all keys with a prefix if
-	// key ends with *. make returns the message, or nil for none.
+	// subscribe asks the replicator to send the actor who the changes of key. A key that ends with
+	// * matches all keys with that prefix. make converts a changed item to the message for the
+	// subscriber, or returns nil if nothing should be sent.
 	subscribe struct {
 		key  string
 		who  actor.PID

@@ -9,10 +9,12 @@ import (
 var errUnrelated = errors.New("the function returned a value that wasn't made from its argument, and the difference can't be merged; " +
 	"change the argument and return the result, and call Remove to take elements out")
 
-// rebase makes v, the result of a user's function, a change of the function's argument. Usually it is
-// one already. A value of another origin, such as a zero value or an earlier read, has deltas whose
-// numbers are taken, so merges would ignore them. If the intent is clear, rebase makes the change again;
-// otherwise it sets v.err.
+// rebase ensures that v, the result of a user's modify function, is a valid change of arg, the
+// function's argument. Usually v was derived from arg, and there is nothing to do.
+//
+// If v was derived from something else, such as a zero value or an earlier read, its delta may
+// reuse sequence numbers, and merges would ignore it. If the intent is clear, rebase reapplies the
+// change to arg; otherwise it sets v.err.
 func (v *view) rebase(arg *view, kind crdt.Kind) {
 	sameKey := v.origin == arg.origin && v.me() == arg.me()
 	switch {
@@ -43,7 +45,7 @@ func includes(all, some crdt.Grow) bool {
 	return true
 }
 
-// withRegister returns v set to the content of another register.
+// withRegister returns the register v, changed to hold the content of r.
 func (v view) withRegister(r crdt.Register) view {
 	was := as[crdt.Register](v)
 	next := was.Clear(v.after(was))
@@ -55,7 +57,7 @@ func (v view) withRegister(r crdt.Register) view {
 	return v.changed(next, next)
 }
 
-// withElements returns v with the elements of another grow-only set.
+// withElements returns the grow-only set v with all elements of g added.
 func (v view) withElements(g crdt.Grow) view {
 	for element := range g.All() {
 		if !as[crdt.Grow](v).Has(element) {
@@ -73,7 +75,8 @@ func (v *view) addCount(n int64) {
 	}
 }
 
-// withEntries returns v, an empty set or map, with the entries of another one as changes of this node.
+// withEntries returns v, which must be an empty set or map, with all entries of k added as new
+// changes by this node.
 func (v view) withEntries(k crdt.Keyed) view {
 	for key := range k.All() {
 		value, _, _ := k.Get(key) // can't fail: all values are of the same kind

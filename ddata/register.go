@@ -5,10 +5,10 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// LWWRegister has a single value: the last one set, by the clocks of the nodes. If two
-// nodes set it at the same time, one value is lost, so use it for values that are set
-// rarely or by only one node at a time. A new value always replaces the values that its
-// node has seen, whatever the clocks say.
+// LWWRegister is a last-writer-wins register: it holds the value that was set last, according to
+// the nodes' clocks. If two nodes set it concurrently, one value is lost, so use it for values that
+// are set rarely or by only one node at a time. A new value always replaces the values that the
+// writing node has already seen, even if that node's clock is behind.
 type LWWRegister[V any] struct{ v view }
 
 func (r LWWRegister[V]) wrap(v view) LWWRegister[V] { return LWWRegister[V]{v} }
@@ -26,7 +26,7 @@ func (r LWWRegister[V]) render() any {
 	return nil
 }
 
-// Set returns the register with another value.
+// Set returns the register with its content replaced by value.
 func (r LWWRegister[V]) Set(value V) LWWRegister[V] {
 	if text, ok := encode(&r.v, value); ok {
 		next := as[crdt.Register](r.v).Set(r.v.me(), r.v.after(as[crdt.Register](r.v)), text)

@@ -10,7 +10,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// tickEvery is how often the core is called to do what is due, unless the core is idle.
+// tickEvery is how often the protocol core checks its timeouts and retransmissions, unless it is
+// idle.
 const tickEvery = 100 * time.Millisecond
 
 // replicator is the actor that exchanges messages with the replicators of other nodes. It keeps its
@@ -34,7 +35,7 @@ var errInterrupted = errors.New("the replicator has restarted")
 
 func (r *replicator) PreStart(ctx *actor.Context) error {
 	r.saving = time.Time{}
-	r.saved(ctx, nil, errInterrupted) // if a former incarnation was writing
+	r.saved(ctx, nil, errInterrupted) // fail any store write that a restart interrupted
 	r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) {
 		r.d.replicas.ForgetProbes()
 		return nothing
@@ -102,7 +103,8 @@ func (r *replicator) scheduleTick(ctx *actor.Context) {
 	ctx.AfterKey(tick{}, wait, tick{})
 }
 
-// step handles the messages of another replicator. The core learns first that their sender has the data.
+// step passes the messages of another node's replicator to the protocol core. It first records that
+// the sender replicates the data, so that the core treats the sender as a replica.
 func (r *replicator) step(m envelope) {
 	r.d.run(byReplicator, func(c *core.Core, now time.Time) (out core.Output) {
 		r.d.replicas.Heard(now, m.From, m.Msgs, &out)
@@ -115,7 +117,7 @@ func (r *replicator) step(m envelope) {
 	})
 }
 
-// setMembers tells the core who has the data. The caller must hold Data.mu.
+// setMembers tells the protocol core which nodes replicate the data. The caller must hold Data.mu.
 func (r *replicator) setMembers(c *core.Core, now time.Time) core.Output {
 	all := r.topology.members()
 	r.d.replicas.SetCandidates(now, r.topology.candidates(all))
@@ -123,7 +125,8 @@ func (r *replicator) setMembers(c *core.Core, now time.Time) core.Output {
 	return c.SetMembers(now, all)
 }
 
-// setReplicas tells the core what is new about the replicas in an unchanged view. The caller must hold Data.mu.
+// setReplicas updates the protocol core after a probe or a greeting has revealed something new
+// about a member, while the membership view is unchanged. The caller must hold Data.mu.
 func (r *replicator) setReplicas(c *core.Core, now time.Time) (nothing core.Output) {
 	var known core.Members
 	r.d.replicas.Describe(&known)
@@ -133,7 +136,8 @@ func (r *replicator) setReplicas(c *core.Core, now time.Time) (nothing core.Outp
 	return r.setMembers(c, now)
 }
 
-// probe runs f on the core, and then asks the members that are due whether they have a replicator.
+// probe calls f with the protocol core. It then sends an Identify request to each member that is
+// due for a probe, to find out whether that member runs a replicator.
 func (r *replicator) probe(ctx *actor.Context, f func(c *core.Core, now time.Time) core.Output) {
 	var due []membership.Node
 	r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output {
@@ -163,7 +167,9 @@ func (r *replicator) probed(ctx *actor.Context, n membership.Node, result core.P
 	}
 }
 
-// probeResult interprets the outcome of an Identify. Only the member's own word makes it absent.
+// probeResult converts the error of an Identify request to a probe result. A member counts as not
+// running the replicator only if it replied that the actor doesn't exist. A timeout must not have
+// that effect, because a partition would then shrink the quorum.
 func probeResult(err error) core.Probe {
 	_, remote := errors.AsType[*actor.RemoteError](err)
 	letter, dropped := errors.AsType[*actor.DeadLetterError](err)

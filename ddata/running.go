@@ -6,26 +6,26 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Running returns all distributed data that was started on a system, sorted by name. That of
-// package receptionist is named "receptionist".
+// Running returns every [Data] that was started on sys, sorted by name. The instance that package
+// receptionist starts is named "receptionist".
 func Running(sys *actor.System) []*Data { return started.All[*Data](sys) }
 
 // Name returns the data's name, see [Config.Name].
 func (d *Data) Name() string { return d.cfg.name() }
 
-// Replicas returns how many nodes have the data, with this one if it is up.
+// Replicas returns how many nodes of this zone replicate the data, including this node if it is Up.
 func (d *Data) Replicas() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core.Replicas()
 }
 
-// KeyInfo describes a key.
+// KeyInfo holds the name, the type and the encoded size of a key.
 type KeyInfo = core.KeyInfo
 
-// Page returns the first keys that begin with a prefix and come after another key, sorted:
-// limit at most. Begin with an empty after, and go on with the last key of each page as long
-// as more is true.
+// Page lists the keys that begin with prefix, one page at a time. It returns, in sorted order, up
+// to limit keys whose names are greater than after. Pass an empty after for the first page. While
+// more is true, pass the name of the page's last key to fetch the next page.
 func (d *Data) Page(prefix, after string, limit int) (page []KeyInfo, more bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

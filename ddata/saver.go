@@ -12,20 +12,21 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// Limits for calls of the store.
+// Timeouts for Store.Load and Store.Save.
 const (
 	loadTimeout = 2 * time.Minute
 	saveTimeout = 10 * time.Second
 )
 
-// withTimeout returns a context that also ends after some time.
+// withTimeout returns a child of ctx that is cancelled when d has passed on clock. Call end to
+// release it.
 func withTimeout(ctx context.Context, clock actor.Clock, d time.Duration) (_ context.Context, end func()) {
 	limited, cancel := context.WithCancelCause(ctx)
 	timer := clock.AfterFunc(d, func() { cancel(fmt.Errorf("the store hasn't answered within %v", d)) })
 	return limited, func() { timer.Stop(); cancel(nil) }
 }
 
-// readStore returns all records of the store. A panic of the store is an error.
+// readStore loads all records from the store. If the store panics, readStore returns an error.
 func (d *Data) readStore(ctx context.Context) (records []Record, err error) {
 	ctx, end := withTimeout(ctx, d.sys.Clock(), loadTimeout)
 	defer end()
@@ -34,7 +35,7 @@ func (d *Data) readStore(ctx context.Context) (records []Record, err error) {
 	return records, withCause(ctx, err)
 }
 
-// withCause adds to the error of a store why its context has ended.
+// withCause wraps the store's error err with the cause of ctx's cancellation, if ctx is done.
 func withCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w: %w", cause, err)
@@ -42,7 +43,8 @@ func withCause(ctx context.Context, err error) error {
 	return err
 }
 
-// load reads the durable keys. It gives up when the node ends.
+// load reads the durable keys from the store into the protocol core. It gives up if the node's
+// cluster membership ends.
 func (d *Data) load() error {
 	if d.cfg.Store == nil {
 		return nil
@@ -60,14 +62,15 @@ func (d *Data) load() error {
 	return nil
 }
 
-// saver writes the batches of the core to the store. It belongs to the replicator.
+// saver writes batches of changed durable keys to the store. It is part of the replicator actor's
+// state.
 type saver struct {
 	d         *Data
-	saving    time.Time // since when the store has been saving; zero: it isn't
-	storeDown bool      // the last call of the store has failed, or doesn't return
+	saving    time.Time // start of the running Store.Save call; zero if none
+	storeDown bool      // set while writes to the store fail or hang
 }
 
-// save writes a batch, and tells the core what has come of it.
+// save writes batch to the store in the background, and passes the result to the protocol core.
 func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 	store, data, clock := s.d.cfg.Store, s.d.cfg.name(), ctx.System().Clock()
 	s.saving = ctx.Now()
@@ -89,12 +92,13 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 	})
 }
 
-// report tells the doctor why the store fails, or that it works.
+// report publishes the store's failure for the doctor. A nil failure means that the store works.
 func (s *saver) report(failure error) {
 	condition.Of(s.d.sys).Set(condition.DataStoreDown, s.d.cfg.name(), failure)
 }
 
-// checkStore logs if the store doesn't return although its time is over.
+// checkStore logs an error, and informs the doctor, if a call of Store.Save is still running after
+// its timeout.
 func (s *saver) checkStore(ctx *actor.Context) {
 	if late := ctx.Now().Sub(s.saving); !s.saving.IsZero() && !s.storeDown && late > saveTimeout+time.Second {
 		s.storeDown = true
@@ -103,7 +107,8 @@ func (s *saver) checkStore(ctx *actor.Context) {
 	}
 }
 
-// saved gives the core the result of a batch. It returns an error while keys of a failed batch aren't stored.
+// saved passes others and err, the results of Store.Save, to the protocol core. It returns the
+// store's last error for as long as any key of a failed batch remains unsaved.
 func (s *saver) saved(ctx *actor.Context, others []Record, err error) (failure error) {
 	var pause time.Duration
 	s.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output {
@@ -111,6 +116,8 @@ func (s *saver) saved(ctx *actor.Context, others []Record, err error) (failure e
 		failure, pause = c.StoreFailure(), c.SavePause(now)
 		return out
 	})
+	// The core is pausing so that other nodes can write to a shared store. Call it again when the
+	// pause is over, to start the next batch without waiting for a tick.
 	if pause > 0 {
 		ctx.After(pause, flushDeltas{})
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// ORSet is a set. If an element is added and removed at the same time, the addition wins.
-// Elements are equal if they decode to the same value. The zero ORSet is empty.
+// ORSet is a replicated observed-remove set. If an element is added and removed concurrently, the
+// addition wins. Elements are equal if they decode to the same value. The zero ORSet is empty.
 type ORSet[E any] struct{ v view }
 
 func (s ORSet[E]) wrap(v view) ORSet[E] { return ORSet[E]{v} }
@@ -60,9 +60,10 @@ func (s ORSet[E]) Len() int { return as[crdt.Keyed](s.v).Len() }
 // All yields the elements, in an order that is the same on all nodes.
 func (s ORSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Keyed](s.v).All()) }
 
-// Since yields the differences from an earlier value of the same key: each added element with true, and each
-// removed element with false. Its time follows the changes between the two values, not their size, so a
-// subscriber can follow a large set. Since the zero ORSet, every element was added.
+// Since yields the differences between s and earlier, a previous value of the same key: each added
+// element with true, and each removed element with false. Its running time depends on the number of
+// changes, not on the size of the sets, so a subscriber can track a large set cheaply. If earlier
+// is the zero ORSet, all elements are yielded as added.
 func (s ORSet[E]) Since(earlier ORSet[E]) iter.Seq2[E, bool] {
 	return func(yield func(E, bool) bool) {
 		for text, added := range as[crdt.Keyed](s.v).KeysSince(as[crdt.Keyed](earlier.v)) {
@@ -115,8 +116,8 @@ func (s GSet[E]) Has(e E) bool {
 	return ok && s.has(text)
 }
 
-// has reports whether an encoded element is in the set. A GSet in a map has no index, so it is searched
-// for other encodings of the element.
+// has reports whether the set contains the encoded element text. A GSet that is nested in a map has
+// no element index, so has scans it in case another release encoded the element differently.
 func (s GSet[E]) has(text string) bool {
 	all := as[crdt.Grow](s.v)
 	if found := all.Has(text); found || s.v.index != nil || fixedEncoding[E]() || s.v.env == nil {

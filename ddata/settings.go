@@ -12,8 +12,9 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
-// compared returns the settings that nodes compare. Their texts are a wire format: a new field
-// is written only if it differs from its default.
+// compared returns the settings that nodes compare in order to detect differing configurations. The
+// formatted values are part of the wire format. To keep them equal across releases, include a new
+// field only if it differs from its default.
 func (c Config) compared() []membership.Setting {
 	var expire []string
 	for _, e := range c.Expire {
@@ -31,8 +32,8 @@ func (c Config) compared() []membership.Setting {
 	}
 }
 
-// retentionDigest returns a digest of the settings that decide what is removed from a store. Nodes
-// compare it, so it must not change.
+// retentionDigest returns a hash of the settings that determine which records are deleted from a
+// store. Nodes compare their hashes, so the calculation must not change between releases.
 func (c Config) retentionDigest() uint64 {
 	text := fmt.Sprintf("%q %d", effectivePrefixes(c.Durable), c.deletedFor())
 	for _, e := range effectiveExpiries(c.Expire) {
@@ -51,8 +52,9 @@ func effectivePrefixes(all []string) (kept []string) {
 	return kept
 }
 
-// effectiveExpiries drops the rules that an earlier rule hides. Of the remaining rules the one with
-// the longest prefix applies to a key, so their order says nothing, and they are sorted.
+// effectiveExpiries normalises expiry rules for comparison. It drops the rules that an earlier rule
+// shadows, and sorts the rest. Sorting loses no information, because among the remaining rules the
+// longest matching prefix always applies.
 func effectiveExpiries(all []Expiry) (kept []Expiry) {
 	for _, e := range all {
 		if !slices.ContainsFunc(kept, func(earlier Expiry) bool { return strings.HasPrefix(e.Prefix, earlier.Prefix) }) {
@@ -63,7 +65,8 @@ func effectiveExpiries(all []Expiry) (kept []Expiry) {
 	return kept
 }
 
-// summary formats a list. A long text is cut, and ends with a checksum of the whole.
+// summary formats list. If the result is long, it is truncated and a checksum of the full text is
+// appended.
 func summary(format string, list []string) string {
 	const most = 500 // bytes
 	text := fmt.Sprintf(format, list)

@@ -19,15 +19,17 @@ import (
 type SQL struct {
 	// DB is the database. It must stay open as long as the data is in use.
 	DB *sql.DB
-	// Schema is the schema of the table in PostgreSQL, such as that of the journal. Applications that share a
-	// database need different schemas. Default: the search path, or "troupe" for a user who may not create tables there.
+	// Schema is the PostgreSQL schema that contains the table, for example the schema that the
+	// journal uses. Applications that share a database need different schemas. Default: the search
+	// path, or "troupe" for a user who may not create tables there.
 	Schema string
 
 	table  sqltable.Table
 	writer sqltable.Writer
 }
 
-// Keys are bytes, because databases differ in which text they accept.
+// The SQL statements of the store. Keys are stored as bytes, because databases differ in which
+// characters they accept in text columns.
 const (
 	createTable = `CREATE TABLE troupe_data (
 	data     TEXT   NOT NULL,
@@ -72,7 +74,8 @@ func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (oth
 	if err != nil {
 		return nil, err
 	}
-	changes = slices.SortedFunc(slices.Values(changes), func(a, b Replacement) int { // so that two transactions don't wait for each other
+	// Lock the rows in key order, so that two transactions can't deadlock.
+	changes = slices.SortedFunc(slices.Values(changes), func(a, b Replacement) int {
 		return cmp.Compare(a.Key, b.Key)
 	})
 	err = s.writer.Transact(ctx, s.DB, sqltable.Options{}, func(tx *sql.Tx) error {
@@ -90,12 +93,13 @@ func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (oth
 	return others, err
 }
 
-// replace makes one change, or returns the record that is there.
+// replace applies c if the stored record has the expected revision c.Was. Otherwise done is false,
+// and other is the stored record.
 func (t dataTable) replace(ctx context.Context, tx *sql.Tx, data string, c Replacement) (other Record, done bool, err error) {
 	key := []byte(c.Key)
 	var result sql.Result
 	switch {
-	case c.Revision == 0 && c.Was == 0: // nothing to do if nothing is there
+	case c.Revision == 0 && c.Was == 0: // only check, below, that no record exists
 	case c.Revision == 0:
 		result, err = tx.ExecContext(ctx, t.sql(deleteRow), data, key, c.Was)
 	case c.Was == 0:
@@ -119,7 +123,7 @@ func (t dataTable) replace(ctx context.Context, tx *sql.Tx, data string, c Repla
 	return other, false, err
 }
 
-// dataTable is the name under which statements find the table.
+// dataTable is the name of the store's table as it is written in SQL statements.
 type dataTable string
 
 const tableName = "troupe_data"
@@ -128,7 +132,7 @@ func (t dataTable) sql(statement string) string {
 	return strings.Replace(statement, tableName, string(t), 1)
 }
 
-// prepare makes the table if it is missing.
+// prepare creates the table if it is missing, and returns its name.
 func (s *SQL) prepare(ctx context.Context) (dataTable, error) {
 	name, err := s.table.Place(ctx, &s.writer, s.DB, s.Schema, tableName, createTable)
 	return dataTable(name), err

@@ -15,10 +15,10 @@ import (
 	"github.com/troupe-go/troupe/internal/local/started"
 )
 
-// Start starts distributed data on this node. It blocks until the durable keys are read from
-// the store, for up to two minutes. The node then copies the existing data from another node,
-// see [Data.Ready]; if that takes more than 15 s, [cluster.Cluster.Ready] fails until it is done.
-// Replication ends with the system.
+// Start starts distributed data on this node. It blocks until the durable keys are read from the
+// store, for up to two minutes. The node then copies the existing data from another node in the
+// background; see [Data.Ready]. If that takes more than 15 s, [cluster.Cluster.Ready] fails until
+// the copy is complete. Replication stops when the actor system stops.
 func Start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	d, err := start(cl, cfg)
 	if err != nil {
@@ -76,5 +76,6 @@ func newData(cl *cluster.Cluster, cfg Config) *Data {
 // answered.
 const resendEvery = 500 * time.Millisecond
 
-// declaredKind is the kind of the declaration. Nodes compare the text, so it must not change.
+// declaredKind identifies distributed data in a [cluster.Declaration]. Nodes compare the text, so
+// it must not change.
 const declaredKind = "shared data"

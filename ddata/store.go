@@ -6,26 +6,30 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// The records of a [Store], and how they change.
+// The types that a [Store] reads and writes.
 type (
-	// Record is a stored key: its Key, its Revision and its Value, which are bytes to the
-	// store.
+	// Record is the stored form of a key. It consists of the Key, a Revision, and a Value that the
+	// store treats as opaque bytes.
 	Record = core.Record
-	// Replacement is a change of a stored key: its new [Record], and Was, the revision of the
-	// one that it replaces.
+	// Replacement is a conditional write of a stored key. It holds the new [Record], and in Was the
+	// revision that the existing record must have.
 	Replacement = core.Replacement
 )
 
-// Store keeps durable keys, see [Config.Durable]. The argument data is the [Config.Name]: it
-// tells the keys of different data apart. Nodes may share a store, or each has its own. The
-// methods block until they are done or ctx ends, and are safe for concurrent use. Every
-// implementation must pass the conformance kit of package ddatatest.
+// Store is persistent storage for durable keys; see [Config.Durable]. Nodes may share a store, or
+// each node may have its own. The parameter data is the [Config.Name], which serves as a namespace
+// for the keys.
+//
+// The methods block until they have finished or ctx is done, and must be safe for concurrent use.
+// Every implementation must pass the conformance tests of package ddatatest.
 type Store interface {
 	// Load returns all records, in any order.
 	Load(ctx context.Context, data string) ([]Record, error)
-	// Save makes changes, all of them or none, and returns when they are safe. Each applies
-	// only if the key's record has the revision Was, or if there is none and Was is 0. For
-	// every other change it returns the record that is there, with Revision 0 if there is
-	// none. A change whose own Revision is 0 removes the record.
+	// Save applies changes in one atomic transaction, and returns when they are durable. Each
+	// change is a compare-and-swap: it applies only if the key's record has the revision Was, or if
+	// there is no record and Was is 0. A change whose new Revision is 0 deletes the record.
+	//
+	// A change whose condition fails is skipped, and isn't an error. For each skipped change,
+	// others contains the key's current record, with Revision 0 if there is none.
 	Save(ctx context.Context, data string, changes []Replacement) (others []Record, err error)
 }

@@ -14,23 +14,32 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// subscriptions sends changes to the actors that have subscribed. It belongs to the replicator.
+// subscriptions sends changes to the actors that have subscribed. It is part of the replicator
+// actor's state.
 type subscriptions struct {
-	d       *Data
-	byName  map[string]treap.Map[subscribe] // by key, or by prefix and *; then by position
-	byActor map[actor.PID]map[string]string // the position of each subscription, by name
-	lengths []int                           // of all prefixes so far, sorted
-	last    uint64                          // the last position
-	missed  map[missedChange]uint64         // with their positions
+	d *Data
+	// byName holds the subscriptions to each name, which is a key or a prefix followed by *. The
+	// inner map is keyed by an encoded sequence number, so it is sorted from oldest to newest.
+	byName map[string]treap.Map[subscribe]
+	// byActor maps a subscriber and a subscribed name to the subscription's sequence number in
+	// byName.
+	byActor map[actor.PID]map[string]string
+	lengths []int // sorted lengths of all prefixes ever subscribed to
+	// last is the latest sequence number given to a subscription or a missed change.
+	last uint64
+	// missed holds the notifications that a full mailbox refused, with sequence numbers that order
+	// the retries.
+	missed map[missedChange]uint64
 }
 
 // missedChange is a key whose latest value didn't fit into the mailbox of a subscriber.
 type missedChange struct {
 	who       actor.PID
-	name, key string // name is that of the subscription
+	name, key string // the subscribed key or prefix, and the key that changed
 }
 
-// resendDue makes the replicator offer the missed changes again.
+// resendDue is a timer message that makes the replicator retry the notifications that full
+// mailboxes refused.
 type resendDue struct{}
 
 const resendAfter = time.Second
@@ -43,7 +52,8 @@ func newSubscriptions(d *Data) subscriptions {
 func (s *subscriptions) subscribe(ctx *actor.Context, m subscribe) {
 	if s.byActor[m.who] == nil {
 		s.byActor[m.who] = map[string]string{}
-		if m.who.IsWatchable() || m.who.IsZero() { // a watch on an entity's ref would end at once
+		// Watching an entity's ref would report Terminated immediately.
+		if m.who.IsWatchable() || m.who.IsZero() {
 			ctx.Watch(m.who)
 		}
 	}
@@ -53,7 +63,7 @@ func (s *subscriptions) subscribe(ctx *actor.Context, m subscribe) {
 		position = string(wire.AppendUint64(nil, s.last))
 	}
 	s.byActor[m.who][m.key], s.byName[m.key] = position, s.byName[m.key].Set(position, m)
-	s.publishDemand() // first, so that no change gets lost between this value and the next
+	s.publishDemand() // before reading the values, so that no change is missed
 	keys := []string{m.key}
 	if prefix, all := strings.CutSuffix(m.key, "*"); all {
 		if at, known := slices.BinarySearch(s.lengths, len(prefix)); !known {
@@ -91,7 +101,8 @@ func (s *subscriptions) unsubscribeAll(ctx *actor.Context, who actor.PID) {
 	}
 }
 
-// publishDemand tells the callers of the core whether the replicator wants to hear of changes.
+// publishDemand updates Data.hasSubscribers, which determines whether the replicator is told about
+// changed keys.
 func (s *subscriptions) publishDemand() {
 	s.d.mu.Lock()
 	defer s.d.mu.Unlock()
@@ -100,7 +111,7 @@ func (s *subscriptions) publishDemand() {
 
 func (s *subscriptions) notify(ctx *actor.Context, key string) {
 	item, _, ok := s.d.lookup(key)
-	if !ok { // it has expired
+	if !ok { // the key has expired
 		item.Key = key
 	}
 	for _, m := range s.byName[key].All() {
@@ -116,7 +127,8 @@ func (s *subscriptions) notify(ctx *actor.Context, key string) {
 	}
 }
 
-// send offers a value to a subscriber, so that a full mailbox doesn't hold up the replicator.
+// send notifies the subscriber of m about item i without blocking. If the subscriber's mailbox is
+// full, send schedules a retry.
 func (s *subscriptions) send(ctx *actor.Context, m subscribe, i core.Item) {
 	this := missedChange{who: m.who, name: m.key, key: i.Key}
 	if msg := m.make(i); msg == nil || !errors.Is(m.who.Offer(msg, ctx.Self()), actor.ErrMailboxFull) {
@@ -132,7 +144,8 @@ func (s *subscriptions) send(ctx *actor.Context, m subscribe, i core.Item) {
 	}
 }
 
-// resend offers the current values of the keys whose latest changes subscribers have missed, oldest first.
+// resend retries the notifications that full mailboxes refused, oldest first. It sends each key's
+// current value.
 func (s *subscriptions) resend(ctx *actor.Context) {
 	full := map[actor.PID]bool{}
 	for _, c := range slices.SortedFunc(maps.Keys(s.missed), func(a, b missedChange) int { return cmp.Compare(s.missed[a], s.missed[b]) }) {
@@ -145,7 +158,7 @@ func (s *subscriptions) resend(ctx *actor.Context) {
 		}
 		m, _ := s.byName[c.name].Get(position)
 		item, _, ok := s.d.lookup(c.key)
-		if !ok { // it has expired
+		if !ok { // the key has expired
 			item.Key = c.key
 		}
 		s.send(ctx, m, item)

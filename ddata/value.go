@@ -6,7 +6,8 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// addRenderer notes how values of a type are shown.
+// addRenderer registers show as the function with which [Data.Value] converts values of the type
+// named typ.
 func (d *Data) addRenderer(typ string, show func(crdt.Value) any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -18,11 +19,12 @@ func (d *Data) addRenderer(typ string, show func(crdt.Value) any) {
 	}
 }
 
-// Value returns this node's value of a key in a form for people and tools, which is like its JSON:
-// a number for counters, a bool for a [Flag], a slice for sets, a map with text as keys for maps,
-// and your own value for a register or a [Custom]. A register without a value gives nil. Programs
-// use [Key.Get]. It fails if there is no such key, or if this program hasn't called [Use] with a
-// key of that type.
+// Value returns this node's value of key in a generic form that is suitable for display or for
+// JSON: a number for counters, a bool for a [Flag], a slice for sets, a map with string keys for
+// maps, and the contained value for a register or a [Custom]. An empty register yields nil.
+//
+// Value is meant for inspection tools; applications use [Key.Get]. It fails if the key doesn't
+// exist, or if this program hasn't called [Use] with the key's type.
 func (d *Data) Value(key string) (any, error) {
 	item, _, ok := d.lookup(key)
 	if !ok {

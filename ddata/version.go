@@ -8,13 +8,13 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// VersionVector is the version of something that several writers change independently. It
-// tells whether one version is newer than another, or whether neither writer knew of the
-// other's change. Use it in types of your own, in messages, or share it as a [Custom]. It is
-// immutable. The zero VersionVector is the version before any change.
+// VersionVector is the version of a value that several writers change independently. Comparing two
+// vectors shows whether one version is newer or the two are concurrent. Use it in your own types or
+// in messages, or replicate it as a [Custom]. It is immutable. The zero VersionVector is the
+// version before any change.
 //
-// A writer may be a node, a region or a device: choose names that stay, because each takes
-// memory for as long as the vector is in use. A writer must make its changes one after another.
+// A writer may be a node, a geographic region or a device. Choose stable names for writers, because
+// a name is never removed from the vector. Each writer must make its changes one after another.
 type VersionVector struct{ counts []changes }
 
 // changes is how many changes a writer has made, at least one.
@@ -23,7 +23,8 @@ type changes struct {
 	n      uint64
 }
 
-// find returns where a writer is or belongs; the counts are sorted.
+// find returns the index of writer in the sorted v.counts. If ok is false, writer is missing, and
+// at is the index at which to insert it.
 func (v VersionVector) find(writer string) (at int, ok bool) {
 	return slices.BinarySearchFunc(v.counts, writer, func(c changes, w string) int { return strings.Compare(c.writer, w) })
 }

@@ -15,45 +15,52 @@ import (
 // Type is one of the CRDTs of this package, such as [ORSet] or [PNCounter]. Their values
 // are immutable: a change returns a new value.
 type Type[T any] interface {
-	// wrap returns the value for a view.
+	// wrap returns the typed value that wraps the untyped view v.
 	wrap(v view) T
-	// unwrap returns the view of the value.
+	// unwrap returns the untyped view inside the value.
 	unwrap() view
-	// kind returns how the value is represented.
+	// kind returns the kind of untyped CRDT that represents the value.
 	kind() crdt.Kind
 	// typeName returns the name of the type, including the types of its elements.
 	typeName(reg *codec.Registry) (string, error)
 	// canonicalizer returns the function that turns an encoded element or key into this release's
 	// encoding of the same value; nil if each value has only one encoding.
 	canonicalizer(s codec.Scope) canonicalizer
-	// render returns the value for people: a number, a list, a map with text as keys.
+	// render converts the value for display, for example to a number, a slice or a map with string
+	// keys.
 	render() any
 }
 
-// view is one node's view of a value, with the changes made to it. Every type of this
-// package wraps one.
+// view is an untyped CRDT value, together with the changes that were made since it was read. Every
+// CRDT type of this package wraps a view.
 type view struct {
-	value crdt.Value // nil: no value yet
-	delta crdt.Value // nil: unchanged
-	env   *env       // nil in a zero value
-	err   error      // for the first change that couldn't be made
+	value crdt.Value // current value, including the changes; nil if never set
+	delta crdt.Value // changes since the value was read; nil if there are none
+	env   *env       // node's replica id, clock and codecs; nil in a zero view
+	err   error      // error of the first change that failed
 
-	origin uint64     // identifies the key from which the value was read; 0: none
-	base   crdt.Value // value before the changes
-	many   bool       // a set or a map was changed more than once, and delta has only the last change
-	// omitted says that delta lacks a change, because this node's value had its effect already.
+	origin uint64     // hash that identifies the key that was read; 0 if none
+	base   crdt.Value // value as it was read, before any changes
+	// many is set if a set or a map was changed more than once. The field delta then holds only the
+	// last change, and the method change computes the complete delta.
+	many bool
+	// omitted is set if a requested change was left out of the delta because it had no effect on
+	// this node's value, such as the removal of a missing element.
 	omitted bool
-	index   *crdt.Index // of the value that was read; nil: each element has only one encoding
+	// index maps the alternative encodings of the value's elements to this release's encoding. It
+	// is nil if each element has only one encoding.
+	index *crdt.Index
 }
 
-// env is what all views of a node share. Views are copied often, so they only point to it.
+// env holds the replica id, clock and codecs that all views of a node share. Views are copied
+// often, so they only point to it.
 type env struct {
 	me    crdt.Replica
-	clock actor.Clock // of the node, for registers; nil: they have the time 0
+	clock actor.Clock // timestamps register writes; nil selects a logical clock
 	scope codec.Scope
 }
 
-// me returns the replica that makes the changes.
+// me returns the replica id to which changes of v are attributed, or 0 for a zero view.
 func (v *view) me() crdt.Replica {
 	if v.env == nil {
 		return 0
@@ -72,9 +79,12 @@ func (v view) changed(next, delta crdt.Value) view {
 	return v
 }
 
-// apply makes a change. Deltas of one type always merge.
+// apply sets v's value to next, and records delta as a pending change. It ignores the error of
+// Merge, because deltas of one type always merge.
 func (v *view) apply(next, delta crdt.Value) {
 	if v.delta != nil && v.delta.Kind() == crdt.KindKeyed {
+		// Merging the deltas of a set or map one by one would take quadratic time, so the method
+		// change computes the combined delta at the end.
 		v.many = true
 	} else if v.delta != nil {
 		delta, _ = v.delta.Merge(delta, nil)
@@ -91,7 +101,8 @@ func (v *view) change() crdt.Value {
 	return as[crdt.Keyed](*v).Since(base, v.me())
 }
 
-// storedChange returns the delta of all changes for the value as it is replicated.
+// storedChange returns the delta of all changes to v, translated from this release's element
+// encodings to those that the replicated value uses.
 func (v *view) storedChange() crdt.Value {
 	if v.index == nil {
 		return v.change()
@@ -99,7 +110,8 @@ func (v *view) storedChange() crdt.Value {
 	return v.index.Translate(v.change(), v.me())
 }
 
-// stored returns the value as it is replicated.
+// stored returns v's value for encoding or merging. If v is unchanged, its elements have their
+// original encodings instead of this release's.
 func (v view) stored() crdt.Value {
 	if v.index != nil && v.delta == nil {
 		return v.index.Stored
@@ -110,8 +122,9 @@ func (v view) stored() crdt.Value {
 // canonicalizer turns an encoded element into this release's encoding of the same value.
 type canonicalizer func(text string) string
 
-// load makes v a view of a replicated value. earlier is the index of another version of the value, or
-// nil.
+// load initialises v with the replicated value stored. If canonical isn't nil, load builds an index
+// that converts the elements to this release's encoding. earlier is nil, or the index of another
+// version of the value, which saves decoding the unchanged elements.
 func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicalizer) {
 	switch {
 	case canonical == nil:
@@ -128,8 +141,8 @@ func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicali
 	v.value, v.base = v.index.Value, v.index.Value
 }
 
-// registry returns a scope with the system's registry. Zero values have no system; for them
-// it returns a new registry, which knows the simple types.
+// registry returns the codec scope for v's elements. A zero view belongs to no actor system, so it
+// uses a new registry that knows only the built-in types.
 func (v *view) registry() codec.Scope {
 	var s codec.Scope
 	if v.env != nil {
@@ -141,8 +154,8 @@ func (v *view) registry() codec.Scope {
 	return s
 }
 
-// encode returns an element as bytes. If E is an interface, they begin with the name of the
-// element's type.
+// encode returns the encoding of element. If E is an interface type, the encoding begins with the
+// name of the concrete type. On failure, encode records the error in v.err and returns false.
 func encode[E any](v *view, element E) (string, bool) {
 	s := v.registry()
 	var b []byte
@@ -158,8 +171,8 @@ func encode[E any](v *view, element E) (string, bool) {
 	return string(b), err == nil
 }
 
-// decode returns an element. ok is false if it was written by a program that uses another
-// type.
+// decode decodes the element in text. ok is false if text isn't a valid E, for example because it
+// was written by a program that uses another type.
 func decode[E any](v view, text string) (element E, ok bool) {
 	s := v.registry()
 	var value any
@@ -191,12 +204,13 @@ func nameOf[E any](reg *codec.Registry) (string, error) {
 	return known.Name(), nil
 }
 
-// collect returns all elements; without any, a list that is empty in JSON, too.
+// collect returns all elements as a slice. The slice is never nil, so that an empty set appears in
+// JSON as [] instead of null.
 func collect[E any](all iter.Seq[E]) []E {
 	return slices.AppendSeq([]E{}, all)
 }
 
-// textOf returns a key of a map as text: itself, or else its JSON.
+// textOf formats a map key for display. Strings are returned unchanged, and other types as JSON.
 func textOf(key any) string {
 	if v := reflect.ValueOf(key); v.Kind() == reflect.String {
 		return v.String()
@@ -208,7 +222,8 @@ func textOf(key any) string {
 	return string(text)
 }
 
-// after returns a time after the one at which the current value of a register was set.
+// after returns the timestamp for a write that replaces the register was. The result is always
+// greater than was.Time, even if this node's clock is behind.
 func (v view) after(was crdt.Register) int64 {
 	if v.env == nil || v.env.clock == nil {
 		return was.Time + 1

@@ -15,15 +15,17 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// envelope has messages between replicators. It identifies its sender by node, because a ref
-// to the sender would lead to whichever node has the address now.
+// envelope carries a batch of protocol messages between replicators. It identifies the sender by
+// its node incarnation, because a ref would lead to whichever process currently has the sender's
+// address.
 type envelope struct {
 	From    membership.Node
 	Msgs    []core.Message
-	encoded []byte // instead of Msgs where it is sent
+	encoded []byte // pre-encoded messages, which the sender sets instead of Msgs
 }
 
-// maxEnvelope is the largest message in bytes; large messages are sent in parts.
+// maxEnvelope is the maximum size of an envelope in bytes. Remoting splits large messages into
+// parts.
 const maxEnvelope = 64 << 20
 
 // Register registers the messages and elements of this package. [Start] calls it. If you call it before
@@ -65,20 +67,21 @@ func (c *envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	return err
 }
 
-// maxSend is how many bytes of messages are sent together. A larger one travels alone.
+// maxSend is the maximum number of bytes that are batched into one envelope. A larger message has
+// an envelope of its own.
 const maxSend = 32 << 10
 
 // sender sends messages to the replicators of other nodes. It is safe for concurrent use.
 type sender struct {
 	sys         *actor.System
 	self        membership.Node
-	path        string        // of the replicator on every node
-	changeBytes atomic.Uint64 // see Stats.SentBytes
-	inTransit   sync.Map      // the transfers that haven't arrived yet
+	path        string        // actor path of the replicator, the same on every node
+	changeBytes atomic.Uint64 // bytes of changes sent, for Stats.SentBytes
+	inTransit   sync.Map      // set of the large envelopes in flight, keyed by transfer
 }
 
-// send sends messages, those to the same node in one envelope. It returns an error for each message
-// that can't be encoded.
+// send sends all messages, and batches those for the same node into envelopes. It returns an error
+// for each message that can't be encoded.
 func (s *sender) send(all []core.Send) (problems []error) {
 	slices.SortStableFunc(all, func(a, b core.Send) int { return a.To.Compare(b.To) })
 	e := encoder{scope: s.sys.Scope()}
@@ -104,11 +107,14 @@ func (s *sender) send(all []core.Send) (problems []error) {
 	return problems
 }
 
-// encoder encodes messages. One that goes to several nodes is encoded once.
+// encoder encodes protocol messages. It caches one encoding, so that a broadcast is encoded only
+// once.
 type encoder struct {
 	scope codec.Scope
-	last  core.Message // the first message of the last batch: usually, the next node gets it, too
-	bytes []byte       // its encoded form
+	// last is the first message of the latest batch. Its encoding is cached, because the next node
+	// usually receives the same message.
+	last  core.Message
+	bytes []byte // cached encoding of the message in last
 }
 
 func (e *encoder) append(b []byte, m core.Message) ([]byte, error) {
@@ -137,8 +143,9 @@ func (s *sender) tell(to membership.Node, encoded []byte) {
 	actor.Receipt(replicator).Notify(func() { s.inTransit.Delete(key) })
 }
 
-// transfer identifies a large envelope for a node. The protocol repeats what isn't answered soon, but a repetition is
-// useless while the original is on its way, and would fill a slow link.
+// transfer identifies a large envelope that is in flight to a node, so that duplicates can be
+// dropped. The protocol resends unanswered messages quickly, and these copies would saturate a slow
+// link while the original is still being transmitted.
 type transfer struct {
 	to   membership.Node
 	size int

@@ -22,13 +22,13 @@ type Config struct {
 	// Role is the role of the nodes that have the cache. Start fails on a node without it. Default:
 	// the nodes that call Start.
 	Role string
-	// After is how long a value is kept, counted from when it was set. It is forgotten up to two
-	// seconds later. Default 10 min. With a higher value, fewer reads miss; with a lower one, an old
-	// value does less harm.
+	// After is the time to live of a value, counted from when it was set. The value is removed up
+	// to two seconds later. Default 10 min. A longer time causes fewer cache misses; a shorter time
+	// limits how long a stale value can be served.
 	After time.Duration
-	// KeysMax is how many keys are kept; up to an eighth more for two seconds. Default 10,000. Each
-	// node needs memory for all values, in their encoded form, and for those that it reads once more
-	// as they are.
+	// KeysMax is the maximum number of keys in the cache. Default 10,000. The limit may be exceeded
+	// by an eighth for up to two seconds. Each node needs memory for all encoded values, and for a
+	// decoded copy of each value that it reads.
 	KeysMax int
 }
 
@@ -40,33 +40,34 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Cache is one node's copy of a cache with values of type V. Make it with [Start]. All methods are
-// safe for concurrent use, and none waits for another node.
+// Cache is one node's copy of a cache with values of type V. Create it with [Start]. All methods
+// are safe for concurrent use, and none waits for another node.
 type Cache[V any] struct {
 	data  *ddata.Data
 	clock actor.Clock
 
 	mu      sync.Mutex
 	decoded *simplelru.LRU[string, decoded[V]]
-	changes uint64 // how often a value has changed
+	// changes counts invalidations, so that Get can detect one that happened while it was decoding.
+	changes uint64
 }
 
-// decoded is a value that was read before. It is read again after a change, and at the latest at a
-// certain time, because a full mailbox may have lost the notification of the change.
+// decoded is a cached result of decoding a value. It is invalidated when the value changes. It also
+// expires at until, in case a full mailbox has dropped the change notification.
 type decoded[V any] struct {
 	value V
 	until time.Time
 }
 
-// decodedTTL is how long a decoded value is used.
+// decodedTTL is how long a decoded value is reused before it is decoded again.
 const decodedTTL = 10 * time.Second
 
 type register[V any] = ddata.LWWRegister[V]
 
-// root is the beginning of all keys in the distributed data.
+// root is the prefix that turns a cache key into a key of the distributed data.
 const root = "/"
 
-// Start starts a cache on this node. It ends with the system.
+// Start starts a cache on this node. The cache stops when the actor system stops.
 func Start[V any](cl *cluster.Cluster, cfg Config) (*Cache[V], error) {
 	name := cmp.Or(cfg.Name, "cache")
 	c, err := start[V](cl, name, cfg)
@@ -114,7 +115,7 @@ func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	}
 	k, err := ddata.Use[register[V]](c.data, root+key)
 	if err != nil {
-		return value, false // Set has refused this key, too
+		return value, false // the key is invalid, so Set can't have stored it
 	}
 	r, err := k.Get(context.Background(), ddata.Local)
 	if err != nil {
@@ -125,7 +126,7 @@ func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if changes == c.changes { // otherwise it may be old already
+	if changes == c.changes { // otherwise the decoded value may already be stale
 		c.decoded.Add(key, decoded[V]{value, now.Add(decodedTTL)})
 	}
 	return value, true
@@ -150,7 +151,8 @@ func (c *Cache[V]) update(key string, change func(register[V]) register[V]) erro
 	return err
 }
 
-// changed hears of each change on any node, and of keys that expire.
+// changed is the Receive function of the actor that subscribes to all keys. It invalidates the
+// decoded value of each key that changes or expires.
 func (c *Cache[V]) changed(ctx *actor.Context) {
 	if m, ok := ctx.Message().(ddata.Changed[register[V]]); ok {
 		c.invalidate(m.Key[len(root):])

@@ -13,13 +13,14 @@ import (
 // histories is how many random histories each law is checked with.
 const histories = 100
 
-// Laws checks that values of a type merge as ddata needs it, in random histories of two to
-// seven replicas. reg is a registry with the type. change makes a random change to the value
-// of a replica; they are numbered from 1. It returns the new value, and what the program gives
-// to ddata.Custom.Merge: the new value once more, or only what is new.
+// Laws checks that V obeys the merge laws that package ddata relies on, using random histories of
+// two to seven replicas. V must be registered in reg.
 //
-// Two values are the same if their encoded bytes are, or if V has a method Equal(V) bool that
-// says so.
+// change must make a random change to value on behalf of replica, which is numbered from 1. It
+// returns the new value as next, and as delta the argument that the program would pass to
+// ddata.Custom.Merge: either the new value again, or only the changed part.
+//
+// Values are compared with the method Equal(V) bool if V has one, and otherwise by their encodings.
 func Laws[V ddata.Merger[V]](t *testing.T, reg *codec.Registry, change func(random *rand.Rand, replica int, value V) (next, delta V)) {
 	for i, law := range []struct {
 		rule  string
@@ -43,7 +44,7 @@ func Laws[V ddata.Merger[V]](t *testing.T, reg *codec.Registry, change func(rand
 	}
 }
 
-// laws is one random history.
+// laws holds the state of one random history of changes and merges, against which a law is checked.
 type laws[V ddata.Merger[V]] struct {
 	t      *testing.T
 	scope  codec.Scope
@@ -52,7 +53,7 @@ type laws[V ddata.Merger[V]] struct {
 
 	replicas []V
 	wholes   []V // all values that the replicas have had
-	deltas   []V // what they gave to Merge
+	deltas   []V // deltas of all changes so far
 }
 
 func (l *laws[V]) encode(value V) []byte {
@@ -80,7 +81,8 @@ func (l *laws[V]) want(want, got V, how string, args ...any) {
 	}
 }
 
-// step changes the value of a replica.
+// step makes a random change on a random replica, and returns the old value, the new value and the
+// delta.
 func (l *laws[V]) step(random *rand.Rand) (was, next, delta V) {
 	me := random.IntN(len(l.replicas))
 	was = l.replicas[me]
@@ -105,7 +107,7 @@ func (l *laws[V]) begin(random *rand.Rand) {
 
 func pick[V any](random *rand.Rand, all []V) V { return all[random.IntN(len(all))] }
 
-// any returns a whole value or a delta.
+// any returns a random whole value or delta from the history.
 func (l *laws[V]) any(random *rand.Rand) V {
 	if random.IntN(2) == 0 {
 		return pick(random, l.deltas)
@@ -176,7 +178,8 @@ func (l *laws[V]) startEmpty(random *rand.Rand) {
 	}
 }
 
-// change checks that what is given to Merge has the effect of the whole change.
+// change checks that merging a change's delta, or its result, into the old value produces the new
+// value.
 func (l *laws[V]) change(random *rand.Rand) {
 	l.begin(random)
 	for range 10 {
@@ -186,8 +189,9 @@ func (l *laws[V]) change(random *rand.Rand) {
 	}
 }
 
-// converge sends changes, and now and then whole values, between replicas. Messages are lost,
-// doubled and out of order. In the end each replica has got every change, in an order of its own.
+// converge checks that replicas converge although messages are lost, duplicated and reordered. It
+// merges random deltas and whole values into the replicas, and finally merges every delta into each
+// replica, in a random order.
 func (l *laws[V]) converge(random *rand.Rand) {
 	l.begin(random)
 	for range 60 {
@@ -198,7 +202,8 @@ func (l *laws[V]) converge(random *rand.Rand) {
 		case 1:
 			l.replicas[me] = l.replicas[me].Merge(pick(random, l.replicas))
 		default:
-			l.replicas[me] = l.replicas[me].Merge(pick(random, l.deltas)) // others are lost
+			// Simulates loss, duplication and reordering.
+			l.replicas[me] = l.replicas[me].Merge(pick(random, l.deltas))
 		}
 	}
 	var whole V

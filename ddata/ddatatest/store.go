@@ -14,9 +14,10 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 )
 
-// Store runs all checks. open returns a store; stores that it returns to the same test share
-// their records. The checks use data whose names begin with "kit-", of which there must be
-// none yet.
+// Store runs the conformance tests for an implementation of ddata.Store. open must return a store,
+// and all stores that it returns for the same t must share their records. The tests use data names
+// (ddata.Config.Name) that begin with "kit-"; the store must not yet contain records under these
+// names.
 func Store(t *testing.T, open func(t *testing.T) ddata.Store) {
 	for i, check := range []struct {
 		rule string
@@ -38,7 +39,8 @@ func record(key string, revision int64, value string) ddata.Record {
 	return ddata.Record{Key: key, Revision: revision, Value: []byte(value)}
 }
 
-// save makes changes, and checks which records are returned.
+// save calls s.Save with changes, and checks that the conflicting records that it returns equal
+// want.
 func save(t *testing.T, s ddata.Store, data string, changes []ddata.Replacement, want ...ddata.Record) {
 	t.Helper()
 	others, err := s.Save(context.Background(), data, changes)
@@ -111,7 +113,8 @@ func many(t *testing.T, open func() ddata.Store, data string) {
 	save(t, open(), data, changes, want...)
 }
 
-// races lets writers count together. An addition that replaces another one would be missing.
+// races checks that Save is an atomic compare-and-swap. Several writers increment one stored
+// counter concurrently, so a lost update would make the total too low.
 func races(t *testing.T, open func() ddata.Store, data string) {
 	const writers, additions = 4, 10
 	errs := make([]error, writers)

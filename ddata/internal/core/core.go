@@ -13,84 +13,101 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
 
-// Config configures a core. Fields are required unless they say otherwise.
+// Config configures a [Core]. All fields are required unless their comments describe the zero
+// value.
 type Config struct {
 	Self membership.Node
-	// GossipEvery is the time between two comparisons with another node.
+	// GossipEvery is the interval at which this node compares its data with a random peer's.
 	GossipEvery time.Duration
 	// ResendEvery is how often a pending read or write repeats its requests.
 	ResendEvery time.Duration
 	// DeletedFor is how long a deleted key is remembered, so that no node brings it back.
 	DeletedFor time.Duration
-	// PruneAfter is how long a node must have been gone before its traces are removed.
+	// PruneAfter is how long after a node's removal the metadata about that node is pruned from the
+	// values.
 	PruneAfter time.Duration
-	// Durable reports whether a key is kept in a store; nil: none is.
+	// Durable reports whether a key is saved in the store. If it is nil, no key is saved.
 	Durable func(key string) bool
-	// Expire limits keys with registers. Of several for a key, the first applies.
+	// Expire lists the rules that limit the age or number of keys that hold registers. The first
+	// rule that matches a key applies.
 	Expire []Expiry
-	// KeyBytes and AllBytes are the sizes of a key, and of all keys together, from which on
-	// they are reported as large.
+	// KeyBytes and AllBytes are the encoded sizes of one key, and of all keys together, at which
+	// the core emits a [Large] warning.
 	KeyBytes, AllBytes int
-	// ItemBytes is the size of the largest item that is sent; 0: what fits into a message.
+	// ItemBytes is the maximum encoded size of an item that is sent to other nodes. If it is 0, the
+	// limit is the capacity of a message.
 	ItemBytes int
-	// SameType reports whether two different names mean one type; nil: they never do.
+	// SameType reports whether two different type names are aliases of one type. If it is nil,
+	// different names always mean different types.
 	SameType func(a, b string) bool
 	Random   *rand.Rand
 }
 
-// Core is the replicator of one node. Its methods return an [Output] for the caller to
-// carry out.
+// Core is the replication state machine of one node. Its methods return an [Output] with the
+// actions that the caller must perform. It isn't safe for concurrent use.
 type Core struct {
 	cfg     Config
-	up      bool              // this node is up
-	peers   []membership.Node // the other nodes that are up, sorted
-	leaving []membership.Node // the peers that are about to leave, and perhaps this node
-	weak    []membership.Node // those that aren't up yet, as far as this node knows
-	members []membership.Node // these and this node, those that aren't up yet, and those of other zones, sorted
-	// absent, unreachable, greeted and reconciling are sorted, see Members.
+	up      bool              // whether this node has reached the status Up
+	peers   []membership.Node // other replicas of this zone that have been Up, sorted
+	leaving []membership.Node // leaving nodes of all zones, possibly including this one
+	weak    []membership.Node // replicas of this zone that aren't known to be Up yet
+	// members lists, sorted, all nodes whose messages are accepted: the members of all zones that
+	// have the data's role, including this node.
+	members []membership.Node
+	// These sorted lists hold the members that run no replicator, are unreachable, have sent a
+	// [Hello], and support [Reconcile], respectively.
 	absent, unreachable, greeted, reconciling []membership.Node
 
 	entries   treap.Mutable[*entry]
-	slots     []slot                     // the entries again, for scans
-	deletions treap.Map[struct{}]        // the deleted keys, by deletionKey
-	forgetAt  time.Time                  // no tombstone is due before
-	omitted   map[string]membership.Node // keys that were too large to copy, and who said so
-	deltas    deltaBuffer                // deltas not sent to the others yet
-	ops       []*operation               // by ascending number
-	unsent    []*operation               // those that Flush will ask other nodes about
-	// requests are what other nodes were asked, by ascending number.
+	slots     []slot              // all entries in a slice, for fast scans
+	deletions treap.Map[struct{}] // tombstones in order of deletion; see deletionKey
+	forgetAt  time.Time           // earliest time at which a tombstone may expire
+	// omitted maps each key that was too large for the initial copy to the node that reported this.
+	omitted map[string]membership.Node
+	deltas  deltaBuffer  // local deltas that haven't been broadcast yet
+	ops     []*operation // pending reads and writes, by ascending number
+	unsent  []*operation // operations whose requests the next Flush sends
+	// requests holds the requests that await replies from peers, by ascending number.
 	requests []*request
-	last     uint64          // the last number of an operation or a request
-	part     uint32          // the part of the keys that was compared last
-	gossip   time.Time       // when the next comparison is due
-	source   membership.Node // the node from which a new node copies the data
-	pulled   bool            // all data has been copied
-	admitted bool            // a node that has the data has answered, so it knows of this one
-	zoneCopy zoneCopy
-	newPeers []membership.Node // peers that were as new as this node when it asked them
-	after    string            // the last key copied so far
-	asked    time.Time         // when the current page was requested
+	last     uint64          // latest number assigned to an operation or a request
+	part     uint32          // hash partition of the keys that gossip compared last
+	gossip   time.Time       // when the next round of gossip is due
+	source   membership.Node // peer from which this node makes its initial copy
+	pulled   bool            // whether the initial copy from this zone is complete
+	// Acknowledged is set once a peer has sent a page of the initial copy, which proves that the
+	// peer counts this node as a replica.
+	knownToPeer bool
+	zoneCopy    zoneCopy
+	// newPeers lists the peers that couldn't serve the initial copy, because they hadn't finished
+	// their own.
+	newPeers []membership.Node
+	after    string    // last key that the initial copy has received
+	asked    time.Time // latest request for the initial copy's current page
 
-	firstAsked time.Time     // the first of the requests for the current page
-	pulls      int           // how many there were
-	pageTook   time.Duration // from the first request for the last page to its arrival
+	firstAsked time.Time // first request for the initial copy's current page
+	pulls      int       // number of requests for the initial copy's current page
+	// pageTook is how long the previous page of the initial copy took to arrive, counted from its
+	// first request.
+	pageTook time.Duration
 
-	retired   crdt.RetiredSets // the retired replicas to which values refer
-	scan      replicaScan
-	round     *pruneRound // nil: none
-	promised  uint64      // the set of the last pruning round that this node has answered
+	retired crdt.RetiredSets // sets of removed nodes to which pruned values refer
+	scan    replicaScan
+	round   *pruneRound // pruning round that this node is leading, or nil
+	// promised identifies the set of removed nodes in the last pruning round that this node
+	// answered. A [Prune] is obeyed only for this set.
+	promised  uint64
 	crossZone crossZone
 	store     storeState
 	limits    []*expiryState
 	sizes     sizes
 	partSums  partSums
-	handOver  *handOver // nil: none
-	closed    error     // why changes are refused; nil: they aren't
-	sealed    bool      // see Seal
-	ended     error     // why the node is no member any more; nil: it hasn't ended
+	handOver  *handOver // transfer of this leaving node's data in progress, or nil
+	closed    error     // error with which local changes fail; nil if allowed
+	sealed    bool      // set by Seal, before the leaving node's final hand-over
+	ended     error     // why this node's membership ended; nil until then
 }
 
-// New returns the core of a node without data.
+// New returns a Core that holds no keys yet.
 func New(cfg Config) *Core {
 	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}, failed: map[string]bool{}}}
 	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
@@ -102,16 +119,17 @@ func New(cfg Config) *Core {
 	return c
 }
 
-// Output is what the caller of a method must do.
+// Output lists the actions and events that result from a call of a [Core] method. The caller must
+// send the messages and deliver the results.
 type Output struct {
 	Sends []Send
-	// Done are the reads and writes that have ended.
+	// Done holds the results of the operations that have completed or failed.
 	Done []Result
 	// Changed are the keys whose values have changed.
 	Changed []string
-	// Problems are changes that could not be merged, sent or stored.
+	// Problems holds errors to log, about changes that could not be merged, sent or stored.
 	Problems []error
-	// Large says that there is a lot of data, or a large key.
+	// Large holds warnings that one key, or the data as a whole, has become large.
 	Large []Large
 }
 
@@ -121,19 +139,20 @@ type Send struct {
 	Msg Message
 }
 
-// Result is the end of a read or a write.
+// Result is the outcome of a read, a write or a hand-over.
 type Result struct {
 	Op  uint64
-	Err error // nil: it has reached its level
-	// Item is what a read has found, without a key if nothing. This node's own value may be
-	// newer: then too few nodes have it to return it.
+	Err error // why the operation failed; nil if it succeeded
+	// Item is the result of a read, and is zero if the key doesn't exist. This node's own value may
+	// be newer, but can't be returned because too few nodes are known to have it.
 	Item Item
-	// Survivors says that another node still has an entry that a write has removed. The entry is a concurrent
-	// addition, or that node has missed the change that replaced it. A read removes the second kind.
+	// Survivors is true if another node still has a set element or map entry that the write
+	// removed. Either the element was added concurrently, or that node holds an outdated version of
+	// it because it missed a change. A subsequent read removes outdated versions.
 	Survivors bool
 }
 
-// Add adds a later output.
+// Add appends the contents of later to o.
 func (o *Output) Add(later Output) {
 	o.Sends, o.Done, o.Changed = append(o.Sends, later.Sends...), append(o.Done, later.Done...), append(o.Changed, later.Changed...)
 	o.Problems, o.Large = append(o.Problems, later.Problems...), append(o.Large, later.Large...)
@@ -143,24 +162,25 @@ func (o *Output) send(to membership.Node, msg Message) { o.Sends = append(o.Send
 
 // Errors of reads and writes.
 var (
-	// ErrTooFewNodes: there are fewer nodes than the level requires. A write has still
-	// changed this node's data, and will spread.
+	// ErrTooFewNodes means that there are fewer nodes than the level requires. A write has
+	// nevertheless changed this node's data, and will be replicated.
 	ErrTooFewNodes = codec.NewError("troupe.ddata.TooFewNodes", "there are too few nodes")
-	// ErrNotEnough: too few nodes had answered at the deadline. A write has still changed
-	// this node's data, and will spread.
+	// ErrNotEnough means that too few nodes had answered by the deadline. A write has nevertheless
+	// changed this node's data, and will be replicated.
 	ErrNotEnough = codec.NewError("troupe.ddata.NotEnough", "not enough nodes have answered")
-	// ErrDeleted: the key was deleted, and can't be used again for [Config.DeletedFor].
+	// ErrDeleted means that the key was deleted. It can't be used again for [Config.DeletedFor].
 	ErrDeleted = errors.New("the key was deleted")
-	// ErrNotJoined comes with ErrNotEnough if this node doesn't know the others yet.
+	// ErrNotJoined is wrapped together with ErrNotEnough if this node hasn't joined the cluster
+	// yet.
 	ErrNotJoined = errors.New("this node hasn't joined the cluster yet")
 )
 
 // Ready reports whether this node has received all data that existed when it joined.
 func (c *Core) Ready() bool { return c.pulled && c.zoneCopy.until.IsZero() }
 
-// Get returns this node's value of a key. own counts the changes made on this node. Pass it
-// to Change, which then makes a change based on this value only if there was no other in
-// between.
+// Get returns this node's item for key; ok is false if the key is unknown. own is the number of
+// changes that this node has made to the key. Pass it to [Core.Change], which uses it to detect a
+// concurrent local change.
 func (c *Core) Get(key string) (item Item, own uint64, ok bool) {
 	e, ok := c.entries.Get(key)
 	if !ok {
@@ -188,9 +208,12 @@ func (c *Core) Keys(prefix string) (keys []string) {
 	return keys
 }
 
-// Change merges a delta made on this node into its key. Flush sends it to the others. ok is
-// false if another change was made on this node since own was read; then Change does
-// nothing. The operation ends when as many nodes have the change as the level requires.
+// Change merges a local delta into its key, and buffers the delta for [Core.Flush]. A delta without
+// a value deletes the key.
+//
+// own is the count of local changes that [Core.Get] returned. If the key was changed locally since
+// then, Change does nothing and ok is false. op identifies an operation that completes when as many
+// nodes have the change as level requires. It is 0 if there is nothing to wait for.
 func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Level) (op uint64, ok bool, out Output, err error) {
 	e, known := c.entries.Get(delta.Key)
 	switch {
@@ -254,8 +277,9 @@ func (c *Core) Idle() bool {
 // NextGossip returns when the next round of gossip is due.
 func (c *Core) NextGossip() time.Time { return c.gossip }
 
-// Step handles messages from another node. It ignores nodes that aren't members: see endPruning.
-// Messages that come too early are sent again.
+// Step handles msgs, which the node from has sent. It ignores non-members, because a removed node
+// must not add changes once its metadata may have been pruned. Ignoring a new member that this node
+// doesn't know yet is harmless, because the protocol retries.
 func (c *Core) Step(now time.Time, from membership.Node, msgs ...Message) (out Output) {
 	if !contains(c.members, from) {
 		return out
@@ -274,7 +298,7 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Imports:
 		exports := c.crossZone.exports
 		c.mergeAll(now, from, m.Items, out)
-		c.crossZone.exports = exports // other zones have sent them
+		c.crossZone.exports = exports // don't export changes that came from another zone
 	case Sums:
 		c.answerSums(now, from, m, out)
 	case Write:

@@ -15,20 +15,25 @@ import (
 // age returns how long ago a key was deleted.
 func age(now time.Time, deleted int64) time.Duration { return time.Duration(now.UnixNano() - deleted) }
 
-// isFading reports whether a tombstone is in the second half of its life. It then still keeps this node
-// from changing the key, but loses to a value from another node. That node may have forgotten the
-// tombstone already, because its clock is ahead or it knows of an earlier deletion, and its write must stay.
+// isFading reports whether a tombstone that was created at the time deleted is in the second half
+// of its lifetime.
+//
+// A fading tombstone still prevents local changes of the key, but is overwritten by a value from
+// another node. That node may already have dropped the tombstone, because its clock is ahead or it
+// knows of an earlier deletion, and its new write must not be lost.
 func (c *Core) isFading(now time.Time, deleted int64) bool {
 	return age(now, deleted) >= c.cfg.DeletedFor/2
 }
 
-// deletionKey sorts tombstones by their time.
+// deletionKey returns the key of tombstone i in Core.deletions: 8 bytes that sort by the time of
+// deletion, followed by i.Key.
 func deletionKey(i Item) string {
 	return string(wire.AppendUint64(nil, uint64(i.Deleted)^1<<63)) + i.Key
 }
 
-// mergeDeletion merges a tombstone into the entry of its key, which may be nil, and returns the entry. A
-// tombstone without a time, from an earlier release, counts from now. Of two times the earlier one stays.
+// mergeDeletion merges the tombstone i into e, which is nil if the key is unknown, and returns the
+// resulting entry or nil. Earlier releases send tombstones without a deletion time; these are dated
+// now. If the key is already deleted, the earlier deletion time is kept.
 func (c *Core) mergeDeletion(now time.Time, e *entry, i Item, out *Output) *entry {
 	if i.Deleted == 0 || i.Deleted > now.UnixNano() {
 		i.Deleted = now.UnixNano()
@@ -44,7 +49,7 @@ func (c *Core) mergeDeletion(now time.Time, e *entry, i Item, out *Output) *entr
 		return e
 	case e.Value != nil:
 		if l := c.limit(i.Key); l != nil {
-			l.oldest = math.MinInt64 // count again
+			l.oldest = math.MinInt64 // make expireAll recount the keys
 		}
 		c.changed(e, out)
 	default:
@@ -60,10 +65,10 @@ func (c *Core) mergeDeletion(now time.Time, e *entry, i Item, out *Output) *entr
 	return e
 }
 
-// dueTime returns when a tombstone is forgotten.
+// dueTime returns when the tombstone e expires.
 func (c *Core) dueTime(e *entry) time.Time { return time.Unix(0, e.Deleted).Add(c.cfg.DeletedFor) }
 
-// forgetDeletions drops the tombstones whose time is over.
+// forgetDeletions drops the tombstones that have expired.
 func (c *Core) forgetDeletions(now time.Time) {
 	for timed := range c.deletions.All() {
 		e, _ := c.entries.Get(timed[8:])
@@ -76,11 +81,13 @@ func (c *Core) forgetDeletions(now time.Time) {
 	}
 }
 
-// errUsedAgain refuses a deletion that only repeats a fading tombstone.
+// errUsedAgain is the reason for refusing a deletion whose tombstone is too old to override this
+// node's value; see [Core.isFading].
 var errUsedAgain = errors.New("the key is in use again after its deletion; delete it once more")
 
-// overruled returns an error if an item from another node was merged without effect because one of the two
-// nodes has deleted the key. It sends that node this node's item.
+// overruled checks an item i that was just merged from another node. It returns an error if i had
+// no effect, because i is a value and the key is deleted here, or i is an old tombstone and the key
+// is in use here. In both cases it sends the local item back to that node.
 func (c *Core) overruled(from membership.Node, i Item, out *Output) error {
 	if i.Value != nil && c.deletions.Len() == 0 {
 		return nil

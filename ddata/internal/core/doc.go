@@ -1,60 +1,81 @@
-// Package core is the replicator of one node as a value. It holds the node's data, and
-// decides what to send to other nodes and how many of them must answer. It has no clock, no
-// lock and no network; package ddata carries out its output.
+// Package core is the protocol core of distributed data: a state machine that holds one node's
+// data, and decides what to send to other nodes and how many of them must answer. It has no clock,
+// lock or network. Package ddata calls the methods of [Core] and performs the actions in the
+// [Output] that they return.
 //
-// # How a change spreads
+// # Replication
 //
-// The delta of a change is sent to all nodes at once. Deltas merge in any order, so they
-// need no sequence numbers or acknowledgements. Lost ones are found by gossip: nodes
-// compare digests of their keys, some at a time, and send each other the values that differ
-// (Demers and others, Epidemic algorithms for replicated database maintenance, 1987). A new
-// node asks another one for everything, page by page.
+// The delta of a change is sent to all nodes immediately. Deltas merge in any order, so they need
+// no sequence numbers or acknowledgements. Gossip repairs lost deltas: the keys are partitioned by
+// hash into parts, and in each round two nodes compare the digests (hashes) of the values in one
+// part, and exchange the values that differ (Demers and others, Epidemic algorithms for replicated
+// database maintenance, 1987). A new node makes an initial copy of all data from a peer, page by
+// page.
 //
-// # What a majority promises
+// # Majority reads and writes
 //
-// A write that a majority has acknowledged is seen by every later read from a majority.
-// Before a read returns, it makes sure that a majority has the value, so that no later read
-// returns less (Attiya, Bar-Noy and Dolev, Sharing memory robustly in message-passing
-// systems, 1995).
+// A write that a majority has acknowledged is seen by every later read from a majority. Before a
+// read returns, it ensures that a majority has the value, so that no later read returns an older
+// value (Attiya, Bar-Noy and Dolev, Sharing memory robustly in message-passing systems, 1995).
 //
-// # What removed nodes leave behind
+// # Pruning
 //
-// Counters, sets and maps remember which node has changed them. When a node has been gone
-// for long enough, the first member begins a pruning round: it asks all members for a digest of
-// what that node has left. If it is the same everywhere, all of them prune their data, see
-// [crdt.Prune].
+// Counters, sets and maps contain metadata for each node that has changed them. Some time after a
+// node's removal, the replica with the lowest address starts a pruning round: it asks all members
+// for a digest of their metadata about the removed node. If all digests are equal, every member
+// prunes that metadata; see [crdt.Prune]. The removed node is then called a retired replica.
 //
 // # Zones
 //
-// Reads and writes count only the nodes of their own zone. The first gateway of each zone collects
-// its changes for a tenth of a second, and sends them to the first one of every other zone,
-// which passes them on. Lost ones are found because all gateways compare sums with other zones.
+// Reads and writes count only the nodes of their own zone. A few nodes of each zone, its zone
+// gateways, exchange data with other zones; they are unrelated to the gateways for clients. The
+// oldest gateway collects its zone's changes for a tenth of a second, and sends them to the oldest
+// gateway of every other zone, which distributes them there. To repair lost changes, all gateways
+// compare checksums with other zones.
 //
-// A node is gone when its own zone has removed it, but the pruning round includes the members of all
-// zones. If each zone pruned alone, the sums of two zones could contain different nodes, or
-// different changes of the same one. The larger sum would then win, and what only the other
-// contains would be lost. So nothing is pruned while a zone is cut off, nor while all nodes of a
-// zone have stopped: they may come back with changes that only they have stored.
+// A node is removed by its own zone, but a pruning round includes the members of all zones. Pruning
+// replaces the contributions of removed nodes to a counter with their total. If each zone pruned
+// alone, the totals of two zones could cover different nodes, or different changes of one node. A
+// merge would keep the larger total, and lose the changes that only the smaller total contains. So
+// nothing is pruned while a zone is cut off, nor while all nodes of a zone are stopped: they may
+// restart with changes that only they have stored.
 //
 // # Durable keys
 //
-// A store keeps the values of some keys. Everything that says that this node has a value,
-// such as the answer to a write or to a read, waits until that value is stored. Other
-// messages don't wait. Changes that arrive during a call of the store go into the next one.
+// Durable keys are written to a store. A message which confirms that this node has a value, such as
+// the reply to a write or a read, is delayed until that value is stored. Other messages aren't
+// delayed. Changes that arrive during a write to the store are batched into the next write.
 //
-// # Members without the data
+// # Members without a replicator
 //
-// [Replicas] finds out which members run the data. The others count for no level, are no gateways, and
-// take no part in pruning.
+// [Replicas] determines which members run a replicator for the data. The other members are called
+// absent. They don't count towards a [Level], aren't zone gateways, and take no part in pruning.
 //
 // # Large values
 //
-// Sets and maps with many entries have a fingerprint, a digest whose cost follows the change. If
-// fingerprints differ, a read exchanges recent changes, and gossip reconciles the values: it finds the entries
-// that differ. Large grow-only sets are reconciled too. A whole value travels if it is small or most of it
-// differs, if only one node has pruned it, or if the other node is of a release that can't reconcile.
+// A set or map with many entries has a fingerprint: a digest that is updated incrementally. If
+// fingerprints differ, a read exchanges recent changes, and gossip reconciles the values, which
+// means that it searches for the differing entries and sends only those. Large grow-only sets are
+// reconciled too. A value is sent whole if it is small, if most of it differs, if only one of the
+// two nodes has pruned it, or if the other node runs a release that can't reconcile.
 package core
 
-// Read item.go, message.go, level.go, core.go, members.go, replicas.go, history.go, sums.go, merge.go, deletion.go,
-// flush.go, operation.go, reconcile.go, read.go, gossip.go, pull.go, prune.go, store.go, turn.go, removal.go, expire.go,
-// page.go, size.go, zones.go, handover.go.
+// # Design
+//
+// Core keeps an entry for each key, both in a sorted map and in a slice for fast scans. A pending
+// read or write is an operation. Flush groups new operations into requests, and Tick resends each
+// request to the peers that haven't answered. Core.check decides whether an operation is complete;
+// it runs after replies, membership changes and writes to the store.
+//
+// The package has no locks. Its caller must serialise all calls of Core and Replicas.
+//
+// The code relies on these invariants:
+//
+//   - Every change of an entry calls Core.newVersion. The version invalidates cached digests, and
+//     shows whether the store is up to date. Versions are local, and are never sent to other nodes.
+//   - Messages from non-members are ignored, so a removed node can't add changes after its metadata
+//     was pruned.
+//   - At most one batch is being written to the store. Each write is a compare-and-swap, and a
+//     conflicting record is merged before the next attempt, so nodes can share a store.
+//
+// Start reading with core.go, then operation.go and gossip.go.

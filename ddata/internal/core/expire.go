@@ -9,27 +9,30 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Expiry limits some keys with registers. A register knows when it was set, so all nodes
-// come to the same result, and nothing needs to remain of a key that is gone: a key that is
-// too old for one node is too old for the others.
+// Expiry limits the age or the number of the keys with a given prefix, which must hold registers.
+// Expired keys need no tombstones: a register carries the time of its last write, so all nodes
+// independently decide to drop the same keys.
 type Expiry struct {
-	// Prefix is how the keys begin.
+	// Prefix selects the keys to which the limits apply.
 	Prefix string
-	// After is the age at which a key is forgotten, counted from when it was set; 0: never.
+	// After is the time after its last write at which a key expires. Zero means never.
 	After time.Duration
-	// KeysMax is the largest number of keys; 0: no limit. Those set first are forgotten.
+	// KeysMax is the maximum number of keys, beyond which the least recently set keys are evicted.
+	// Zero means no limit.
 	KeysMax int
 }
 
-// expiryState is an Expiry with what a node knows about its keys.
+// expiryState is an expiry rule, together with this node's statistics about the keys that match it.
 type expiryState struct {
 	Expiry
-	keys   int   // number of keys
-	oldest int64 // no key was set before
-	cutoff int64 // while there is no room, keys set until then aren't taken
+	keys   int   // number of keys that match the rule
+	oldest int64 // lower bound on the keys' write times, in Unix nanoseconds
+	// cutoff is the write time of the key that was evicted last. While KeysMax is reached, incoming
+	// values that aren't newer are ignored.
+	cutoff int64
 }
 
-// limit returns the limits of a key, or nil.
+// limit returns the first expiry rule that matches key, or nil.
 func (c *Core) limit(key string) *expiryState {
 	for _, l := range c.limits {
 		if strings.HasPrefix(key, l.Prefix) {
@@ -39,7 +42,8 @@ func (c *Core) limit(key string) *expiryState {
 	return nil
 }
 
-// refuses reports whether a value is too old to be taken.
+// refuses reports whether the incoming value v should be ignored, because it has already expired or
+// would be evicted immediately.
 func (l *expiryState) refuses(v crdt.Value, now time.Time) bool {
 	r, ok := v.(crdt.Register)
 	return ok && (l.After > 0 && r.Time <= now.Add(-l.After).UnixNano() || l.KeysMax > 0 && l.keys >= l.KeysMax && r.Time <= l.cutoff)
@@ -50,12 +54,14 @@ func (c *Core) countLimited(now time.Time, l *expiryState, v crdt.Value, out *Ou
 		l.oldest = min(l.oldest, r.Time)
 	}
 	l.keys++
-	if l.KeysMax > 0 && l.keys > l.KeysMax+l.KeysMax/8+1 { // otherwise it waits for expireAll
+	// A smaller excess is left to the periodic expireAll.
+	if l.KeysMax > 0 && l.keys > l.KeysMax+l.KeysMax/8+1 {
 		c.expire(now, l, out)
 	}
 }
 
-// expireAll applies the limits under which a key may be due.
+// expireAll removes expired and surplus keys. It skips the rules whose statistics show that there
+// is nothing to remove.
 func (c *Core) expireAll(now time.Time, out *Output) {
 	for _, l := range c.limits {
 		if l.oldest == math.MinInt64 || l.After > 0 && l.oldest <= now.Add(-l.After).UnixNano() || l.KeysMax > 0 && l.keys > l.KeysMax {
@@ -64,7 +70,8 @@ func (c *Core) expireAll(now time.Time, out *Output) {
 	}
 }
 
-// expire forgets the keys that are too old, and those for which there is no room.
+// expire removes the keys under rule l that are older than l.After, and then evicts the oldest keys
+// in excess of l.KeysMax.
 func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
 	type old struct {
 		key string

@@ -10,10 +10,10 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// deltaBuffer has the changes that weren't sent yet, one for each key.
+// deltaBuffer holds the local changes that haven't been sent yet, merged into one delta per key.
 type deltaBuffer struct {
 	items []Item
-	at    map[string]int // in items, by key
+	at    map[string]int // index of each key's delta in items
 }
 
 func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
@@ -28,7 +28,7 @@ func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
 	n.items = append(n.items, i)
 }
 
-// take returns all changes, sorted by key, and leaves none.
+// take empties the buffer and returns its deltas, sorted by key.
 func (n *deltaBuffer) take() []Item {
 	all := n.items
 	n.items = nil
@@ -40,7 +40,8 @@ func (n *deltaBuffer) take() []Item {
 	return all
 }
 
-// Unsent reports whether Flush has something to send, and whether an operation waits for it.
+// Unsent reports whether Flush has anything to send (any), and whether a pending read or write is
+// waiting for that flush (awaited).
 func (c *Core) Unsent() (any, awaited bool) {
 	awaited = len(c.unsent) > 0
 	return awaited || len(c.deltas.items) > 0, awaited
@@ -49,12 +50,12 @@ func (c *Core) Unsent() (any, awaited bool) {
 // buffer adds a delta to those that Flush sends.
 func (c *Core) buffer(delta Item) {
 	if len(c.peers)+len(c.weak)+len(c.unsent) == 0 {
-		return // nodes that come later copy everything
+		return // there is no receiver, and nodes that join later copy all data
 	}
 	c.deltas.add(delta, &c.retired)
 }
 
-// Flush sends everything that is new: the deltas to all nodes, and the reads.
+// Flush sends the buffered deltas, and the requests of new reads, to the other nodes of this zone.
 func (c *Core) Flush(now time.Time) (out Output) {
 	for items := range c.batches(c.deltas.take(), &out) {
 		c.broadcast(now, items, &out)
@@ -68,15 +69,16 @@ func (c *Core) Flush(now time.Time) (out Output) {
 	return out
 }
 
-// batches cuts items into the contents of messages. It leaves out each item that fits into no message,
-// and ends the writes that wait for it.
+// batches splits items into batches that each fit into one message. It skips any item that is too
+// large for a message, and fails the pending writes of that item's key.
 func (c *Core) batches(items []Item, out *Output) iter.Seq[[]Item] {
 	return func(yield func([]Item) bool) {
 		from, size := 0, 0
-		var b []byte // measures them
+		var b []byte // scratch buffer for measuring the items
 		for at, i := range items {
 			b = i.append(b[:0])
-			// Answers about durable keys wait for the store, so these travel apart.
+			// The acknowledgement of a durable key waits for the store. Put other keys into
+			// separate batches, so that they aren't delayed too.
 			if at > from && (!c.fits(size, len(b)) || c.durable(i.Key) != c.durable(items[from].Key)) {
 				if !yield(items[from:at:at]) {
 					return
@@ -105,8 +107,8 @@ func (c *Core) refuseOversized(key string, size int, out *Output) {
 	}
 }
 
-// broadcast sends deltas, sorted by key, to all nodes. If an operation waits for one of them, they
-// are acknowledged.
+// broadcast sends the deltas in items, which must be sorted by key, to the other nodes of this
+// zone. It requests acknowledgements only if a pending write is waiting for one of the deltas.
 func (c *Core) broadcast(now time.Time, items []Item, out *Output) {
 	var waiting []*operation
 	for _, o := range c.unsent {

@@ -7,15 +7,16 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Limits for a message that compares keys, and for a page.
+// Target sizes of messages: the number of digests in a gossip message, and the number of keys and
+// bytes in a page of the initial copy.
 const (
 	maxDigests = 2000
 	pageKeys   = 2000
 	pageBytes  = 1 << 20
 )
 
-// compare sends another node the digests of one part of the keys. The next call uses the
-// next part.
+// compare starts a round of gossip. It sends a random peer the digests of the keys in one hash
+// partition, or only the sum of these digests. Successive calls cycle through the partitions.
 func (c *Core) compare(now time.Time, out *Output) {
 	c.refresh(now)
 	c.advanceHistories()
@@ -35,15 +36,19 @@ func (c *Core) compare(now time.Time, out *Output) {
 	}
 }
 
-// minSummed is the number of keys from which on nodes compare the sum of a part before its digests.
+// minSummed is the number of keys at which gossip starts to send one checksum per partition. The
+// digests of the individual keys then follow only if the checksums differ.
 const minSummed = 64
 
-// answerSum answers with the digests of a part if its sum differs.
+// answerSum compares the checksum in m with this node's checksum of the same partition of the keys.
+// If they differ, it replies with the digests of the partition's keys.
 func (c *Core) answerSum(now time.Time, from membership.Node, m Digests, out *Output) {
 	if c.sumOf(now, m.Part, m.Parts) != m.Sum {
 		out.send(from, c.digests(now, from, m.Part, m.Parts))
 		return
 	}
+	// Equal sums imply equal values. Record that for the keys that track comparisons: reset the
+	// mismatch counts of large values, and mark incomplete values as complete.
 	agree := func(key string) {
 		if e, ok := c.entries.Get(key); ok && c.slots[e.slot].in(m.Part, m.Parts) {
 			c.needsExchange(e, from, true)
@@ -67,10 +72,11 @@ func (c *Core) inPart(part, parts uint32) iter.Seq[*entry] {
 	}
 }
 
-// parts returns into how many parts this node divides its keys.
+// parts returns the number of hash partitions into which this node divides its keys for gossip.
 func (c *Core) parts() uint32 { return uint32(c.entries.Len()/maxDigests + 1) }
 
-// digests returns the digests of one part of the keys for a node.
+// digests builds a gossip message for the node to, with the digest of each key in partition number
+// part out of parts.
 func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Digests {
 	m, incremental := Digests{Part: part, Parts: parts}, contains(c.greeted, to)
 	for e := range c.inPart(part, parts) {
@@ -81,14 +87,16 @@ func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Di
 	return m
 }
 
-// advertises reports whether nodes that don't know a key should hear of it. Nodes of earlier releases
-// count from when they learn of a tombstone, so a fading one would begin anew there.
+// advertises reports whether gossip should offer e to nodes that don't have its key. It is false
+// for a tombstone in the second half of its lifetime, because a node of an earlier release would
+// restart that lifetime on receiving the tombstone.
 func (c *Core) advertises(now time.Time, e *entry) bool {
 	return e.Value != nil || !c.isFading(now, e.Deleted)
 }
 
-// answerDigests compares the digests of another node with this node's data. It reconciles the large values
-// that differ. It sends the other values that differ, and asks for the other node's.
+// answerDigests compares another node's digests with this node's data. For a large value that
+// differs, it starts a reconciliation, which transfers only the differing entries. For any other
+// value that differs, it sends the local value and requests the remote one.
 func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out *Output) {
 	type theirs struct {
 		sum      uint64
@@ -102,7 +110,7 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 	for e := range c.inPart(m.Part, m.Parts) {
 		t, ok := known[e.Key]
 		switch {
-		case m.Parts == handOverParts: // its keys are listed, and its sender wants no values
+		case m.Parts == handOverParts: // a leaving node wants no values; the next loop checks its keys
 			continue
 		case !ok && c.advertises(now, e):
 			differ = append(differ, e.Key)
@@ -131,8 +139,10 @@ func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out
 // changing before nodes reconcile or exchange it.
 const maxMismatches = 3
 
-// needsExchange reports whether two nodes must reconcile or exchange a value, given whether their digests are equal.
-// If a large value is changing, a delta in flight is the likely cause of a difference.
+// needsExchange records the result of comparing e's digest with that of the node from, and reports
+// whether the nodes must reconcile or exchange the value. equal is true if the digests matched. For
+// a large value that keeps changing, the first few mismatches are ignored, because their likely
+// cause is a delta that is still in flight.
 func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
 	if source, ok := c.omitted[e.Key]; ok && equal && (source == from || !contains(c.members, source)) {
 		delete(c.omitted, e.Key)
@@ -151,8 +161,9 @@ func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
 	return !equal
 }
 
-// sendValues sends whole values: as many small ones as fit into a message, and one of the others. So
-// no key can keep the others from being repaired.
+// sendValues sends the whole values of keys to the node to. It sends as many small values as fit
+// into one message, and one randomly chosen large value in a second message. Thus a large value
+// can't prevent the repair of other keys.
 func (c *Core) sendValues(to membership.Node, keys []string, out *Output) {
 	var small, large []Item
 	size := 0

@@ -13,33 +13,37 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// A node that leaves makes sure that a node which stays has all its data. It sends the digests of a batch of
-// keys, and writes the values that the other node wants. The digests include a receipt, a key that no
-// node has, so there is a [Want] even if nothing differs. All releases answer these messages.
+// Before a node leaves, it ensures that a remaining node has all of its data. It sends the digests
+// of a batch of keys, and then writes the values that the other node requests with a [Want]. Each
+// batch includes a receipt: a dummy key that no node has, which forces a Want even if nothing
+// differs. This uses only ordinary messages, so it works with peers of every release.
 
-// handOverParts is the number of parts in the digests of a handover. With so many, hardly any key of the
-// receiver is in the part, so the receiver sends no values back.
+// handOverParts is the value of Digests.Parts when a leaving node hands over its data. With so many
+// partitions, hardly any of the receiver's keys fall into the partition being compared, so the
+// receiver sends no values back.
 const handOverParts = math.MaxUint32
 
+// handOver tracks the transfer of a leaving node's data to a remaining node, the target.
 type handOver struct {
 	op       uint64
 	deadline time.Time
 	target   membership.Node
-	after    string   // the last key that was compared
-	wanted   []string // keys whose values must still be written
-	msg      Message  // the Digests or the Write that awaits an answer; nil: none
+	after    string   // last key whose digest was sent to the target
+	wanted   []string // keys that the target requested and hasn't been sent
+	msg      Message  // Digests or Write that awaits a reply, or nil
 	receipt  string
 	resend   time.Time
 	backoff  time.Duration
-	lost     error // for the first key that couldn't be handed over
+	lost     error // error for the first key that couldn't be handed over
 }
 
 func (h *handOver) explain() error {
 	return fmt.Errorf("%s hasn't confirmed that it has all changes of this node", h.target.Addr)
 }
 
-// HandOver begins an operation that ends when nodes which stay have all the data that this node has now:
-// nodes of this zone, or of another one if this zone ends. It replaces an earlier handover.
+// HandOver starts an operation that transfers this node's current data to nodes that aren't
+// leaving, and completes when they have confirmed it. It prefers nodes of this zone, and falls back
+// to other zones. A hand-over that is still in progress fails and is replaced.
 func (c *Core) HandOver(now, deadline time.Time) (op uint64, out Output) {
 	if c.handOver != nil {
 		c.endHandOver(c.handOver.explain(), &out)
@@ -51,8 +55,8 @@ func (c *Core) HandOver(now, deadline time.Time) (op uint64, out Output) {
 	return op, out
 }
 
-// successors returns the reachable nodes that can take over. others says that some node stays, reachable
-// or not.
+// successors returns the reachable nodes to which this node can hand over its data. others reports
+// whether any replica that isn't leaving exists, reachable or not.
 func (c *Core) successors() (nodes []membership.Node, others bool) {
 	joining := without(c.weak, func(n membership.Node) bool { return !contains(c.greeted, n) })
 	staying := without(slices.Concat(c.peers, joining), c.isLeaving)
@@ -67,7 +71,8 @@ func (c *Core) successors() (nodes []membership.Node, others bool) {
 	return nodes, others
 }
 
-// continueHandOver sends the next message of the handover, or repeats the last one to the next successor.
+// continueHandOver sends the next message of the hand-over, if one is in progress. If the reply to
+// the previous message is overdue, it resends that message to the next eligible node.
 func (c *Core) continueHandOver(now time.Time, out *Output) {
 	h := c.handOver
 	if h == nil {
@@ -119,7 +124,7 @@ func (c *Core) nextOfHandOver(h *handOver) Message {
 	}
 	nodes, _ := c.successors()
 	incremental := len(nodes) > 0 && contains(c.greeted, cmp.Or(h.target, nodes[0]))
-	h.receipt = strconv.FormatUint(c.last, 10) + "*" // no key ends with *
+	h.receipt = strconv.FormatUint(c.last, 10) + "*" // users' keys can't end with *
 	digests := Digests{Parts: handOverParts, Keys: []Digest{{Key: h.receipt}}}
 	for key, e := range c.entries.From(h.after + "\x00") {
 		digests.Keys, h.after = append(digests.Keys, Digest{key, e.digestFor(incremental)}), key
@@ -170,8 +175,9 @@ func (c *Core) endHandOver(err error, out *Output) {
 	c.handOver = nil
 }
 
-// Seal comes before the last handover. If other nodes stay, changes are refused with why from now on,
-// because they wouldn't reach those nodes. The last node goes on, and Seal returns true.
+// Seal prepares a leaving node for its final hand-over. If other replicas remain, later changes
+// fail with the error why, because they would not reach those replicas. If this node is the last
+// replica, it continues to accept changes, and Seal returns true.
 func (c *Core) Seal(why error) (last bool) {
 	c.sealed = true
 	if _, others := c.successors(); others {
@@ -180,8 +186,9 @@ func (c *Core) Seal(why error) (last bool) {
 	return c.closed == nil
 }
 
-// End says that the membership of this node has ended permanently. Operations that need other nodes fail with why.
-// So do all changes, unless the node was the last one and has left in order.
+// End tells the core that this node is permanently out of the cluster. Operations that need other
+// nodes fail with the error why. Local changes fail too, unless this node was the last replica and
+// left gracefully.
 func (c *Core) End(now time.Time, why error) (out Output) {
 	c.ended = cmp.Or(c.ended, why)
 	if !c.sealed || c.closed != nil {
@@ -194,7 +201,8 @@ func (c *Core) End(now time.Time, why error) (out Output) {
 	return out
 }
 
-// Stop says that the core gets no more ticks and no more answers from the store. No operation waits any more.
+// Stop tells the core that it will receive no more ticks or results from the store. All pending
+// operations fail with the error why.
 func (c *Core) Stop(now time.Time, why error) Output {
 	c.sealed, c.store.stopped = false, why
 	return c.End(now, why)

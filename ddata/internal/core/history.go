@@ -2,27 +2,31 @@ package core
 
 import "github.com/troupe-go/troupe/ddata/internal/crdt"
 
-// Limits of a history.
+// Limits on the recent changes that are recorded for a large value.
 const (
-	// firstWindow is the number of changes in the first window. Each further window has four times as many.
+	// firstWindow is the number of recent changes that nodes exchange at the first retry of a read.
+	// Each further retry exchanges four times as many.
 	firstWindow = 8
-	// changesKept is the number of changes in the widest window.
+	// changesKept is the maximum number of recent changes that are recorded for a value.
 	changesKept = 512
-	// recordedRounds is for how many rounds of gossip a node records changes after a read has needed them.
+	// recordedRounds is the number of gossip rounds for which a node keeps recording a value's
+	// changes after a read has needed them.
 	recordedRounds = 3
 )
 
-// history is the recent past of a large value: what may still be in flight to other nodes.
+// history holds the recent versions and changes of a large value. Other nodes may not have received
+// these changes yet, and sending them is much cheaper than sending the value.
 type history struct {
 	// The value at the last two rounds of gossip. Both share most of their memory with the current value.
 	older, newer crdt.Keyed
 
-	rounds  int          // for how many more rounds changes are recorded; 0: they aren't
+	rounds  int          // gossip rounds until recording stops; 0 if not recording
 	last    crdt.Keyed   // the version after the last recorded change
 	changes []crdt.Keyed // deltas, oldest first
 }
 
-// advance begins a round of gossip.
+// advance records k as the value at the start of a new gossip round. It discards the recorded
+// changes if no read has needed them recently.
 func (h *history) advance(k crdt.Keyed) {
 	h.older, h.newer = h.newer, k
 	h.rounds = max(h.rounds-1, 0)
@@ -31,8 +35,9 @@ func (h *history) advance(k crdt.Keyed) {
 	}
 }
 
-// record notes a new version. A change that is too large for a window ends the history, because it may have
-// replaced entries of earlier changes.
+// record appends the change that produced the new version k, if recording is active. A change that
+// is too large to record clears the history, because it may have replaced entries of the earlier
+// changes.
 func (h *history) record(k crdt.Keyed) {
 	if h.rounds == 0 {
 		return
@@ -48,7 +53,8 @@ func (h *history) record(k crdt.Keyed) {
 	h.last = k
 }
 
-// earlier returns a version whose deltas should have reached all nodes, or zero if the value has no history.
+// earlier returns e's value as it was two gossip rounds ago, whose changes should have reached all
+// nodes by now. It returns the zero Keyed if e has no history.
 func (e *entry) earlier() crdt.Keyed {
 	if e.large == nil {
 		return crdt.Keyed{}
@@ -56,8 +62,10 @@ func (e *entry) earlier() crdt.Keyed {
 	return e.large.history.older
 }
 
-// recent returns the changes in a window, counted from 1, as a delta; nil if there are none, or too many. The
-// first call begins to record changes.
+// recent returns the latest changes of the large value e as one delta. window selects how many:
+// none for 0, firstWindow for 1, and four times as many for each further step. The result is nil if
+// there are no changes, or if the delta is too large to be worth sending. Changes are only recorded
+// after recent has been called for e.
 func (c *Core) recent(e *entry, window int) crdt.Value {
 	k, ok := e.Value.(crdt.Keyed)
 	if !ok || e.large == nil {

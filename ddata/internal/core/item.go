@@ -13,10 +13,10 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Item is a key with a value or a change.
+// Item is a key together with its whole value, a delta or a tombstone.
 type Item struct {
 	Key string
-	// Type is the type for which the key is used. It must be the same on all nodes.
+	// Type is the name of the key's CRDT type. It must be the same on all nodes.
 	Type string
 	// Value is the whole value or a delta; nil if the key was deleted.
 	Value crdt.Value
@@ -25,8 +25,9 @@ type Item struct {
 	Deleted int64
 }
 
-// deletedMark separates the type of a deleted key from the time of the deletion. Releases that don't
-// know the time ignore the type of a deleted key, and pass it on, in messages and in stores.
+// deletedMark separates the type name from the deletion time in an encoded tombstone. The time is
+// appended to the type name for compatibility: earlier releases ignore the type of a deleted key,
+// but preserve it in messages and stores.
 const deletedMark = "\x00deleted "
 
 func (i Item) append(b []byte) []byte {
@@ -53,13 +54,14 @@ func readItem(r *wire.Reader) (i Item) {
 	return i
 }
 
-// with returns the item with another value, or a delta.
+// with returns a copy of i whose Value is v.
 func (i Item) with(v crdt.Value) Item {
 	i.Value = v
 	return i
 }
 
-// join returns the item with a later change of the same key.
+// join combines i with a later change of the same key. If either is a deletion, or they can't be
+// merged, it returns later.
 func (i Item) join(later Item, retired *crdt.RetiredSets) Item {
 	if i.Value != nil && later.Value != nil {
 		if both, err := i.Value.Merge(later.Value, retired); err == nil {
@@ -72,35 +74,37 @@ func (i Item) join(later Item, retired *crdt.RetiredSets) Item {
 // entry is this node's data for a key.
 type entry struct {
 	Item
-	own     uint64 // counts changes made on this node
-	version uint64 // counts all changes
-	slot    int    // in Core.slots, or dropped
-	digest  uint64 // of the encoding at version hashed
+	own     uint64 // number of changes that this node has made to the key
+	version uint64 // incremented at every local or remote change of the key
+	slot    int    // index in Core.slots, or the constant dropped
+	digest  uint64 // cached hash of the item; valid if hashed == version
 	hashed  uint64
-	size    int         // in bytes, when it was last measured
-	counted int         // the size in sizes.total
-	large   *largeValue // nil if the value wasn't large then
-	small   bool        // the value at version hashed isn't large
-	stale   bool        // see partSums
+	size    int         // encoded size in bytes, as last measured
+	counted int         // bytes that this entry contributes to sizes.total
+	large   *largeValue // comparison state of a large value; nil for other values
+	small   bool        // whether the value was small when it was last hashed
+	stale   bool        // whether the entry awaits rehashing in partSums.stale
 }
 
-// dropped is the slot of an entry that was forgotten.
+// dropped is the value of entry.slot after the entry has been removed from the core.
 const dropped = -1
 
-// largeValue is the state of comparisons of a value for which [crdt.IsLarge] holds.
+// largeValue holds the extra state for comparing a large set or map (see [crdt.IsLarge]) with the
+// copies on other nodes.
 type largeValue struct {
-	fingerprint crdt.Fingerprint
-	digest      uint64 // at version hashed
-	hashed      uint64
-	compared    uint64    // the version at the last comparison with another node
-	mismatches  int       // comparisons in a row that have found a difference
-	reconciled  uint64    // the version at which this node last began a reconciliation
-	fruitless   int       // how many it has begun at that version
-	urged       time.Time // when a read last began one
-	history     history
+	fingerprint      crdt.Fingerprint
+	digest           uint64 // cached fingerprint; valid if hashed is the entry's version
+	hashed           uint64
+	compared         uint64    // the version at the last comparison with another node
+	mismatches       int       // comparisons in a row that have found a difference
+	reconciled       uint64    // the version at which this node last began a reconciliation
+	fruitless        int       // reconciliations started since the value last changed
+	readReconciledAt time.Time // when a read last started a reconciliation
+	history          history
 }
 
-// sum returns the digest that all releases compare. Equal values have equal digests.
+// sum returns the hash of e's whole encoding. Unlike a fingerprint, this digest is understood by
+// every release. Equal values have equal digests.
 func (e *entry) sum() uint64 {
 	if e.hashed != e.version {
 		e.rehash(nil)
@@ -140,8 +144,8 @@ func (i Item) fingerprintWith(f *crdt.Fingerprint) (digest uint64, size int) {
 	return max(digest+xxhash.Sum64(header), 1), len(header) + 1 + size
 }
 
-// digestFor returns the digest to compare with another node. incremental says that the node knows
-// fingerprints.
+// digestFor returns the digest of e to compare with another node. If incremental is true, that node
+// supports fingerprints, and the digest of a large value is its fingerprint.
 func (e *entry) digestFor(incremental bool) uint64 {
 	if incremental {
 		if digest := e.fingerprint(); digest != 0 {

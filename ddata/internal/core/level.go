@@ -2,10 +2,10 @@ package core
 
 import "fmt"
 
-// Level says how many nodes a read or a write requires, including this one. The zero Level
-// requires only this node.
+// Level specifies how many nodes, including this one, must answer a read or acknowledge a write.
+// The zero Level requires only this node.
 type Level struct {
-	// Nodes is a number of nodes. 0 means only this node, unless Majority or All is set.
+	// Nodes is the number of nodes required. 0 means only this node, unless Majority or All is set.
 	Nodes int
 	// Majority requires more than half of the nodes, plus Nodes, but never more than there
 	// are.
@@ -16,7 +16,7 @@ type Level struct {
 	Min int
 }
 
-// Local reports whether this node is enough.
+// Local reports whether the level requires no node other than this one.
 func (l Level) Local() bool { return !l.Majority && !l.All && l.Nodes <= 1 && l.Min <= 1 }
 
 // Of returns how many of n nodes the level requires.

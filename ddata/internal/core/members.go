@@ -7,39 +7,44 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Members are the nodes that have the data. All but Zones belong to the zone of this node.
+// Members describes the nodes that replicate the data. Its lists cover only this node's zone,
+// except where noted.
 type Members struct {
 	Up bool
-	// Peers are the other nodes that are up, until they are removed.
+	// Peers are the other replicas that have reached the status Up and haven't been removed. They
+	// count towards a [Level].
 	Peers []membership.Node
 	// Leaving are the nodes of all zones that are about to leave, perhaps including this node.
 	Leaving []membership.Node
-	// Weak are nodes that are weakly up. They get changes, but don't count for a [Level].
+	// Weak are the replicas whose status is WeaklyUp. They receive changes, but don't count towards
+	// a [Level].
 	Weak []membership.Node
-	// Joining are all others. They get changes, too: they may be up already, and have copied the
-	// data, before this node hears of it.
+	// Joining are the replicas that are neither Up nor WeaklyUp yet. They receive changes, because
+	// they may already be Up, and have made their initial copy, before this node learns of it.
 	Joining []membership.Node
 	// Zones are the other zones.
 	Zones []Zone
-	// Gateways are the nodes that exchange data with them, oldest first.
+	// Gateways are the nodes of this zone that exchange data with other zones, oldest first.
 	Gateways []membership.Node
-	// ZonesUnknown says that there are other zones, but that this node hasn't heard of any yet.
+	// ZonesUnknown is true if other zones are configured, but this node has no membership
+	// information about any of them yet.
 	ZonesUnknown bool
-	// Absent are members of all zones that have the role but don't run the data. Those of other zones
-	// are among the Nodes of their zone.
+	// Absent are the members of all zones that have the data's role but run no replicator. Absent
+	// members of another zone are also listed in its Zone.Nodes.
 	Absent []membership.Node
 	// Unreachable are the Peers that can't be reached or are down.
 	Unreachable []membership.Node
 	// Greeted are the nodes of all zones that have sent a [Hello].
 	Greeted []membership.Node
-	// Reconciling are those of them that understand [Reconcile].
+	// Reconciling are the nodes whose [Hello] announced support for [Reconcile].
 	Reconciling []membership.Node
-	// SettingsUnknown says that this node doesn't know the settings of some node that has the data, and
-	// SettingsDiffer that some node has other settings.
+	// SettingsUnknown is true if some replica hasn't yet sent the digest of its retention settings
+	// (see [Hello]). SettingsDiffer is true if some replica's digest differs from this node's.
 	SettingsUnknown, SettingsDiffer bool
 }
 
-// SetMembers sets the members.
+// SetMembers replaces the core's membership information, and re-evaluates the pending operations,
+// the initial copy and the hand-over.
 func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	c.up, c.peers, c.leaving, c.weak = m.Up, slices.Clone(m.Peers), slices.Clone(m.Leaving), slices.Concat(m.Weak, m.Joining)
 	slices.SortFunc(c.peers, membership.Node.Compare)
@@ -51,12 +56,13 @@ func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	c.members = slices.Concat(m.Peers, m.Weak, m.Joining, []membership.Node{c.cfg.Self}, c.crossZone.nodes, m.Absent)
 	slices.SortFunc(c.members, membership.Node.Compare)
 	c.members = slices.Compact(c.members)
+	// A pruning round is valid only for the membership with which it started.
 	c.round = nil
 	if !slices.Contains(c.peers, c.source) {
 		c.source = membership.Node{}
 	}
 	if !c.pulled && c.up && len(c.peers) == 0 {
-		c.foundZone(now) // no other node could have data
+		c.startEmptyZone(now) // no other node could have data
 	}
 	c.pull(now, &out)
 	c.pullFromZone(now, &out)
@@ -65,8 +71,10 @@ func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	return out
 }
 
-// SetGreetings takes the result of [Replicas.Describe] alone, which is much cheaper than SetMembers: a node that
-// starts gets a greeting from every member. It returns false, and does nothing, if other members are absent now.
+// SetGreetings updates only the information from [Hello] messages, which [Replicas.Describe] has
+// written to m. It is much cheaper than SetMembers, which matters because a starting node receives
+// a Hello from every member. If m.Absent has changed, SetGreetings does nothing and returns false,
+// and the caller must use SetMembers.
 func (c *Core) SetGreetings(now time.Time, m Members) bool {
 	if !slices.Equal(c.absent, m.Absent) {
 		return false

@@ -10,17 +10,19 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// slot has an entry with the hash of its key. Scans of a slice take a small part of the time that walking
-// the tree takes.
+// slot is an element of Core.slots: an entry with the hash of its key. Gossip scans that slice
+// because this is much faster than walking the tree of entries.
 type slot struct {
 	hash    uint64
-	summand uint64 // what the entry adds to the sum of its part
+	summand uint64 // entry's contribution to the checksum of its partition
 	*entry
 }
 
 func (s slot) in(part, parts uint32) bool { return s.hash%uint64(parts) == uint64(part) }
 
 func (c *Core) insert(key string) *entry {
+	// If the key existed before, continue from its stored version. Starting from 0 would make
+	// isStored report new changes as stored.
 	e := &entry{Item: Item{Key: key}, version: c.store.records[key].version, slot: len(c.slots)}
 	c.entries.Set(key, e)
 	c.slots = append(c.slots, slot{hash: xxhash.Sum64String(key), entry: e})
@@ -41,7 +43,8 @@ func (c *Core) drop(key string) {
 	c.unsaved(key)
 }
 
-// newVersion notes that an entry has changed, perhaps only in its metadata.
+// newVersion must be called after every change of e, even if only its metadata changed. It
+// increments the version, and schedules e for saving and rehashing.
 func (c *Core) newVersion(e *entry) {
 	e.version++
 	c.unsaved(e.Key)
@@ -62,8 +65,8 @@ func (c *Core) merge(now time.Time, i Item, out *Output) error {
 	return c.mergeInto(now, e, i, false, out)
 }
 
-// mergeInto merges an item into the entry of its key, which may be nil. own says that the change was made on
-// this node.
+// mergeInto merges i into e, the entry of its key. e is nil if the key is unknown. own is true if
+// the change was made on this node.
 func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output) (err error) {
 	l, known := c.limit(i.Key), e != nil
 	switch {
@@ -115,7 +118,8 @@ func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Out
 	return err
 }
 
-// mergeAll merges items from another node. complete is false if some of them must be sent
+// mergeAll merges items that the node from has sent. complete is false if an item refers to an
+// unknown set of retired replicas. mergeAll then requests that set, and the item must be sent
 // again.
 func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
 	complete = true

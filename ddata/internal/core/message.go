@@ -11,7 +11,8 @@ import (
 // Message is a message between replicators.
 type Message interface{ isMessage() }
 
-// Comparison is the result of comparing fingerprints; 0: none was made.
+// Comparison is the result of comparing two nodes' digests of a value. Zero means that no
+// comparison was made.
 type Comparison byte
 
 // The results of a comparison.
@@ -23,28 +24,31 @@ const (
 // The messages. Optional fields are at the end, and are only written if they are set. Earlier releases
 // ignore them.
 type (
-	// Changes are deltas or whole values. There is no answer.
+	// Changes carries deltas or whole values for the receiver to merge. It isn't acknowledged.
 	Changes struct {
 		Items []Item
-		Hello *Hello // optional; for [Replicas]
+		Hello *Hello // optional greeting, which [Replicas] handles
 	}
-	// Hello introduces a replicator. It follows the items of a Changes, where earlier releases stop
-	// reading; they would log a message of a new type as an error. Its sender knows fingerprints.
+	// Hello is the greeting with which a replicator announces itself and its capabilities. Sending
+	// it implies support for fingerprints (incremental digests). It is encoded after the items of a
+	// [Changes] message, where earlier releases ignore it; they would log a new message type as an
+	// error.
 	Hello struct {
 		// Settings is a digest of the settings that decide what is removed from a store.
 		Settings uint64
-		// Ask says that the sender wants a Hello in return.
+		// Ask is true if the sender wants a Hello in return.
 		Ask bool
-		// Replicas are the UIDs of the nodes of the sender's zone that are known to run the data.
+		// Replicas are the UIDs of the nodes in the sender's zone that are known to run a
+		// replicator.
 		Replicas []crdt.Replica
-		// Reconciles says that the sender understands [Reconcile]. Optional.
+		// Reconciles is true if the sender supports [Reconcile]. Optional.
 		Reconciles bool
 	}
-	// Imports are changes that the sender has got from another zone, for its own zone. There is
-	// no answer.
+	// Imports carries changes that the sender has received from another zone and forwards to the
+	// nodes of its own zone. It isn't acknowledged.
 	Imports struct{ Items []Item }
-	// Sums has a sum for each part of the sender's keys. A node of another zone answers with the
-	// digests of some parts that differ.
+	// Sums carries a checksum for each hash partition of the sender's keys, and is sent to another
+	// zone. The receiver replies with the [Digests] of some of the partitions that differ.
 	Sums struct{ Sums []uint64 }
 	// Write is like Changes, but it is answered with a [Written]. Request is a number that the
 	// sender has chosen.
@@ -56,19 +60,21 @@ type (
 	Written struct {
 		Request uint64
 		Refused []Refusal
-		// Survivors are the keys whose values still have an entry that the Write removes. Optional.
+		// Survivors lists the keys whose sets or maps, after the merge, still contain an entry that
+		// the Write removes. Optional.
 		Survivors []string
 	}
-	// Refusal says why a change of a key couldn't be merged.
+	// Refusal names a key whose change couldn't be merged, and gives the reason.
 	Refusal struct{ Key, Why string }
 	// Read asks for the value of a key, and is answered with a [Found].
 	Read struct {
 		Request uint64
 		Key     string
-		// Fingerprint is that of the sender's value if it is large, and otherwise its digest. Optional.
+		// Fingerprint is the digest of the sender's value, so that a receiver with an equal value
+		// needn't send it. For a large value it is the incremental digest. Optional.
 		Fingerprint uint64
-		// Window asks a receiver with another fingerprint for the changes in that window of its
-		// history. Optional, and only after a Fingerprint.
+		// Window asks the receiver to reply with its recent changes if its fingerprint differs. A
+		// higher number requests more changes. Optional, and only sent together with Fingerprint.
 		Window byte
 	}
 	// Found answers a Read. Known is false if the node doesn't have the key.
@@ -76,19 +82,20 @@ type (
 		Request uint64
 		Known   bool
 		Item    Item
-		// Comparison answers a fingerprint in place of the Item. Optional.
+		// Comparison reports whether the sender's value matches the fingerprint in the Read. It is
+		// sent instead of Item. Optional.
 		Comparison Comparison
-		// Fingerprint says that Item has only the changes in the window of the Read, and is the
-		// fingerprint of the sender's value. Optional.
+		// Fingerprint, if not 0, is the digest of the sender's whole value. Item then holds only
+		// the recent changes that Read.Window requested. Optional.
 		Fingerprint uint64
 	}
-	// Digests has the digests of one part of the sender's keys. The receiver answers with
-	// the values that differ.
+	// Digests is the gossip message. It carries a digest for each of the sender's keys in one hash
+	// partition. The receiver replies with the values that differ.
 	Digests struct {
 		Part, Parts uint32
 		Keys        []Digest
-		// Sum stands for the Keys if it isn't 0. A receiver with another sum answers with its own
-		// Digests. Optional.
+		// Sum, if not 0, is a checksum of the whole partition that is sent instead of Keys. A
+		// receiver whose checksum differs replies with its own Digests. Optional.
 		Sum uint64
 	}
 	// Digest is a key with a hash of its value.
@@ -98,37 +105,43 @@ type (
 	}
 	// Want asks for the values of keys.
 	Want struct{ Keys []string }
-	// Reconcile is a turn in the reconciliation of a large value, counted from 0. It is only sent to nodes
-	// whose [Hello] allows it.
+	// Reconcile is one step of the exchange in which two nodes find the differing entries of a
+	// large value. Turn numbers the steps from 0. The message is only sent to nodes whose [Hello]
+	// announced support for it.
 	Reconcile struct {
 		Key, Type string
 		Turn      byte
 		Summary   crdt.Summary
 	}
-	// Pull asks for the page of keys and values that follows a key.
+	// Pull requests the next page of a new node's initial copy: the keys that sort after After,
+	// with their values.
 	Pull struct{ After string }
-	// Page answers a Pull. More is false on the last page. New says that the sender has no
-	// data from before it joined yet; then there are no Items.
+	// Page answers a [Pull]. More is false on the last page. New is true if the sender hasn't
+	// finished its own initial copy; Items is then empty.
 	Page struct {
 		Items     []Item
 		More, New bool
-		// Omitted are keys whose values fit into no message. Optional.
+		// Omitted lists the keys that were skipped because their values are too large for a
+		// message. Optional.
 		Omitted []string
 	}
-	// Count asks what is left of retired replicas. It is answered with a [Counted] if the
-	// receiver knows the same members.
+	// Count starts a pruning round. It requests a digest of the receiver's metadata about Replicas,
+	// which are removed nodes. Members is a hash of the sender's member list. The receiver replies
+	// with a [Counted] only if its own list has the same hash.
 	Count struct {
 		Replicas []crdt.Replica
 		Members  uint64
 	}
-	// Counted answers a Count, with the number of the set of replicas and a digest of their
-	// traces.
+	// Counted answers a [Count]. Set identifies the set of removed nodes, and Trace is a digest of
+	// the sender's metadata about them.
 	Counted struct{ Set, Trace uint64 }
-	// Prune says that all members have sent the same Counted.
+	// Prune tells the receiver to prune its metadata about the removed nodes in Set. It is sent
+	// when all members have replied with the same [Counted].
 	Prune struct{ Set uint64 }
-	// WantRetired asks for a set of retired replicas, and is answered with a [Retired].
+	// WantRetired asks which retired replicas (removed nodes) belong to the set with the id Set. It
+	// is answered with a [Retired].
 	WantRetired struct{ Set uint64 }
-	// Retired is a set of retired replicas to which values refer.
+	// Retired answers a [WantRetired] with the removed nodes that belong to the requested set.
 	Retired struct{ Replicas []crdt.Replica }
 )
 
@@ -150,8 +163,8 @@ func (Prune) isMessage()       {}
 func (WantRetired) isMessage() {}
 func (Retired) isMessage()     {}
 
-// Same reports whether two messages are one that goes to several nodes. If it can't tell cheaply, it
-// returns false.
+// Same reports whether a and b are copies of one broadcast message, so that they can share an
+// encoding. It returns false if that can't be determined cheaply.
 func Same(a, b Message) bool {
 	switch a := a.(type) {
 	case Write:
@@ -164,7 +177,8 @@ func Same(a, b Message) bool {
 	return false
 }
 
-// IsChange reports whether a message has changes of keys, not a question or an answer.
+// IsChange reports whether m pushes changes to another node: an [Imports], a [Write] or a non-empty
+// [Changes].
 func IsChange(m Message) bool {
 	switch m := m.(type) {
 	case Changes:
@@ -175,7 +189,7 @@ func IsChange(m Message) bool {
 	return false
 }
 
-// messageMax is the largest message in bytes; large messages are sent in parts.
+// messageMax is the maximum size of a message in bytes. Remoting splits large messages into parts.
 const messageMax = 64 << 20
 
 // RegisterTypes registers the messages.
@@ -206,7 +220,8 @@ func RegisterTypes(reg *codec.Registry) error {
 	return nil
 }
 
-// optional is the byte before an optional field. A further optional field comes after the first.
+// optional is the marker byte that precedes each optional field in an encoded message. New optional
+// fields must be added after the existing ones.
 const optional = 1
 
 func hasOptional(r *wire.Reader) bool { return r.Len() > 0 && r.Byte() == optional }

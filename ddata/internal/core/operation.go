@@ -15,46 +15,53 @@ import (
 // values, it becomes a write, because enough nodes must have the result before it is
 // returned.
 type operation struct {
-	number     uint64
-	deadline   time.Time
-	level      Level
-	key        string
-	writing    bool
-	version    uint64   // of the key; if it is durable, the operation waits until this is stored
+	number   uint64
+	deadline time.Time
+	level    Level
+	key      string
+	writing  bool
+	// version is the version of the key that must be stored before the operation completes, if the
+	// key is durable.
+	version    uint64
 	found      Item     // the value that a read returns
-	request    *request // nil: not sent yet
+	request    *request // request whose replies are awaited; nil until it is sent
 	ended      bool
-	mismatches int  // how often a read has been told that the fingerprints differ
-	confirming bool // a read has merged the values of enough nodes, and checks that enough nodes have the result
-	survivors  bool // see [Result]
+	mismatches int // number of retries of a read because fingerprints differed
+	// confirming is set during a read's second round, which checks that enough nodes have the value
+	// that the first round merged.
+	confirming bool
+	survivors  bool // survivors is set if a peer still has an element that the write removed; see [Result].
 }
 
 // request is a message to all other nodes. It is repeated to those that don't answer, as long
 // as operations wait for it.
 type request struct {
 	number   uint64
-	msg      Message // a Read; or a Write with all changes since the last Flush
+	msg      Message // message to send and resend: a Read or a Write
 	sent     time.Time
 	waiting  []*operation
-	open     int               // how many of them haven't ended
-	answered []membership.Node // nodes that have stored the changes, or have sent their value
-	sums     []uint64          // digests of the values they sent, in the order of answered
-	// A Read with a fingerprint has the value that it compares, its version, and the nodes that have all its changes.
+	open     int               // number of operations that still wait for this request
+	answered []membership.Node // peers that have acknowledged the Write or answered the Read
+	sums     []uint64          // sums[i] is the digest of the value that answered[i] sent
+	// For a Read with a fingerprint, compared is the local item whose fingerprint was sent, and
+	// version is its version. equal lists the peers that are known to have all changes of that
+	// item.
 	compared    Item
 	version     uint64
 	equal       []membership.Node
-	ahead       bool             // some of these nodes have further changes
-	fingerprint crdt.Fingerprint // of the value, if that is large
+	ahead       bool             // whether a peer had newer changes than the compared item
+	fingerprint crdt.Fingerprint // incremental digest of the compared item, if it is large
 }
 
-// Query begins a read of a key from as many nodes as the level requires. When it has ended,
-// their values are merged into this node's.
+// Query starts a read of key from as many nodes as level requires, and returns the operation's
+// number. When the operation completes, the values of those nodes have been merged into this node's
+// value.
 func (c *Core) Query(now, deadline time.Time, key string, level Level) (op uint64, out Output) {
 	op = c.begin(now, &operation{deadline: deadline, level: level, key: key}, &out)
 	return op, out
 }
 
-// Cancel ends a read or a write whose caller no longer waits.
+// Cancel discards the pending read or write op, without producing a result.
 func (c *Core) Cancel(op uint64) {
 	if at, ok := slices.BinarySearchFunc(c.ops, op, compareOps); ok {
 		c.ops[at].ended = true
@@ -63,7 +70,8 @@ func (c *Core) Cancel(op uint64) {
 	}
 }
 
-// begin begins an operation. If it needs other nodes, Flush asks them.
+// begin registers the operation o and returns its number. If o needs other nodes, the next Flush
+// sends its request.
 func (c *Core) begin(now time.Time, o *operation, out *Output) uint64 {
 	c.last++
 	o.number = c.last
@@ -75,7 +83,8 @@ func (c *Core) begin(now time.Time, o *operation, out *Output) uint64 {
 	return o.number
 }
 
-// request adds a request for which operations wait. The caller sets its message and sends it.
+// request creates a request and attaches the waiting operations to it. The caller must set its
+// message and send it.
 func (c *Core) request(waiting ...*operation) *request {
 	c.last++
 	r := &request{number: c.last, waiting: waiting, open: len(waiting)}
@@ -87,7 +96,8 @@ func (c *Core) request(waiting ...*operation) *request {
 	return r
 }
 
-// detach takes an operation out of its request, which ends with the last one.
+// detach disconnects o from its request. The request is discarded when no operation waits for it
+// any more.
 func (c *Core) detach(o *operation) {
 	r := o.request
 	o.request = nil
@@ -117,9 +127,9 @@ func (o *operation) answered() []membership.Node {
 	return o.request.answered
 }
 
-// count returns how many nodes have answered, how many must, and how many there are. Nodes
-// may come and go in the meantime. This node only counts when it is up, and for a read, when
-// it has the data of those that were there before it.
+// count returns how many nodes have answered o, how many must answer, and how many replicas there
+// are. It uses the current membership, which may have changed since o started. Unless the level is
+// local, this node counts only if it is Up and, for a read, has finished its initial copy.
 func (c *Core) count(o *operation) (have, need, all int) {
 	all = len(c.peers)
 	if c.up {
@@ -136,9 +146,10 @@ func (c *Core) count(o *operation) (have, need, all int) {
 	return have, o.level.Of(all), all
 }
 
-// hasStayingMajority reports whether a majority of the nodes that aren't leaving has answered, too.
-// Otherwise, of the two sides of a partition, one might acknowledge changes with the votes of
-// nodes that leave, and then be declared dead by the other.
+// hasStayingMajority reports whether a majority of the nodes that aren't leaving has answered o. It
+// is always true if o's level doesn't require a majority. Without this check, one side of a
+// partition could acknowledge a write with the votes of leaving nodes, and then be downed by the
+// other side.
 func (c *Core) hasStayingMajority(o *operation) bool {
 	if !o.level.Majority {
 		return true
@@ -162,14 +173,15 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 	return all == 0 || votes > all/2
 }
 
-// check ends an operation that has reached its level, or no longer can.
+// check completes o if it has reached its level, and fails o if it no longer can. If a read has
+// found differing values, check first starts a round that confirms or repairs them.
 func (c *Core) check(now time.Time, o *operation, out *Output) {
 	have, need, all := c.count(o)
 	switch {
 	case !o.level.Local() && (c.ended != nil || !o.writing && c.Incomplete(o.key) != nil):
 		c.end(o, c.explain(o), out)
 	case all == 0 && !o.level.Local(): // this node doesn't know the others yet
-	case c.awaitsAdmission(o):
+	case c.awaitsAcknowledgement(o):
 	case have >= need && c.hasStayingMajority(o):
 		if o.needsConfirmation() {
 			o.confirming = true
@@ -196,13 +208,15 @@ func (c *Core) check(now time.Time, o *operation, out *Output) {
 	}
 }
 
-// awaitsAdmission reports whether an operation needs a majority, but no node that has the data is known to
-// count this one. Until then, those nodes may take the new ones for absent, and be a majority without them.
-func (c *Core) awaitsAdmission(o *operation) bool {
-	return o.level.Majority && !c.pulled && !c.admitted
+// awaitsAcknowledgement reports whether the majority operation o must wait until an established
+// replica has answered this new node. Until then, the established replicas may believe that the new
+// nodes run no replicator, and form a separate majority without them.
+func (c *Core) awaitsAcknowledgement(o *operation) bool {
+	return o.level.Majority && !c.pulled && !c.knownToPeer
 }
 
-// Explain returns why an operation hasn't ended yet, or nil if it has.
+// Explain returns an error that describes what operation op is still waiting for, or nil if op
+// isn't pending.
 func (c *Core) Explain(op uint64) error {
 	if at, ok := slices.BinarySearchFunc(c.ops, op, compareOps); ok {
 		return c.explain(c.ops[at])
@@ -228,7 +242,7 @@ func (c *Core) explain(o *operation) error {
 		why = fmt.Errorf("%d of %d%s", have, need, c.missing(o))
 	case !c.hasStayingMajority(o):
 		why = errors.New("they are no majority without those that are leaving")
-	case c.awaitsAdmission(o):
+	case c.awaitsAcknowledgement(o):
 		why = errors.New("this node is new, and no node that has the data has answered it yet")
 	}
 	if why != nil {
@@ -237,6 +251,8 @@ func (c *Core) explain(o *operation) error {
 	return c.notStored()
 }
 
+// missing returns a suffix for o's error message, which names the peers that haven't answered and
+// any local cause.
 func (c *Core) missing(o *operation) (text string) {
 	const most = 5
 	silent := without(c.peers, func(n membership.Node) bool { return slices.Contains(o.answered(), n) })
@@ -265,14 +281,17 @@ func (c *Core) end(o *operation, err error, out *Output) {
 	out.Done = append(out.Done, Result{o.number, err, o.found, o.survivors})
 }
 
-// checkAll ends the operations that have reached their level, or no longer can.
+// checkAll completes the pending operations that have reached their level, and fails those that no
+// longer can.
 func (c *Core) checkAll(now time.Time, out *Output) {
 	for _, o := range slices.Clone(c.ops) {
 		c.check(now, o, out)
 	}
 }
 
-// answers returns the request that a node answers, or nil if that is no longer needed.
+// answers returns the pending request with the given number, for a reply by the node from. It
+// returns nil if the reply must be ignored: the request is finished, the sender isn't a peer, or
+// the reply is a duplicate.
 func (c *Core) answers(number uint64, from membership.Node) *request {
 	at, ok := slices.BinarySearchFunc(c.requests, number, func(r *request, n uint64) int { return cmp.Compare(r.number, n) })
 	if !ok || !c.isPeer(from) || slices.Contains(c.requests[at].answered, from) {
@@ -300,7 +319,7 @@ func (c *Core) write(now time.Time, from membership.Node, m Write, out *Output) 
 			answer.Refused = append(answer.Refused, Refusal{i.Key, err.Error()})
 		}
 	}
-	if complete { // else they will be sent again
+	if complete { // otherwise withhold the reply, so that the sender repeats the Write
 		c.reply(from, m.Items, answer, out)
 	}
 }

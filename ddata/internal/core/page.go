@@ -5,14 +5,14 @@ import "strings"
 // KeyInfo describes a key.
 type KeyInfo struct {
 	Name string
-	// Type is the type for which it is used, such as "ORSet of string".
+	// Type is the name of the key's CRDT type, such as "ORSet of string".
 	Type string
-	// Bytes is how long its name and value are when they are sent to another node.
+	// Bytes is the encoded size of the key's name and value.
 	Bytes int
 }
 
-// Page returns the first keys that begin with a prefix and come after another key, sorted:
-// limit at most. Deleted keys are left out. more says that others follow.
+// Page returns, in sorted order, up to limit keys that begin with prefix and are greater than
+// after. It skips deleted keys. more reports whether further keys match.
 func (c *Core) Page(prefix, after string, limit int) (page []KeyInfo, more bool) {
 	for key, e := range c.entries.From(max(prefix, after)) {
 		switch {
@@ -29,10 +29,10 @@ func (c *Core) Page(prefix, after string, limit int) (page []KeyInfo, more bool)
 	return page, false
 }
 
-// Len returns the number of keys, with deleted ones that are still remembered.
+// Len returns the number of keys, including tombstones.
 func (c *Core) Len() int { return c.entries.Len() }
 
-// Replicas returns how many nodes have the data.
+// Replicas returns how many nodes of this zone replicate the data, including this node if it is Up.
 func (c *Core) Replicas() int {
 	n := len(c.peers)
 	if c.up {

@@ -11,22 +11,26 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// replicaScan is what a node finds in its data from time to time.
+// replicaScan is the result of the periodic scan of all values for metadata about removed nodes.
 type replicaScan struct {
-	at    time.Time                  // when the next one is due
-	since map[crdt.Replica]time.Time // replicas that aren't members, and when that was first seen
-	sets  map[uint64]bool            // sets of retired replicas to which values refer
+	at time.Time // when the next scan is due
+	// since maps each non-member that appears in the values' metadata to the time at which a scan
+	// first found it.
+	since map[crdt.Replica]time.Time
+	sets  map[uint64]bool // sets of retired replicas to which values refer
 }
 
-// pruneRound asks all members whether they know the same of some retired replicas.
+// pruneRound is the state of a pruning round on the node that leads it. The round checks that all
+// members have identical metadata about a set of removed nodes, before that metadata is pruned.
 type pruneRound struct {
 	set     uint64
 	trace   uint64
-	pending []membership.Node // those that haven't answered yet
+	pending []membership.Node // members that haven't answered the pruning round yet
 }
 
-// scanReplicas looks for traces of nodes that have been removed. If they have been gone for
-// long enough, the first member begins a pruning round.
+// scanReplicas searches all values for metadata about removed nodes, if a scan is due. On the
+// replica with the lowest address, it starts a pruning round for the nodes that have been gone for
+// PruneAfter.
 func (c *Core) scanReplicas(now time.Time, out *Output) {
 	if now.Before(c.scan.at) {
 		return
@@ -49,7 +53,7 @@ func (c *Core) scanReplicas(now time.Time, out *Output) {
 			c.scan.since[r] = since
 		}, func(set uint64) { c.scan.sets[set] = true })
 	}
-	// Messages on their way may still refer to sets that this node has just given up.
+	// Keep an unused set for one more scan, because messages in flight may still refer to it.
 	c.retired.Keep(func(set uint64) bool { return c.scan.sets[set] || was.sets[set] || set == c.promised })
 	before := func(n membership.Node) bool { return n.Compare(c.cfg.Self) < 0 && !c.isAbsent(n) }
 	if c.up && !slices.ContainsFunc(c.peers, before) && !slices.ContainsFunc(c.crossZone.nodes, before) && !c.crossZone.unknown {
@@ -67,10 +71,11 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	if len(gone) == 0 {
 		return
 	}
+	// crdt.Prune requires the new set to include all sets that the values already refer to.
 	for set := range c.scan.sets { //det:ok a set, which is sorted
 		replicas, err := c.retired.Get(set)
 		if err != nil {
-			return // it was merged just now, and its replicas are on the way
+			return // the set's members aren't known yet; retry at the next scan
 		}
 		gone = append(gone, replicas...)
 	}
@@ -86,7 +91,7 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	c.endPruning(out)
 }
 
-// trace returns a digest of everything that the replicas of a set have left in the data.
+// trace returns a digest of the metadata that all values hold about the retired replicas in set.
 func (c *Core) trace(set uint64) uint64 {
 	h := xxhash.New()
 	var b []byte
@@ -111,8 +116,9 @@ func (c *Core) memberSum() uint64 {
 	return xxhash.Sum64(b)
 }
 
-// answerCount answers a pruning round. It doesn't if this node knows other members, because it might
-// still get changes from those that are gone.
+// answerCount replies to a pruning round with a digest of this node's metadata about the removed
+// nodes. It stays silent if its member list differs from the sender's, because this node might then
+// still accept changes from the removed nodes.
 func (c *Core) answerCount(from membership.Node, m Count, out *Output) {
 	if m.Members == c.memberSum() {
 		c.promised = c.retired.Add(m.Replicas)
@@ -124,15 +130,16 @@ func (c *Core) counted(from membership.Node, m Counted, out *Output) {
 	switch {
 	case c.round == nil || c.round.set != m.Set:
 	case c.round.trace != m.Trace:
-		c.round = nil // a change is still on its way; the next one will do
+		c.round = nil // the nodes haven't converged yet; retry at the next scan
 	default:
 		c.round.pending = slices.DeleteFunc(c.round.pending, func(n membership.Node) bool { return n == from })
 		c.endPruning(out)
 	}
 }
 
-// endPruning makes all nodes prune their data when all of them have the same trace. From then
-// on nothing can be added to it: no member takes messages from those that are gone.
+// endPruning completes the pruning round if all members have reported the same digest: it prunes
+// the local data, and tells the members to prune theirs. This is safe because no member accepts
+// messages from the removed nodes, so no further changes by those nodes can appear.
 func (c *Core) endPruning(out *Output) {
 	if c.round == nil || len(c.round.pending) > 0 {
 		return
@@ -146,8 +153,8 @@ func (c *Core) endPruning(out *Output) {
 	c.round = nil
 }
 
-// prune removes the traces of the replicas of a set. Nodes that miss this get the pruned
-// values by gossip.
+// prune removes the metadata about the retired replicas in set from all values. Nodes that miss the
+// [Prune] message receive the pruned values by gossip.
 func (c *Core) prune(set uint64) {
 	for _, e := range c.entries.All() {
 		if e.Value == nil {
@@ -161,8 +168,8 @@ func (c *Core) prune(set uint64) {
 	}
 }
 
-// requestRetired asks for the set of retired replicas that a message refers to, if err says that it
-// is unknown.
+// requestRetired reports whether err is a [crdt.UnknownSetError]. If so, it asks the node from for
+// the unknown set of retired replicas.
 func requestRetired(from membership.Node, err error, out *Output) bool {
 	var unknown *crdt.UnknownSetError
 	if !errors.As(err, &unknown) {

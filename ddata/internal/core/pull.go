@@ -8,15 +8,16 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// pull asks another node for the next page of its data, if this node is new. If all are,
-// there is nothing from before that it must have.
+// pull requests the next page of this node's initial copy from a random peer, unless the copy is
+// complete or a recent request is outstanding. If all peers are new too, the zone has no existing
+// data, and the copy counts as complete.
 func (c *Core) pull(now time.Time, out *Output) {
 	if c.pulled || len(c.peers) == 0 || c.source != (membership.Node{}) && now.Sub(c.asked) < c.pullTimeout() {
 		return
 	}
 	others := without(c.peers, func(n membership.Node) bool { return slices.Contains(c.newPeers, n) })
 	if len(others) == 0 {
-		c.foundZone(now)
+		c.startEmptyZone(now)
 		return
 	}
 	if reachable := without(others, c.isUnreachable); len(reachable) > 0 {
@@ -32,13 +33,15 @@ func (c *Core) pull(now time.Time, out *Output) {
 	out.send(c.source, Pull{c.after})
 }
 
-// pullTimeout returns how long to wait for a page before asking again. It grows with the time that the last page
-// took, and with the requests for this one.
+// pullTimeout returns how long to wait for a page of the initial copy before asking again. The
+// timeout grows with the duration of the previous page, and with the number of attempts for the
+// current page.
 func (c *Core) pullTimeout() time.Duration {
 	return min(max(c.cfg.ResendEvery*time.Duration(max(1, c.pulls-1)), 2*c.pageTook), 8*c.cfg.ResendEvery)
 }
 
-// page returns the items after a key. It names those that fit into no message, and goes on.
+// page builds the reply to a [Pull], with the items whose keys are greater than after. Items that
+// are too large for a message are skipped, and listed in Omitted.
 func (c *Core) page(after string) Page {
 	p := Page{New: !c.pulled}
 	if p.New {
@@ -63,7 +66,8 @@ func (c *Core) page(after string) Page {
 
 // mergePage merges a page and asks for the next one.
 func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Output) {
-	if c.pulled || from != c.source && (m.New || c.source == membership.Node{}) { // the page of a former source is as good
+	// A late page from a previous source is accepted.
+	if c.pulled || from != c.source && (m.New || c.source == membership.Node{}) {
 		return
 	}
 	if m.New {
@@ -76,12 +80,12 @@ func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Outpu
 	for _, key := range m.Omitted {
 		c.omit(key, from, out)
 	}
-	if !c.admitted {
-		c.admitted = true
+	if !c.knownToPeer {
+		c.knownToPeer = true
 		defer c.checkAll(now, out)
 	}
 	if !c.mergeAll(now, from, m.Items, out) {
-		return // and ask for the page again
+		return // pull requests the page again after its timeout
 	}
 	if !m.More {
 		c.pulled = true
@@ -89,14 +93,15 @@ func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Outpu
 		return
 	}
 	if len(m.Items) == 0 || m.Items[len(m.Items)-1].Key <= c.after {
-		return // it answers a repeated request
+		return // a duplicate reply to a repeated request
 	}
 	c.after, c.source, c.pageTook = m.Items[len(m.Items)-1].Key, from, now.Sub(c.firstAsked)
 	c.asked, c.firstAsked, c.pulls = now, now, 1
 	out.send(from, Pull{c.after})
 }
 
-// omit notes that another node can't send the value of a key.
+// omit marks the local value of key as incomplete, because the node from reported it as too large
+// to copy.
 func (c *Core) omit(key string, from membership.Node, out *Output) {
 	if _, known := c.omitted[key]; known {
 		return
@@ -111,16 +116,18 @@ func (c *Core) omit(key string, from membership.Node, out *Output) {
 // zoneWait is how long the first node of a zone waits for the next page from another zone.
 const zoneWait = 2 * time.Second
 
-// zoneCopy is the state of copying the data from another zone. Only Ready waits for it: reads and writes never
-// wait for other zones, and gossip brings what the copy has missed.
+// zoneCopy tracks the initial copy that the first node of a zone makes from another zone. Only
+// [Core.Ready] depends on this copy. Reads and writes never wait for other zones, and gossip
+// delivers whatever the copy misses.
 type zoneCopy struct {
-	until time.Time // when this node gives up; zero: it isn't copying
+	until time.Time // when the copy is abandoned; zero if none is in progress
 	asked time.Time
 	after string // the last key copied so far
 }
 
-// foundZone notes that no node of this zone has earlier data. Other zones may.
-func (c *Core) foundZone(now time.Time) {
+// startEmptyZone marks the initial copy as complete, because no node of this zone has existing
+// data. If there are other zones, it starts a copy from them.
+func (c *Core) startEmptyZone(now time.Time) {
 	c.pulled = true
 	if c.crossZone.unknown || len(c.crossZone.zones) > 0 {
 		c.zoneCopy.until = now.Add(zoneWait)
@@ -138,7 +145,7 @@ func (c *Core) pullFromZone(now time.Time, out *Output) {
 		*z = zoneCopy{}
 	case len(zones) > 0 && now.Sub(z.asked) >= c.cfg.ResendEvery:
 		if z.asked.IsZero() {
-			z.until = now.Add(zoneWait + startGrace) // the first gateways may turn out to be absent
+			z.until = now.Add(zoneWait + startGrace) // the first gateways asked may run no replicator
 		}
 		gateways := zones[c.cfg.Random.IntN(len(zones))].Gateways
 		z.asked = now
@@ -157,7 +164,8 @@ func (c *Core) mergeZonePage(now time.Time, from membership.Node, m Page, out *O
 	}
 	if !m.More {
 		*z = zoneCopy{}
-	} else if len(m.Items) > 0 && m.Items[len(m.Items)-1].Key > z.after { // otherwise it answers a repeated request
+	} else if len(m.Items) > 0 && m.Items[len(m.Items)-1].Key > z.after {
+		// otherwise the page is a duplicate
 		*z = zoneCopy{until: now.Add(zoneWait), asked: now, after: m.Items[len(m.Items)-1].Key}
 		out.send(from, Pull{z.after})
 	}

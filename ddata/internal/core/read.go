@@ -8,24 +8,34 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// A read sends a fingerprint, and ends if enough nodes have the same. For a large value, deltas in flight are
-// the likely cause of a difference. So the read is repeated, and both sides add their recent changes, from a
-// wider window of their history each time. The reader merges the changes in an answer into the value that
-// it has compared. If the result has the fingerprint of the answer, it is the other node's value, which
-// therefore has all changes of the compared value. If such a node is ahead, a second round confirms that enough
-// nodes have the merged value. A difference that outlasts a few windows begins a reconciliation.
+// A read sends the fingerprint of the local value, and completes if enough nodes have the same
+// fingerprint.
+//
+// If a large value differs, the likely cause is deltas that are still in flight. The read is
+// therefore retried, and both sides send their recent changes, more of them at each retry. The
+// reader merges the changes from a reply into the value whose fingerprint it sent. If the result
+// matches the fingerprint in the reply, the reader has reconstructed the other node's value, which
+// proves that this value includes the reader's. If the other node had additional changes, a second
+// round confirms that enough nodes have the merged value.
+//
+// If the difference persists for several retries, the reader starts a reconciliation; see
+// reconcile.go.
 
-// Limits on the mismatches of a read.
+// Thresholds for the number of fingerprint mismatches during one read of a large value.
 const (
-	// reconcileAfter is the number after which the reader begins a reconciliation.
+	// reconcileAfter is the number of fingerprint mismatches after which a read starts a
+	// reconciliation.
 	reconcileAfter = 2
-	// maxComparisons is the number after which the reader asks for whole values. It leaves a reconciliation time to end.
+	// maxComparisons is the number of fingerprint mismatches after which a read requests whole
+	// values. It is high enough to give a reconciliation time to finish.
 	maxComparisons = 10
-	// maxPlainComparisons replaces maxComparisons if the nodes can't reconcile the value.
+	// maxPlainComparisons is the number of fingerprint mismatches after which a read requests whole
+	// values if the nodes can't reconcile the value.
 	maxPlainComparisons = 3
 )
 
-// read asks all nodes for the value of a key, unless they have the same value as this node.
+// read sends the request of the read o to all peers. Where possible it includes the digest of the
+// local value, so that peers with an equal value needn't send theirs.
 func (c *Core) read(now time.Time, o *operation, out *Output) {
 	r := c.request(o)
 	m := Read{Request: r.number, Key: o.key}
@@ -40,7 +50,8 @@ func (c *Core) read(now time.Time, o *operation, out *Output) {
 	c.ask(now, r, out)
 }
 
-// sendRecent sends the changes in a window to all peers.
+// sendRecent sends the latest changes of e to all peers. window selects how many; see
+// [Core.recent].
 func (c *Core) sendRecent(e *entry, window int, out *Output) {
 	if delta := c.recent(e, window); delta != nil {
 		changes := Changes{Items: []Item{e.with(delta)}}
@@ -50,7 +61,8 @@ func (c *Core) sendRecent(e *entry, window int, out *Output) {
 	}
 }
 
-// readAgain follows the answer that a node has a different large value.
+// readAgain retries the read o after the node from has replied that its large value differs. After
+// repeated mismatches it starts a reconciliation, or falls back to whole values.
 func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out *Output) {
 	o.mismatches++
 	switch e, ok := c.entries.Get(o.key); {
@@ -58,13 +70,14 @@ func (c *Core) readAgain(now time.Time, from membership.Node, o *operation, out 
 		if o.mismatches >= maxPlainComparisons {
 			o.mismatches = maxComparisons
 		}
-	case o.mismatches >= reconcileAfter && now.Sub(e.large.urged) >= c.cfg.ResendEvery && c.beginReconciliation(from, e, out):
-		e.large.urged = now
+	case o.mismatches >= reconcileAfter && now.Sub(e.large.readReconciledAt) >= c.cfg.ResendEvery && c.beginReconciliation(from, e, out):
+		e.large.readReconciledAt = now
 	}
 	c.read(now, o, out)
 }
 
 func (c *Core) answerRead(from membership.Node, m Read, out *Output) {
+	// An incomplete copy may lack acknowledged writes, so it must not count towards a quorum.
 	if _, incomplete := c.omitted[m.Key]; !c.pulled || incomplete {
 		return // the other node will ask again
 	}
@@ -103,7 +116,7 @@ func (c *Core) found(now time.Time, from membership.Node, m Found, out *Output) 
 		r.equal = append(r.equal, from)
 	case m.Known:
 		if err := c.mergeRemote(now, from, m.Item, out); requestRetired(from, err, out) {
-			return // it will be asked again
+			return // the Read is resent, because this reply isn't counted
 		} else if err != nil {
 			c.end(o, err, out)
 			return
@@ -115,8 +128,8 @@ func (c *Core) found(now time.Time, from membership.Node, m Found, out *Output) 
 	c.check(now, o, out)
 }
 
-// mergeRecent merges the recent changes in an answer, and reports whether these are all that the compared
-// value lacks.
+// mergeRecent merges the recent changes in the reply m into the local value. It reports whether
+// applying them to r.compared reproduces the replying node's value, as judged by its fingerprint.
 func (c *Core) mergeRecent(now time.Time, from membership.Node, r *request, m Found, out *Output) bool {
 	if !c.mergeAll(now, from, []Item{m.Item}, out) || r.compared.Value == nil || m.Item.Value == nil {
 		return false
@@ -127,13 +140,15 @@ func (c *Core) mergeRecent(now time.Time, from membership.Node, r *request, m Fo
 	}
 	theirs, fingerprint := r.compared.with(value), r.fingerprint
 	digest, _ := theirs.fingerprintWith(&fingerprint)
-	// The other node may know of an element only that it was removed. Then the changes don't name the element,
-	// which this node may have got by now. Merging the other node's value removes it.
+	// The other node may have learned of an element's removal without ever having had the element.
+	// Its recent changes then don't name the element, which this node may have received in the
+	// meantime. Merging the other node's whole reconstructed value removes the element.
 	return digest == m.Fingerprint && c.merge(now, theirs, out) == nil
 }
 
-// needsConfirmation reports whether a read knows of changes that too few nodes may have, and can check that
-// without sending the value.
+// needsConfirmation reports whether the read o needs a second round of fingerprint comparisons.
+// That is the case if all peers that replied have the reader's changes, but some sent newer changes
+// that may not have reached enough nodes.
 func (o *operation) needsConfirmation() bool {
 	r := o.request
 	return !o.writing && !o.confirming && o.version == 0 && r != nil && r.ahead && r.allEqual()
@@ -144,14 +159,16 @@ func (o *operation) needsConfirmation() bool {
 func (c *Core) disagree(o *operation) bool {
 	e, ok := c.entries.Get(o.key)
 	r := o.request
-	return ok && r != nil && !r.allEqual() && len(r.holders(e)) < len(r.answered)
+	return ok && r != nil && !r.allEqual() && len(r.upToDate(e)) < len(r.answered)
 }
 
-// allEqual reports whether all answers say that their nodes have all changes of the value that was compared.
+// allEqual reports whether there is at least one reply, and every peer that replied has all changes
+// of r.compared.
 func (r *request) allEqual() bool { return len(r.equal) > 0 && len(r.equal) == len(r.answered) }
 
-// holders returns the nodes that have answered a read with the value of an entry.
-func (r *request) holders(e *entry) (nodes []membership.Node) {
+// upToDate returns the peers whose replies to the read request r show that they have e's current
+// value.
+func (r *request) upToDate(e *entry) (nodes []membership.Node) {
 	for i, peer := range r.answered {
 		if equal := slices.Contains(r.equal, peer); equal && r.version == e.version || !equal && r.sums[i] == e.sum() {
 			nodes = append(nodes, peer)
@@ -167,7 +184,7 @@ func (c *Core) repair(now time.Time, o *operation, out *Output) {
 		c.end(o, fmt.Errorf("%w: %w", ErrNotEnough, err), out)
 		return
 	}
-	same := o.request.holders(e)
+	same := o.request.upToDate(e)
 	o.writing, o.version, o.found = true, e.version, e.Item
 	r := c.request(o)
 	r.msg, r.answered = Write{r.number, []Item{e.Item}}, same

@@ -7,16 +7,20 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Two nodes that disagree on a large value reconcile it. In every turn each sends the changes that the
-// other's context lacks. Removals leave no trace in a context, so the nodes also compare ranges of keys, see
-// [crdt.Reconcile]. A lost message ends the reconciliation, and a later comparison begins another one.
+// Reconciliation lets two nodes repair a large value without sending all of it. The nodes take
+// turns, and each sends the changes that are missing from the other's causal context. A context
+// doesn't record removals, so the nodes also compare checksums of key ranges; see [crdt.Reconcile].
+// If a message is lost, the reconciliation stops, and a later comparison starts a new one.
 
 const (
-	// minTurns is the number of turns that both nodes need to learn the other's context.
+	// minTurns is the minimum number of messages in a reconciliation, so that each node learns the
+	// other's causal context.
 	minTurns = 2
-	// maxTurns ends a reconciliation. Each turn narrows the ranges, so a billion entries take about ten turns.
+	// maxTurns limits the number of messages in a reconciliation. Each message narrows the
+	// differing key ranges, so a billion entries need about ten.
 	maxTurns = 32
-	// maxFruitless is how many reconciliations a node begins for one version before it sends the whole value.
+	// maxFruitless is how many reconciliations a node starts for an unchanged value before it gives
+	// up and sends the whole value.
 	maxFruitless = 8
 	// bytesPerChange estimates the size of a change in a delta.
 	bytesPerChange = 24
@@ -25,7 +29,9 @@ const (
 // maxChanges returns the number of changes above which the whole value is cheaper than a delta.
 func (e *entry) maxChanges() int { return e.size / bytesPerChange }
 
-// beginReconciliation returns false if the nodes must exchange whole values instead.
+// beginReconciliation starts to search for the entries of e that differ on the node to. It returns
+// false if reconciliation is unsupported, isn't worthwhile or has repeatedly failed; the nodes must
+// then exchange whole values.
 func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bool {
 	if !contains(c.reconciling, to) || !crdt.Reconcilable(e.Value) {
 		return false
@@ -44,7 +50,8 @@ func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bo
 	return true
 }
 
-// reconcile takes a turn in a reconciliation, or ends it with an exchange of whole values.
+// reconcile handles one step of a reconciliation. If the difference can't be sent as a delta, it
+// falls back to exchanging whole values.
 func (c *Core) reconcile(now time.Time, from membership.Node, m Reconcile, out *Output) {
 	e, ok := c.entries.Get(m.Key)
 	if !ok || e.Value == nil || e.Type != m.Type || !c.takeTurn(now, from, e, m, out) {
@@ -53,7 +60,9 @@ func (c *Core) reconcile(now time.Time, from membership.Node, m Reconcile, out *
 	}
 }
 
-// takeTurn returns false if the difference can't be sent, or is larger than the value.
+// takeTurn compares e with the summary in m, applies and sends the differences found, and replies
+// with a new summary if necessary. It returns false if the difference can't be sent, or is larger
+// than the value itself.
 func (c *Core) takeTurn(now time.Time, from membership.Node, e *entry, m Reconcile, out *Output) bool {
 	turn, ok := crdt.Reconcile(e.Value, m.Summary, &c.retired)
 	if !ok {

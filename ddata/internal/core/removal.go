@@ -6,25 +6,29 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
 
-// Nodes may share a store, and a node with other settings takes records for obsolete that the others need.
-// So a node removes records only while it knows that all nodes have its settings.
+// Nodes may share a store, and a node with different settings could regard records as obsolete that
+// the other nodes still need. A node therefore deletes records only while it knows that all nodes
+// have the same retention settings.
 
-// probation is how long a node runs before it removes expired records that it has found at its start. It
-// may be the first node of a cluster, and have wrong settings.
-const probation = 10 * time.Minute
+// startupRemovalDelay is how long a node runs before it deletes expired records that it loaded at
+// startup. The node may be misconfigured, and if it is the first of its cluster, it has no peer to
+// compare its settings with yet.
+const startupRemovalDelay = 10 * time.Minute
 
-// removals is what a node knows about records that it would remove.
+// removals holds the state that determines when obsolete records may be deleted from the store.
 type removals struct {
 	loaded  time.Time
-	unknown bool      // the settings of some node are unknown or differ
-	differ  bool      // some node has other settings
-	until   time.Time // nothing is removed before, because some node had other settings
+	unknown bool // whether some node's settings are unknown or different
+	differ  bool // whether some node has different retention settings
+	// until is the end of the waiting period after a mismatch of settings. No record is deleted
+	// before this time.
+	until time.Time
 	// orphans are keys that have records but aren't durable on this node. Their records are kept up to
 	// date, or they would bring back old values at the next start.
 	orphans map[string]bool
-	// obsolete are keys whose removal was postponed.
+	// obsolete holds the keys whose deletion from the store was postponed.
 	obsolete treap.Map[struct{}]
-	pause    time.Duration // see until
+	pause    time.Duration // how long deletions wait after a mismatch of settings
 }
 
 func (r *removals) setAgreement(now time.Time, m Members) {
@@ -43,7 +47,7 @@ func (c *Core) allAgree(now time.Time) bool {
 }
 
 func (c *Core) mayRemove(now time.Time, key string) bool {
-	return c.allAgree(now) && (!c.store.records[key].inherited || now.Sub(c.store.loaded) >= min(probation, c.cfg.PruneAfter))
+	return c.allAgree(now) && (!c.store.records[key].inherited || now.Sub(c.store.loaded) >= min(startupRemovalDelay, c.cfg.PruneAfter))
 }
 
 func (d *storeState) postpone(key string) {
@@ -57,7 +61,8 @@ func (d *storeState) postpone(key string) {
 	}
 }
 
-// releaseObsolete has the records removed whose time has come.
+// releaseObsolete queues postponed deletions of records for the next write to the store, if they
+// have become safe.
 func (c *Core) releaseObsolete(now time.Time) {
 	d := &c.store
 	if !c.allAgree(now) {

@@ -11,46 +11,55 @@ import (
 
 // Times and limits of [Replicas].
 const (
-	// startGrace is how long a member may take to start the data after it is up.
+	// startGrace is how long a member may take to start its replicator after it is Up, before it is
+	// considered absent.
 	startGrace = 1500 * time.Millisecond
-	// probeEvery is the time between two probes of an unconfirmed member.
+	// probeEvery is the interval for probing a member while it is unknown whether the member runs a
+	// replicator.
 	probeEvery = 300 * time.Millisecond
-	// recheckEvery is the time between two probes of an absent member, and between two greetings of a node
-	// that doesn't return them.
+	// recheckEvery is the interval for probing a member that had no replicator, and for resending a
+	// [Hello] that wasn't answered.
 	recheckEvery = 5 * time.Second
-	// maxHeld is how many messages wait for an unconfirmed member.
+	// maxHeld is the maximum number of messages that are buffered for a member until it is known to
+	// run a replicator.
 	maxHeld = 256
 )
 
-// Replicas finds out which members run the data. A member counts as a replica until it has itself said
-// that it has no replicator: silence never shrinks a quorum. Once it is known to run the data, it counts for
-// as long as it is a member.
+// Replicas tracks which members run a replicator for the data. A member counts as a replica until
+// it has itself replied to a probe that it has no replicator, which makes it absent. Thus a silent
+// member never shrinks a quorum. Once a member is known to run a replicator, it counts until it is
+// removed.
 //
-// A node that starts the data late probes and greets all members. If it can't reach a node that takes it for
-// absent, that node hears of it from the others. Like [Core], Replicas is a value without clock or network.
+// A node that starts its replicator late probes all members, and sends them a [Hello]. A member
+// that it can't reach learns of it through the other members. Like [Core], Replicas is a state
+// machine without a clock or a network.
 type Replicas struct {
 	settings    uint64
-	members     []*candidate // sorted
-	unconfirmed int          // how many aren't present
-	changed     bool         // see TakeChange
-	settled     bool         // see Settled
-	late        bool         // an absent member has turned out to be present, and the others must hear of it
-	recheck     time.Time    // when the next peer is asked for its replicas
-	turn        int          // which one that is
+	members     []*candidate // other members that have the data's role, sorted by node
+	unconfirmed int          // number of members not known to run a replicator
+	changed     bool         // whether Describe's result changed since the last TakeChange
+	settled     bool         // whether all members run a replicator and have sent a Hello
+	// late is set if a member that had no replicator has started one, and the peers have yet to be
+	// told.
+	late    bool
+	recheck time.Time // when to ask the next peer which replicas it knows
+	turn    int       // round-robin counter that selects the peer to ask
 }
 
-// Candidate is another member that has the role.
+// Candidate is another member that has the data's role, and therefore may run a replicator.
 type Candidate struct {
 	Node membership.Node
-	// Up says that it is up, or was.
+	// Up is true if the member has reached the status Up, even if it is leaving by now.
 	Up bool
-	// Local says that it belongs to this node's zone.
+	// Local is true if the member belongs to this node's zone.
 	Local bool
-	// Probe says that this node must know whether it runs the data. Others are only probed when there is a
-	// message for them, because few nodes of a zone talk to other zones.
+	// Probe is true if this node must find out whether the member runs a replicator. If it is
+	// false, the member is probed only when there is a message for it, because few nodes need to
+	// talk to other zones.
 	Probe bool
 }
 
+// presence records whether a member runs a replicator.
 type presence uint8
 
 const (
@@ -64,12 +73,12 @@ type candidate struct {
 	presence   presence
 	upSince    time.Time
 	probing    bool      // a probe is in flight
-	probed     time.Time // when the last one was sent
-	held       []Message // until it is confirmed
-	greeted    time.Time // when it was last sent a Hello
-	hello      bool      // it has sent a Hello
-	settings   uint64    // from the Hello
-	reconciles bool      // from the Hello
+	probed     time.Time // when the member was last probed
+	held       []Message // messages buffered until the member's replicator is found
+	greeted    time.Time // when the member was last sent a Hello
+	hello      bool      // whether the member has sent a Hello
+	settings   uint64    // digest of the member's retention settings, from its Hello
+	reconciles bool      // whether the member supports Reconcile, from its Hello
 }
 
 // NewReplicas returns the Replicas of a node. settings is a digest of its settings, see [Hello].
@@ -83,7 +92,8 @@ func (r *Replicas) find(n membership.Node) *candidate {
 	return r.members[at]
 }
 
-// SetCandidates sets the members.
+// SetCandidates replaces the list of tracked members with all. Members that were already tracked
+// keep their state.
 func (r *Replicas) SetCandidates(now time.Time, all []Candidate) {
 	members := make([]*candidate, len(all))
 	r.unconfirmed, r.settled = 0, false
@@ -101,13 +111,14 @@ func (r *Replicas) SetCandidates(now time.Time, all []Candidate) {
 	r.members = members
 }
 
-// IsAbsent reports whether a member doesn't run the data.
+// IsAbsent reports whether the member n is known to run no replicator.
 func (r *Replicas) IsAbsent(n membership.Node) bool {
 	c := r.find(n)
 	return c != nil && c.presence == absent
 }
 
-// Describe fills in what Replicas knows about the members.
+// Describe fills in the fields Absent, Greeted, Reconciling, SettingsUnknown and SettingsDiffer of
+// m.
 func (r *Replicas) Describe(m *Members) {
 	for _, c := range r.members {
 		switch {
@@ -131,8 +142,9 @@ func (r *Replicas) TakeChange() (changed bool) {
 	return changed
 }
 
-// Hold keeps the messages to unconfirmed members until they are confirmed, and returns the others. A node
-// that doesn't run the data would log each message as an error.
+// Hold filters sends, and returns the messages that may be sent now. It buffers messages for
+// members that aren't yet known to run a replicator, and drops messages for members that run none.
+// A node without a replicator would log each message as an error.
 func (r *Replicas) Hold(sends []Send) []Send {
 	if r.unconfirmed == 0 {
 		return sends
@@ -146,7 +158,8 @@ func (r *Replicas) Hold(sends []Send) []Send {
 	})
 }
 
-// Due returns the members to probe now, and sends the greetings that are due. Answer each probe with Probed.
+// Due returns the members to probe now, and adds the [Hello] messages that are due to out. The
+// caller must report the result of each probe to [Replicas.Probed].
 func (r *Replicas) Due(now time.Time, out *Output) (probes []membership.Node) {
 	var peers []*candidate
 	anyAbsent := false
@@ -182,24 +195,25 @@ func (r *Replicas) Due(now time.Time, out *Output) (probes []membership.Node) {
 // Settled reports whether Due has nothing to do until the members change.
 func (r *Replicas) Settled() bool { return r.settled }
 
-// ForgetProbes says that the probes in flight will have no result.
+// ForgetProbes abandons the probes in flight, so that they are sent again. Call it when their
+// results won't be delivered, as after a restart of the replicator.
 func (r *Replicas) ForgetProbes() {
 	for _, c := range r.members {
 		c.probing = false
 	}
 }
 
-// Probe is the result of a probe.
+// Probe is the result of asking a member whether it runs a replicator.
 type Probe uint8
 
-// The results.
+// The possible results of a probe.
 const (
 	NoAnswer Probe = iota
 	Running
 	NotRunning
 )
 
-// Probed takes the result of a probe.
+// Probed records the result of probing the member n.
 func (r *Replicas) Probed(now time.Time, n membership.Node, result Probe, out *Output) {
 	c := r.find(n)
 	if c == nil {
@@ -214,7 +228,8 @@ func (r *Replicas) Probed(now time.Time, n membership.Node, result Probe, out *O
 	}
 }
 
-// Heard takes the messages of another replicator.
+// Heard records that the node from runs a replicator, since it has sent msgs, and processes any
+// [Hello] among them.
 func (r *Replicas) Heard(now time.Time, from membership.Node, msgs []Message, out *Output) {
 	for _, msg := range msgs {
 		if m, ok := msg.(Changes); ok && m.Hello != nil {
@@ -245,7 +260,8 @@ func (r *Replicas) greetedBy(now time.Time, from membership.Node, m *Hello, out 
 	}
 }
 
-// confirm notes that a member runs the data. If that is new, it greets the member and returns true.
+// confirm records that the member c runs a replicator. If that wasn't known before, it sends c a
+// [Hello] and the buffered messages, and returns true.
 func (r *Replicas) confirm(now time.Time, c *candidate, out *Output) bool {
 	if c.presence == present {
 		return false

@@ -8,23 +8,23 @@ import (
 	"strings"
 )
 
-// Limits for what is reported about sizes.
+// Constants for the warnings about large data.
 const (
-	largeMax = 5 // keys at a time
+	largeMax = 5 // maximum number of large keys reported at a time
 	mib      = 1 << 20
 )
 
-// Large reports a large key, or that there is a lot of data.
+// Large is a warning that one key, or the data as a whole, has exceeded its size threshold.
 type Large struct {
 	// Bytes is the size of the key, or of all keys.
 	Bytes int
-	// Keys are the large key, or the largest of all.
+	// Keys holds the key that the warning is about or, if All is set, the largest keys.
 	Keys []KeyInfo
-	// All says that it is about all keys.
+	// All is true if the warning is about the total size of all keys.
 	All bool
 }
 
-// String says what is large, and what to do.
+// String returns the text of the warning for the log.
 func (l Large) String() string {
 	var keys []string
 	for _, k := range l.Keys {
@@ -37,11 +37,14 @@ func (l Large) String() string {
 	return fmt.Sprintf("the key %s; more than %d MiB can't reach other nodes as a whole, so divide it among several keys", text, messageMax/mib)
 }
 
-// sizes has the sizes of the keys as of their last comparison, and what was reported.
+// sizes tracks the encoded size of the data as of the last gossip, and which size warnings have
+// been issued.
 type sizes struct {
 	total    int
-	reported int            // the total at the last report; 0: it isn't large
-	large    map[string]int // the large keys, with their sizes at the last report or 0
+	reported int // total size at the last warning; 0 while below AllBytes
+	// large maps each key that has reached KeyBytes to its size at the last warning, or to 0 before
+	// the first warning.
+	large map[string]int
 }
 
 // countSize brings the size of an entry up to date.
@@ -58,7 +61,8 @@ func (c *Core) countSize(e *entry) {
 	}
 }
 
-// checkSizes reports keys that have become large, and each that has doubled since.
+// checkSizes emits a warning when a key, or the data as a whole, has reached its size threshold, or
+// has doubled since the last warning.
 func (c *Core) checkSizes(out *Output) {
 	s := &c.sizes
 	for _, key := range slices.Sorted(maps.Keys(s.large)) {
@@ -94,16 +98,17 @@ func (e *entry) info() KeyInfo { return KeyInfo{e.Key, e.Type, e.size} }
 // maxItem is the size of the largest item that fits into a message and its envelope.
 const maxItem = messageMax - 64<<10
 
-// fits reports whether a message with items of some size has room for another item.
+// fits reports whether an item of next bytes may be added to a message that already holds size
+// bytes.
 func (c *Core) fits(size, next int) bool { return size < pageBytes && size+next <= c.cfg.ItemBytes }
 
-// oversized returns the error for a value or a change that fits into no message.
+// oversized returns the error for a value or delta that is too large for a message.
 func (c *Core) oversized(key string, size int) error {
 	return fmt.Errorf("%.1f MiB of the key %.100q can't be sent to other nodes, because the limit is %.1f MiB; divide the value among several keys",
 		float64(size)/mib, key, float64(c.cfg.ItemBytes)/mib)
 }
 
-// checkFits returns an error if an entry is known to fit into no message.
+// checkFits returns an error if e is known to be too large for a message.
 func (c *Core) checkFits(e *entry) error {
 	if e.size > c.cfg.ItemBytes && e.measure() > c.cfg.ItemBytes {
 		return c.oversized(e.Key, e.size)

@@ -18,28 +18,30 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Record is a stored key.
+// Record is the stored form of a key and its value.
 type Record struct {
 	Key string
-	// Revision identifies this record among all that the key ever had. It is positive; 0
-	// means that there is no record.
+	// Revision distinguishes this record from all other versions of the key's record. It is a
+	// random positive number; 0 means that there is no record.
 	Revision int64
 	Value    []byte
 }
 
-// Replacement is a change of a stored key.
+// Replacement is a compare-and-swap write of one record.
 type Replacement struct {
 	// Record is the new record. If its Revision is 0, the key is removed.
 	Record
-	// Was is the revision of the record that it replaces; 0: there is none.
+	// Was is the revision that the existing record must have, or 0 if no record must exist.
 	Was int64
 }
 
-// ErrNotStored: the store had not confirmed the change at the deadline. It has changed this
-// node's data and will spread, and it is stored as soon as the store works.
+// ErrNotStored means that the store had not confirmed the change by the deadline. The change is
+// nevertheless in this node's data. It will be replicated, and is stored as soon as the store works
+// again.
 var ErrNotStored = codec.NewError("troupe.ddata.NotStored", "the change isn't stored yet")
 
-// Limits for one call of the store, and for answers that wait for it.
+// Limits for the store: the keys and bytes in one batch, the delay after a failed write, and the
+// number of replies that may wait for writes.
 const (
 	saveKeys    = 1000
 	saveBytes   = 1 << 20
@@ -47,30 +49,31 @@ const (
 	maxDeferred = 10_000
 )
 
-// storeState is what a node knows about its store.
+// storeState tracks which versions of the durable keys are stored, and the pending writes.
 type storeState struct {
-	records  map[string]stored   // by key
-	unsaved  treap.Map[struct{}] // keys that have changed since
-	writing  []writing           // what the store is writing now
+	records  map[string]stored   // last known state of each key's stored record
+	unsaved  treap.Map[struct{}] // keys that have changed since they were last stored
+	writing  []writing           // batch that the store is writing; empty if none
 	retry    time.Time           // when to write again after a failure
-	failure  error               // of the last call that failed, until its keys are stored
-	failed   map[string]bool     // those keys
+	failure  error               // last error of the store, until the affected keys are stored
+	failed   map[string]bool     // keys whose write failed and hasn't succeeded since
 	deferred []deferredReply
-	stopped  error // why nothing is stored any more
+	stopped  error // error passed to Core.Stop; nil while the core runs
 
-	// A store may refuse a batch for one of its keys. So batches are halved after a failure, and each
-	// begins after the last one.
-	limit  int // of keys in a batch; 0: saveKeys
+	// A single bad key may make the store refuse a whole batch. To let the other keys through, the
+	// batch size is halved after a failure, and each batch starts after the last key of the
+	// previous batch.
+	limit  int // maximum keys per batch; 0 means saveKeys
 	cursor string
 
 	removals
-	turn
+	writeStreak
 }
 
 type stored struct {
 	revision  int64
-	version   uint64 // of the entry
-	inherited bool   // the record is as this node found it when it started
+	version   uint64 // latest entry.version that the stored record contains
+	inherited bool   // whether the record is unchanged since this node loaded it
 }
 
 type writing struct {
@@ -79,7 +82,8 @@ type writing struct {
 	value []byte
 }
 
-// deferredReply is an answer to another node that waits until versions of some keys are stored.
+// deferredReply is a reply to another node that is held back until the listed versions of durable
+// keys have been stored.
 type deferredReply struct {
 	versions []version
 	send     Send
@@ -90,8 +94,9 @@ type version struct {
 	number uint64
 }
 
-// Sets of retired replicas are stored, too, and stay: another node that uses the same store
-// may need them. Their keys end with *, which keys of users don't, and are written first.
+// setPrefix begins the key of each record that stores a set of retired replicas. These keys end
+// with *, so they can't collide with users' keys. The sets are written before the values, and are
+// never deleted, because another node that shares the store may need them.
 const setPrefix = "\x00"
 
 func setKey(set uint64) string { return setPrefix + strconv.FormatUint(set, 16) + "*" }
@@ -104,9 +109,12 @@ func setOf(key string) (set uint64, ok bool) {
 	return set, err == nil
 }
 
-// Load adds the records of the store, before anything else happens.
+// Load initialises the core with the records from the store. It must be called before any other
+// method.
 func (c *Core) Load(now time.Time, records []Record) error {
 	c.store.loaded = now
+	// Load the sets of retired replicas first, because a value that refers to an unknown set can't
+	// be merged.
 	for _, r := range records {
 		if _, ok := setOf(r.Key); ok {
 			if err := c.loadSet(r); err != nil {
@@ -151,7 +159,8 @@ func (c *Core) loadSet(r Record) error {
 	return nil
 }
 
-// loadRecord merges a record into its key, and notes whether the key is stored now.
+// loadRecord merges the stored record r into its key. If the result differs from r, the key is
+// marked as unsaved.
 func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 	reader := readRecord(r)
 	i := readItem(reader)
@@ -162,7 +171,7 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 	if err != nil {
 		return fmt.Errorf("the stored key %q: %w", r.Key, err)
 	}
-	e, ok := c.entries.Get(r.Key) // not if it has expired
+	e, ok := c.entries.Get(r.Key) // ok is false if the key has expired
 	was := stored{revision: r.Revision, version: c.store.records[r.Key].version}
 	if !c.durable(r.Key) {
 		c.store.orphans[r.Key] = true
@@ -186,7 +195,8 @@ func (c *Core) unsaved(key string) {
 
 func (c *Core) durable(key string) bool { return c.cfg.Durable != nil && c.cfg.Durable(key) }
 
-// isStored reports whether a version of a key is stored, or needn't be.
+// isStored reports whether the given version of key has been stored. It is always true for a key
+// that isn't durable.
 func (c *Core) isStored(key string, version uint64) bool {
 	return !c.durable(key) || c.store.records[key].version >= version
 }
@@ -198,8 +208,8 @@ func (c *Core) version(key string) uint64 {
 	return 0
 }
 
-// reply answers a message of another node about some keys. If they are durable, the answer
-// waits until what it tells is stored.
+// reply sends msg, a reply that concerns the keys of the items in about, to the node to. If any of
+// these keys are durable, the reply is held back until their current versions are stored.
 func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output) {
 	var wait []version
 	for _, i := range about {
@@ -212,12 +222,13 @@ func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output)
 	}
 	if len(wait) == 0 {
 		out.send(to, msg)
-	} else if len(c.store.deferred) < maxDeferred { // else the other node asks again
+	} else if len(c.store.deferred) < maxDeferred { // otherwise drop the reply; the request will be resent
 		c.store.deferred = append(c.store.deferred, deferredReply{wait, Send{to, msg}})
 	}
 }
 
-// Save returns what the store must write now. Call [Core.Saved] when it has done so.
+// Save returns the next batch to write to the store, or nil if no write is due. The caller must
+// report the result of the write to [Core.Saved]; until then, Save returns nil.
 func (c *Core) Save(now time.Time) (batch []Replacement) {
 	d := &c.store
 	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || now.Before(d.resume) || d.unsaved.Len() == 0 {
@@ -244,7 +255,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 			break
 		}
 		d.cursor = key
-		if _, set := setOf(key); set { // to see what is there: it doesn't replace anything
+		if _, set := setOf(key); set { // a no-op write, whose conflict returns the stored set
 			batch = append(batch, Replacement{Record: Record{Key: key}})
 			d.writing = append(d.writing, writing{key: key})
 			continue
@@ -265,7 +276,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 	return batch
 }
 
-// inTurn yields the unsaved keys, beginning after the cursor.
+// inTurn yields all unsaved keys in round-robin order, starting after d.cursor and wrapping around.
 func (d *storeState) inTurn() iter.Seq[string] {
 	unsaved, cursor := d.unsaved, d.cursor
 	return func(yield func(string) bool) {
@@ -282,8 +293,9 @@ func (d *storeState) inTurn() iter.Seq[string] {
 	}
 }
 
-// Saved takes the result of the store: an error, or the records that were there in place of
-// those that it should replace, because another node uses the same store.
+// Saved processes the result of writing the batch that [Core.Save] returned. err is the store's
+// error. others holds the current records of the keys whose compare-and-swap failed, typically
+// because another node shares the store. These records are merged into the local values.
 func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 	d := &c.store
 	written := d.writing
@@ -321,6 +333,7 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 			delete(d.records, w.key)
 			delete(d.orphans, w.key)
 		}
+		// A key that changed during the write must be written again.
 		if c.version(w.key) == w.version {
 			d.unsaved = d.unsaved.Delete(w.key)
 		}
@@ -341,7 +354,7 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	_, set := setOf(r.Key)
 	var err error
 	switch {
-	case r.Revision == 0: // it was removed: write it again
+	case r.Revision == 0: // the record was deleted; write it again
 		d.records[r.Key] = stored{version: d.records[r.Key].version}
 	case set:
 		err = c.loadSet(r)
@@ -354,12 +367,13 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	var unknown *crdt.UnknownSetError
 	if errors.As(err, &unknown) { // read that set, and then this record again
 		d.unsaved = d.unsaved.Set(setKey(unknown.Set), struct{}{})
-	} else if err != nil { // the record stays: it may be from a newer version
+	} else if err != nil { // don't overwrite the record: a newer release may have written it
 		d.failure, d.retry, d.failed[r.Key] = err, now.Add(retryAfter), true
 	}
 }
 
-// release sends the answers and ends the operations that have waited for the store.
+// release sends the replies, and completes the operations, that were waiting for versions which are
+// now stored.
 func (c *Core) release(now time.Time, out *Output) {
 	var left []deferredReply
 	for _, h := range c.store.deferred {
@@ -374,7 +388,8 @@ func (c *Core) release(now time.Time, out *Output) {
 	c.checkAll(now, out)
 }
 
-// StoreFailure returns the error of the store, as long as the keys that it concerns aren't stored.
+// StoreFailure returns the store's last error, or nil once all keys that it affected have been
+// stored.
 func (c *Core) StoreFailure() error { return c.store.failure }
 
 // notStored returns the error for a change that waits for the store.
@@ -385,7 +400,7 @@ func (c *Core) notStored() error {
 	return fmt.Errorf("%w: the store hasn't answered", ErrNotStored)
 }
 
-// Unsaved returns an error if changes wait for the store.
+// Unsaved returns an error if any changes have not been stored yet.
 func (c *Core) Unsaved() error {
 	if n := c.store.unsaved.Len(); n > 0 {
 		return fmt.Errorf("%d keys: %w", n, c.notStored())
@@ -393,8 +408,9 @@ func (c *Core) Unsaved() error {
 	return nil
 }
 
-// Verify compares the durable keys with all records of the store. It has those written again that the
-// store has lost, for example because it was restored from a backup.
+// Verify compares the durable keys with records, the full contents of the store. It marks missing
+// or differing keys as unsaved, so that they are written again. A store can lose keys, for example
+// when it is restored from a backup.
 func (c *Core) Verify(records []Record) {
 	there := make(map[string][]byte, len(records))
 	for _, r := range records {

@@ -6,13 +6,16 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// partSums has the sum of the digests in each part of the keys. Only entries that have changed are hashed
-// again, so the time of a comparison doesn't grow with the number of keys.
+// partSums maintains a checksum for each hash partition of the keys: the sum of the digests of its
+// entries. Only changed entries are hashed again, so the cost of a gossip round doesn't grow with
+// the number of keys.
 type partSums struct {
-	sums  []uint64          // for as many parts as this node had at the last refresh
-	stale []*entry          // entries whose slots have outdated digests
+	sums  []uint64          // checksum of each partition of the keys
+	stale []*entry          // entries to rehash at the next refresh
 	large map[string]*entry // entries that were large at the last refresh
-	faded string            // the deletionKey before which all tombstones are fading
+	// faded is a cursor into Core.deletions. The tombstones before it are past half of their
+	// lifetime, and are already excluded from the checksums.
+	faded string
 }
 
 func (p *partSums) add(hash, digest uint64) {
@@ -21,14 +24,15 @@ func (p *partSums) add(hash, digest uint64) {
 	}
 }
 
-// outdate has the next refresh visit an entry.
+// outdate queues e to be rehashed by the next [Core.refresh].
 func (p *partSums) outdate(e *entry) {
 	if !e.stale {
 		e.stale, p.stale = true, append(p.stale, e)
 	}
 }
 
-// refresh brings the digests in the slots, the sums and the sizes up to date.
+// refresh rehashes the entries that have changed, and updates the partitions' checksums and the
+// size statistics.
 func (c *Core) refresh(now time.Time) {
 	p := &c.partSums
 	for timed := range c.deletions.From(p.faded) {
@@ -70,7 +74,8 @@ func (c *Core) refresh(now time.Time) {
 	}
 }
 
-// sumOf returns the sum of the digests in one part of the keys. It is never 0.
+// sumOf returns the checksum of the keys in partition number part out of parts. It never returns 0,
+// which in a [Digests] message means that there is no checksum.
 func (c *Core) sumOf(now time.Time, part, parts uint32) (sum uint64) {
 	c.refresh(now)
 	if len(c.partSums.sums) == int(parts) {

@@ -8,23 +8,23 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
 
-// Zone is another zone that has the data.
+// Zone describes another zone that replicates the data.
 type Zone struct {
-	// Nodes are all its members.
+	// Nodes are the zone's members that have the data's role.
 	Nodes []membership.Node
-	// Gateways are those that exchange data with other zones, oldest first; none while the zone
-	// can't be reached.
+	// Gateways are the zone's nodes that exchange data with other zones, oldest first. The list is
+	// empty while the zone is unreachable.
 	Gateways []membership.Node
 }
 
-// crossZone is what a node needs for the exchange with other zones.
+// crossZone holds the state of the replication between this zone and other zones.
 type crossZone struct {
-	unknown  bool              // there are other zones, but this node hasn't heard of any yet
-	gateways []membership.Node // of this zone, oldest first
+	unknown  bool              // whether other zones are configured but none is known yet
+	gateways []membership.Node // local nodes that talk to other zones, oldest first
 	zones    []Zone
-	nodes    []membership.Node // of all these zones, sorted
-	exports  treap.Map[Item]   // changes of this zone that the others haven't been sent
-	imports  []Item            // changes of others that this zone hasn't been sent
+	nodes    []membership.Node // members of all other zones, sorted
+	exports  treap.Map[Item]   // local zone's changes waiting to be sent to other zones
+	imports  []Item            // other zones' changes waiting to be sent to local peers
 }
 
 func crossZoneOf(m Members) crossZone {
@@ -47,9 +47,10 @@ func (a *crossZone) reachable() (zones []Zone) {
 	return zones
 }
 
-// forward notes who else needs a change that was new to this node: the nodes of this zone if it came
-// from another one, or the other zones. Only the first gateway tells them. If that fails, they find
-// out by comparing.
+// forward queues the change i, which was new to this node, for replication across zones. If the
+// sender from is in another zone, the change is queued for the local peers. Otherwise it is queued
+// for the other zones, but only on this zone's oldest gateway. Gossip repairs any forwarded changes
+// that are lost.
 func (c *Core) forward(from membership.Node, i Item) {
 	a := &c.crossZone
 	switch {
@@ -60,7 +61,7 @@ func (c *Core) forward(from membership.Node, i Item) {
 	}
 }
 
-// forwardImports sends the nodes of this zone what has come from another one.
+// forwardImports sends the changes that were received from other zones to the nodes of this zone.
 func (c *Core) forwardImports(out *Output) {
 	if len(c.crossZone.imports) == 0 {
 		return
@@ -73,7 +74,7 @@ func (c *Core) forwardImports(out *Output) {
 	c.crossZone.imports = nil
 }
 
-// export sends the other zones what has changed in this one.
+// export sends this zone's queued changes to the oldest gateway of each reachable zone.
 func (c *Core) export(out *Output) {
 	if c.crossZone.exports.Len() == 0 {
 		return
@@ -87,11 +88,13 @@ func (c *Core) export(out *Output) {
 	}
 }
 
-// maxParts is how many parts that differ are compared key by key after one comparison of sums.
+// maxParts is the maximum number of differing partitions whose digests are sent in reply to one
+// [Sums] message.
 const maxParts = 4
 
-// compareZones sends a gateway of another zone the sums of all parts of the keys. Each gateway does
-// so from time to time: all together about once in [Config.GossipEvery], however many they are.
+// compareZones sends the checksums of all key partitions to a random gateway of another zone, if
+// this node is a zone gateway. Each of n gateways sends with probability 1/n, so the zone as a
+// whole sends about once per [Config.GossipEvery].
 func (c *Core) compareZones(out *Output) {
 	zones := c.crossZone.reachable()
 	if len(zones) == 0 || !slices.Contains(c.crossZone.gateways, c.cfg.Self) || c.cfg.Random.IntN(len(c.crossZone.gateways)) > 0 {
@@ -102,8 +105,8 @@ func (c *Core) compareZones(out *Output) {
 	out.send(to, Sums{c.sums(to, c.parts())})
 }
 
-// sums returns a sum of the values for each part of the keys. Deleted keys don't count, since
-// nodes forget them at different times.
+// sums divides the keys into parts hash partitions, and returns the checksum of each for comparison
+// with the node to. Tombstones are excluded, because nodes drop them at different times.
 func (c *Core) sums(to membership.Node, parts uint32) []uint64 {
 	sums, incremental := make([]uint64, parts), contains(c.greeted, to)
 	for _, s := range c.slots {
@@ -114,10 +117,11 @@ func (c *Core) sums(to membership.Node, parts uint32) []uint64 {
 	return sums
 }
 
-// answerSums answers with the digests of some parts that differ.
+// answerSums compares another zone's checksums with the local ones, and replies with the digests of
+// up to maxParts partitions that differ.
 func (c *Core) answerSums(now time.Time, from membership.Node, m Sums, out *Output) {
 	parts := uint32(len(m.Sums))
-	if own := c.parts(); own > parts { // its parts are too large for this node's keys
+	if own := c.parts(); own > parts { // this node has more keys, and needs finer partitions
 		out.send(from, Sums{c.sums(from, own)})
 		return
 	}
@@ -133,7 +137,8 @@ func (c *Core) answerSums(now time.Time, from membership.Node, m Sums, out *Outp
 	}
 }
 
-// coalesce adds a change to others that wait to be sent.
+// coalesce returns changes with i added. If changes already holds a delta for i's key, the two are
+// merged.
 func (c *Core) coalesce(changes treap.Map[Item], i Item) treap.Map[Item] {
 	if was, known := changes.Get(i.Key); known {
 		i = was.join(i, &c.retired)

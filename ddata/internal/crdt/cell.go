@@ -6,23 +6,25 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// cell is a change that put a value under a key, with that value. A dot has the same value
-// on every replica, except that it may have been pruned on some.
+// cell is one write to a key of a [Keyed]: the write's id (its dot) and the value written. A dot
+// has the same value on every replica, except that some replicas may have pruned the value's
+// metadata.
 type cell struct {
 	dot   Dot
-	value Value // nil in sets
+	value Value // value that was written; nil for an element of a set
 }
 
-// cells are the current changes under a key, in the order of their dots. There are several
-// if replicas have put values at the same time.
+// cells holds the current writes to one key, sorted by dot. There are several if replicas have
+// written concurrently.
 type cells []cell
 
 func (c cells) find(dot Dot) (at int, ok bool) {
 	return slices.BinarySearchFunc(c, dot, func(c cell, d Dot) int { return compareDots(c.dot, d) })
 }
 
-// merge returns the cells that neither side has removed: those on both sides, and those on
-// one side that the other has never seen.
+// merge combines two replicas' writes to one key, c and o, whose causal contexts are seen and
+// oSeen. It keeps the writes that neither replica has removed: those that both have, and those that
+// one has and the other has never seen.
 func (c cells) merge(seen Context, o cells, oSeen Context, p *RetiredSets) (cells, error) {
 	var merged cells
 	for _, x := range c {
@@ -49,8 +51,8 @@ func (c cells) merge(seen Context, o cells, oSeen Context, p *RetiredSets) (cell
 	return merged, merged.align(p)
 }
 
-// align makes all counters refer to the same retired set, so that they merge without a [RetiredSets]. It
-// changes c.
+// align prunes the counters in c to a common set of retired replicas, so that they can later be
+// merged without a [RetiredSets]. It modifies c in place.
 func (c cells) align(p *RetiredSets) (err error) {
 	var retired uint64
 	for _, x := range c {
@@ -66,8 +68,9 @@ func (c cells) align(p *RetiredSets) (err error) {
 	return err
 }
 
-// prune returns the cells with pruned counters. Each gets what the others know of the retired set:
-// after it has been summed up, they couldn't add what they miss.
+// prune returns c with the retired replicas in set pruned from its counters. Every counter receives
+// the total that results from merging all of them. If each were pruned separately, a merge would
+// keep only the largest total, and could lose increments.
 func (c cells) prune(set uint64, p *RetiredSets) (cells, error) {
 	value, err := c.value()
 	count, ok := value.(Counter)
@@ -133,12 +136,12 @@ func readCells(r *wire.Reader) cells {
 	return c
 }
 
-// same reports whether two keys have the same changes, like [Same].
+// same reports whether c and o hold the same writes. It compares their values with [Same].
 func (c cells) same(o cells) bool {
 	return slices.EqualFunc(c, o, func(a, b cell) bool { return a.dot == b.dot && sameValue(a.value, b.value) })
 }
 
-// within reports whether a context lists all the changes.
+// within reports whether seen explicitly lists the dots of all writes in c.
 func (c cells) within(seen Context) bool {
 	return !slices.ContainsFunc(c, func(x cell) bool { return !seen.lists(x.dot) })
 }

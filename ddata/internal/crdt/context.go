@@ -7,16 +7,18 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Context is the set of changes that a replica has seen. It distinguishes changes that the
-// replica has never seen from those that it has seen and that were removed since. The zero
-// Context is empty.
+// Context is a causal context: the set of the ids of all changes that a replica has seen. It lets a
+// merge distinguish entries that the replica has never seen from entries that it has seen and
+// removed. The zero Context is empty.
 type Context struct {
-	// first has, for each replica, the number up to which the set contains all changes.
+	// first is a version vector. It holds, for each replica, the sequence number up to which all
+	// changes have been seen.
 	first dots
-	// rest has the changes after a gap, because deltas may arrive in any order.
+	// rest holds the changes that were seen although an earlier change of the same replica is
+	// missing. Such gaps arise because deltas may arrive in any order.
 	rest dots
-	// retired is the set of replicas, known to a RetiredSets, all of whose changes are in the set. They
-	// have no dots in first and rest.
+	// retired is the id of a set of retired replicas (see [RetiredSets]). All changes of these
+	// replicas count as seen, although the context doesn't list them.
 	retired uint64
 }
 
@@ -33,19 +35,20 @@ func (c Context) Has(dot Dot, p *RetiredSets) bool {
 	return c.lists(dot) || p.has(c.retired, dot.Replica)
 }
 
-// lists reports whether a change is in first or rest.
+// lists reports whether c contains dot explicitly. Unlike Has, it disregards retired replicas.
 func (c Context) lists(dot Dot) bool {
 	n, _, _ := c.upTo(dot.Replica)
 	return dot.N <= n || c.rest.has(dot)
 }
 
-// Next returns the next change of a replica, all of whose changes must be in the set.
+// Next returns the id for the next change by replica. c must contain all earlier changes of that
+// replica.
 func (c Context) Next(replica Replica) Dot {
 	n, _, _ := c.upTo(replica)
 	return Dot{replica, n + 1}
 }
 
-// With returns the set with another change.
+// With returns c with dot added.
 func (c Context) With(dot Dot) Context {
 	if c.lists(dot) {
 		return c
@@ -64,7 +67,7 @@ func (c Context) With(dot Dot) Context {
 	return c.compact()
 }
 
-// Join returns the changes of both sets.
+// Join returns the union of c and o.
 func (c Context) Join(o Context, p *RetiredSets) (Context, error) {
 	retired, err := p.join(c.retired, o.retired)
 	if err != nil {
@@ -73,7 +76,8 @@ func (c Context) Join(o Context, p *RetiredSets) (Context, error) {
 	return c.union(o).prune(retired, p), nil
 }
 
-// prune returns the set with a retired set that includes its own.
+// prune returns c with the dots of retired replicas replaced by retired, the id of their set. That
+// set must include the set c.retired.
 func (c Context) prune(retired uint64, p *RetiredSets) Context {
 	if retired == 0 {
 		return c
@@ -88,7 +92,8 @@ func (c Context) prune(retired uint64, p *RetiredSets) Context {
 	return Context{without(c.first), without(c.rest), retired}
 }
 
-// union returns the changes that one of the sets lists.
+// union returns the dots that c or o lists explicitly. The caller must set the result's retired
+// replicas.
 func (c Context) union(o Context) Context {
 	switch {
 	case len(o.first) == 0 && len(o.rest) == 0:
@@ -117,8 +122,8 @@ func (c Context) union(o Context) Context {
 	return joined.compact()
 }
 
-// compact moves those changes from rest to first that follow it without a gap, so that
-// equal sets are equal values. It may change rest.
+// compact normalises c, so that equal sets have equal representations. It moves each dot that no
+// longer follows a gap from c.rest into the version vector c.first.
 func (c Context) compact() Context {
 	if len(c.rest) == 0 {
 		return c

@@ -10,13 +10,13 @@ import (
 // Counter is a number that replicas increase and decrease. The zero Counter is 0.
 type Counter struct {
 	parts []part
-	// retired is a set of replicas, known to a RetiredSets, that have no parts of their own. What they
-	// have added is in the part of replica 0.
+	// retired is the id of a set of retired replicas (see [RetiredSets]). Their contributions to
+	// the counter are combined into one part, under replica 0.
 	retired uint64
 }
 
-// part is the sum that one replica has added and the sum that it has subtracted. Both only
-// grow, so the larger value is the newer one.
+// part is one replica's contribution to a counter: the totals of its increments and of its
+// decrements. Both totals only grow, so the larger value is the newer one.
 type part struct {
 	replica  Replica
 	up, down uint64
@@ -43,7 +43,7 @@ func (c Counter) Add(replica Replica, n int64) (next, delta Counter) {
 	return Counter{parts, c.retired}, Counter{parts: parts[at : at+1 : at+1]}
 }
 
-// Count returns the number, modulo 2⁶⁴.
+// Count returns the counter's value, modulo 2⁶⁴.
 func (c Counter) Count() int64 {
 	var sum uint64
 	for _, p := range c.parts {
@@ -90,8 +90,8 @@ func (c Counter) Merge(other Value, p *RetiredSets) (Value, error) {
 	return Counter{merged, retired}, nil
 }
 
-// covers reports whether a counter with the same retired set has nothing that o doesn't have. That is
-// common: many counters are only changed by one node.
+// covers reports whether c includes every change of o. Both must have the same set of retired
+// replicas. This case is common, because many counters are changed by only one node.
 func (c Counter) covers(o Counter) bool {
 	b := c.parts
 	for _, x := range o.parts {
@@ -105,9 +105,9 @@ func (c Counter) covers(o Counter) bool {
 	return true
 }
 
-// compactTo returns the counter with another retired set, which must include its own. The parts of the
-// replicas in it are added up. Nodes that have the same parts get the same sum; with older
-// parts it is smaller, so that it loses when they merge.
+// compactTo returns c with the contributions of the replicas in the set retired combined into one
+// total. That set must include the set c.retired. Nodes that have seen the same changes compute the
+// same total. An outdated counter yields a smaller total, which a merge discards.
 func (c Counter) compactTo(retired uint64, p *RetiredSets) (Counter, error) {
 	if c.retired == retired {
 		return c, nil
@@ -131,7 +131,7 @@ func (c Counter) compactTo(retired uint64, p *RetiredSets) (Counter, error) {
 	return Counter{parts, retired}, nil
 }
 
-// ofRetired returns only what the retired replicas have added.
+// ofRetired returns a counter that holds only the combined contribution of c's retired replicas.
 func (c Counter) ofRetired() Counter {
 	if len(c.parts) > 0 && c.parts[0].replica == 0 {
 		return Counter{c.parts[:1], c.retired}
@@ -139,7 +139,8 @@ func (c Counter) ofRetired() Counter {
 	return Counter{retired: c.retired}
 }
 
-// traces reports whether pruning would change the counter.
+// traces reports whether pruning the replicas in set affects c: one of them has contributed to c,
+// or c was pruned before.
 func (c Counter) traces(set uint64, p *RetiredSets) bool {
 	return c.retired != 0 || slices.ContainsFunc(c.parts, func(x part) bool { return p.has(set, x.replica) })
 }

@@ -6,8 +6,9 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
 
-// Since returns the delta of all changes that a replica has made to base to get k. The time follows
-// the size of the change. Merging the delta of each change would take quadratic time.
+// Since returns one delta with all changes that replica has made to base to produce k. Its running
+// time depends on the number of changes, not on the size of k. Merging the deltas of the individual
+// changes would take quadratic time.
 func (k Keyed) Since(base Keyed, replica Replica) Keyed {
 	var b deltaBuilder
 	for d := range treap.Diff(base.entries, k.entries) {
@@ -22,9 +23,9 @@ func (k Keyed) Since(base Keyed, replica Replica) Keyed {
 	return b.delta()
 }
 
-// Applies reports whether a delta that a replica has made from base has its full effect on current, a
-// later value. It hasn't if it repeats the number of a change that the replica has made in between, or
-// removes a key that was put again.
+// Applies reports whether delta, which replica derived from base, would have its full effect on the
+// later value current. It would not if replica has used the delta's sequence numbers for other
+// changes in the meantime, or if the delta removes a key that has been written again.
 func Applies(delta, base, current Value, replica Replica) bool {
 	switch delta := delta.(type) {
 	case Counter:

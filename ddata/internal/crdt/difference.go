@@ -10,13 +10,14 @@ import (
 // The deltas in this file come from comparing values. Like all deltas, they are safe to merge on any
 // replica: if a delta's context has a dot that is live in the source, the delta has that dot's entry.
 
-// deltaBuilder collects the entries and the dots of a delta.
+// deltaBuilder collects the entries and the causal context of a delta of a [Keyed].
 type deltaBuilder struct {
 	entries treap.Builder[cells]
 	seen    dots
 }
 
-// set adds the cells of a key, which replace other cells.
+// set records in the delta that key holds the writes in is, and that they supersede the writes in
+// replaced.
 func (b *deltaBuilder) set(key string, is, replaced cells) {
 	b.entries.Set(key, is)
 	b.seen = replaced.appendDots(is.appendDots(b.seen))
@@ -42,8 +43,8 @@ func (c cells) appendDots(all dots) dots {
 	return all
 }
 
-// minus returns the changes that o lacks. ok is false if there are more than limit, or if the sets were
-// pruned differently.
+// minus returns the changes that c contains and o lacks. ok is false if there are more than limit,
+// or if c and o have different sets of retired replicas.
 func (c Context) minus(o Context, limit int) (missing dots, ok bool) {
 	if c.retired != o.retired {
 		return nil, false
@@ -63,8 +64,9 @@ func (c Context) minus(o Context, limit int) (missing dots, ok bool) {
 	return missing, len(missing) <= limit
 }
 
-// After returns the delta that turns base, an earlier version of k, into k. Its time follows the difference. ok
-// is false if the difference has more than limit changes, or includes pruning.
+// After returns the delta that turns base, an earlier version of k, into k. Its running time
+// depends on the size of the difference. ok is false if the difference has more than limit changes,
+// or includes pruning.
 func (k Keyed) After(base Keyed, limit int) (delta Keyed, ok bool) {
 	var b deltaBuilder
 	if b.seen, ok = k.seen.minus(base.seen, limit); !ok {
@@ -83,8 +85,9 @@ func (k Keyed) After(base Keyed, limit int) (delta Keyed, ok bool) {
 	return b.delta(), true
 }
 
-// Restate returns one delta for several that k includes, with the current entries of their keys, or nil if they
-// are empty. Merging them one by one would take quadratic time.
+// Restate combines deltas, which k must already include, into one delta that holds k's current
+// entries for the affected keys. It returns nil if the deltas are empty. Merging them one by one
+// would take quadratic time.
 func (k Keyed) Restate(deltas []Keyed) Value {
 	var b deltaBuilder
 	var keys []string
@@ -100,9 +103,13 @@ func (k Keyed) Restate(deltas []Keyed) Value {
 	return b.change()
 }
 
-// Unseen returns a delta with the changes of k that a context lacks, or nil if there are none. Removals
-// have no dots, so they aren't included. earlier is an earlier version of k, or zero. If the context has all
-// changes of earlier, Unseen only visits the entries that have changed since. ok is as for [Keyed.After].
+// Unseen returns a delta with the changes of k that are missing from seen, another replica's causal
+// context, or nil if there are none. Removals aren't included, because a context doesn't record
+// them. ok is false if more than limit changes are missing, or if the two replicas have pruned
+// differently.
+//
+// earlier is a previous version of k, or zero. If seen contains all changes of earlier, Unseen
+// visits only the entries that have changed since.
 func (k Keyed) Unseen(seen Context, earlier Keyed, limit int) (delta Value, ok bool) {
 	var b deltaBuilder
 	if b.seen, ok = k.seen.minus(seen, limit); !ok || len(b.seen) == 0 {

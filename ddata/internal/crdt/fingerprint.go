@@ -7,13 +7,15 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Limits from which on a [Keyed] is large.
+// A [Keyed] counts as large if it has at least largeKeys keys, or if its keys total at least
+// largeBytes.
 const (
 	largeKeys  = 256
 	largeBytes = 16 << 10
 )
 
-// IsLarge reports whether a value is worth a [Fingerprint]. Equal values give the same answer.
+// IsLarge reports whether v is a [Keyed] that is large enough to be hashed incrementally with a
+// [Fingerprint]. Equal values give the same result.
 func IsLarge(v Value) bool {
 	k, ok := v.(Keyed)
 	if !ok || k.entries.Len() >= largeKeys {
@@ -26,16 +28,17 @@ func IsLarge(v Value) bool {
 	return size >= largeBytes
 }
 
-// Fingerprint is a digest of a [Keyed] that is kept up to date in time that follows the change: the sum
-// of the hashes of all entries and of the context. Nodes compare it, so it must not change. The zero
+// Fingerprint computes the digest of successive versions of a [Keyed] incrementally, by hashing
+// only the changed entries. The digest is the sum of the hashes of all entries and of the causal
+// context. Nodes compare digests, so the calculation must not change between releases. The zero
 // Fingerprint is ready for use.
 type Fingerprint struct {
 	entries treap.Map[cells]
-	sum     uint64 // of the entries
-	size    int    // of the entries
+	sum     uint64 // sum of the hashes of all entries
+	size    int    // encoded size of all entries, in bytes
 }
 
-// Update returns the digest of a value, and the length of its encoding.
+// Update advances f to the version k, and returns k's digest and encoded size.
 func (f *Fingerprint) Update(k Keyed) (digest uint64, size int) {
 	var b []byte
 	for d := range treap.Diff(f.entries, k.entries) {

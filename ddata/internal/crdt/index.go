@@ -7,22 +7,24 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
 
-// Index identifies the elements of a set, or the keys of a map, by value. Releases of a program may
-// encode one value differently, for example after a field was added. The encoding of this release is
-// the canonical one, and the others are its aliases. An Index is immutable, and the zero Index is that
-// of no value.
+// Index lets the elements of a set, or the keys of a map, be identified by value although releases
+// of a program may encode one value differently, for example after a field was added. This
+// release's encoding is called canonical, and the other encodings are its aliases. An Index is
+// immutable. The zero Index is empty.
 type Index struct {
-	// Stored is the value as it is replicated.
+	// Stored is the replicated value, whose keys are encoded as their writers encoded them.
 	Stored Value
-	// Value is Stored with canonical keys. Without aliases the two are the same.
+	// Value is Stored with every key converted to this release's encoding. If no key needs
+	// conversion, the two are identical.
 	Value Value
 
-	canonical treap.Map[string]   // by alias
-	aliases   treap.Map[[]string] // by canonical key
+	canonical treap.Map[string]   // this release's encoding of each differently encoded key
+	aliases   treap.Map[[]string] // other releases' encodings of each canonical key
 }
 
-// Of returns the index of another version of the value, a [Keyed] or a [Grow]. It calls canonical only
-// for keys that are new.
+// Of returns the index of stored, a [Keyed] or [Grow] that is another version of x.Stored.
+// canonical converts a key to this release's encoding, and is called only for keys that x.Stored
+// lacks.
 func (x Index) Of(stored Value, canonical func(key string) string) Index {
 	var touched []string
 	note := func(key string, was, is bool) {
@@ -80,7 +82,8 @@ func (x Index) encodings(name string) []string {
 	return append([]string{name}, aliases...)
 }
 
-// normalized returns Value with some canonical keys brought up to date.
+// normalized returns x.Value with the entries for the canonical keys in names recomputed from
+// x.Stored.
 func (x Index) normalized(names []string) Value {
 	if x.aliases.Len() == 0 {
 		return x.Stored
@@ -115,9 +118,10 @@ func (x Index) normalized(names []string) Value {
 	return k
 }
 
-// Translate turns the delta of a replica's change of Value into a delta for Stored. A removal applies
-// to all aliases. A put goes to the shortest encoding, so that earlier releases still find the key;
-// a longer alias has fields that this release doesn't know.
+// Translate converts delta, a change that replica has made to x.Value, into a delta for x.Stored,
+// where a key may have several encodings. A removal applies to all encodings. A put uses the
+// shortest encoding, so that earlier releases still find the key; a longer alias has fields that
+// this release doesn't know.
 func (x Index) Translate(delta Value, replica Replica) Value {
 	change, ok := delta.(Keyed)
 	if !ok || x.aliases.Len() == 0 {
@@ -131,7 +135,7 @@ func (x Index) Translate(delta Value, replica Replica) Value {
 			target = slices.MinFunc(keys, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
 			k, _ = k.Put(replica, target, put[0].value)
 			if put[0].value == nil {
-				continue // an element of a set replaces no other
+				continue // adding to a set leaves the element's other encodings in place
 			}
 		}
 		for _, key := range keys {

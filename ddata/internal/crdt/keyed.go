@@ -19,29 +19,30 @@ import (
 type Keyed struct {
 	entries treap.Map[cells]
 	seen    Context
-	// partial says that the value is a delta for some keys and says nothing about others.
-	// In it, a key without cells was removed.
+	// partial is true if the value is a delta, which affects only the keys that it lists. In a
+	// delta, a key without cells represents a removal.
 	partial bool
-	// prefix limits what methods see, see Within.
+	// prefix restricts the methods to the keys that begin with it; see [Keyed.Within].
 	prefix string
 }
 
-// Within returns a view of the keys that begin with a prefix, without that prefix. Its
-// changes apply to the whole map, which Leave returns. A view can't be merged or encoded; its
-// deltas can.
+// Within returns a view of the keys that begin with prefix, with the prefix stripped. Changes to
+// the view apply to the underlying map, which [Keyed.Leave] returns. A view can't be merged or
+// encoded, but its deltas can.
 func (k Keyed) Within(prefix string) Keyed {
 	k.prefix += prefix
 	return k
 }
 
-// Leave is the opposite of Within.
+// Leave undoes Within(prefix). It returns the enclosing map, including the changes made through the
+// view k.
 func (k Keyed) Leave(prefix string) Keyed {
 	k.prefix = strings.TrimSuffix(k.prefix, prefix)
 	return k
 }
 
-// Put replaces the known values of a key with another one, and returns the new map with its
-// delta. In sets, value is nil.
+// Put sets key to value on behalf of replica, replacing the values that k holds for the key. It
+// returns the new map and the delta. For sets, value is nil.
 func (k Keyed) Put(replica Replica, key string, value Value) (next, delta Keyed) {
 	key = k.prefix + key
 	dot := k.seen.Next(replica)
@@ -114,8 +115,8 @@ func (k Keyed) From(first string) iter.Seq[string] {
 	}
 }
 
-// KeysSince yields, in sorted order, the keys that only k has with true, and the keys that only earlier has
-// with false. It skips the entries that the maps share.
+// KeysSince yields the keys that differ between earlier and k, in sorted order: added keys with
+// true, and removed keys with false. It doesn't visit subtrees that the two maps share.
 func (k Keyed) KeysSince(earlier Keyed) iter.Seq2[string, bool] {
 	return func(yield func(string, bool) bool) {
 		for d := range treap.Diff(earlier.entries, k.entries) {
@@ -149,7 +150,7 @@ func (k Keyed) Merge(other Value, p *RetiredSets) (Value, error) {
 	}
 	for key, theirs := range o.entries.All() {
 		ours, known := k.entries.Get(key)
-		if k.partial && !known { // k says nothing about the key
+		if k.partial && !known { // the delta k doesn't affect this key
 			merged.entries = merged.entries.Set(key, theirs)
 			continue
 		}
@@ -162,8 +163,9 @@ func (k Keyed) Merge(other Value, p *RetiredSets) (Value, error) {
 	return merged, nil
 }
 
-// mergeWhole merges the entries of a whole value into those of k, whose context was seen. It skips the entries
-// that the values share. A key that is missing in one value was removed there, or is new to that value.
+// mergeWhole merges the entries of o, which is a whole value rather than a delta, into k. seen is
+// k's causal context from before the merge. If one side lacks a key, its context decides whether it
+// has removed the key or never seen it. Subtrees that both sides share are skipped.
 func (k Keyed) mergeWhole(seen Context, o Keyed, p *RetiredSets) (Value, error) {
 	for d := range treap.Diff(k.entries, o.entries) {
 		both, err := d.Old.merge(seen, d.New, o.seen, p)
@@ -175,8 +177,8 @@ func (k Keyed) mergeWhole(seen Context, o Keyed, p *RetiredSets) (Value, error) 
 	return k, nil
 }
 
-// counters yields the keys with counters. All values of a map are of one kind, so it doesn't
-// look at every element of a set.
+// counters yields k's entries if k is a map of counters. All values of a map are of one kind, so it
+// stops at the first value that isn't a counter.
 func (k Keyed) counters() iter.Seq2[string, cells] {
 	return func(yield func(string, cells) bool) {
 		for key, c := range k.entries.All() {
@@ -192,8 +194,8 @@ func (k Keyed) counters() iter.Seq2[string, cells] {
 	}
 }
 
-// prune implements [Prune]. The elements keep their dots: it is enough that the context no
-// longer lists them.
+// prune implements [Prune] for a Keyed. It removes the replicas in set from the causal context and
+// from nested counters. Entries that those replicas wrote keep their dots.
 func (k Keyed) prune(set uint64, p *RetiredSets) (Value, error) {
 	pruned := k
 	gone := func(dot Dot) bool { return p.has(set, dot.Replica) }
@@ -210,8 +212,8 @@ func (k Keyed) prune(set uint64, p *RetiredSets) (Value, error) {
 	return pruned, nil
 }
 
-// set replaces the cells of a key, unless they are the same. Then k keeps its memory, which
-// [Same] relies on.
+// set replaces was, the current cells of key, with c. If they are the same, it leaves the tree
+// untouched, because [Same] detects unchanged values by comparing pointers.
 func (k *Keyed) set(key string, was, c cells) {
 	switch {
 	case was.same(c):

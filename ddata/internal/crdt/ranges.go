@@ -14,17 +14,20 @@ import (
 // each compares the sums of the other's ranges of keys with its own, and splits the ranges that differ, until
 // a range is small enough to list. Neither keeps any state, so the values may change between turns.
 
-// fanout is the number of ranges into which a range is split, and the most entries that are listed.
+// fanout is the maximum number of subranges into which a differing key range is split. A range with
+// at most fanout entries is listed instead of split.
 const fanout = 16
 
-// Summary describes some ranges of a [Keyed] or a [Grow] to another replica.
+// Summary describes key ranges of a [Keyed] or a [Grow], mostly by checksums, so that another
+// replica can find the entries in which it differs.
 type Summary struct {
-	// Seen is the context of a Keyed.
+	// Seen is the causal context of the summarised value, if that value is a [Keyed].
 	Seen   Context
 	ranges []keyRange
 }
 
-// keyRange describes the entries whose keys are at least from, and less than to unless that is empty.
+// keyRange summarises the entries whose keys are in the interval [from, to). An empty to means that
+// there is no upper bound.
 type keyRange struct {
 	from, to string
 	kind     rangeKind
@@ -32,13 +35,18 @@ type keyRange struct {
 	dots     dots
 }
 
-// rangeKind says what a keyRange tells. The numbers must never change.
+// rangeKind specifies which information a keyRange carries. The numbers are part of the wire
+// format, and must never change.
 type rangeKind byte
 
 const (
-	rangeSummed  rangeKind = 0 // the sum of the entries
-	rangeListed  rangeKind = 1 // also all dots of the entries; a Grow sends its elements as a delta
-	rangeRemoved rangeKind = 2 // dots that the receiver has listed, and that the sender has removed
+	rangeSummed rangeKind = 0 // the range carries only the checksum of its entries
+	// rangeListed marks a range that carries the dots of all its entries, as well as their
+	// checksum. A [Grow] has no dots, and sends the elements in a separate delta.
+	rangeListed rangeKind = 1
+	// rangeRemoved marks a range that carries the dots of entries which the receiver has listed,
+	// but the sender has removed.
+	rangeRemoved rangeKind = 2
 )
 
 // Empty reports whether the summary has no ranges, so that a reconciliation is complete.
@@ -60,17 +68,19 @@ func Summarize(v Value) Summary {
 	return Summary{k.seen, []keyRange{k.summed().whole()}}
 }
 
-// Turn is the reaction of a replica to a [Summary].
+// Turn is the result of one step of a reconciliation, in which a replica compares its value with
+// another replica's [Summary].
 type Turn struct {
 	// Own is a delta for this replica, and Theirs a delta for the other replica. Either may be nil.
 	Own, Theirs Value
-	// Reply is for the other replica, after Theirs.
+	// Reply is the summary to send to the other replica, after the delta Theirs.
 	Reply Summary
 }
 
-// Reconcile compares a value with the summary of another replica's value. If the replicas send the result of
-// [Keyed.Unseen] before each reply, and take turns until the reply is empty, their values are merged. ok is false
-// if only whole values can be merged.
+// Reconcile compares v with theirs, the summary of another replica's value, and returns the
+// resulting deltas and the reply. The two values converge if the replicas alternate until the reply
+// is empty, and each sends the result of [Keyed.Unseen] before its reply. ok is false if the values
+// can't be reconciled, and must be exchanged whole.
 func Reconcile(v Value, theirs Summary, p *RetiredSets) (t Turn, ok bool) {
 	switch v := v.(type) {
 	case Grow:
@@ -149,7 +159,8 @@ func (k Keyed) dotsIn(r keyRange) (all dots) {
 	return slices.Compact(all)
 }
 
-// removeIn adds the removal of some cells in a range to a delta.
+// removeIn adds removals to the delta b, for each write in the range r for whose dot removed
+// returns true.
 func (k Keyed) removeIn(r keyRange, removed func(Dot) bool, b *deltaBuilder) {
 	gone := func(x cell) bool { return removed(x.dot) }
 	for key, c := range k.summed().in(r) {
@@ -159,7 +170,8 @@ func (k Keyed) removeIn(r keyRange, removed func(Dot) bool, b *deltaBuilder) {
 	}
 }
 
-// summed is a map with the hash of its entries. Replicas compare the hashes, so they must not change.
+// summed pairs a map with the hash function for its entries, to compute checksums of key ranges.
+// Replicas compare these checksums, so the function must not change between releases.
 type summed[V any] struct {
 	entries treap.Map[V]
 	hash    func(key string, value V) uint64
@@ -201,10 +213,12 @@ func (s summed[V]) in(r keyRange) iter.Seq2[string, V] {
 	}
 }
 
-// split appends the parts of a range that has more than fanout entries.
+// split divides r, which must have more than fanout entries, into subranges of similar size, and
+// appends them with their checksums to all.
 func (s summed[V]) split(all []keyRange, r keyRange) []keyRange {
 	first, end := s.ranks(r)
-	parts := min(fanout, (end-first+fanout/2-1)/(fanout/2)) // a part of a few entries costs more than their list
+	// Tiny subranges cost more than listing their entries.
+	parts := min(fanout, (end-first+fanout/2-1)/(fanout/2))
 	for i, from := 1, r.from; i <= parts; i++ {
 		next, to := first+(end-first)/(parts-i+1), r.to
 		if i < parts {
@@ -216,7 +230,8 @@ func (s summed[V]) split(all []keyRange, r keyRange) []keyRange {
 	return all
 }
 
-// separator returns the shortest prefix of a key that sorts after a smaller key.
+// separator returns the shortest prefix of key that sorts after smaller. smaller must be less than
+// key.
 func separator(smaller, key string) string {
 	n := 0
 	for n < len(smaller) && smaller[n] == key[n] {

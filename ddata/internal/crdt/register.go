@@ -7,26 +7,27 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Register has a single content: the last one set. The zero Register was never set.
+// Register is a last-writer-wins register. The zero Register has never been set.
 type Register struct {
-	// Time orders the contents: the larger one wins. It comes from the writer's clock, but
-	// need not be a time.
+	// Time is the timestamp of the write; in a merge, the larger timestamp wins. It may come from a
+	// wall clock or a logical clock.
 	Time int64
-	// Replica is the replica that set the content. Between equal times, the smaller one
-	// wins.
+	// Replica is the replica that set the content. If two writes have equal timestamps, the smaller
+	// replica id wins.
 	Replica Replica
 	Content string
 }
 
-// Set returns a register with another content. It is its own delta.
+// Set returns a register that holds content, written by replica at time. The result also serves as
+// the delta.
 func (g Register) Set(replica Replica, time int64, content string) Register {
 	return Register{time, replica, content}
 }
 
-// cleared stands for the replica in registers without a content.
+// cleared is the value of Register.Replica that marks a register as cleared.
 const cleared = ^Replica(0)
 
-// Clear returns a register without a content. It is its own delta.
+// Clear returns an empty register with the timestamp time. The result also serves as the delta.
 func (g Register) Clear(time int64) Register { return Register{Time: time, Replica: cleared} }
 
 // IsSet reports whether the register has a content.

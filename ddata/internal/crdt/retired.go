@@ -10,14 +10,14 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// RetiredSets knows sets of replicas that will never make another change. Values refer to such a
-// set by its number, instead of having an entry for each of its replicas, see [Prune]. The
-// same set has the same number everywhere; 0 is the empty set. The zero RetiredSets knows only
-// that one.
+// RetiredSets is a table of sets of retired replicas, which will never make another change. A
+// pruned value refers to one set by its id, instead of keeping metadata for each replica; see
+// [Prune]. The id is a hash of the set, so it is the same on all nodes. The id 0 denotes the empty
+// set, which is the only set in the zero RetiredSets.
 type RetiredSets struct{ sets map[uint64][]Replica }
 
-// UnknownSetError says that a value refers to a set that a [RetiredSets] doesn't know. The node
-// that has sent the value does.
+// UnknownSetError reports that a value refers to a set of retired replicas that is missing from the
+// local [RetiredSets]. The set can be requested from the node that sent the value.
 type UnknownSetError struct{ Set uint64 }
 
 // Error returns the error as text.
@@ -25,7 +25,7 @@ func (e *UnknownSetError) Error() string {
 	return fmt.Sprintf("the set %x of retired replicas is unknown", e.Set)
 }
 
-// Add adds a set of replicas, and returns its number.
+// Add registers replicas as a set, and returns the set's id.
 func (p *RetiredSets) Add(replicas []Replica) (set uint64) {
 	if len(replicas) == 0 {
 		return 0
@@ -47,7 +47,8 @@ func (p *RetiredSets) Add(replicas []Replica) (set uint64) {
 	return set
 }
 
-// Get returns the replicas of a set, sorted. It fails with an [UnknownSetError].
+// Get returns the sorted replicas of the set with the given id, or an [UnknownSetError] if the id
+// is unknown.
 func (p *RetiredSets) Get(set uint64) ([]Replica, error) {
 	if set == 0 {
 		return nil, nil
@@ -60,10 +61,10 @@ func (p *RetiredSets) Get(set uint64) ([]Replica, error) {
 	return nil, &UnknownSetError{set}
 }
 
-// Sets returns the numbers of all sets, sorted.
+// Sets returns the ids of all sets, sorted.
 func (p *RetiredSets) Sets() []uint64 { return slices.Sorted(maps.Keys(p.sets)) }
 
-// Keep forgets all sets but those that keep returns true for.
+// Keep deletes every set for which keep returns false.
 func (p *RetiredSets) Keep(keep func(set uint64) bool) {
 	for set := range p.sets { //det:ok each set is judged alone
 		if !keep(set) {
@@ -78,7 +79,7 @@ func (p *RetiredSets) has(set uint64, replica Replica) bool {
 	return ok
 }
 
-// join returns the number of the union of two sets.
+// join returns the id of the union of the sets a and b, and registers the union if it is new.
 func (p *RetiredSets) join(a, b uint64) (uint64, error) {
 	switch {
 	case a == b:
@@ -102,11 +103,12 @@ func (p *RetiredSets) join(a, b uint64) (uint64, error) {
 	return p.Add(slices.Concat(x, y)), nil
 }
 
-// Prune removes the traces that the replicas of a set have left in a value. What they
-// changed stays. The set must include the sets that the value refers to, and v must have
-// every change of its replicas that any other value has. Then it is safe to merge the
-// result with values that weren't pruned. For maps of counters, the others must have these
-// changes too.
+// Prune returns v without the per-replica metadata of the retired replicas in set. The effects of
+// their changes are kept.
+//
+// The result can safely be merged with unpruned copies under these conditions: set includes all
+// sets that v already refers to, and v contains every change by the retired replicas that any other
+// copy contains. For a map of counters, the other copies must contain all these changes too.
 func Prune(v Value, set uint64, p *RetiredSets) (Value, error) {
 	switch v := v.(type) {
 	case Counter:
@@ -120,8 +122,8 @@ func Prune(v Value, set uint64, p *RetiredSets) (Value, error) {
 	return v, nil
 }
 
-// Trace appends the metadata of the replicas of a set in a value. If it is the same on two
-// nodes, they have the same changes of these replicas.
+// Trace appends to b the metadata that v holds about the replicas in set. If two nodes produce the
+// same bytes, they have seen the same changes by these replicas.
 func Trace(b []byte, v Value, set uint64, p *RetiredSets) []byte {
 	switch v := v.(type) {
 	case Counter:
@@ -145,8 +147,8 @@ func Trace(b []byte, v Value, set uint64, p *RetiredSets) []byte {
 	return b
 }
 
-// Origins yields the replicas that have left traces in a value, perhaps several times, and
-// the sets that it refers to.
+// Origins calls replica for each replica that appears in v's metadata, and set for each set of
+// retired replicas that v refers to. It may report an id more than once.
 func Origins(v Value, replica func(Replica), set func(uint64)) {
 	switch v := v.(type) {
 	case Counter:

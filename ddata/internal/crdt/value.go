@@ -21,16 +21,17 @@ const (
 // Value is one of this package's types: [Counter], [Register], [Grow] or [Keyed].
 type Value interface {
 	Kind() Kind
-	// Merge returns a value with the changes of both. It fails if o is of another kind, and
-	// with an [UnknownSetError] if p misses a set to which only one of them refers. Without
-	// such sets, p may be nil.
+	// Merge returns a value with the changes of both the receiver and o. It fails if o is of
+	// another kind. It returns an [UnknownSetError] if only one of the values refers to a set of
+	// retired replicas that p lacks. p may be nil if both values refer to the same sets.
 	Merge(o Value, p *RetiredSets) (Value, error)
 	// Append appends the encoded value to b. Equal values have equal bytes.
 	Append(b []byte) []byte
 }
 
-// Whole returns a value that a node can store. For a delta, this is the delta merged into
-// an empty value. It fails with an [UnknownSetError] if p misses a set to which v refers.
+// Whole converts v, which may be a delta, to a whole value that a node can store. A delta is merged
+// into an empty value. Whole returns an [UnknownSetError] if v refers to a set of retired replicas
+// that p lacks.
 func Whole(v Value, p *RetiredSets) (whole Value, err error) {
 	if k, ok := v.(Keyed); ok && k.partial {
 		return Keyed{}.Merge(k, p)
@@ -43,8 +44,9 @@ func Whole(v Value, p *RetiredSets) (whole Value, err error) {
 	return v, err
 }
 
-// Same reports whether a merge into a, with the result b, has changed nothing. It doesn't
-// compare elements, so it may return false for equal values with different histories.
+// Same cheaply reports whether b is unchanged from a, where b is typically the result of merging
+// something into a. It compares the entries of sets and maps by pointer, so it may return false for
+// equal values that were built separately.
 func Same(a, b Value) bool {
 	switch a := a.(type) {
 	case Counter:

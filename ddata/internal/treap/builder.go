@@ -1,12 +1,12 @@
 package treap
 
-// Builder makes a [Map] of keys that come in ascending order, in linear time. Keys in another
-// order are right as well, and take as long as [Map.Set]. The zero Builder is ready to use.
+// Builder builds a [Map] in linear time from keys that are set in ascending order. Any other order
+// also works, but each key then costs as much as [Map.Set]. The zero Builder is ready to use.
 type Builder[V any] struct {
-	// spine has the path from the root to the largest key. The nodes on it aren't shared yet, and
-	// have no size.
+	// spine is the path from the root to the largest key. Its nodes aren't shared yet, and their
+	// sizes haven't been computed.
 	spine []*node[V]
-	built Map[V] // has all keys, once one was out of order
+	built Map[V] // the whole map, once a key was set out of order
 }
 
 // Set sets a value for a key.
@@ -25,7 +25,7 @@ func (b *Builder[V]) Set(key string, value V) {
 	b.spine = append(b.spine, n)
 }
 
-// pop completes the last node of the spine.
+// pop removes the last node from b.spine, computes its size, and returns it.
 func (b *Builder[V]) pop() *node[V] {
 	top := len(b.spine) - 1
 	n := b.spine[top]
@@ -34,7 +34,7 @@ func (b *Builder[V]) pop() *node[V] {
 	return n
 }
 
-// Map returns the map. Don't use the Builder any more.
+// Map returns the finished map. The Builder must not be used afterwards.
 func (b *Builder[V]) Map() Map[V] {
 	for len(b.spine) > 0 {
 		b.built.root = b.pop()

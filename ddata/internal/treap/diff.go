@@ -9,9 +9,10 @@ type Difference[V any] struct {
 	InOld, InNew bool
 }
 
-// Diff yields, sorted by key, the keys whose memory two maps don't share. These include all keys that
-// were added, changed or deleted, and a logarithmic number of unchanged keys for each. So if one map
-// was made from the other, the time follows the change, not the size.
+// Diff yields, in sorted order, the keys whose tree nodes old and next don't share. These include
+// every key that was added, changed or deleted, and for each of those a logarithmic number of
+// unchanged keys. If one map was derived from the other, the running time therefore depends on the
+// number of changes, not on the size of the maps.
 func Diff[V any](old, next Map[V]) iter.Seq[Difference[V]] {
 	return func(yield func(Difference[V]) bool) { diff(old.root, next.root, yield) }
 }
@@ -20,7 +21,7 @@ func diff[V any](a, b *node[V], yield func(Difference[V]) bool) bool {
 	switch {
 	case a == b:
 		return true
-	case b == nil || a != nil && a.above(b): // b lacks the key, which would be its root
+	case b == nil || a != nil && a.above(b): // b lacks a.key, which would otherwise be b's root
 		left, right := b.split(a.key)
 		return diff(a.left, left, yield) && yield(Difference[V]{Key: a.key, Old: a.value, InOld: true}) && diff(a.right, right, yield)
 	case a == nil || b.above(a):
@@ -30,7 +31,8 @@ func diff[V any](a, b *node[V], yield func(Difference[V]) bool) bool {
 	return diff(a.left, b.left, yield) && yield(Difference[V]{a.key, a.value, b.value, true, true}) && diff(a.right, b.right, yield)
 }
 
-// split returns the trees with the keys before and after a key that n doesn't have.
+// split divides the tree n into the keys that are less than key and those that are greater. n must
+// not contain key.
 func (n *node[V]) split(key string) (before, after *node[V]) {
 	switch {
 	case n == nil:

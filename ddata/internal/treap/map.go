@@ -17,7 +17,7 @@ type node[V any] struct {
 	size        uint32
 	value       V
 	left, right *node[V]
-	sum         atomic.Uint64 // of the subtree, see [Map.Sum]; 0: not computed yet
+	sum         atomic.Uint64 // cached checksum of the subtree; 0 until Map.Sum computes it
 }
 
 func priorityOf(key string) uint32 { return uint32(xxhash.Sum64String(key) >> 32) }
@@ -75,7 +75,7 @@ func (n *node[V]) all(yield func(string, V) bool) bool {
 	return n == nil || n.left.all(yield) && yield(n.key, n.value) && n.right.all(yield)
 }
 
-// From yields the keys from first on and their values, sorted by key.
+// From yields the entries whose keys are greater than or equal to first, sorted by key.
 func (m Map[V]) From(first string) iter.Seq2[string, V] {
 	return func(yield func(string, V) bool) { m.root.from(first, yield) }
 }

@@ -16,7 +16,7 @@ func (t *Mutable[V]) Get(key string) (value V, ok bool) { return t.m.Get(key) }
 // All yields all keys and values, sorted by key.
 func (t *Mutable[V]) All() iter.Seq2[string, V] { return t.m.All() }
 
-// From yields the keys from first on and their values, sorted by key.
+// From yields the entries whose keys are greater than or equal to first, sorted by key.
 func (t *Mutable[V]) From(first string) iter.Seq2[string, V] { return t.m.From(first) }
 
 // Set sets the value of a key.

@@ -1,6 +1,6 @@
 package treap
 
-// Rank returns the number of keys before a key.
+// Rank returns the number of keys in m that are less than key.
 func (m Map[V]) Rank(key string) (rank int) {
 	for n := m.root; n != nil; {
 		if key <= n.key {
@@ -12,7 +12,8 @@ func (m Map[V]) Rank(key string) (rank int) {
 	return rank
 }
 
-// KeyAt returns the key that has a rank, or "" if there is none.
+// KeyAt returns the key at the zero-based position rank in sorted order, or "" if rank is out of
+// range.
 func (m Map[V]) KeyAt(rank int) string {
 	for n := m.root; n != nil; {
 		switch left := n.left.len(); {
@@ -37,7 +38,7 @@ func (m Map[V]) Sum(count int, hash func(key string, value V) uint64) (sum uint6
 			return sum + n.total(hash)
 		case count <= left:
 			n = n.left
-		default: // the difference, because the entry itself may be expensive to hash
+		default: // subtract cached sums, because hashing n's entry may be expensive
 			sum, count, n = sum+n.total(hash)-n.right.total(hash), count-left-1, n.right
 		}
 	}
