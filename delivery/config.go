@@ -15,11 +15,12 @@ import (
 // ProducerConfig configures a [Producer]. The zero value is for one consumer at a time, and
 // keeps messages in memory.
 type ProducerConfig struct {
-	// WorkPulling shares the messages among all consumers: each message goes to the one
-	// that has the most room in its window. Otherwise the consumer that joined first gets
-	// all messages, in order, and the others stand by until it has ended.
+	// WorkPulling distributes the messages among all consumers: each message goes to the consumer
+	// with the most free capacity in its window. If it is false, the consumer that joined first
+	// receives all messages, in order, and the others stand by until that consumer stops.
 	WorkPulling bool
-	// Durable stores the messages. Default: they are only in memory.
+	// Durable configures a store for the unconfirmed messages, so that they survive a crash.
+	// Default: they are only in memory.
 	Durable Durable
 }
 
@@ -28,25 +29,27 @@ type EntityConfig struct {
 	// Max is how many messages may be unconfirmed, for all entities together. Default 1000.
 	// A higher value lets more entities work at the same time, but takes more memory.
 	Max int
-	// EntityMax is how many messages may be unconfirmed for one entity, so that a slow one
-	// leaves room for others. Default 100, or Max if that is less.
+	// EntityMax is how many messages may be unconfirmed for one entity, so that a slow entity can't
+	// use up all of Max. Default 100, or Max if that is less.
 	EntityMax int
-	// Durable stores the messages. Default: they are only in memory.
+	// Durable configures a store for the unconfirmed messages, so that they survive a crash.
+	// Default: they are only in memory.
 	Durable Durable
 }
 
-// Durable is a stored queue: it keeps the messages of a producer until they are confirmed,
-// also while no process runs. The next producer with the same ID sends them. The zero value
-// means that there is none.
+// Durable configures a persistent queue that keeps a producer's messages until they are confirmed.
+// After a crash or a restart, the next producer with the same ID sends the remaining messages. With
+// the zero value, messages aren't stored.
 type Durable struct {
-	// ID is the persistence id of the queue, such as "orders/shop-1". It must never change,
-	// and only one producer may use it at a time: a producer that finds another's messages in the
-	// store ends with [ErrClosed] and persistence.ErrConflict.
+	// ID is the persistence id of the queue, such as "orders/shop-1". It must never change, and
+	// only one producer may use it at a time. A producer that detects writes by another producer
+	// stops with [ErrClosed] and persistence.ErrConflict.
 	ID string
-	// Store keeps the messages.
+	// Store is the journal and snapshot store that holds the queue.
 	Store Store
-	// Epoch is the fencing epoch of the producer. Pass it on if the producer belongs to a
-	// singleton or an entity, so that its successor shuts it out.
+	// Epoch is the fencing epoch of the producer. If the producer belongs to a singleton or an
+	// entity, set it to that owner's epoch, so that the store refuses this producer's writes once a
+	// successor has started.
 	Epoch actor.Epoch
 }
 
@@ -58,13 +61,13 @@ type Store interface {
 
 // ConsumerConfig configures a consumer. The zero value is fit for production.
 type ConsumerConfig struct {
-	// Window is how many messages the producer may send ahead of the last confirmed one. For
-	// long jobs choose 1, so that no job waits here while another consumer is idle. Default
-	// 50, which grows while the consumer is faster than messages can arrive: up to 4000, or
-	// 250 with WorkPulling, as long as they take less than 1 MiB.
+	// Window is how many unconfirmed messages the producer may have sent to this consumer. For long
+	// jobs choose 1, so that no job waits at a busy consumer while another consumer is idle.
+	// Default 50, which grows while the consumer is faster than messages can arrive: up to 4000, or
+	// 250 with WorkPulling, as long as the messages total less than 1 MiB.
 	Window int
-	// RetryEvery is how long to wait for a sign of the producer before asking again. It is
-	// also the longest delay after a lost message. Default 1 s.
+	// RetryEvery is how long the consumer waits for a message from the producer before it repeats
+	// its request. It therefore determines the delay after a lost message. Default 1 s.
 	RetryEvery time.Duration
 }
 
@@ -111,12 +114,14 @@ func (c ConsumerConfig) Validate() error {
 
 // Errors of this package. Test for them with errors.Is.
 var (
-	// ErrNoDemand: there is no room for another message. [Producer.TrySend] returns it at
-	// once, [Producer.Send] when its context is done. The message was not sent.
+	// ErrNoDemand means that the message was not sent, because the consumers have no capacity for
+	// it. [Producer.TrySend] returns this error immediately; [Producer.Send] first waits until its
+	// context is done.
 	ErrNoDemand = codec.NewError("troupe.delivery.NoDemand", "no consumer has demand")
-	// ErrClosed: the producer was closed, its parent or system has stopped, or its stored
-	// queue has a new owner.
+	// ErrClosed means that the producer was closed, that its parent or its system has stopped, or
+	// that another producer has taken over its durable queue.
 	ErrClosed = codec.NewError("troupe.delivery.Closed", "the producer is closed")
-	// ErrRefused: producer and consumer have messages of different types.
+	// ErrRefused means that the producer rejected a consumer, typically because their message types
+	// differ.
 	ErrRefused = errors.New("the producer refuses the consumer")
 )

@@ -17,33 +17,33 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Delivery is a message for the actor that called [Consume]. The next one comes when this one
-// is confirmed.
+// Delivery wraps a producer's message for the actor that called [Consume]. The actor receives the
+// next message only after it has called [Delivery.Confirm].
 type Delivery[M any] struct {
 	Message M
-	// ID is the number of the message at its producer. It stays the same if the message is
-	// delivered again. The IDs of a durable producer need 64 bits: they grow, with a gap after
-	// each start, so that they aren't reused even if its store is lost.
+	// ID is the sequence number that the producer assigned to the message. It stays the same if the
+	// message is delivered again. The IDs of a durable producer need 64 bits: they jump ahead at
+	// each start, so that they aren't reused even if the store is lost.
 	ID uint64
-	// Source is the Durable.ID of the producer. Source and ID together are never used for
-	// another message. Source is empty if the producer isn't durable; each such producer
-	// begins at 1.
+	// Source is the Durable.ID of the producer. Together, Source and ID identify the message
+	// uniquely. If the producer isn't durable, Source is empty and the IDs start at 1 for each new
+	// producer.
 	Source string
 
 	consumer *consumer
-	number   uint64 // of the delivery
+	number   uint64 // consumer's delivery count, to detect stale confirmations
 }
 
-// Confirm says that the message is dealt with. It may be called later, and from any goroutine.
-// Confirming twice has no effect.
+// Confirm acknowledges that the message has been processed, which releases the next message. It may
+// be called after Receive has returned, and from any goroutine. A second call has no effect.
 func (d Delivery[M]) Confirm() {
 	if d.consumer != nil && d.consumer.confirm(d.number) {
 		d.consumer.pid.Tell(afterConfirm{})
 	}
 }
 
-// CommandID identifies the message for an event-sourced actor that remembers commands, see
-// persistence.Config. It is zero if the producer isn't durable.
+// CommandID returns the id by which an event-sourced actor detects a duplicate of the message; see
+// RememberCommands in persistence.Config. It is zero if the producer isn't durable.
 func (d Delivery[M]) CommandID() persistence.CommandID {
 	switch {
 	case d.Source == "":
@@ -51,19 +51,22 @@ func (d Delivery[M]) CommandID() persistence.CommandID {
 	case d.consumer != nil && d.consumer.entity:
 		return persistence.CommandID{Key: d.Source, Number: d.ID}
 	}
-	// With work pulling, an earlier message may come after a later one.
+	// With work pulling, messages may arrive out of order, so each needs a key of its own instead
+	// of an ascending number.
 	return persistence.CommandID{Key: fmt.Sprintf("%s/%d", d.Source, d.ID)}
 }
 
-// Consume makes the running actor receive the messages of a producer, each as a
-// [Delivery]. Call it in PreStart, so that a restart starts over: the message that was not
-// confirmed then comes again.
+// Consume makes the calling actor receive the messages of producer, each as a [Delivery]. Call it
+// in PreStart, so that the actor joins again after a restart and the unconfirmed message is
+// redelivered.
 //
-// The returned ref is a child of the actor, the consumer. Stop it to end the deliveries. It
-// also ends with the producer or its node, or if the types of the two don't match ([ErrRefused]);
-// watch it to hear of that, with the reason in the Cause of its [actor.Terminated]. If
-// producer is the ref to a path, made with [actor.System.RefAt], the consumer doesn't end
-// with the producer, but waits for another one there.
+// Consume returns the ref of a new child actor, the consumer. Stop that child to stop the
+// deliveries. The consumer also stops when the producer stops or its node is gone, or if the
+// message types don't match ([ErrRefused]). Watch the consumer to be notified; the Cause of its
+// [actor.Terminated] gives the reason.
+//
+// If producer is a ref to a path, created with [actor.System.RefAt], the consumer outlives the
+// producer and waits for a new one at that path.
 func Consume[M any](ctx *actor.Context, producer actor.Addressable, cfg ConsumerConfig) (actor.PID, error) {
 	if err := errors.Join(cfg.Validate(), Register(ctx.System().Registry())); err != nil {
 		return actor.PID{}, fmt.Errorf("consume: %w", err)
@@ -75,7 +78,8 @@ func Consume[M any](ctx *actor.Context, producer actor.Addressable, cfg Consumer
 	return pid, nil
 }
 
-// consume spawns a consumer. The invitation is zero unless the actor is an entity.
+// consume spawns a consumer as a child of the calling actor. If that actor is an entity, invite is
+// the producer's invitation; otherwise it is zero.
 func consume[M any](ctx *actor.Context, name string, producer actor.Addressable, invite core.Invite, cfg ConsumerConfig) (actor.PID, error) {
 	if producer == nil || producer.PID().IsZero() {
 		return actor.PID{}, actor.ErrNoRecipient
@@ -101,40 +105,44 @@ func newDelivery[M any](d *core.Delivery, c *consumer) (any, error) {
 	return Delivery[M]{m, d.ID, d.Source, c, c.delivered}, nil
 }
 
-// wrapFunc makes the Delivery of a message.
+// wrapFunc converts an untyped delivery of the protocol core to a typed [Delivery]. It fails if the
+// message couldn't be decoded or has the wrong type.
 type wrapFunc func(d *core.Delivery, c *consumer) (any, error)
 
 // Messages to the consumer from its own node.
 type (
 	tick         struct{}
-	gateOpen     struct{} // the waiting delivery may pass now
-	afterConfirm struct{} // there is something to do after a confirmation
+	gateOpen     struct{} // the crash-loop gate may allow the waiting delivery
+	afterConfirm struct{} // Confirm has left work for the consumer actor
 )
 
-// consumer is the actor that exchanges messages with the producer for its parent. A
-// confirmation delivers the next message without it, on the goroutine that confirms: usually
-// that is the parent's turn, and nobody has to wait for another one.
+// consumer is the child actor that runs the delivery protocol on behalf of the user's actor, its
+// parent. [Delivery.Confirm] bypasses the consumer's mailbox, and delivers the next message on the
+// confirming goroutine. The parent thus doesn't have to wait for a turn of the consumer between two
+// messages.
 type consumer struct {
 	producer   actor.PID
 	typ        messageType
 	retryEvery time.Duration
 	wrap       wrapFunc
-	entity     bool // the parent is an entity, which gets the messages of a producer in order
+	entity     bool // whether the parent is an entity that the producer invited
 	pid        actor.PID
 	parent     actor.PID
 
 	mu        sync.Mutex // guards the fields below
 	core      *core.Consumer
-	delivered uint64 // the number of the last delivery
+	delivered uint64 // number of deliveries so far; identifies the current one
 	stream    core.Stream
-	seq       uint64 // in the stream
-	waiting   any    // a delivery that waits for the gate, or for space in the parent's mailbox
-	replay    replay
-	gate      crashloop.Gate
-	reports   []any // for the producer
-	failure   error // why the consumer must end
-	ending    bool  // the producer has ended, or has nothing more
-	stopped   bool
+	seq       uint64 // current delivery's sequence number in its stream
+	// waiting is a delivery that is held back by the crash-loop gate or by the parent's full
+	// mailbox. It is nil if there is none.
+	waiting any
+	replay  replay
+	gate    crashloop.Gate
+	reports []any // protocol messages waiting to be sent to the producer
+	failure error // error with which the consumer actor must fail, or nil
+	ending  bool  // whether the producer has stopped or dismissed this consumer
+	stopped bool
 }
 
 func (c *consumer) PreStart(ctx *actor.Context) error {
@@ -172,7 +180,8 @@ func (c *consumer) Receive(ctx *actor.Context) {
 	}
 }
 
-// passCarried moves the trace and the metadata of a batch from another node to its messages.
+// passCarried moves the trace and the metadata with which batch arrived from the current turn to
+// each of the batch's items, so that they accompany the later deliveries.
 func passCarried(ctx *actor.Context, batch core.Items) {
 	carrier := access.Turn(ctx)
 	if carrier.Carried().IsZero() {
@@ -185,7 +194,8 @@ func passCarried(ctx *actor.Context, batch core.Items) {
 	carrier.SetCarried(wire.Carried{})
 }
 
-// update changes the state, and carries out what follows.
+// update calls change under the lock and sends the resulting messages to the producer. It then
+// fails or stops the consumer actor if the new state requires that.
 func (c *consumer) update(ctx *actor.Context, change func()) {
 	failure, done := c.report(ctx, change)
 	switch {
@@ -196,8 +206,9 @@ func (c *consumer) update(ctx *actor.Context, change func()) {
 	}
 }
 
-// report changes the state and sends the reports. It returns why the consumer must fail, and
-// whether it is done.
+// report calls change under the lock, and sends the pending protocol messages to the producer.
+// failure is the error with which the consumer must fail, if any. done is true if the producer has
+// finished and no delivery awaits confirmation.
 func (c *consumer) report(ctx *actor.Context, change func()) (failure error, done bool) {
 	c.mu.Lock()
 	gone := c.ending
@@ -213,9 +224,10 @@ func (c *consumer) report(ctx *actor.Context, change func()) (failure error, don
 	return failure, done
 }
 
-// confirm handles the confirmation of a delivery. It tells the producer itself, because the
-// parent's turn can be long, and the producer may have run out of demand meanwhile. It returns
-// whether the actor has something to do.
+// confirm handles the confirmation of the delivery with the given number, on the goroutine that
+// called [Delivery.Confirm]. It notifies the producer directly, because the parent's turn may be
+// long and the producer could run out of demand meanwhile. It returns true if work remains for the
+// consumer actor.
 func (c *consumer) confirm(number uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -230,8 +242,8 @@ func (c *consumer) confirm(number uint64) bool {
 	return len(c.reports) > 0 || c.failure != nil || c.ending && !c.core.Busy()
 }
 
-// take delivers the next message, and keeps the rest of the core's output for update. The caller
-// must hold mu.
+// take processes out, a result of the protocol core. It delivers the next message to the parent, if
+// there is one, and queues the messages for the producer in c.reports. The caller must hold mu.
 func (c *consumer) take(out core.Result) {
 	c.reports = append(c.reports, out.Sends...)
 	c.ending = c.ending || out.Dismissed
@@ -258,12 +270,13 @@ func (c *consumer) take(out core.Result) {
 	}
 }
 
-// refused joins by another name of the type if that can succeed, and otherwise ends the consumer.
-// The caller must hold mu.
+// refused handles the producer's refusal of a Join, whose text is problem. If the message type has
+// another name that may match, it joins again with that name. Otherwise it makes the consumer fail
+// with [ErrRefused]. The caller must hold mu.
 func (c *consumer) refused(problem string) {
 	typ := core.OfferedType(problem)
 	if typ == "" {
-		typ = c.typ.goName() // a producer of an earlier release may have replaced the last one
+		typ = c.typ.goName() // the producer may have been replaced by one of an earlier release
 	}
 	if c.typ.matches(typ) {
 		if out, ok := c.core.JoinAs(typ); ok {
@@ -274,7 +287,9 @@ func (c *consumer) refused(problem string) {
 	c.failure = fmt.Errorf("%w: %s", ErrRefused, problem)
 }
 
-// describeWaiting returns the current delivery and those behind it, for the gate. The caller must hold mu.
+// describeWaiting describes the current delivery, and those queued behind it, to the crash-loop
+// gate. repeated reports whether a crashed consumer may have received them before. The caller must
+// hold mu.
 func (c *consumer) describeWaiting() (_ crashloop.Batch, repeated bool) {
 	current, shared := c.core.Current()
 	source, title := producerKey(current.Source, current.Stream.Producer), "producer "+c.producer.Path()
@@ -299,8 +314,9 @@ func (c *consumer) describeWaiting() (_ crashloop.Batch, repeated bool) {
 	}, repeated
 }
 
-// deliver sends the parent a delivery. If its mailbox is full, the next tick tries again. The
-// caller must hold mu.
+// deliver sends delivery to the parent, unless it is nil. If the crash-loop gate is closed or the
+// parent's mailbox is full, the delivery is kept in c.waiting, and retried at the next tick at the
+// latest. The caller must hold mu.
 func (c *consumer) deliver(delivery any) {
 	c.waiting = nil
 	if delivery != nil && (!c.gate.Pass() || c.parent.Offer(delivery, c.pid) != nil) {

@@ -22,7 +22,8 @@ import (
 // won't log warnings about unknown messages.
 func Register(reg *codec.Registry) error { return core.RegisterTypes(reg) }
 
-// stopOnFailure makes failures end an actor, because its protocol can't go on.
+// stopOnFailure is the supervision of consumers. A failed consumer stops, because it can't continue
+// the protocol.
 var stopOnFailure = actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 
 type random struct {
@@ -39,45 +40,51 @@ func newID(sys *actor.System) (uint64, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.number() | 1, nil // not 0
+	return r.number() | 1, nil // a producer's ID must not be 0
 }
 
-// controller is what all producers share, whatever their type. Users call its methods, which
-// change the state; only its actor sends messages, so that they stay in order.
+// controller is the untyped implementation of [Producer] and [EntityProducer]. Its methods run on
+// the goroutines of senders, and only change its state. Messages to consumers are sent only by its
+// actor, so that they stay in order.
 type controller struct {
-	sys           *actor.System
-	refs          handle.Refs[actor.PID]
-	pid           actor.PID
-	typ           messageType
-	producers     *producers
-	encoderExited atomic.Bool    // the current failure of the actor is an encoder's
-	entities      entities       // nil: the consumers join by themselves
-	sendable      sendable.Check // nil outside tests, and without entities
-	stall         stall
-	resends       resends
+	sys       *actor.System
+	refs      handle.Refs[actor.PID]
+	pid       actor.PID
+	typ       messageType
+	producers *producers
+	// encoderExited is set if the actor's current failure was caused by a message's encoder calling
+	// runtime.Goexit. The actor then resumes instead of stopping.
+	encoderExited atomic.Bool
+	entities      entities // resolves entity ids; nil unless this is an EntityProducer
+	// sendable checks, in tests, that a message for a local entity could also be sent to another
+	// node. It is nil outside tests, and for producers without entities.
+	sendable sendable.Check
+	stall    stall
+	resends  resends
 
 	mu           sync.Mutex // guards the fields below
 	core         *core.Producer[actor.PID]
 	bytes        unconfirmed
-	queue        *queue                 // nil: messages are only in memory
-	wakePending  bool                   // the actor will be told to carry out the core's output
-	senders      []*waiter              // wait for demand, in order
-	flushing     []*waiter              // wait until all messages are confirmed
-	outcomes     map[uint64]outcomeFunc // who wants to know what becomes of messages, by ID
+	queue        *queue                 // durable queue; nil if messages are only kept in memory
+	wakePending  bool                   // whether a wakeUp is already in the actor's mailbox
+	senders      []*waiter              // blocked senders waiting for demand, oldest first
+	flushing     []*waiter              // callers waiting until all messages are confirmed
+	outcomes     map[uint64]outcomeFunc // confirmation callbacks, by message ID
 	subscriber   actor.PID
-	demandWanted bool  // the subscriber must be told of the next demand
-	closed       error // why it takes no more messages, or nil
+	demandWanted bool  // whether to notify the subscriber when there is demand
+	closed       error // error with which new messages are refused; nil while open
 	closing      bool  // Close was called
 	closeDone    bool  // a call of Close has returned
-	skipped      int   // messages that couldn't be encoded
-	skipCause    error // of the last one
-	ended        bool  // its actor has stopped
+	skipped      int   // number of messages dropped because encoding failed
+	skipCause    error // encoding error of the last dropped message
+	ended        bool  // whether the producer's actor has stopped
 }
 
-// entities returns the ref to the entity with an id.
+// entities returns the ref of the entity with the given id, or an error if the id is invalid.
 type entities func(id string) (actor.PID, error)
 
-// newController starts a producer. It completes the settings.
+// newController creates a controller for messages of type M, and spawns its actor under parent. It
+// fills in the fields ID, Source and Type of settings.
 func newController[M any](parent actor.Spawner, name string, settings core.Settings, d Durable, entities entities) (*controller, error) {
 	sys, err := systemOf(parent)
 	if err != nil {
@@ -109,13 +116,16 @@ func newController[M any](parent actor.Spawner, name string, settings core.Setti
 	c.pid, err = parent.Spawn(name, func() actor.Actor { return controllerActor{c} }, actor.Supervise{Decide: c.decide})
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// The actor may have stopped already. Its PostStop has then run, and nothing would remove c
+	// from the list again.
 	if err == nil && !c.ended {
 		c.producers.add(c)
 	}
 	return c, err
 }
 
-// decide stops the producer after a failure, unless an encoder has ended the goroutine.
+// decide is the supervision decision for the producer's actor. The actor resumes if a message's
+// encoder called runtime.Goexit, and stops after any other failure.
 func (c *controller) decide(error) actor.Directive {
 	if c.encoderExited.Swap(false) {
 		return actor.Resume
@@ -135,10 +145,12 @@ func systemOf(parent actor.Spawner) (*actor.System, error) {
 	return nil, errors.New("there is no parent: give the system or an actor's Context")
 }
 
-// outcomeFunc is called, once, when the outcome of a message is known.
+// outcomeFunc is called once for the message id: with a nil err when a consumer has confirmed it,
+// or with an error if it was dropped or the producer stopped.
 type outcomeFunc func(id uint64, err error)
 
-// waiter is a goroutine that waits. If it is a sender, item, msg and outcome are set.
+// waiter represents a caller that waits for demand, for the store or for confirmations. The result
+// is in err once done is open. The fields item, msg, size and outcome are set only for a sender.
 type waiter struct {
 	item    core.Item
 	msg     any
@@ -153,7 +165,7 @@ func (w *waiter) end(err error) {
 	w.done.Open()
 }
 
-// check returns an error for a message that can't be sent.
+// check returns an error if msg is nil or entity isn't a valid entity id.
 func (c *controller) check(entity string, msg any) (err error) {
 	if msg == nil {
 		return errNil
@@ -164,7 +176,7 @@ func (c *controller) check(entity string, msg any) (err error) {
 	return err
 }
 
-// item returns a message with the trace and the metadata of ctx.
+// item wraps msg in a protocol item for entity, with the trace and the metadata of ctx.
 func (c *controller) item(ctx context.Context, entity string, msg any) core.Item {
 	item := core.Item{Entity: entity, Msg: msg}
 	if carried := c.refs.Carried(ctx); !carried.IsZero() {
@@ -173,13 +185,14 @@ func (c *controller) item(ctx context.Context, entity string, msg any) core.Item
 	return item
 }
 
-// sender returns the waiter for a message.
+// sender returns a waiter for sending item. n is the optional confirmation callback. For a durable
+// producer, sender also encodes the message, which may fail.
 func (c *controller) sender(item core.Item, n outcomeFunc) (w *waiter, err error) {
 	msg := item.Msg
 	item.Ack = n != nil
 	w = &waiter{item: item, msg: msg, outcome: n}
 	if c.queue != nil {
-		w.item.Msg, err = encode(c.sys, msg) // consumers get what is stored
+		w.item.Msg, err = encode(c.sys, msg) // consumers receive exactly the bytes that are stored
 	}
 	w.size = c.bytes.sizeOf(w.item.Msg)
 	return w, err
@@ -187,14 +200,16 @@ func (c *controller) sender(item core.Item, n outcomeFunc) (w *waiter, err error
 
 var errNil = errors.New("the message is nil")
 
-// wake tells the actor to carry out the core's output. The caller must hold mu.
+// wake asks the producer's actor to send the pending output of the protocol core. The caller must
+// hold mu.
 func (c *controller) wake() {
 	if !c.wakePending {
 		c.wakePending = c.pid.TryTell(wakeUp{}) == nil // never blocks: the mailbox has no bound
 	}
 }
 
-// accept gives the core a message if there is demand. The caller must hold mu.
+// accept passes w's message to the protocol core, or returns false if there is no demand. It
+// unblocks the sender, unless the message must be stored first. The caller must hold mu.
 func (c *controller) accept(w *waiter) bool {
 	id, ok := c.sendItem(w.item, w.size)
 	if !ok {
@@ -205,14 +220,15 @@ func (c *controller) accept(w *waiter) bool {
 		c.outcomes[id] = w.outcome
 	}
 	if c.queue != nil {
-		c.queue.unstored = append(c.queue.unstored, w) // it goes on when the message is stored
+		c.queue.unstored = append(c.queue.unstored, w) // the sender is unblocked once the message is stored
 	} else {
 		w.end(nil)
 	}
 	return true
 }
 
-// sendDirect sends a message without a waiter, if it needn't be stored and nobody is before it.
+// sendDirect is the fast path of send, which allocates no waiter. It returns false, without sending
+// item, if the producer is durable or closed, other senders are waiting, or there is no demand.
 func (c *controller) sendDirect(item core.Item) bool {
 	size := c.bytes.sizeOf(item.Msg)
 	c.mu.Lock()
@@ -245,7 +261,7 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 		return c.closed
 	}
 	c.senders = append(c.senders, w)
-	c.admit()
+	c.acceptWaiting()
 	if c.queue != nil {
 		c.wake()
 	}
@@ -255,19 +271,19 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 	defer c.mu.Unlock()
 	if at := slices.Index(c.senders, w); at >= 0 {
 		c.senders = slices.Delete(c.senders, at, at+1)
-		c.wake() // the subscriber may be next
+		c.wake() // with this sender gone, the subscriber may be due a Demand
 		return c.explain(entity, fmt.Errorf("%w: %w", ErrNoDemand, err))
 	}
-	if w.done.IsOpen() { // perhaps at the last moment
+	if w.done.IsOpen() { // the result counts even if ctx expired at the same time
 		if w.err == nil {
-			c.wake() // the actor sends the message, and those that follow at once
+			c.wake() // the actor sends this message, batched with any that follow quickly
 		}
 		return w.err
 	}
 	return c.queue.explain(fmt.Errorf("the message is being stored: %w", err))
 }
 
-// sendConfirmed is send that waits for the confirmation.
+// sendConfirmed sends msg like send, and then waits until a consumer has confirmed it.
 func (c *controller) sendConfirmed(ctx context.Context, entity string, msg any) error {
 	w := &waiter{}
 	if err := c.send(ctx, entity, msg, func(_ uint64, err error) { w.end(err) }); err != nil {
@@ -281,9 +297,10 @@ func (c *controller) sendConfirmed(ctx context.Context, entity string, msg any) 
 	return w.err
 }
 
-// admit lets senders go on while there is demand. Those that send to an entity without room
-// don't hold up the others. The caller must hold mu.
-func (c *controller) admit() {
+// acceptWaiting accepts the messages of blocked senders, oldest first, while there is demand.
+// Senders whose entity has reached its limit don't delay the senders for other entities. The caller
+// must hold mu.
+func (c *controller) acceptWaiting() {
 	if len(c.senders) == 0 || c.core.Full() {
 		return
 	}
@@ -316,6 +333,7 @@ func (c *controller) trySend(ctx context.Context, entity string, msg any, n outc
 	if c.closed != nil {
 		return 0, c.closed
 	}
+	// Don't overtake a blocked sender for the same destination.
 	first := !slices.ContainsFunc(c.senders, func(o *waiter) bool { return o.item.Entity == entity })
 	ok := first && c.accept(w)
 	c.demandWanted = c.demandWanted || !ok || c.core.Full()
@@ -326,13 +344,15 @@ func (c *controller) trySend(ctx context.Context, entity string, msg any, n outc
 	return w.item.ID, nil
 }
 
-// trySendConfirmed is trySend after which an actor gets a Confirmed.
+// trySendConfirmed is like trySend, and later sends a [Confirmed] with the message's outcome to the
+// actor to.
 func (c *controller) trySendConfirmed(entity string, msg any, to actor.Addressable) (id uint64, err error) {
 	if to == nil || to.PID().IsZero() {
 		return 0, fmt.Errorf("send with confirmation: %w", actor.ErrNoRecipient)
 	}
 	return c.trySend(context.Background(), entity, msg, func(id uint64, err error) {
-		_ = to.PID().Offer(overload.Notice{Msg: Confirmed{c.pid, id, err}}, nil) // a drop has been counted
+		// Offer itself records a dropped message.
+		_ = to.PID().Offer(overload.Notice{Msg: Confirmed{c.pid, id, err}}, nil)
 	})
 }
 
@@ -357,14 +377,15 @@ func (c *controller) flush(ctx context.Context) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w.done.IsOpen() { // the last confirmation came at the last moment
+	if w.done.IsOpen() { // the flush completed just as ctx expired
 		return w.err
 	}
 	c.flushing = slices.DeleteFunc(c.flushing, func(o *waiter) bool { return o == w })
 	return c.unconfirmed(err)
 }
 
-// unconfirmed is the error of a wait that ended too early. The caller must hold mu.
+// unconfirmed returns the error for a flush that was cut short by cause. The error describes which
+// work is outstanding. The caller must hold mu.
 func (c *controller) unconfirmed(cause error) error {
 	if left := c.core.Unconfirmed(); len(left) > 0 {
 		return fmt.Errorf("%d messages are not confirmed: %w", len(left), c.explain(left[0].Entity, cause))
@@ -375,7 +396,8 @@ func (c *controller) unconfirmed(cause error) error {
 	return fmt.Errorf("queue %q is not stored up to its end: %w", c.queue.cfg.ID, c.queue.explain(cause))
 }
 
-// explain adds what is known about the cause to the error of a wait. The caller must hold mu.
+// explain adds diagnostic details to err, the error of an unsuccessful wait: that no consumer has
+// joined for entity, or that the store is failing. The caller must hold mu.
 func (c *controller) explain(entity string, err error) error {
 	if obstacle := c.core.Obstacle(entity); obstacle != "" && !c.ended {
 		err = fmt.Errorf("%w; %s", err, obstacle)
@@ -383,8 +405,8 @@ func (c *controller) explain(entity string, err error) error {
 	return c.queue.explain(err)
 }
 
-// flushed ends the waits for confirmations if there are none to come. The caller must hold
-// mu.
+// flushed wakes the callers of flush if all messages are confirmed, or fails them if the producer
+// has stopped. The caller must hold mu.
 func (c *controller) flushed() {
 	var err error
 	switch idle := c.core.Idle() && c.queue.idle() && len(c.senders) == 0; {
@@ -411,10 +433,10 @@ func (c *controller) close(ctx context.Context) error {
 	}
 	err := c.flush(ctx)
 	if !first {
-		return err // the first call decides how long the messages may take
+		return err // only the first call stops the actor, so its ctx sets the time limit
 	}
 	c.sys.StopActor(c.pid)
-	_ = actor.AwaitTermination(ctx, c.pid) // frees the name; if ctx has ended, that happens in a moment
+	_ = actor.AwaitTermination(ctx, c.pid) // wait until the actor's name can be reused, unless ctx is done
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closeDone = true
@@ -424,7 +446,8 @@ func (c *controller) close(ctx context.Context) error {
 	return err
 }
 
-// closeSenders takes no more messages. The caller must hold mu.
+// closeSenders makes the producer refuse new messages, and fails the senders that are waiting for
+// demand. The error is the why of the first call. The caller must hold mu.
 func (c *controller) closeSenders(why error) {
 	if c.closed == nil {
 		c.closed = why

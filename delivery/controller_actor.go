@@ -18,22 +18,23 @@ import (
 
 // Messages to a producer's actor from its own node.
 type (
-	wakeUp       struct{} // carry out the core's output
+	wakeUp       struct{} // asks the actor to send the protocol core's pending output
 	producerTick struct{}
-	delayOver    struct{ id uint64 } // a postponed message may be sent again
+	delayOver    struct{ id uint64 } // the crash-loop delay of message id has passed
 )
 
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
 const tickEvery = time.Second
 
-// maxUnanswered is how many invitations an entity may leave without an answer before that is
-// logged: about half a minute.
+// maxUnanswered is the number of unsuccessful invitations to an entity after which the producer
+// logs a warning. It corresponds to about half a minute.
 const maxUnanswered = 6
 
-// controllerActor exchanges messages with the consumers.
+// controllerActor is the producer's actor. It exchanges the protocol messages with the consumers
+// and with the durable queue.
 type controllerActor struct{ *controller }
 
-// PreStart begins to read the stored queue.
+// PreStart starts the timers and, for a durable producer, begins to load the stored queue.
 func (c controllerActor) PreStart(ctx *actor.Context) error {
 	ctx.Every(stallCheckEvery, stallCheck{})
 	if c.entities != nil || c.queue != nil {
@@ -44,7 +45,7 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 		err := c.queue.spawn(ctx)
 		c.mu.Unlock()
 		if err != nil {
-			c.PostStop(ctx) // an actor that fails to start gets none
+			c.PostStop(ctx) // the runtime doesn't call PostStop after a failed start
 			return err
 		}
 	}
@@ -52,12 +53,12 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 }
 
 func (c controllerActor) Receive(ctx *actor.Context) {
-	access.Turn(ctx).SetCarried(wire.Carried{}) // the items that this turn sends have their own
+	access.Turn(ctx).SetCarried(wire.Carried{}) // each item carries its own trace and metadata
 	switch m := ctx.Message().(type) {
 	case wakeUp:
 		c.update(ctx, func() { c.wakePending = false })
 	case core.Join:
-		ctx.Watch(ctx.Sender()) // a consumer that has ended is reported at once
+		ctx.Watch(ctx.Sender()) // yields Terminated immediately if the consumer has already stopped
 		c.update(ctx, func() {
 			c.core.SetRegisteredType(c.typ.registeredName())
 			c.core.Join(ctx.Sender(), m)
@@ -89,7 +90,7 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 			return
 		}
 		c.update(ctx, func() { c.stored(ctx, m) })
-	case actor.Failure: // the next ticks repeat the write
+	case actor.Failure: // a later tick repeats the write
 		ctx.Log().Warn().Str("queue", c.queue.cfg.ID).Err(m.Err).Msg("messages could not be stored")
 	case actor.Terminated:
 		if c.queue != nil && m.Ref == c.queue.ref {
@@ -109,8 +110,9 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 	}
 }
 
-// consumerEnded gives a consumer's messages to the others. A message that is blamed for a crash waits
-// here if it can, because at a consumer it would hold up the messages behind it. The caller must hold mu.
+// consumerEnded reassigns the unconfirmed messages of a stopped consumer. With work pulling, a
+// message that is suspected of causing crashes is delayed in the producer, because at a consumer it
+// would block the messages behind it. The caller must hold mu.
 func (c controllerActor) consumerEnded(ctx *actor.Context, consumer actor.PID) {
 	guard, settings := crashloop.Of(c.sys), c.core.Settings()
 	c.core.EndedPostponing(consumer, func(id uint64) bool {
@@ -136,7 +138,8 @@ func (c controllerActor) tick(ctx *actor.Context) {
 	}
 }
 
-// restore begins with the stored queue.
+// restore initialises the protocol core with the unconfirmed messages that were loaded from the
+// durable queue. It ignores duplicate replies. The caller must hold mu.
 func (c controllerActor) restore(ctx *actor.Context, m loaded) {
 	q := c.queue
 	if _, first := q.pending.(load); !first {
@@ -151,7 +154,8 @@ func (c controllerActor) restore(ctx *actor.Context, m loaded) {
 	c.core.Restore(max(m.last, q.numbering.floor(q.cfg.ID, ctx.Now())), m.items)
 }
 
-// stored sends the messages that were written, and lets their senders go on.
+// stored handles a completed write of the durable queue. It releases the written messages for
+// delivery, and unblocks their senders. The caller must hold mu.
 func (c controllerActor) stored(ctx *actor.Context, m written) {
 	done := c.queue.stored(m.number)
 	items := make([]core.Item, len(done))
@@ -163,7 +167,8 @@ func (c controllerActor) stored(ctx *actor.Context, m written) {
 	c.queue.numbering.used(c.queue.cfg.ID, c.queue.last, ctx.Now())
 }
 
-// queueFailed ends the producer, because its stored queue has another owner or can't be used.
+// queueFailed stops the producer, because its durable queue was taken over by another producer or
+// is unusable.
 func (c controllerActor) queueFailed(ctx *actor.Context, cause error) {
 	err := fmt.Errorf("%w: its queue %q has stopped: %w", ErrClosed, c.queue.cfg.ID, cause)
 	c.mu.Lock()
@@ -172,13 +177,18 @@ func (c controllerActor) queueFailed(ctx *actor.Context, cause error) {
 	ctx.Fail(err)
 }
 
-// update changes the state, and carries out what follows.
+// update calls change under the lock, and accepts the messages of blocked senders if there is new
+// demand. After releasing the lock, it performs the resulting actions: the write to the durable
+// queue, invitations, confirmation callbacks, the [Demand] notification, and the messages to
+// consumers.
 func (c controllerActor) update(ctx *actor.Context, change func()) {
 	c.mu.Lock()
 	change()
 	c.limitDemand(c.core.Open())
 	out := c.core.Take()
-	c.admit() // those who go on have more to send, and wake the actor for all of it
+	// Accept after Take. An unblocked sender probably has more to send, and wakes the actor itself,
+	// so that its messages go out in one batch.
+	c.acceptWaiting()
 	var outcomes []outcomeFunc
 	if len(c.outcomes) > 0 {
 		outcomes = c.takeOutcomes(out.Confirmed)
@@ -208,14 +218,18 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 		}
 	}
 	if demand > 0 {
-		_ = subscriber.Offer(overload.Notice{Msg: Demand{ctx.Self(), demand}, Key: ctx.Self()}, ctx.Self()) // a drop has been counted
+		// Offer itself records a dropped message.
+		_ = subscriber.Offer(overload.Notice{Msg: Demand{ctx.Self(), demand}, Key: ctx.Self()}, ctx.Self())
 	}
-	for _, s := range out.Sends { // last, because an encoder may end the turn; consumers ask again for the rest
+	// Send last, because a user's encoder may abort the turn with runtime.Goexit. Unlike the steps
+	// above, lost sends are repaired: consumers request them again.
+	for _, s := range out.Sends {
 		c.sendTo(ctx, s)
 	}
 }
 
-// takeOutcomes removes and returns the callbacks for messages. The caller must hold mu.
+// takeOutcomes removes and returns the confirmation callback of each message in ids, or nil where a
+// message has none. The caller must hold mu.
 func (c *controller) takeOutcomes(ids []uint64) []outcomeFunc {
 	outcomes := make([]outcomeFunc, len(ids))
 	for at, id := range ids {
@@ -235,8 +249,9 @@ func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
 	}
 }
 
-// mayInvite reports whether an invitation may be sent now. An invitation starts its entity, so
-// repeated invitations to an entity that crashes as it starts would end one host after another.
+// mayInvite reports whether the crash-loop guard allows sending the invitation i now. An invitation
+// starts its entity, so if that start crashes the process, repeated invitations would take down one
+// host after another.
 func (c controllerActor) mayInvite(ctx *actor.Context, i core.Invitation) bool {
 	guard := crashloop.Of(c.sys)
 	if !guard.Active() || i.Tries < 2 {
@@ -279,11 +294,12 @@ func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {
 	}
 }
 
-// batchMax is how many bytes of messages are sent together. A larger one travels alone.
+// batchMax is the maximum number of bytes in a batch for a remote consumer. A larger message is
+// sent in a batch of its own.
 const batchMax = 128 << 10
 
-// sendRemote sends messages to a consumer on another node. They are encoded here, so that one that
-// can't be is passed over, and doesn't hold up those behind it.
+// sendRemote sends the messages in m to a consumer on another node. It encodes them one by one, so
+// that a message that can't be encoded is skipped instead of blocking the messages behind it.
 func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Items) {
 	scope, first := c.sys.Scope(), 0
 	var b []byte
@@ -292,7 +308,7 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 		ctx.Tell(to, carriedAt(m.Items, first).On(batch))
 		b, first = b[end:], before
 	}
-	var current *core.Item // is being encoded
+	var current *core.Item // item being encoded; still set if its encoder calls Goexit
 	defer func() {
 		if current != nil {
 			c.encoderExited.Store(true)
@@ -308,7 +324,7 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 		if err != nil {
 			c.skip(ctx, to, i, err)
 			skipped := i.Skipped()
-			b, _ = skipped.Append(scope, b) // has nothing that could fail
+			b, _ = skipped.Append(scope, b) // can't fail: the placeholder has no payload
 		}
 		if at > first && (len(b) > batchMax || carriedAt(m.Items, at) != carriedAt(m.Items, first)) {
 			send(at, start)
@@ -317,7 +333,8 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 	send(len(m.Items), len(b))
 }
 
-// carriedAt returns the trace and the metadata of an item, if there is such an item.
+// carriedAt returns the trace and the metadata of items[at], or the zero value if at is out of
+// range or the item has none.
 func carriedAt(items []core.Item, at int) wire.Carried {
 	if at >= len(items) || items[at].Carried == nil {
 		return wire.Carried{}
@@ -327,7 +344,8 @@ func carriedAt(items []core.Item, at int) wire.Carried {
 
 var errEncoderExited = errors.New("the encoder of the message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
 
-// skip gives up a message that can't be encoded.
+// skip drops the message i, whose encoding failed with err. It logs the error, reports a dead
+// letter, and fails the message's confirmation callback.
 func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, err error) {
 	if !unregistered.Report(c.sys, err) {
 		ctx.Log().Error().Err(err).Str("consumer", to.String()).Msg("a message can't be encoded, and is left out")
@@ -345,8 +363,8 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 	}
 }
 
-// decoded returns a copy of items for a consumer of this node. A stored message is decoded, or replaced by the
-// core.Problem with it.
+// decoded returns a copy of items for a local consumer, in which the stored messages are decoded. A
+// message that can't be decoded is replaced by a core.Problem with the error text.
 func (c controllerActor) decoded(items []core.Item) []core.Item {
 	items = slices.Clone(items)
 	if !slices.ContainsFunc(items, func(i core.Item) bool { _, stored := i.Msg.(core.Stored); return stored }) {
@@ -354,7 +372,8 @@ func (c controllerActor) decoded(items []core.Item) []core.Item {
 	}
 	callback.Each(len(items), func(at int) {
 		if body, stored := items[at].Msg.(core.Stored); stored {
-			msg, _, err := c.sys.Registry().Read(c.sys.Scope(), body) // Read contains panics
+			// Read recovers from panics in decoders.
+			msg, _, err := c.sys.Registry().Read(c.sys.Scope(), body)
 			if err != nil {
 				msg = core.Problem(err.Error())
 			}
@@ -366,8 +385,8 @@ func (c controllerActor) decoded(items []core.Item) []core.Item {
 
 var errDecoderExited = errors.New("the decoder called runtime.Goexit, as testing.T.FailNow does: return an error instead")
 
-// PostStop ends all waits. Messages that aren't confirmed become dead letters, unless they
-// are stored.
+// PostStop fails all blocked callers. Unconfirmed messages become dead letters, unless they are
+// stored.
 func (c controllerActor) PostStop(ctx *actor.Context) {
 	reportStall(ctx, nil)
 	c.mu.Lock()

@@ -1,62 +1,85 @@
 // Package delivery provides reliable, at-least-once delivery between actors, with flow control. A
 // producer keeps each message until a consumer has confirmed it, and resends messages that the
-// network has lost. A producer sends only as many messages as its consumers have room for.
+// network has lost. A producer accepts only as many messages as its consumers have capacity for;
+// this number is the demand.
+//
+// # Usage
+//
+// [NewProducer] starts a [Producer] for one consumer or many. An actor calls [Consume] to receive
+// its messages, each wrapped in a [Delivery] that the actor must confirm. [NewEntityProducer]
+// starts a producer for the entities of package sharding, which receive its messages through
+// [Accept] or [AcceptAs].
 //
 // # Guarantees
 //
-//   - While the producer and a consumer live, the consumer gets each message once and in order,
-//     even if connections break.
-//   - If a consumer ends or its node is gone, another consumer gets the unconfirmed messages. A
-//     message is therefore delivered twice if its consumer ended between handling and confirming
-//     it.
+//   - While the producer and a consumer are running, the consumer receives each message once and in
+//     order, even if connections break.
+//   - If a consumer stops or its node is gone, another consumer receives the unconfirmed messages.
+//     A message is therefore delivered twice if its consumer stopped between handling and
+//     confirming it.
 //   - With [ProducerConfig].WorkPulling all consumers share the messages. The order is then kept
-//     only until a consumer ends and other consumers take over its messages.
-//   - Each entity gets the messages of an [EntityProducer] in order, even if its shard has moved,
-//     its node has crashed, or it was passivated. A slow or failing entity doesn't delay other
-//     entities.
+//     only until a consumer stops and other consumers take over its messages.
+//   - Each entity receives the messages of an [EntityProducer] in order, even if its shard has
+//     moved, its node has crashed, or it was passivated. A slow or failing entity doesn't delay
+//     other entities.
 //   - A [Durable] producer stores its messages until they are confirmed. After a crash, its
-//     successor sends those messages with their original numbers, so that a consumer can
-//     deduplicate them. New messages get higher numbers, even if the store was lost or restored.
-//   - A goroutine or an actor that sends faster than the consumers work has to wait, or gets
-//     [ErrNoDemand]. No buffer grows.
-//   - Producers and consumers match by the registered name of the message type, so a release may
-//     rename or move the Go type.
-//   - A [Delivery] carries the trace and the metadata of the context with which it was sent. They aren't stored, so the
-//     successor of a durable producer sends without them. Only messages with the same trace and metadata cross the network together.
-//   - A stopping system waits for accepted messages while they are being confirmed or stored.
-//   - When a producer that isn't durable ends before all messages are confirmed, the remaining
-//     messages become dead letters. Senders that wait for a confirmation get an error.
-//   - In a cluster, a message that crashes two hosts in a row is retried with a growing delay, and the
-//     log names it; see CrashLoopDelay in cluster.Config.
+//     successor sends those messages with their original IDs, so that a consumer can deduplicate
+//     them. New messages have higher IDs, even if the store was lost or restored from a backup.
+//   - A goroutine or an actor that sends faster than the consumers work has to wait, or receives
+//     [ErrNoDemand]. All buffers are bounded.
+//   - Producers and consumers match by the wire name of the message type, so a release may rename
+//     or move the Go type.
+//   - A [Delivery] carries the trace and the metadata of the context with which the message was
+//     sent. These aren't stored, so they are missing when the successor of a durable producer
+//     resends the message. Messages are batched on the network only if they have the same trace and
+//     metadata.
+//   - A stopping system waits for accepted messages to be confirmed or stored, as long as there is
+//     progress.
+//   - If a producer that isn't durable stops before all messages are confirmed, the remaining
+//     messages become dead letters. Senders that wait for a confirmation receive an error.
+//   - In a cluster, a message that crashes two hosts in a row is retried with a growing delay, and
+//     the log names it; see CrashLoopDelay in cluster.Config.
 //
 // # Duties
 //
-//   - Register the types of the messages with the system's registry if they go to other nodes or
-//     are stored. A message that can't be encoded is skipped, with an error in the log. A message
-//     that can't be decoded ends the consumer.
-//   - Call [Consume] in PreStart, or give entities [AcceptAs] or [Accept], and confirm every [Delivery].
+//   - Register the types of the messages with the system's registry if they are sent to other nodes
+//     or stored. A message that can't be encoded is skipped, with an error in the log. A message
+//     that can't be decoded stops the consumer.
+//   - Call [Consume] in PreStart, or configure entities with [AcceptAs] or [Accept], and confirm
+//     every [Delivery].
 //   - Make the handling of a message idempotent. An event-sourced actor only needs RememberCommands
 //     in its persistence.Config. Other actors store the Source and ID of the last delivery together
 //     with its effect, or use their own idempotency key.
-//   - Keep the clocks of durable producers accurate, because their message numbers begin above
+//   - Keep the clocks of durable producers accurate, because their first message ID is derived from
 //     their start time.
-//   - Call [Producer.Close] before the system stops, if everything should be confirmed.
+//   - Call [Producer.Close] before the system stops, if all messages should be confirmed.
 //
 // # Limits
 //
-// A consumer's node that accepts messages slowly also delays what the producer sends to other
-// consumers. Large messages aren't split by this package, but by remoting, up to 64 MiB. A durable
-// producer takes messages of up to 512 KiB.
-//
-// # Tour
-//
-// [NewProducer] starts a [Producer] for one consumer or many, and [NewEntityProducer] starts a
-// producer for the entities of package sharding. An actor calls [Consume] to get messages.
-//
-// The protocol is in internal/core, as values. A controller has the producer's state, which
-// senders change under its lock; an actor exchanges the messages. Entities can't know who
-// wants to send to them, so the producer invites them.
+// If the node of one consumer accepts messages slowly, it also delays the producer's messages to
+// other consumers. A message may have up to 64 MiB, and remoting splits it into parts. A durable
+// producer accepts messages of up to 512 KiB.
 package delivery
 
-// Read config.go, producer.go, entities.go, controller.go, memory.go, resend.go, replay.go, controller_actor.go, queue.go, numbers.go,
-// shutdown.go, stall.go, types.go, consumer.go.
+// # Design
+//
+// Ordinary messages are lost when a connection breaks or an actor stops. Package internal/core
+// solves that with sequence numbers, confirmations and a window, in two state machines without I/O.
+// This package connects them to actors, timers and storage.
+//
+// Producer and EntityProducer are typed wrappers of a controller, which owns the sending state
+// machine. Senders add messages directly, under controller.mu, and wake the controllerActor. Only
+// that actor sends to consumers, which keeps the messages in order. It sends after releasing the
+// lock, because sending may block and runs users' encoders.
+//
+// A durable producer also has a queue, which writes new messages and confirmations to an
+// event-sourced child actor, one batch at a time. A message is passed to a consumer only after it
+// has been stored.
+//
+// A consumer is a child of the user's actor, and owns the receiving state machine under
+// consumer.mu. It has at most one unconfirmed Delivery at a time. Delivery.Confirm takes the lock
+// and delivers the next message itself, without a detour through the consumer's mailbox. An entity
+// can't know which producers have messages for it, so the producer sends it an invitation, and the
+// interceptor that Accept installs then spawns a consumer.
+//
+// Start reading with controller.go, then controller_actor.go and consumer.go.

@@ -10,14 +10,14 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// EntityProducer sends messages of type M to the entities of a cluster, from any node. Each
-// entity gets its messages in order, and confirms them at its own pace. Make it with
-// [NewEntityProducer]. All methods are safe for concurrent use, in actors and outside.
+// EntityProducer reliably sends messages of type M to the entities of a cluster, from any node.
+// Each entity receives its messages in order, and confirms them at its own pace. Create it with
+// [NewEntityProducer]. All methods are safe for concurrent use, inside and outside actors.
 type EntityProducer[M any] struct{ c *controller }
 
-// NewEntityProducer starts a producer as a child of parent: an actor's Context, whose
-// producer ends with it, or the system. The entities need [AcceptAs] or [Accept] among the Options of
-// their sharding.Config.
+// NewEntityProducer starts a producer that sends to the entities of to. parent is either the system
+// or an actor's Context; the producer stops when its parent stops. The entities need [AcceptAs] or
+// [Accept] among the Options of their sharding.Config.
 func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding.Sharding[E], cfg EntityConfig) (*EntityProducer[M], error) {
 	err := cfg.Validate()
 	if to == nil {
@@ -42,31 +42,34 @@ func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding
 // PID returns the ref to the producer's actor, for example to watch it.
 func (p *EntityProducer[M]) PID() actor.PID { return p.c.pid }
 
-// Send sends a message to an entity as soon as there is room for it; see [Producer.Send].
+// Send sends msg to the entity id. It blocks while too many messages are unconfirmed; see
+// [EntityConfig] for the limits and [Producer.Send] for the errors.
 func (p *EntityProducer[M]) Send(ctx context.Context, id string, msg M) error {
 	return p.c.send(ctx, id, msg, nil)
 }
 
-// SendConfirmed is Send that waits until the entity has confirmed the message; see
+// SendConfirmed is like Send, but also waits until the entity has confirmed the message; see
 // [Producer.SendConfirmed].
 func (p *EntityProducer[M]) SendConfirmed(ctx context.Context, id string, msg M) error {
 	return p.c.sendConfirmed(ctx, id, msg)
 }
 
-// TrySend sends a message to an entity if there is room for it, and otherwise returns
-// [ErrNoDemand].
+// TrySend sends msg to the entity id without blocking. It returns [ErrNoDemand] if too many
+// messages are unconfirmed.
 func (p *EntityProducer[M]) TrySend(id string, msg M) error {
 	return p.TrySendContext(context.Background(), id, msg)
 }
 
-// TrySendContext is TrySend for a message that carries the trace and the metadata of ctx, as those of Send do.
+// TrySendContext is like TrySend, but attaches the trace and the metadata of ctx to the message, as
+// Send does.
 func (p *EntityProducer[M]) TrySendContext(ctx context.Context, id string, msg M) error {
 	_, err := p.c.trySend(ctx, id, msg, nil)
 	return err
 }
 
-// TrySendConfirmed is TrySend after which the actor to receives a [Confirmed] with the
-// returned number. After an [ErrNoDemand], the next Confirmed says that there is room again.
+// TrySendConfirmed is like TrySend, and later reports the outcome to the actor to, in a [Confirmed]
+// whose ID is the returned number. Each confirmation frees capacity, so after [ErrNoDemand], retry
+// when the next Confirmed arrives.
 func (p *EntityProducer[M]) TrySendConfirmed(id string, msg M, to actor.Addressable) (number uint64, err error) {
 	return p.c.trySendConfirmed(id, msg, to)
 }
@@ -74,14 +77,14 @@ func (p *EntityProducer[M]) TrySendConfirmed(id string, msg M, to actor.Addressa
 // Flush waits until every message is confirmed.
 func (p *EntityProducer[M]) Flush(ctx context.Context) error { return p.c.flush(ctx) }
 
-// Close takes no more messages, waits until all are confirmed, and ends the producer; see
-// [Producer.Close].
+// Close refuses new messages, waits until all accepted messages are confirmed, and stops the
+// producer; see [Producer.Close].
 func (p *EntityProducer[M]) Close(ctx context.Context) error { return p.c.close(ctx) }
 
-// Accept returns the spawn option with which entities take the messages of every
-// [EntityProducer] of type M, each as a [Delivery]. Put it into the Options of the
-// sharding.Config, whose message type must be any; for another type, use [AcceptAs].
-// An entity can accept several types.
+// Accept returns a spawn option that lets entities receive messages of type M from any
+// [EntityProducer], each as a [Delivery]. Add it to the Options of the sharding.Config. The
+// entities' message type must be the interface any; otherwise use [AcceptAs]. To accept several
+// types, add one option for each.
 func Accept[M any](sys *actor.System, cfg ConsumerConfig) (actor.SpawnOption, error) {
 	if err := errors.Join(cfg.Validate(), Register(sys.Registry())); err != nil {
 		return nil, fmt.Errorf("accept messages: %w", err)
@@ -106,7 +109,7 @@ func Accept[M any](sys *actor.System, cfg ConsumerConfig) (actor.SpawnOption, er
 		}
 		name := fmt.Sprintf("delivery-%x-%d", m.Producer, m.Flow)
 		if !ctx.Child(name).IsZero() {
-			return // it has joined already
+			return // a consumer for this invitation is already running
 		}
 		if _, err := consume[M](ctx, name, ctx.Sender(), m, cfg); err != nil {
 			ctx.Log().Error().Err(err).Msg("an entity can't take messages of a producer")
@@ -114,9 +117,9 @@ func Accept[M any](sys *actor.System, cfg ConsumerConfig) (actor.SpawnOption, er
 	}), nil
 }
 
-// AcceptAs is [Accept] for entities whose messages have the type E. wrap turns each [Delivery] into
-// such a message, on the entity's turn. Embed the Delivery in the message: the message then has the
-// methods by which an event-sourced entity recognises and confirms a duplicate.
+// AcceptAs is like [Accept], for entities whose message type is E. wrap converts each [Delivery] to
+// an E, and runs in the entity's turn. Embed the Delivery in the result, so that an event-sourced
+// entity can use its methods to recognise and confirm duplicates:
 //
 //	type Pay struct{ delivery.Delivery[Payment] }
 func AcceptAs[M, E any](sys *actor.System, cfg ConsumerConfig, wrap func(Delivery[M]) E) (actor.SpawnOption, error) {

@@ -5,15 +5,17 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// unconfirmed counts the bytes of a producer's unconfirmed messages in the node's account, and lowers the demand to what
-// the node has room for. The controller's lock guards it.
+// unconfirmed charges the bytes of a producer's unconfirmed messages to the node's memory budget
+// for queues, so that the producer can reduce its demand when memory is low. It is guarded by
+// controller.mu.
 type unconfirmed struct {
 	account  *overload.Account
 	queue    overload.Queue
-	messages int // that the queue counts
+	messages int // number of messages whose bytes are currently charged
 }
 
-// sizeOf returns the bytes of a message, or 0 if the node has no limit. It runs without the lock.
+// sizeOf estimates the size of msg in bytes, or returns 0 if the node has no memory limit. The
+// caller needn't hold controller.mu.
 func (u *unconfirmed) sizeOf(msg any) int64 {
 	if stored, ok := msg.(core.Stored); ok {
 		return u.account.SizeOf([]byte(stored))
@@ -21,7 +23,8 @@ func (u *unconfirmed) sizeOf(msg any) int64 {
 	return u.account.SizeOf(msg)
 }
 
-// sendItem gives the core a message of the given size, if there is demand. The caller must hold mu.
+// sendItem passes item to the protocol core, and charges size bytes to the node's memory budget. It
+// returns the message's ID; ok is false if there is no demand. The caller must hold mu.
 func (c *controller) sendItem(item core.Item, size int64) (id uint64, ok bool) {
 	if id, ok = c.core.Send(item); ok && size > 0 {
 		c.bytes.messages++
@@ -31,8 +34,10 @@ func (c *controller) sendItem(item core.Item, size int64) (id uint64, ok bool) {
 	return id, ok
 }
 
-// limitDemand releases the bytes of confirmed messages in proportion, and sets the core's limit. open is how many
-// messages remain. The caller must hold mu.
+// limitDemand updates the memory accounting, given that open messages are still unconfirmed. It
+// releases the average size for each confirmed message. If the producer is using at least half of
+// its memory allowance, it limits the unconfirmed messages to the number that fit. The caller must
+// hold mu.
 func (c *controller) limitDemand(open int) {
 	u := &c.bytes
 	if u.messages == 0 {

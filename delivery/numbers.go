@@ -7,13 +7,15 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// numbering chooses where the IDs of a durable producer begin. Consumers drop IDs that they have
-// seen, and a store that was replaced or restored no longer knows which those are. So the IDs also
-// lie above the producer's start time, in microseconds: no queue stores a message per microsecond.
+// numbering chooses the first message ID of a durable producer. Consumers drop IDs that they have
+// seen before, and a store that was replaced or restored no longer knows which IDs were used. New
+// IDs therefore also start above the current time in microseconds. Earlier IDs can't have overtaken
+// the clock, because no queue stores a million messages per second.
 type numbering struct {
 	mu sync.Mutex
-	// ahead has the last IDs of the queues that are ahead of the system's clock, by Durable.ID.
-	// That takes a clock that stands still, as in tests, or one that was set back.
+	// ahead maps a Durable.ID to the queue's last message ID, if that is greater than the ID
+	// derived from the current time. This only happens if the clock stands still, as in tests, or
+	// was set back.
 	ahead map[string]uint64
 }
 
@@ -28,7 +30,7 @@ func numberingOf(sys *actor.System) (*numbering, error) {
 	return actor.Extension(sys, func(*actor.System) (*numbering, error) { return &numbering{ahead: map[string]uint64{}}, nil })
 }
 
-// idAt returns the ID that corresponds to a time.
+// idAt converts t to a message ID: the number of microseconds since the year 2000.
 func idAt(t time.Time) uint64 { return uint64(max(0, t.UnixMicro()-year2000)) }
 
 // floor returns an ID that no earlier producer of the queue has exceeded, if the clocks are right.
@@ -38,7 +40,7 @@ func (n *numbering) floor(queue string, now time.Time) uint64 {
 	return max(idAt(now), n.ahead[queue])
 }
 
-// used records the last ID of a queue.
+// used records id as the last message ID of queue, if id is ahead of the clock.
 func (n *numbering) used(queue string, id uint64, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -9,22 +9,24 @@ import (
 	"github.com/troupe-go/troupe/delivery/internal/core"
 )
 
-// Producer sends messages of type M to the consumers that have joined it. Make it with
-// [NewProducer]. All methods are safe for concurrent use, in actors and outside.
+// Producer reliably sends messages of type M to the consumers that have joined it. Create it with
+// [NewProducer]. All methods are safe for concurrent use, inside and outside actors.
 //
-// Messages can be sent while consumers have demand. Goroutines use [Producer.Send], which
-// waits for it. Actors use [Producer.TrySend], which doesn't, and [Producer.Subscribe] to be
-// told when to go on.
+// The producer accepts a message only if there is demand, that is, free capacity in a consumer's
+// window. Goroutines use [Producer.Send], which waits for demand. Actors use the non-blocking
+// [Producer.TrySend], and [Producer.Subscribe] to be notified of new demand.
 type Producer[M any] struct{ c *controller }
 
 // Demand tells an actor that it can send messages; see [Producer.Subscribe].
 type Demand struct {
 	Producer actor.PID
-	// Messages is how many can be sent, unless others send meanwhile.
+	// Messages is the number of messages that the producer can accept. Other senders may use up
+	// this demand first.
 	Messages int
 }
 
-// Confirmed tells an actor what became of a message; see [Producer.TrySendConfirmed].
+// Confirmed tells an actor whether a consumer has confirmed a message; see
+// [Producer.TrySendConfirmed].
 type Confirmed struct {
 	Producer actor.PID
 	// ID is the number that TrySendConfirmed returned.
@@ -33,8 +35,9 @@ type Confirmed struct {
 	Err error
 }
 
-// NewProducer starts a producer as a child of parent: an actor's Context, whose producer ends
-// with it, or the system. Consumers find it by its ref ([Producer.PID]) or by its path.
+// NewProducer starts a producer as a child of parent, which is either the system or an actor's
+// Context. The producer stops when its parent stops. Consumers address it by its ref
+// ([Producer.PID]) or by its path.
 func NewProducer[M any](parent actor.Spawner, name string, cfg ProducerConfig) (*Producer[M], error) {
 	settings := core.Settings{WorkPulling: cfg.WorkPulling}
 	c, err := newController[M](parent, name, settings, cfg.Durable, nil)
@@ -44,23 +47,27 @@ func NewProducer[M any](parent actor.Spawner, name string, cfg ProducerConfig) (
 	return &Producer[M]{c}, nil
 }
 
-// PID returns the ref that consumers need. It can be sent to other nodes.
+// PID returns the producer's ref, to be passed to [Consume]. It can be sent to other nodes.
 func (p *Producer[M]) PID() actor.PID { return p.c.pid }
 
-// Send sends a message as soon as there is demand. It returns when the message is on its way,
-// or stored if the producer is durable; [Producer.SendConfirmed] also waits for the
-// confirmation. If ctx ends first, the error is an [ErrNoDemand], and the message was not
-// sent. Any other error of ctx means that the message was being stored, and may be sent.
+// Send waits for demand and then sends msg. It returns when the producer has accepted the message
+// and, if it is durable, has stored it. Use [Producer.SendConfirmed] to wait for the consumer as
+// well.
+//
+// If ctx is done before there is demand, the error wraps [ErrNoDemand], and the message was not
+// sent. If ctx is done while the message is being stored, the error doesn't wrap ErrNoDemand, and
+// the message may still be delivered.
 func (p *Producer[M]) Send(ctx context.Context, msg M) error { return p.c.send(ctx, "", msg, nil) }
 
-// SendConfirmed is Send that waits until a consumer has confirmed the message. If ctx ends
-// before that, the message stays on its way, unless the error is an [ErrNoDemand].
+// SendConfirmed is like Send, but also waits until a consumer has confirmed the message. If ctx is
+// done first, the producer keeps trying to deliver the message, unless the error wraps
+// [ErrNoDemand].
 func (p *Producer[M]) SendConfirmed(ctx context.Context, msg M) error {
 	return p.c.sendConfirmed(ctx, "", msg)
 }
 
-// SendAll sends the messages of a sequence, each as soon as there is demand. It stops at the
-// first error, or when ctx ends. [Producer.Flush] waits for the confirmations.
+// SendAll calls Send for each of the messages. It stops at the first error, or when ctx is done. It
+// doesn't wait for confirmations; use [Producer.Flush] for that.
 func (p *Producer[M]) SendAll(ctx context.Context, messages iter.Seq[M]) error {
 	for msg := range messages {
 		if err := ctx.Err(); err != nil {
@@ -77,21 +84,22 @@ func (p *Producer[M]) SendAll(ctx context.Context, messages iter.Seq[M]) error {
 // wait until a durable producer has stored the message.
 func (p *Producer[M]) TrySend(msg M) error { return p.TrySendContext(context.Background(), msg) }
 
-// TrySendContext is TrySend for a message that carries the trace and the metadata of ctx, as those of Send do.
+// TrySendContext is like TrySend, but attaches the trace and the metadata of ctx to the message, as
+// Send does.
 func (p *Producer[M]) TrySendContext(ctx context.Context, msg M) error {
 	_, err := p.c.trySend(ctx, "", msg, nil)
 	return err
 }
 
-// TrySendConfirmed is TrySend after which the actor to receives a [Confirmed] with the
-// returned id.
+// TrySendConfirmed is like TrySend, and later reports the outcome to the actor to, in a [Confirmed]
+// that carries the returned id.
 func (p *Producer[M]) TrySendConfirmed(msg M, to actor.Addressable) (id uint64, err error) {
 	return p.c.trySendConfirmed("", msg, to)
 }
 
-// Subscribe makes an actor receive a [Demand] now, or as soon as there is demand, and again
-// each time that demand returns after it had run out. There is one subscriber; another one
-// replaces it, and nil removes it.
+// Subscribe sends the actor who a [Demand] as soon as the producer can accept messages, and again
+// each time that demand returns after it had run out. A producer has at most one subscriber: a
+// later call replaces it, and a nil who removes it.
 func (p *Producer[M]) Subscribe(who actor.Addressable) {
 	var pid actor.PID
 	if who != nil {
@@ -103,8 +111,8 @@ func (p *Producer[M]) Subscribe(who actor.Addressable) {
 // Flush waits until every message is confirmed.
 func (p *Producer[M]) Flush(ctx context.Context) error { return p.c.flush(ctx) }
 
-// Close takes no more messages, waits until all are confirmed, and ends the producer. If ctx
-// ends first, the error says how many messages remain. They become dead letters; those of a
-// durable producer stay stored. Close also returns an error if a message was left out because it
-// couldn't be encoded. Closing again has no effect.
+// Close refuses new messages, waits until all accepted messages are confirmed, and stops the
+// producer. If ctx is done first, the error reports how many messages remain. These become dead
+// letters, or stay in the store if the producer is durable. Close also returns an error if any
+// message was dropped because it couldn't be encoded. Closing again has no effect.
 func (p *Producer[M]) Close(ctx context.Context) error { return p.c.close(ctx) }

@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// The commands of the actor that stores a queue, and its answers. Commands can be repeated.
+// The commands for the actor that stores a durable queue, and its replies. The commands are
+// idempotent, so they can be retried.
 type (
 	load   struct{ actor.Returns[loaded] }
 	loaded struct {
@@ -22,7 +23,7 @@ type (
 	write struct {
 		actor.Returns[written]
 		number uint64
-		after  uint64 // the last ID in the store, as far as the producer knows
+		after  uint64 // last stored message ID that the producer knows of
 		change core.Change
 	}
 	written struct {
@@ -37,11 +38,13 @@ var errConflict = fmt.Errorf("%w: another producer has stored messages under the
 var errOtherKind = fmt.Errorf("%w: it has unconfirmed messages of the other kind of producer (NewProducer or NewEntityProducer), "+
 	"which this one can't deliver; let a producer of that kind send them, or choose another Durable.ID", persistence.ErrInvalid)
 
-// storedQueue stores a queue as the sum of its changes.
+// storedQueue is the event-sourced behaviour that stores a durable producer's queue. Each event is
+// a batch of new messages and confirmations, and the state is the set of unconfirmed messages.
 type storedQueue struct {
 	persistence.Effects[core.Backlog, core.Change]
-	// conflict says that the journal has refused the last write, so nothing in it comes from that
-	// write. It outlives restarts of the actor.
+	// conflict is set if the journal refused the last write with ErrConflict. Any newer messages in
+	// the journal are then another producer's, even if they look identical. The flag survives
+	// restarts of the actor.
 	conflict *atomic.Bool
 }
 
@@ -52,8 +55,9 @@ func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core
 	case load:
 		return persistence.Reply(q.None(), m, loaded{b.Last, b.Items()})
 	case write:
-		// Messages after those that the producer knows of are its own only if they are exactly this
-		// write, which was in doubt or is repeated.
+		// If the journal has messages that the producer doesn't know of, they must be exactly those
+		// of this write, stored by an earlier attempt. Anything else was written by another
+		// producer.
 		if b.Last > m.after && (q.conflict.Load() || !b.EndsWith(m.change.Sent)) {
 			return persistence.Reply(q.None(), m, written{number: m.number, conflict: true})
 		}
@@ -69,31 +73,33 @@ func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core
 func (storedQueue) Evolve(b core.Backlog, c core.Change) core.Backlog { return b.Apply(c) }
 
 const (
-	snapshotEvery = 1000                       // changes
-	messageMax    = persistence.PayloadMax / 2 // bytes of a message that is stored
-	maxWrite      = persistence.PayloadMax / 4 // bytes from which a write takes no more messages
-	maxConfirmed  = 10_000                     // confirmations in a write
-	answerTicks   = 5                          // how long to wait for an answer before asking again
+	snapshotEvery = 1000                       // events between two snapshots of the queue
+	messageMax    = persistence.PayloadMax / 2 // maximum encoded size of a stored message, in bytes
+	maxWrite      = persistence.PayloadMax / 4 // size in bytes at which a batch for the store is full
+	maxConfirmed  = 10_000                     // maximum number of confirmations in one write
+	answerTicks   = 5                          // ticks before an unanswered command is sent again
 )
 
-// queue is the stored queue of a controller, whose lock guards the fields. There is one
-// write at a time; what happens meanwhile is stored with the next one.
+// queue is a controller's side of its durable queue. It has one write in progress at a time, and
+// batches the messages and confirmations that arrive meanwhile into the next write. It is guarded
+// by controller.mu.
 type queue struct {
 	cfg       Durable
 	numbering *numbering
 	last      uint64    // the ID of the last message in the store
-	ref       actor.PID // of the storedQueue
-	unstored  []*waiter // accepted and not stored yet, by ID
-	confirmed []uint64  // confirmed, which isn't stored yet
-	pending   any       // the command that has no answer yet
-	number    uint64    // of the last write
-	ticks     int       // ticks since the command was sent
+	ref       actor.PID // child actor that runs the storedQueue
+	unstored  []*waiter // senders of accepted but unstored messages, in ID order
+	confirmed []uint64  // IDs whose confirmation hasn't been written yet
+	pending   any       // load or write command that awaits its reply, or nil
+	number    uint64    // sequence number of the latest write command
+	ticks     int       // ticks since the pending command was last sent
 
-	// failure is the last failure of its actor since an answer. It needs no lock.
+	// failure is the latest failure of the actor that stores the queue. It is reset to nil when
+	// that actor replies, and may be accessed without the lock.
 	failure atomic.Pointer[error]
 }
 
-// explain adds the failure of the store, if there is one, to the error of a wait.
+// explain returns err with the store's current failure appended, if there is one. q may be nil.
 func (q *queue) explain(err error) error {
 	if q == nil {
 		return err
@@ -130,8 +136,8 @@ func (q *queue) idle() bool {
 	return q == nil || q.pending == nil && len(q.unstored)+len(q.confirmed) == 0
 }
 
-// next returns the next command, or nil if there is nothing to store or the last one has no
-// answer yet.
+// next builds the next write command from the unstored messages and confirmations. It returns nil
+// if there is nothing to store, or if the previous command hasn't been answered.
 func (q *queue) next() any {
 	if q == nil || q.pending != nil || q.idle() {
 		return nil
@@ -148,7 +154,8 @@ func (q *queue) next() any {
 	return w
 }
 
-// retry returns the command that has had no answer for too long, or nil.
+// retry is called at each tick. It returns the pending command if its reply is overdue, and
+// otherwise nil.
 func (q *queue) retry() any {
 	if q == nil || q.pending == nil {
 		return nil
@@ -161,7 +168,8 @@ func (q *queue) retry() any {
 	return q.pending
 }
 
-// stored ends the write with the number, and returns the senders whose messages are stored.
+// stored completes the pending write if it has the given number, and returns the senders whose
+// messages it contained. It returns nil for a duplicate reply.
 func (q *queue) stored(number uint64) (done []*waiter) {
 	w, ok := q.pending.(write)
 	if !ok || w.number != number {
@@ -176,7 +184,7 @@ func (q *queue) stored(number uint64) (done []*waiter) {
 	return done
 }
 
-// encode returns a message in the form in which it is stored.
+// encode encodes msg for the durable queue. It fails if the result exceeds messageMax.
 func encode(sys *actor.System, msg any) (core.Stored, error) {
 	body, err := sys.Registry().Append(sys.Scope(), nil, msg)
 	if err == nil && len(body) > messageMax {

@@ -22,38 +22,44 @@ func invitationKey(producer, flow uint64) string {
 	return fmt.Sprintf("invitation %d of producer %x", flow, producer)
 }
 
-// sharedItem identifies a message under work pulling. Each message is a source of its own, because
-// a range of IDs would also cover the messages of other consumers.
+// sharedItem identifies the message id for package crashloop when work pulling is used. Each
+// message has its own crashloop source, because a range of IDs within one source would also blame
+// the messages of other consumers.
 func sharedItem(producerKey string, id uint64) crashloop.Item {
 	at := crashloop.Position{Minor: id}
 	return crashloop.Item{Source: fmt.Sprint(producerKey, " message ", id), First: at, Last: at}
 }
 
-// replay estimates which of a consumer's messages a crashed consumer may have received before. Only
-// those are announced to the other members, because each announcement costs a round trip.
+// replay estimates which of a consumer's messages are redeliveries after another consumer's crash.
+// The crash-loop guard announces only those messages to the other members before they are handled,
+// because each announcement costs a round trip.
 type replay struct {
 	guard *crashloop.Guard
 	clock actor.Clock
 
 	streamBegan time.Time // when the first message of the current stream was delivered
 	highestID   uint64
-	fault       time.Time // the guard's last fault, as of the previous message
-	sinceFault  int       // messages since that fault
-	reassigned  bool      // one of those messages was certainly reassigned
+	fault       time.Time // latest crash or silence of a member that was noticed
+	sinceFault  int       // messages delivered since the last member failure
+	reassigned  bool      // whether a message arrived out of order since the last failure
 }
 
-// announcedAfterFault is how many messages a consumer with work pulling announces after a fault,
-// whatever their IDs. A consumer that has handled more has usually passed the IDs of the crashed one.
+// announcedAfterFault is how many messages a work-pulling consumer treats as possible redeliveries
+// after a member has failed, whatever their IDs. After that many, the consumer has usually seen
+// higher IDs than the crashed consumer held, so it recognises a redelivery by its lower ID.
 const announcedAfterFault = 64
 
 func (r *replay) streamBegins() { r.streamBegan, r.highestID, r.sinceFault = r.clock.Now(), 0, 0 }
 
-// isStreamNew applies without work pulling, where the unconfirmed messages begin a new stream.
+// isStreamNew reports whether the current stream began so recently that its messages may be
+// redeliveries. It is used without work pulling, where a crashed consumer's messages arrive at the
+// start of its successor's stream.
 func (r *replay) isStreamNew() bool { return r.clock.Now().Sub(r.streamBegan) < crashloop.ReplayFor }
 
-// mayBeReassigned applies to work pulling, where the unconfirmed messages join the running streams.
-// first is set for the first message since the fault that is certainly reassigned, because it
-// arrives after a message with a higher ID.
+// mayBeReassigned reports whether the message id may have been reassigned from a crashed consumer.
+// It is used with work pulling, where reassigned messages are mixed into the running streams. A
+// message that arrives after a higher ID was certainly reassigned; first is true for the first such
+// message since the last member failure.
 func (r *replay) mayBeReassigned(id uint64) (maybe, first bool) {
 	if fault := r.guard.LastFault(); !fault.Equal(r.fault) {
 		r.fault, r.sinceFault, r.reassigned = fault, 0, false

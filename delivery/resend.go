@@ -5,19 +5,21 @@ import (
 	"github.com/troupe-go/troupe/delivery/internal/core"
 )
 
-// resends keeps a producer from repeating messages that are still on their way to another node. A consumer asks for
-// them whenever nothing has arrived for a while, also on a slow link. It belongs to the producer's actor.
+// resends prevents a producer from retransmitting messages that are still in transit to another
+// node. A consumer requests a retransmission whenever nothing has arrived for a while, even if the
+// link is merely slow. Only the producer's actor uses the map.
 type resends map[actor.PID]resend
 
 // resend is the latest request of a consumer for missing messages.
 type resend struct {
 	stream  core.Stream
 	from    uint64
-	gap     bool         // later messages have arrived, so those asked for are lost
-	arrived *actor.Latch // opens when all that was sent before has arrived, or is lost
+	gap     bool         // whether the consumer has received messages after the missing ones
+	arrived *actor.Latch // opens when the previous transmission has arrived or is lost
 }
 
-// filter returns a consumer's report without its request for missing messages, if those may still arrive.
+// filter returns the consumer's Pull m, with its request for retransmission removed if the
+// requested messages may still be in transit.
 func (r resends) filter(consumer actor.PID, m core.Pull) core.Pull {
 	if m.From == 0 || consumer.IsLocal() {
 		return m

@@ -15,21 +15,24 @@ import (
 )
 
 const (
-	// maxStall is how long a stopping system waits at least for producers that make no progress. A busy
-	// consumer reports its confirmations after two ticks at the latest.
+	// maxStall is the minimum time that a stopping system waits for producers that make no
+	// progress. It allows for a busy consumer, which reports its confirmations after two ticks at
+	// the latest.
 	maxStall = 2500 * time.Millisecond
-	// releaseAfter is how long producers may outlast the beginning of the last phase.
+	// releaseAfter is how long after the start of the last shutdown phase the remaining producers
+	// are stopped directly.
 	releaseAfter = time.Second
-	// progressEvery is the time between two checks of that progress.
+	// progressEvery is how often a stopping system counts the producers' outstanding messages.
 	progressEvery = 10 * time.Millisecond
 )
 
-// producers are the running producers of a system. They share its shutdown tasks.
+// producers tracks the running producers of an actor system, so that one set of shutdown tasks can
+// serve all of them.
 type producers struct {
 	sys *actor.System
 
 	mu      sync.Mutex
-	running map[*controller]uint64 // with their positions in the order of starts
+	running map[*controller]uint64 // running producers, each with its rank in start order
 	started uint64
 }
 
@@ -66,8 +69,9 @@ func (p *producers) all() []*controller {
 	return slices.SortedFunc(maps.Keys(p.running), func(a, b *controller) int { return cmp.Compare(p.running[a], p.running[b]) })
 }
 
-// finish waits while accepted messages would be lost and their number falls. Messages that are
-// accepted later don't prolong the wait.
+// finish is the shutdown task that waits until the messages accepted so far are confirmed or
+// stored. It gives up if their number stops falling. Messages that are accepted later don't prolong
+// the wait.
 func (p *producers) finish(ctx context.Context) error {
 	all := p.all()
 	lastIDs := make([]uint64, len(all))
@@ -92,8 +96,9 @@ func (p *producers) finish(ctx context.Context) error {
 	return nil // the producers report what remains when they stop
 }
 
-// releaseSenders stops the producers that still run after releaseAfter. An actor
-// that waits for a producer in its turn can't stop, and so would never stop its child producer.
+// releaseSenders is the shutdown task that stops any producers that are still running after
+// releaseAfter, which unblocks their senders. Without it, an actor that is blocked on its own child
+// producer could never stop, and so would never stop that child.
 func (p *producers) releaseSenders(context.Context) error {
 	timer := p.sys.Clock().AfterFunc(releaseAfter, func() {
 		for _, c := range p.all() {
@@ -104,7 +109,8 @@ func (p *producers) releaseSenders(context.Context) error {
 	return nil
 }
 
-// volatile returns how many messages up to an ID would be lost if the producer stopped now.
+// volatile returns how many messages with IDs up to lastID are neither confirmed nor stored, and
+// would be lost if the producer stopped now.
 func (c *controller) volatile(lastID uint64) (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
-// A producer looks at its oldest message every stallCheckEvery, and tells the doctor if that has been
-// the same message for stalledAfter.
+// A producer checks its oldest outstanding message every stallCheckEvery. If that has been the same
+// message for stalledAfter, it reports a stall to the doctor.
 const (
 	stallCheckEvery = 15 * time.Second
 	stalledAfter    = time.Minute
@@ -17,20 +17,23 @@ const (
 
 type stallCheck struct{}
 
-// obstacle identifies what a producer has waited for the longest. The zero value means nothing.
+// obstacle identifies a producer's oldest outstanding work: an unconfirmed message, an unfinished
+// write or a blocked sender. The zero value means that nothing is outstanding.
 type obstacle struct {
 	what   string
 	id     uint64
 	sender *waiter
 }
 
-// stall belongs to the producer's actor.
+// stall records a producer's oldest outstanding work, and since when that has been unchanged. Only
+// the producer's actor uses it.
 type stall struct {
 	obstacle obstacle
 	since    time.Time
 }
 
-// oldestObstacle returns what the producer waits for. The caller must hold mu.
+// oldestObstacle returns the producer's oldest outstanding work, or the zero value if there is
+// none. The caller must hold mu.
 func (c *controller) oldestObstacle() obstacle {
 	switch open := c.core.Unconfirmed(); {
 	case len(open) > 0 && open[0].Entity != "":

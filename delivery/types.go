@@ -9,10 +9,13 @@ import (
 	"github.com/troupe-go/troupe/delivery/internal/core"
 )
 
-// messageType is the type of the messages of a producer or a consumer. The two ends first compare
-// Go names, which is all that earlier releases know, and all that unregistered types have. If those
-// differ, the ends match if the consumer decodes the producer's registered name into its own type.
-// The registry is read at that moment, because a type may be registered after the start.
+// messageType is the message type of a producer or a consumer, used to check that the two are
+// compatible.
+//
+// They first compare Go type names, because earlier releases compare nothing else, and unregistered
+// types have no other name. If these differ, they still match if the consumer's registry maps the
+// producer's wire name to the consumer's type. The registry is consulted at each comparison,
+// because a type may be registered late.
 type messageType struct {
 	goType   reflect.Type
 	registry *codec.Registry
@@ -24,7 +27,8 @@ func typeOf[M any](sys *actor.System) messageType {
 
 func (t messageType) goName() string { return t.goType.String() }
 
-// registeredName returns the registered name as a type of the protocol, or "" if there is none.
+// registeredName returns the type's wire name in the format of core.Join.Type, or "" if the type
+// isn't registered.
 func (t messageType) registeredName() string {
 	registered, err := t.registry.OfType(t.goType)
 	if err != nil {
@@ -33,7 +37,7 @@ func (t messageType) registeredName() string {
 	return core.RegisteredType(registered.Name())
 }
 
-// matches reports whether a type of the protocol names this type.
+// matches reports whether typ, a Go type name or a wire name from a protocol message, denotes t.
 func (t messageType) matches(typ string) bool {
 	name, ok := core.RegisteredName(typ)
 	if !ok {
@@ -43,8 +47,9 @@ func (t messageType) matches(typ string) bool {
 	return err == nil && registered.GoType() == t.goType
 }
 
-// acceptedTypes are the types for which [Accept] was called in a system. An entity may have several
-// interceptors of Accept, and an interceptor must pass on the invitations for the others.
+// acceptedTypes is the set of message types for which [Accept] was called in an actor system. An
+// entity has one interceptor per accepted type. Each interceptor uses this set to decide whether to
+// pass on an invitation for another type or to refuse it.
 type acceptedTypes struct {
 	mu    sync.RWMutex
 	types map[reflect.Type]messageType

@@ -9,24 +9,24 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Change is what is stored at once: new messages, in order, and the IDs of confirmed ones.
-// The messages are [Stored] ones.
+// Change is one event of a durable queue. It holds the newly accepted messages, in order and
+// encoded as [Stored], and the IDs of the newly confirmed messages.
 type Change struct {
 	Sent      []Item
 	Confirmed []uint64
 }
 
-// Backlog is the sum of all changes: the messages that aren't confirmed.
+// Backlog is the state of a durable queue: the messages that are stored but not confirmed.
 type Backlog struct {
 	Last uint64          // the ID of the last message, confirmed or not
-	Open map[uint64]Item // by ID
+	Open map[uint64]Item // unconfirmed messages, by ID
 }
 
 // NewBacklog returns an empty backlog.
 func NewBacklog() Backlog { return Backlog{Open: map[uint64]Item{}} }
 
-// News returns the part of a change that the backlog doesn't contain yet. A change that is
-// repeated has none.
+// News returns the part of c that hasn't been applied to b yet. The result is empty if c is a
+// duplicate.
 func (b Backlog) News(c Change) Change {
 	return Change{
 		Sent:      slices.DeleteFunc(slices.Clone(c.Sent), func(i Item) bool { return i.ID <= b.Last }),
@@ -34,7 +34,8 @@ func (b Backlog) News(c Change) Change {
 	}
 }
 
-// EndsWith reports whether these are the last messages of the backlog, and all unconfirmed.
+// EndsWith reports whether items are the most recent messages in b, with identical content and all
+// unconfirmed.
 func (b Backlog) EndsWith(items []Item) bool {
 	for _, i := range items {
 		stored, ok := b.Open[i.ID].Msg.(Stored)
@@ -48,7 +49,7 @@ func (b Backlog) EndsWith(items []Item) bool {
 // IsEmpty reports whether the change has no effect.
 func (c Change) IsEmpty() bool { return len(c.Sent)+len(c.Confirmed) == 0 }
 
-// Apply returns the backlog after a change. It changes b, too.
+// Apply returns the backlog that results from c. It modifies the map b.Open in place.
 func (b Backlog) Apply(c Change) Backlog {
 	for _, i := range c.Sent {
 		b.Open[i.ID] = i
@@ -60,7 +61,7 @@ func (b Backlog) Apply(c Change) Backlog {
 	return b
 }
 
-// Items returns the messages by ID.
+// Items returns the unconfirmed messages, sorted by ID.
 func (b Backlog) Items() []Item { return slices.SortedFunc(maps.Values(b.Open), byID) }
 
 func appendItems(b []byte, items []Item) []byte {
@@ -72,7 +73,7 @@ func appendItems(b []byte, items []Item) []byte {
 	return b
 }
 
-const minItem = 3 // bytes of an empty item
+const minItem = 3 // minimum size of a stored item, in bytes
 
 func readItems(r *wire.Reader) []Item {
 	items := make([]Item, r.Count(minItem))

@@ -2,43 +2,44 @@ package core
 
 import "slices"
 
-// Consumer is the receiving end. Its methods return a [Result] for the caller to carry out.
+// Consumer is the state machine of the receiving side. Its methods return a [Result] with the
+// actions that the caller must perform.
 type Consumer struct {
 	typ     string
-	window  uint64 // at first
+	window  uint64 // initial window size, in messages
 	growing bool
 	flow    uint64
 
-	attempt uint64 // the number of the last stream that was asked for
-	stream  Stream // zero until the producer has answered
+	attempt uint64 // number of the latest attempt to join the producer
+	stream  Stream // current stream; zero until the producer has answered
 	source  string // the name of the producer's stored queue, if it has one
-	shared  bool   // other consumers could take the messages, too
+	shared  bool   // whether the producer uses work pulling
 
-	ready      [][]Item        // arrived in order and not delivered yet, as they came
-	outOfOrder map[uint64]Item // arrived after one that is missing, by number
-	contiguous uint64          // everything up to here has arrived
-	last       uint64          // the highest number that has arrived
+	ready      [][]Item        // in-order batches that haven't been delivered yet
+	outOfOrder map[uint64]Item // messages received after a gap, by sequence number
+	contiguous uint64          // sequence number up to which all messages have arrived
+	last       uint64          // highest sequence number received
 	confirmed  uint64
-	asked      uint64 // the missing number that was asked for last
+	asked      uint64 // start of the last range requested for retransmission
 	quiet      bool   // nothing has arrived since the last tick
 
-	current uint64 // the current window
-	size    int    // bytes of a large message
-	granted uint64 // the producer may send up to here
-	before  uint64 // what was granted before that
+	current uint64 // current window size, which may have grown
+	size    int    // largest average message size of any batch, in bytes
+	granted uint64 // highest sequence number that the producer may send
+	before  uint64 // send limit before its latest increase; see grow
 
 	busy      bool
 	delivered Delivery // the message that must be confirmed next, if busy
 }
 
-// How far a window grows.
+// Limits on the automatic growth of a consumer's window.
 const (
 	maxGrow   = 4000
-	maxShared = 250     // if others could take the messages that wait here
-	growSize  = 1 << 20 // bytes that may wait in a window that has grown
+	maxShared = 250     // maximum window with work pulling, in messages
+	growSize  = 1 << 20 // maximum size of a grown window, in bytes
 )
 
-// Delivery is a message for the user.
+// Delivery is a message that is ready for the user's actor, with its position in the stream.
 type Delivery struct {
 	Stream Stream
 	Seq    uint64
@@ -46,21 +47,22 @@ type Delivery struct {
 	*Item
 }
 
-// Result is what the caller of a Consumer must do.
+// Result lists the actions that the caller of a [Consumer] method must perform.
 type Result struct {
 	// Sends are messages to the producer.
 	Sends []any
-	// Next is the next message for the user, or nil. The Consumer uses it again for the one
-	// after that.
+	// Next is the message to deliver to the user's actor, or nil. It points into the Consumer, and
+	// is overwritten by the next delivery.
 	Next *Delivery
-	// Refused says why there will never be a message.
+	// Refused is the producer's reason for rejecting this consumer, or empty.
 	Refused string
-	// Dismissed says that there is nothing more to come.
+	// Dismissed is true if the producer has no more messages for this consumer, which should stop.
 	Dismissed bool
 }
 
-// NewConsumer returns a consumer of messages of a type. Up to window messages are on their
-// way or waiting for it. The flow is that of the invitation, or 0.
+// NewConsumer returns a consumer for messages of the type named typ. window is the maximum number
+// of unconfirmed messages that the producer may send it. For an entity, flow is the Flow of the
+// [Invite]; otherwise it is 0.
 func NewConsumer(typ string, window int, flow uint64) *Consumer {
 	c := &Consumer{typ: typ, window: uint64(window), flow: flow}
 	c.reset(Stream{})
@@ -73,7 +75,8 @@ func (c *Consumer) Growing() *Consumer {
 	return c
 }
 
-// reset begins a stream, or the search for one.
+// reset clears the receive state and switches to the stream s. A zero s prepares a new attempt to
+// join.
 func (c *Consumer) reset(s Stream) {
 	c.stream = s
 	if s == (Stream{}) {
@@ -84,8 +87,8 @@ func (c *Consumer) reset(s Stream) {
 	c.current, c.granted, c.before, c.size = c.window, c.window, c.window, 0
 }
 
-// JoinAs joins again after a refusal, with another name for the type. It returns false if the
-// consumer has used that name for the refused attempt.
+// JoinAs joins again after a refusal, using typ as the name of the message type. It returns false
+// if the refused attempt already used that name.
 func (c *Consumer) JoinAs(typ string) (out Result, ok bool) {
 	if typ == c.typ {
 		return out, false
@@ -115,7 +118,9 @@ func (c *Consumer) AppendWaitingIDs(ids []uint64) []uint64 {
 	return ids
 }
 
-// Tick must be called at the start, and then regularly. It repeats what may have been lost.
+// Tick must be called once at the start, and then periodically. It sends a [Join] until the
+// producer answers. After that, it requests a retransmission if there is a gap, or if nothing has
+// arrived since the last tick.
 func (c *Consumer) Tick() (out Result) {
 	switch {
 	case c.stream == (Stream{}):
@@ -184,13 +189,15 @@ func (c *Consumer) arrive(seq uint64, i Item) {
 	}
 }
 
-// Confirm handles the user's confirmation of a delivery. Those that are repeated, or no
-// longer expected, have no effect.
+// Confirm records that the user has confirmed message seq of stream s, and delivers the next
+// message if there is one. Duplicate and stale confirmations have no effect.
 func (c *Consumer) Confirm(s Stream, seq uint64) (out Result) {
 	if !c.busy || c.delivered.Stream != s || c.delivered.Seq != seq {
 		return out
 	}
 	c.busy = false
+	// The stream may have been replaced while the user was handling the message. The confirmation
+	// must not count for the new stream.
 	if s == c.stream {
 		c.advance(c.delivered.Ack, &out)
 	}
@@ -198,7 +205,7 @@ func (c *Consumer) Confirm(s Stream, seq uint64) (out Result) {
 	return out
 }
 
-// Report returns the last report to the producer, for the end of the consumer.
+// Report returns a final [Pull] with the latest confirmations, to be sent when the consumer stops.
 func (c *Consumer) Report() (out Result) {
 	if c.stream != (Stream{}) {
 		c.pull(&out, 0, 0)
@@ -206,7 +213,7 @@ func (c *Consumer) Report() (out Result) {
 	return out
 }
 
-// deliver hands out the next message if the user is free.
+// deliver puts the next message into out.Next, unless the previous delivery is still unconfirmed.
 func (c *Consumer) deliver(out *Result) {
 	for !c.busy && len(c.ready) > 0 {
 		i := &c.ready[0][0]
@@ -223,8 +230,9 @@ func (c *Consumer) deliver(out *Result) {
 	}
 }
 
-// advance counts a message as confirmed. It reports that at once if the producer waits for
-// it or has nothing more on its way, and otherwise after every half window.
+// advance counts the current message as confirmed. It tells the producer immediately if ack is set
+// or no further message is ready. Otherwise confirmations are batched, and sent after every half
+// window.
 func (c *Consumer) advance(ack bool, out *Result) {
 	c.confirmed++
 	idle := c.contiguous == c.confirmed
@@ -236,8 +244,9 @@ func (c *Consumer) advance(ack bool, out *Result) {
 	}
 }
 
-// grow doubles the window if the consumer is idle although the producer has sent all that it
-// was allowed before the last report, which is probably still on its way.
+// grow is called when the consumer has run out of messages, and doubles the window if the window is
+// the bottleneck. That is assumed if the producer has used up the previous grant, because the
+// latest grant is probably still in transit.
 func (c *Consumer) grow() {
 	if !c.growing || c.contiguous < c.before {
 		return
@@ -252,8 +261,8 @@ func (c *Consumer) grow() {
 // gap reports whether a message is missing before one that has arrived.
 func (c *Consumer) gap() bool { return c.last > c.contiguous }
 
-// ask asks for the first messages that are missing: those of the gap or, without one, all
-// that the producer has sent since.
+// ask requests the retransmission of the first gap. If there is no gap, it requests all messages
+// after the last one received.
 func (c *Consumer) ask(out *Result) {
 	from, before := c.contiguous+1, uint64(0)
 	if c.gap() {

@@ -1,23 +1,32 @@
-// Package core is the protocol of reliable delivery as values, one for each end. They have
-// no clock, no lock and no network; package delivery carries out their output.
+// Package core is the protocol core of reliable delivery: two state machines, [Producer] and
+// [Consumer], without a clock, a lock or a network. Package delivery performs the actions that they
+// return.
 //
-// A consumer joins a producer, and they agree on a [Stream], in which messages are numbered
-// from 1. The consumer holds what arrives early, passes messages on one by one in order,
-// and grants the producer a window beyond the last one that was confirmed. The producer
-// keeps messages until they are confirmed, and takes those of a consumer that has ended
-// back for the next one.
+// A consumer joins a producer, and they agree on a [Stream], in which messages are numbered from 1.
+// The consumer buffers messages that arrive out of order, delivers them one at a time in order, and
+// allows the producer to send a window of messages beyond the last confirmed one. The producer
+// keeps messages until they are confirmed. If a consumer stops, the producer reassigns its
+// unconfirmed messages.
 //
-// Only the consumer repairs losses: when it notices a gap, and on a tick after silence. So
-// the producer needs no timers for it, and an idle pair exchanges one small message per tick.
+// Only the consumer initiates retransmissions: when it notices a gap, and at a tick after silence.
+// So the producer needs no retransmission timers, and an idle pair exchanges one small message per
+// tick.
 //
-// A stream ends when the producer restarts or the consumer is gone. The next one has another
-// identity, so a message of an earlier stream is ignored, however late it arrives.
+// A stream lasts until the producer restarts or the consumer stops. The next stream has a different
+// id, so a message of an earlier stream is ignored, however late it arrives.
 //
-// A producer for entities has a flow for each of them. It invites an entity until it joins,
-// and dismisses it when there has been nothing to send for a while.
+// A producer for entities keeps a separate queue, called a flow, for each entity. It invites the
+// entity until the entity joins, and dismisses it when there has been nothing to send for a while.
 //
-// A [Backlog] is what a durable producer has stored. Its messages go out only after they were
-// stored.
+// A durable producer sends a message only after storing it. [Backlog] is the stored state.
 package core
 
-// Read message.go, producer.go, flow.go, backlog.go, consumer.go.
+// # Design
+//
+// A message has two numbers. Item.ID is assigned once by the producer, and survives redelivery. The
+// sequence number is the message's position in one stream; confirmations, which are cumulative, and
+// windows refer to it. In the producer, each unconfirmed message is in exactly one place: the queue
+// of its flow, the items of one stream, or the list of postponed messages. The caller must
+// serialise all calls.
+//
+// Start reading with message.go, then producer.go and consumer.go.

@@ -2,38 +2,39 @@ package core
 
 import "slices"
 
-// flow is a sequence of messages with its consumers. A producer for entities has a flow for
-// each entity with recent messages; any other producer has a single one.
+// flow is a queue of messages, together with the consumers that receive them. A producer for
+// entities has one flow for each entity with recent messages; any other producer has a single flow.
 type flow[P comparable] struct {
 	entity  string
-	number  uint64       // the invitation names it; 0 if the producer isn't for entities
-	streams []*stream[P] // oldest first
-	queue   []Item       // not assigned to a stream, by ID
-	open    int          // messages that aren't confirmed
+	number  uint64       // flow's id in Invite and Join; 0 if not for an entity
+	streams []*stream[P] // one stream per consumer, oldest first
+	queue   []Item       // messages not yet assigned to a consumer, in ID order
+	open    int          // number of unconfirmed messages in the flow
 
-	// only for entities
+	// The remaining fields are used only if the flow belongs to an entity.
 	used  bool // a message was added since the last tick
-	idle  int  // ticks without any message
+	idle  int  // consecutive ticks without new or unconfirmed messages
 	wait  int  // ticks until the next invitation
 	tries int  // invitations since a message was last confirmed
 }
 
-// stream is what a producer knows of one consumer.
+// stream is the producer's state for one consumer.
 type stream[P comparable] struct {
 	peer  P
 	id    Stream
-	sent  uint64 // the last number
-	upTo  uint64 // the last number that the consumer allows
-	items []Item // not confirmed, in order
-	due   int    // how many of the last items aren't in the output yet
+	sent  uint64 // highest sequence number assigned to a message
+	upTo  uint64 // highest sequence number that the consumer's window allows
+	items []Item // consumer's unconfirmed messages, in sequence order
+	due   int    // number of trailing items that Take has yet to send
 }
 
-// out returns the last number that was in the output.
+// out returns the highest sequence number that [Producer.Take] has returned for sending.
 func (s *stream[P]) out() uint64 { return s.sent - uint64(s.due) }
 
 func (s *stream[P]) room() int { return int(s.upTo - s.sent) }
 
-// active returns the streams that get messages.
+// active returns the streams that may be assigned messages: all of them with work pulling, and
+// otherwise only the oldest.
 func (f *flow[P]) active(workPulling bool) []*stream[P] {
 	if workPulling {
 		return f.streams
@@ -41,7 +42,8 @@ func (f *flow[P]) active(workPulling bool) []*stream[P] {
 	return f.streams[:min(1, len(f.streams))]
 }
 
-// demand returns how many messages the consumers have room for.
+// demand returns the free capacity of the active consumers' windows, less the messages that are
+// already queued.
 func (f *flow[P]) demand(workPulling bool) int {
 	room := 0
 	for _, s := range f.active(workPulling) {
@@ -50,14 +52,17 @@ func (f *flow[P]) demand(workPulling bool) int {
 	return max(0, room-len(f.queue))
 }
 
-// Times in ticks.
+// The timing of invitations and dismissals of entities.
 const (
-	maxTry    = 5  // the pause between invitations doubles so many times
-	keepAlive = 10 // an entity at work is invited so often, or it would seem idle to its shard
-	maxIdle   = 10 // after so long without a message, an entity's consumer is dismissed
+	maxTry = 5 // how often the delay between invitations doubles at most
+	// keepAlive is the number of ticks between invitations to an entity that has joined. Deliveries
+	// bypass the shard, which would otherwise consider the entity idle.
+	keepAlive = 10
+	maxIdle   = 10 // idle ticks after which an entity's consumer is dismissed
 )
 
-// Invitation asks an entity to join.
+// Invitation is an [Invite] that the caller must send to an entity, so that the entity joins as a
+// consumer.
 type Invitation struct {
 	Entity string
 	Invite Invite
@@ -65,7 +70,7 @@ type Invitation struct {
 	Tries int
 }
 
-// inviteBackoff returns how many ticks to wait after so many invitations without success.
+// inviteBackoff returns how many ticks to wait after tries unsuccessful invitations.
 func inviteBackoff(tries int) int { return 1 << min(tries, maxTry) }
 
 func (p *Producer[P]) invite(f *flow[P]) {
@@ -80,16 +85,16 @@ func (p *Producer[P]) invite(f *flow[P]) {
 	p.out.Invitations = append(p.out.Invitations, Invitation{f.entity, Invite{p.cfg.ID, f.number, p.cfg.Type}, f.tries})
 }
 
-// InviteRefused repeats an invitation with the registered type, for an entity that doesn't know the
-// Go name.
+// InviteRefused handles an entity's reply that it doesn't know the Go type name in the invitation
+// for flow. It invites the entity again with the type's wire name.
 func (p *Producer[P]) InviteRefused(flow uint64) {
 	if at, found := p.flowIndex(flow); found && p.forEntities() && p.registered != "" {
 		p.out.Invitations = append(p.out.Invitations, Invitation{Entity: p.flows[at].entity, Invite: Invite{p.cfg.ID, flow, p.registered}})
 	}
 }
 
-// Tick must be called regularly if the producer is for entities. It repeats invitations,
-// and forgets entities that have nothing to do.
+// Tick must be called periodically if the producer sends to entities. It repeats invitations, and
+// dismisses entities that have had no messages for maxIdle ticks.
 func (p *Producer[P]) Tick() {
 	if !p.forEntities() {
 		return

@@ -9,25 +9,27 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Stream identifies the messages from a producer to a consumer.
+// Stream identifies one numbered sequence of messages from a producer to a consumer. It changes
+// when the producer restarts or the consumer joins again.
 type Stream struct {
-	Producer uint64 // random, and new after a restart
-	Attempt  uint64 // how often the consumer has asked for a stream
+	Producer uint64 // random id of the producer's incarnation
+	Attempt  uint64 // number of the consumer's attempt to join
 }
 
 // The messages from consumers to producers.
 type (
-	// Join asks for a stream of messages of a type. It grants the first Window messages.
-	// Entities repeat the Flow of their Invite; for others it is 0.
+	// Join asks the producer to open a stream of messages of the named Type, and allows it to send
+	// the first Window messages. An entity copies Flow from its [Invite]; other consumers leave it
+	// 0.
 	Join struct {
 		Attempt uint64
 		Type    string
 		Window  uint64
 		Flow    uint64
 	}
-	// Pull reports what is confirmed and what may be sent. If From isn't 0, the messages
-	// from From up to, but not including, Before are missing. A Before of 0 means all that
-	// were sent.
+	// Pull confirms all messages up to the sequence number Confirmed, and allows the producer to
+	// send up to UpTo. If From isn't 0, it also requests the retransmission of the range [From,
+	// Before). A Before of 0 means that the range has no upper bound.
 	Pull struct {
 		Stream          Stream
 		Confirmed, UpTo uint64
@@ -40,88 +42,96 @@ type (
 	// Invite asks an entity to join, because there are messages for it.
 	Invite struct {
 		Producer uint64
-		Flow     uint64 // at the producer, from 1
+		Flow     uint64 // id of the producer's queue for this entity, from 1
 		Type     string
 	}
-	// Joined answers a Join. Source is the name of the producer's stored queue, if it has
-	// one. Shared says that other consumers could take the messages, too.
+	// Joined accepts a [Join]. Source is the name of the producer's durable queue, if it has one.
+	// Shared is true if the producer uses work pulling.
 	Joined struct {
 		Stream Stream
 		Source string
 		Shared bool
 	}
-	// Dismissed ends the consumer of an entity: there is nothing more for it.
+	// Dismissed tells an entity's consumer to stop, because the producer has no more messages for
+	// it.
 	Dismissed struct{ Stream Stream }
-	// Refused answers a Join that can't succeed. An entity also answers with it if it doesn't
-	// know the Go name in an Invite; Attempt is then the Flow of the Invite.
+	// Refused rejects a [Join]. An entity also sends it to the producer if it doesn't know the Go
+	// type name in an [Invite]; Attempt then holds the Flow of that Invite.
 	Refused struct {
 		Attempt uint64
 		Problem string
 	}
-	// Gone answers a Pull if the producer doesn't have the stream.
+	// Gone answers a [Pull] for a stream that the producer doesn't know. The consumer then joins
+	// again.
 	Gone struct{ Stream Stream }
-	// Items are successive messages of a stream. Their numbers begin with Seq, and those of
-	// a stream with 1.
+	// Items is a batch of consecutive messages of a stream. Seq is the sequence number of the
+	// batch's first message; a stream starts at 1.
 	Items struct {
 		Stream Stream
 		Seq    uint64
 		Items  []Item
-		// Encoded has the messages instead of Items if the producer has encoded them already
-		// with [Item.Append], and Count is their number.
+		// Encoded holds the messages, instead of Items, if the producer has already encoded them
+		// with [Item.Append]. Count is the number of messages in Encoded.
 		Encoded []byte
 		Count   int
-		// Size is how many bytes arrived, or 0 if they come from the same node.
+		// Size is the encoded size of the received batch in bytes, or 0 if the producer is local.
 		Size int
 	}
 )
 
-// registeredPrefix marks a Type that is a registered name and not a Go name.
+// registeredPrefix marks the Type of a [Join] or [Invite] as a wire name rather than a Go type
+// name.
 const registeredPrefix = "registered as "
 
-// RegisteredType returns the Type of a [Join] or an [Invite] for a registered name.
+// RegisteredType formats a wire name for the field Type of a [Join] or an [Invite].
 func RegisteredType(name string) string { return registeredPrefix + name }
 
 // RegisteredName is the inverse of [RegisteredType]. It returns false for a Go name.
 func RegisteredName(typ string) (string, bool) { return strings.CutPrefix(typ, registeredPrefix) }
 
-// offerSeparator precedes the registered type at the end of a refusal. Consumers of earlier releases
-// accept no further fields, so the type is part of the text.
+// offerSeparator precedes the producer's wire name at the end of Refused.Problem. The name is
+// embedded in the text because consumers of earlier releases reject a message with additional
+// fields.
 const offerSeparator = "; the producer's type is "
 
-// OfferedType returns the registered type that a producer names in its refusal, or "". A consumer
-// that decodes that type may join with it.
+// OfferedType extracts the wire name of the producer's message type from problem, the text of a
+// [Refused]. It returns "" if there is none. A consumer that can decode that type may join again
+// with the result.
 func OfferedType(problem string) string {
 	_, typ, _ := strings.Cut(problem, offerSeparator)
 	return typ
 }
 
-// Item is a user's message.
+// Item is a user's message together with its delivery metadata.
 type Item struct {
-	ID   uint64 // at the producer, from 1; it stays the same in another stream
-	Ack  bool   // the producer waits for the confirmation
-	Skip bool   // the message can't be sent; pass over its number
+	ID   uint64 // number assigned by the producer; kept on redelivery
+	Ack  bool   // asks the consumer to report the confirmation immediately
+	Skip bool   // marks a placeholder for a message that couldn't be encoded
 	// Msg is the message. It is a [Stored] if it was stored, and a [Problem] if it couldn't be
 	// decoded.
 	Msg any
-	// Entity is who gets the message. It isn't sent.
+	// Entity is the id of the receiving entity, if any. It isn't sent to the consumer.
 	Entity string
-	// Carried is the trace and the metadata of the message, or nil. It isn't stored, and travels with the Items as a whole.
+	// Carried holds the trace and the metadata of the message, or nil. It isn't stored. On the
+	// network it is sent once per batch, not per item.
 	Carried *wire.Carried
 }
 
-// Stored is a message in the form in which it is stored.
+// Stored is a user's message, encoded for the durable queue.
 type Stored []byte
 
-// Problem says why a message couldn't be decoded.
+// Problem replaces a message that couldn't be decoded. It holds the text of the error.
 type Problem string
 
-// Skipped returns what is sent instead of a message that can't be.
+// Skipped returns a placeholder for i without the payload. It is sent if the message can't be
+// encoded, so that the stream has no gap.
 func (i Item) Skipped() Item {
 	i.Skip, i.Msg = true, nil
 	return i
 }
 
-// itemsMax is the largest Items in bytes; large messages are sent in parts.
+// itemsMax is the maximum encoded size of an [Items] or a [Backlog] in bytes. Remoting splits large
+// messages into parts.
 const itemsMax = 64 << 20
 
 // RegisterTypes registers the messages.
@@ -258,7 +268,7 @@ func (m Items) AppendWire(s codec.Scope, b []byte) (_ []byte, err error) {
 	return append(b, m.Encoded...), nil
 }
 
-// Append appends the message as it is sent. On error it returns b unchanged.
+// Append appends the wire encoding of i to b. On error it returns b unchanged.
 func (i *Item) Append(s codec.Scope, b []byte) ([]byte, error) {
 	start, flags := len(b), byte(0)
 	if i.Ack {
@@ -293,7 +303,7 @@ func (m *Items) DecodeWire(s codec.Scope, b []byte) error {
 	return r.Done()
 }
 
-const minSent = 2 // bytes of an item that is skipped
+const minSent = 2 // minimum size of an item on the wire, in bytes
 
 func (i *Item) read(s codec.Scope, r *wire.Reader) {
 	i.ID = r.Uvarint()
@@ -304,7 +314,7 @@ func (i *Item) read(s codec.Scope, r *wire.Reader) {
 	}
 	r.Part(func(b []byte) (rest []byte, err error) {
 		i.Msg, rest, err = s.Registry.Read(s, b)
-		if err != nil && rest != nil { // only the user's message is at fault
+		if err != nil && rest != nil { // only this payload is invalid; the rest of the batch is readable
 			i.Msg, err = Problem(err.Error()), nil
 		}
 		return rest, err

@@ -15,42 +15,46 @@ type Settings struct {
 	// ID identifies this incarnation of the producer: random, and not 0.
 	ID   uint64
 	Type string
-	// Source is the name of the stored queue, if there is one. The producer then waits for
-	// [Producer.Restore], and keeps each message back until [Producer.Stored].
+	// Source is the name of the durable queue, or empty if there is none. A durable producer
+	// accepts no messages before [Producer.Restore], and holds each message back until it is passed
+	// to [Producer.Stored].
 	Source string
-	// WorkPulling lets all consumers share the messages. Otherwise the oldest one gets them
-	// all, and the others stand by.
+	// WorkPulling distributes the messages among all consumers. If it is false, the oldest consumer
+	// receives all messages, and the others stand by.
 	WorkPulling bool
 	// Max is how many messages for entities may be unconfirmed, and EntityMax how many for
 	// one entity. Both are 0 if the producer isn't for entities.
 	Max, EntityMax int
 }
 
-// Producer is the sending end. P identifies its consumers. Its methods collect what the
-// caller must do; [Producer.Take] returns it.
+// Producer is the state machine of the sending side. P is the type that identifies a consumer. The
+// methods accumulate actions for the caller, who fetches them with [Producer.Take].
 type Producer[P comparable] struct {
 	cfg        Settings
-	registered string              // the type by its registered name, or ""
-	refusal    string              // the last answer to a consumer of another type, since a consumer has joined
-	flows      []*flow[P]          // by number
-	byName     map[string]*flow[P] // by entity
-	peers      map[P]*flow[P]
-	last       uint64 // number of the last flow
-	open       int    // messages that aren't confirmed
-	openMax    int    // see SetOpenMax; 0: no limit
-	lastID     uint64
-	stored     uint64 // messages up to this one may be sent
-	ready      bool
-	due        []*stream[P] // have messages that aren't in the output yet
-	postponed  []Item       // messages that no consumer gets until Resume
-	out        Output[P]
+	registered string // message type's wire name (see RegisteredType), or ""
+	// refusal is the reason why a consumer with the wrong message type was last refused, for
+	// diagnostics. It is cleared when a consumer joins.
+	refusal   string
+	flows     []*flow[P]          // message queues, sorted by flow number
+	byName    map[string]*flow[P] // flow of each entity id; the key is "" without entities
+	peers     map[P]*flow[P]
+	last      uint64 // number given to the most recently created flow
+	open      int    // number of unconfirmed messages in all flows
+	openMax   int    // memory-based limit on unconfirmed messages; 0 if none
+	lastID    uint64
+	stored    uint64 // highest stored message ID; later messages are held back
+	ready     bool
+	due       []*stream[P] // streams with new messages for the next Take
+	postponed []Item       // messages withheld from all consumers until Resume
+	out       Output[P]
 }
 
-// Output is what the caller of a Producer must do.
+// Output holds the messages and invitations that the caller of a [Producer] must send, and the IDs
+// of the newly confirmed messages.
 type Output[P comparable] struct {
 	Sends     []Send[P]
 	Confirmed []uint64
-	// Invitations are for entities that should join.
+	// Invitations must be sent to their entities, to make them join as consumers.
 	Invitations []Invitation
 }
 
@@ -77,8 +81,8 @@ func NewProducer[P comparable](cfg Settings) *Producer[P] {
 
 func (p *Producer[P]) forEntities() bool { return p.cfg.Max > 0 }
 
-// Restore begins with the messages of an earlier incarnation that aren't confirmed, in
-// order. New messages get IDs after last.
+// Restore initialises a durable producer with items, the unconfirmed messages of its predecessor,
+// in order. New messages are assigned IDs greater than last. Only the first call has an effect.
 func (p *Producer[P]) Restore(last uint64, items []Item) {
 	if p.ready {
 		return
@@ -101,11 +105,12 @@ func (p *Producer[P]) Stored(items []Item) {
 	}
 }
 
-// Take returns the output since the last call. The new messages for a consumer are together in
-// one [Items], which is valid until the next call of Pull, Ended or Skip.
+// Take returns and clears the accumulated output. The new messages for each consumer are batched
+// into one [Items]. Its slice shares memory with the producer, and is valid until the next call of
+// Pull, Ended or Skip.
 func (p *Producer[P]) Take() Output[P] {
 	for _, s := range p.due {
-		if s.due > 0 { // else it has ended
+		if s.due > 0 { // otherwise the consumer has stopped meanwhile
 			p.send(s.peer, Items{Stream: s.id, Seq: s.sent - uint64(s.due) + 1, Items: slices.Clip(s.items[len(s.items)-s.due:])})
 			s.due = 0
 		}
@@ -126,12 +131,13 @@ func (p *Producer[P]) Demand(entity string) int {
 	}
 	room := p.openMax - p.open
 	if f := p.byName[entity]; f != nil && p.forEntities() {
-		room = (room - f.open + 1) / 2 // a slow entity leaves room for the others
+		room = (room - f.open + 1) / 2 // a slow entity must leave capacity for the others
 	}
 	return max(min(demand, room), 0)
 }
 
-// SetOpenMax limits the unconfirmed messages further, because of their size. 0 ends that limit.
+// SetOpenMax sets an additional limit of n unconfirmed messages, which the caller uses to bound
+// memory. An n of 0 removes the limit.
 func (p *Producer[P]) SetOpenMax(n int) { p.openMax = n }
 
 // Open returns how many messages aren't confirmed.
@@ -156,7 +162,7 @@ func (p *Producer[P]) Full() bool {
 	return !p.ready || p.forEntities() && p.open >= p.cfg.Max || !p.forEntities() && p.Demand("") == 0
 }
 
-// Unconfirmed returns the messages that aren't confirmed, by ID.
+// Unconfirmed returns all unconfirmed messages, sorted by ID.
 func (p *Producer[P]) Unconfirmed() []Item {
 	all := slices.Clone(p.postponed)
 	for _, f := range p.flows {
@@ -174,15 +180,15 @@ func byID(a, b Item) int { return cmp.Compare(a.ID, b.ID) }
 // Idle reports whether every message is confirmed.
 func (p *Producer[P]) Idle() bool { return p.ready && p.open == 0 }
 
-// Send accepts a message if there is demand. If its Ack is set, its confirmation is reported
-// without delay.
+// Send accepts the message i and returns its ID; ok is false if there is no demand. If i.Ack is
+// set, the consumer reports its confirmation immediately instead of batching it.
 func (p *Producer[P]) Send(i Item) (id uint64, ok bool) {
 	if p.Demand(i.Entity) == 0 {
 		return 0, false
 	}
 	p.lastID++
 	i.ID = p.lastID
-	i.Ack = i.Ack || p.openMax > 0 // a consumer otherwise reports only when its own window runs low
+	i.Ack = i.Ack || p.openMax > 0 // the memory limit may be reached long before the consumer would report
 	p.add(i)
 	return i.ID, true
 }
@@ -205,14 +211,15 @@ func (p *Producer[P]) add(i Item) {
 	p.assign(f)
 }
 
-// SetRegisteredType lets consumers join by a registered name too; see [RegisteredType].
+// SetRegisteredType lets consumers join with typ, the message type's wire name as formatted by
+// [RegisteredType], as well as with the Go type name.
 func (p *Producer[P]) SetRegisteredType(typ string) { p.registered = typ }
 
 // LastID returns the ID of the last message that was accepted.
 func (p *Producer[P]) LastID() uint64 { return p.lastID }
 
-// Obstacle says why messages for an entity, or for the consumers, get nowhere. It is empty if a
-// consumer has joined.
+// Obstacle explains why the messages for entity have no consumer, for use in errors. It returns ""
+// if a consumer has joined. entity is "" if the producer doesn't send to entities.
 func (p *Producer[P]) Obstacle(entity string) string {
 	switch f := p.byName[entity]; {
 	case f == nil || len(f.streams) > 0:
@@ -229,7 +236,8 @@ func (p *Producer[P]) flowIndex(number uint64) (int, bool) {
 	return slices.BinarySearchFunc(p.flows, number, func(f *flow[P], n uint64) int { return cmp.Compare(f.number, n) })
 }
 
-// Join gives a consumer a stream.
+// Join opens a stream for the consumer from, or refuses the consumer if its message type doesn't
+// match.
 func (p *Producer[P]) Join(from P, m Join) {
 	at, found := p.flowIndex(m.Flow)
 	id := Stream{p.cfg.ID, m.Attempt}
@@ -250,7 +258,7 @@ func (p *Producer[P]) Join(from P, m Join) {
 	}
 	f, s := p.flows[at], p.find(from)
 	if s != nil && m.Attempt < s.id.Attempt {
-		return // it was late
+		return // a delayed Join from an earlier attempt
 	}
 	if s == nil || s.id != id {
 		p.Ended(from)
@@ -263,14 +271,16 @@ func (p *Producer[P]) Join(from P, m Join) {
 	p.assign(f)
 }
 
-// Pull handles the report of a consumer, and resends the unconfirmed messages that the consumer is missing.
+// Pull records a consumer's confirmations, advances its window, and resends the messages that it
+// reports as missing.
 func (p *Producer[P]) Pull(from P, m Pull) {
 	s := p.find(from)
 	if s == nil || s.id != m.Stream || m.Confirmed > s.out() {
 		p.send(from, Gone{m.Stream})
 		return
 	}
-	f, open := p.peers[from], s.sent-uint64(len(s.items)) // the last number that was confirmed before
+	// open is the highest sequence number confirmed so far.
+	f, open := p.peers[from], s.sent-uint64(len(s.items))
 	if m.Confirmed > open {
 		n := int(m.Confirmed - open)
 		p.out.Confirmed = slices.Grow(p.out.Confirmed, n)
@@ -291,7 +301,8 @@ func (p *Producer[P]) Pull(from P, m Pull) {
 	p.assign(f)
 }
 
-// Ended takes the unconfirmed messages of a consumer back for others.
+// Ended removes the stopped consumer peer, and requeues its unconfirmed messages for other
+// consumers.
 func (p *Producer[P]) Ended(peer P) {
 	f := p.peers[peer]
 	if f == nil {
@@ -306,15 +317,16 @@ func (p *Producer[P]) Ended(peer P) {
 	if f.open > 0 && len(f.streams) == 0 {
 		if f.tries == 0 {
 			p.invite(f)
-		} else { // it has confirmed nothing, so perhaps it can't
+		} else { // the entity has confirmed nothing and may keep failing, so back off
 			f.wait = inviteBackoff(f.tries)
 		}
 	}
 	p.assign(f)
 }
 
-// EndedPostponing is [Producer.Ended] that sets some of the consumer's messages aside until
-// [Producer.Resume]. Without work pulling it postpones nothing, because the order must be kept.
+// EndedPostponing is like [Producer.Ended], but withholds each message for which postpones returns
+// true until [Producer.Resume] is called. Without work pulling it postpones nothing, because the
+// order must be kept.
 func (p *Producer[P]) EndedPostponing(peer P, postpones func(id uint64) bool) {
 	if s := p.find(peer); s != nil && p.cfg.WorkPulling {
 		s.items = slices.DeleteFunc(s.items, func(i Item) bool {
@@ -328,7 +340,7 @@ func (p *Producer[P]) EndedPostponing(peer P, postpones func(id uint64) bool) {
 	p.Ended(peer)
 }
 
-// Resume lets the consumers have a postponed message.
+// Resume requeues the message id, which [Producer.EndedPostponing] has withheld.
 func (p *Producer[P]) Resume(id uint64) {
 	at := slices.IndexFunc(p.postponed, func(i Item) bool { return i.ID == id })
 	if at < 0 {
@@ -344,7 +356,8 @@ func (p *Producer[P]) Resume(id uint64) {
 // Settings returns the settings with which the producer was created.
 func (p *Producer[P]) Settings() Settings { return p.cfg }
 
-// Skip gives up a message that was assigned to a consumer and can't be sent.
+// Skip replaces the message id in peer's stream with a placeholder, because the message can't be
+// encoded.
 func (p *Producer[P]) Skip(peer P, id uint64) {
 	if s := p.find(peer); s != nil {
 		if at := slices.IndexFunc(s.items, func(i Item) bool { return i.ID == id }); at >= 0 {
@@ -366,8 +379,8 @@ func (p *Producer[P]) find(peer P) *stream[P] {
 	return nil
 }
 
-// assign sends messages from the queue of a flow, each to the consumer that has the most
-// room.
+// assign moves the queued messages of f to consumers, each to the consumer with the most free
+// capacity. It stops when all windows are full, or at the first message that isn't stored yet.
 func (p *Producer[P]) assign(f *flow[P]) {
 	done := 0
 	for done < len(f.queue) && f.queue[done].ID <= p.stored {
