@@ -13,7 +13,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// Request is a message whose answer is a stream of T. Embed [Yields] to make one.
+// Request is a message that is answered with a stream of T. A struct implements it by embedding
+// [Yields].
 type Request[T any] interface{ yields(T) }
 
 // Yields makes the struct that embeds it a [Request] for a stream of T. It takes no space and adds
@@ -28,24 +29,28 @@ type insistent = lifecycle.Insistent
 
 func (Yields[T]) yields(T) {}
 
-// RequestOf is a message of the protocol M whose answer is a stream of T. Embed [actor.MessageOf] and
-// [Yields] to make one.
+// RequestOf is a message of the protocol M that is answered with a stream of T. A struct implements
+// it by embedding [actor.MessageOf] and [Yields].
 type RequestOf[M, T any] interface {
 	actor.Protocol[M]
 	Request[T]
 }
 
-// Ask returns the answer to a request as a sequence. Each loop over the sequence sends the request, and
-// leaving the loop stops the producer. An error is the last pair. Inside Receive, the loop blocks the
-// actor; use [actor.Go].
+// Ask returns an iterator over the stream with which the actor to answers request. Each loop over
+// the iterator sends the request anew, and leaving the loop stops the producer. If the stream
+// fails, the last pair holds the error. Inside Receive the loop would block the actor, so run it
+// with [actor.Go].
 //
-// The end of ctx ends the stream, so a deadline limits the whole stream. Without a deadline, the actor
-// has the system's ask timeout to accept the request, and the stream has no limit.
+// The stream is cancelled when ctx is done, so a deadline limits the whole stream. Without a
+// deadline, the actor must accept the request within the system's ask timeout, and the stream
+// itself has no time limit.
 //
 // Errors:
+//
 //   - those of [actor.Ask], before the first element
 //   - [ErrUnhandled]: the actor doesn't handle the request
-//   - [ErrInterrupted]: the actor has restarted, stopped or moved, or its node is gone or unreachable
+//   - [ErrInterrupted]: the actor has restarted, stopped or moved, or its node is gone or
+//     unreachable
 //   - the error of the [Producer], or an [actor.PanicError]
 //   - the cause of ctx
 func Ask[M, T any](ctx context.Context, to actor.Ref[M], request Request[T], opts ...Option) iter.Seq2[T, error] {
@@ -72,12 +77,13 @@ func Ask[M, T any](ctx context.Context, to actor.Ref[M], request Request[T], opt
 	})
 }
 
-// Call is [Ask] with a request that the compiler checks against the ref's protocol.
+// Call is like [Ask], but the compiler checks that request belongs to the ref's protocol M.
 func Call[M, T any](ctx context.Context, to actor.Ref[M], request RequestOf[M, T], opts ...Option) iter.Seq2[T, error] {
 	return Ask[M, T](ctx, to, request, opts...)
 }
 
-// askForProducer sends the request. The answer is a plain ref, which every node on its way can decode.
+// askForProducer sends request to the actor to, and returns the ref of the producer's endpoint. The
+// reply is a plain PID, so that any node that forwards it can decode it.
 func askForProducer(ctx context.Context, to actor.PID, request any) (actor.PID, error) {
 	producer, err := actor.AskAs[actor.PID](ctx, to, request)
 	if wrong, ok := errors.AsType[*actor.ReplyTypeError](err); ok {
@@ -89,8 +95,8 @@ func askForProducer(ctx context.Context, to actor.PID, request any) (actor.PID, 
 	return producer, err
 }
 
-// sequence returns the iterator of a function that yields elements and returns its error. The function
-// returns nil if yield has returned false.
+// sequence converts run to an iterator. If run returns an error, the iterator yields it as the last
+// pair. run must return nil after yield has returned false.
 func sequence[T any](run func(yield func(T, error) bool) error) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		if err := run(yield); err != nil {

@@ -12,12 +12,13 @@ import (
 	"github.com/troupe-go/troupe/internal/local/access"
 )
 
-// Overflow says what [Emitter.Emit] does with a full buffer.
+// Overflow specifies what [Emitter.Emit] does when the buffer is full.
 type Overflow uint8
 
 // The policies for a full buffer.
 const (
-	// FailOnOverflow ends the stream with [ErrOverflow], after the buffered elements.
+	// FailOnOverflow fails the stream. The consumer receives the buffered elements, and then
+	// [ErrOverflow].
 	FailOnOverflow Overflow = iota
 	// DropOldest discards the oldest buffered element. The consumer isn't told.
 	DropOldest
@@ -27,47 +28,55 @@ const (
 
 // EmitterConfig configures an [Emitter]. The zero value is fit for production.
 type EmitterConfig struct {
-	// Buffer is how many elements may wait for the consumer's credit. Default 1024. A higher value
-	// tolerates longer bursts, and lets a slow consumer hold more memory. Until the consumer's first credit arrives, the buffer
-	// takes a default [Window] of elements in addition. The buffer is also full when it holds its share of actor.Config.MailboxBytes.
+	// Buffer is how many elements the Emitter holds while the consumer's window is full. Default
+	// 1024. A higher value tolerates longer bursts, but lets a slow consumer tie up more memory.
+	// Until the consumer has announced its window, the buffer accepts an additional default
+	// [Window] of elements. The buffer also counts as full when it has used its share of
+	// actor.Config.MailboxBytes.
 	Buffer int
 	// Overflow is the policy for a full buffer. Default FailOnOverflow.
 	Overflow Overflow
-	// OnDemand is a message that the actor gets whenever the buffer has become empty. Default nil: none.
+	// OnDemand is a message that is sent to the emitting actor whenever the buffer has drained.
+	// Default nil: none.
 	OnDemand any
-	// OnEnd is a message that the actor gets when the consumer has left or is gone. Default nil: none.
+	// OnEnd is a message that is sent to the emitting actor when the consumer has stopped reading
+	// or is gone. Default nil: none.
 	OnEnd any
 }
 
 const (
 	emitterBuffer = 1024
-	// minEmitterBytes is what a buffer may hold even while other queues fill the node's account.
+	// minEmitterBytes is how many bytes an Emitter may buffer even if other queues have used up the
+	// node's memory budget. It is capped at 1/64 of that budget.
 	minEmitterBytes = 64 << 10
 )
 
-// Emitter is a stream into which an actor pushes elements from its own turns, such as a live feed. Its
-// methods never block, and are safe for concurrent use. Make one with [NewEmitter].
+// Emitter is a stream into which an actor pushes elements from its own turns, for example to
+// publish live updates. Its methods never block, and are safe for concurrent use. Create one with
+// [NewEmitter].
 type Emitter[T any] struct {
 	cfg     EmitterConfig
 	sys     *actor.System
 	self    actor.PID
 	account *overload.Account
-	out     *outlet[T] // nil if the Emitter hasn't started
+	out     *outlet[T] // producer's side of the stream; nil if the start failed
 
 	monitor
-	buffer   []T
-	queue    overload.Queue // the bytes of the buffer
-	size     int64          // of the latest element; 0 if the node has no limit
-	promised int            // elements that Demand has promised room for
-	dropped  uint64         // by the policy
+	buffer []T
+	queue  overload.Queue // buffer's bytes, as charged to the node's memory budget
+	size   int64          // bytes of the latest element; 0 without a memory limit
+	// promised is the unused part of the capacity that Demand last reported. Emit accepts that many
+	// elements even if memory has become scarce since.
+	promised int
+	dropped  uint64 // number of elements that the overflow policy discarded
 	closed   bool
-	cause    error // of the close
+	cause    error // error that closed the stream; nil after Close(nil)
 }
 
-// NewEmitter answers the request that the actor is handling with a stream, and returns its Emitter. The
-// stream lasts until [Emitter.Close], the end of the consumer, or a restart or stop of the actor.
-// Elements that are buffered when the actor ends still arrive. If cfg is invalid, the asker and
-// [Emitter.Err] get the error.
+// NewEmitter answers the request that the actor is handling with a stream, and returns the stream's
+// Emitter. The stream lasts until [Emitter.Close] is called, the consumer stops reading, or the
+// actor restarts or stops. Elements that are buffered when the actor stops are still delivered. If
+// cfg is invalid, the asker receives the error, and [Emitter.Err] returns it.
 func NewEmitter[T any](ctx *actor.Context, _ Request[T], cfg EmitterConfig) *Emitter[T] {
 	cfg.Buffer = cmp.Or(cfg.Buffer, emitterBuffer)
 	e := &Emitter[T]{cfg: cfg, sys: ctx.System(), self: ctx.Self()}
@@ -103,8 +112,8 @@ func (e *Emitter[T]) start(ctx *actor.Context) (actor.PID, error) {
 	return pid, nil
 }
 
-// Emit adds an element to the buffer. It returns an error if the stream has ended; the actor should
-// then forget the Emitter.
+// Emit adds element to the buffer, or applies the [Overflow] policy if the buffer is full. It
+// returns an error if the stream has ended; the actor should then discard the Emitter.
 func (e *Emitter[T]) Emit(element T) error {
 	var size int64
 	if e.account.Limit() > 0 {
@@ -114,16 +123,16 @@ func (e *Emitter[T]) Emit(element T) error {
 	defer e.unlockChanged()
 	capacity := e.cfg.Buffer
 	e.size = size
-	if !e.closed && e.room(capacity) == 0 {
+	if !e.closed && e.freeSlots(capacity) == 0 {
 		if e.out.hasWindow() {
-			e.makeRoom()
-		} else { // the first credit takes a round trip, for which the consumer isn't to blame
+			e.catchUp()
+		} else { // the first credit needs a round trip, so even a fast consumer lags at first
 			capacity = max(capacity, capacity+windowElements)
 		}
 	}
 	switch {
 	case e.closed:
-	case e.room(capacity) > 0:
+	case e.freeSlots(capacity) > 0:
 		e.push(element)
 	case e.cfg.Overflow == FailOnOverflow:
 		e.closed, e.cause = true, fmt.Errorf("%w: %d elements wait for its credit; read faster, or change Buffer or Overflow in the EmitterConfig", ErrOverflow, len(e.buffer))
@@ -145,7 +154,7 @@ func (e *Emitter[T]) Demand() int {
 	if e.closed {
 		return 0
 	}
-	e.promised = e.room(e.cfg.Buffer)
+	e.promised = e.freeSlots(e.cfg.Buffer)
 	return e.promised
 }
 
@@ -163,11 +172,11 @@ func (e *Emitter[T]) Err() error {
 	return e.err()
 }
 
-// Close ends the stream after the buffered elements. If err isn't nil, the consumer gets it. Close has
-// no effect on a stream that has ended.
-func (e *Emitter[T]) Close(err error) { e.close(usable(err)) }
+// Close completes the stream. The consumer receives the buffered elements, and then err if it isn't
+// nil. Close has no effect if the stream has already ended.
+func (e *Emitter[T]) Close(err error) { e.close(safeError(err)) }
 
-// close reports whether it has ended the stream.
+// close marks the Emitter as closed with cause. It returns false if the Emitter was already closed.
 func (e *Emitter[T]) close(cause error) bool {
 	e.mu.Lock()
 	first := !e.closed
@@ -178,7 +187,8 @@ func (e *Emitter[T]) close(cause error) bool {
 	return first
 }
 
-// abandon discards the buffer, because the stream is over.
+// abandon closes the Emitter and discards its buffer when the stream has ended. If the Emitter was
+// still open, it sends the actor the OnEnd message.
 func (e *Emitter[T]) abandon(cause error) {
 	if e.close(cause) && e.cfg.OnEnd != nil {
 		e.notify(e.cfg.OnEnd, nil)
@@ -189,12 +199,14 @@ func (e *Emitter[T]) abandon(cause error) {
 	e.account.Release(&e.queue, e.queue.Held())
 }
 
-// notify tells the actor, even if its mailbox is full. See overload.Notice for the key.
+// notify sends msg to the emitting actor, even if its mailbox is full. In a full mailbox,
+// notifications with the same non-nil key replace each other.
 func (e *Emitter[T]) notify(msg, key any) {
-	_ = e.self.Offer(overload.Notice{Msg: msg, Key: key}, nil) // a drop has been counted
+	_ = e.self.Offer(overload.Notice{Msg: msg, Key: key}, nil) // Offer itself records a dropped message
 }
 
-// pump is the Producer that empties the buffer. An element stays in the buffer until it has credit.
+// pump is the Emitter's [Producer]. It moves elements from the buffer to the stream whenever the
+// consumer's window has capacity.
 func (e *Emitter[T]) pump(context.Context, func(T) error) error {
 	for sent := false; ; {
 		changed, empty, err := e.advance()
@@ -212,8 +224,9 @@ func (e *Emitter[T]) pump(context.Context, func(T) error) error {
 	}
 }
 
-// advance sends an element, or returns a latch to wait for. If the buffer is empty and closed, advance
-// returns no latch, and the cause of the close.
+// advance tries to send the oldest buffered element. If it must wait for an element or for the
+// consumer, it returns a latch to wait on. empty reports whether the buffer was empty. If the
+// buffer is empty and the Emitter is closed, the latch is nil and err is the cause of the close.
 func (e *Emitter[T]) advance() (changed *actor.Latch, empty bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -227,9 +240,10 @@ func (e *Emitter[T]) advance() (changed *actor.Latch, empty bool, err error) {
 	return e.nextChange(), true, nil
 }
 
-// The caller of the following methods holds the lock.
+// The following methods require the caller to hold e.mu.
 
-// sendOldest passes the oldest element to the outlet, or returns a latch that opens when there may be credit.
+// sendOldest moves the oldest buffered element to the stream. If the consumer's window is full, it
+// instead returns a latch that opens when it is worth retrying.
 func (e *Emitter[T]) sendOldest() (*actor.Latch, error) {
 	granted := len(e.buffer) > e.cfg.Buffer && e.out.hasWindow()
 	changed, err := e.out.offer(e.buffer[0])
@@ -242,8 +256,9 @@ func (e *Emitter[T]) sendOldest() (*actor.Latch, error) {
 	return changed, err
 }
 
-// dropExcess applies a policy that discards to the elements that were accepted before the first credit, and that fit into
-// neither the consumer's window nor the buffer.
+// dropExcess shrinks the buffer to its configured size, if the policy is DropOldest or DropNewest.
+// The buffer can be too large because Emit accepts extra elements until the consumer has announced
+// its window.
 func (e *Emitter[T]) dropExcess() {
 	for ; len(e.buffer) > e.cfg.Buffer && e.cfg.Overflow != FailOnOverflow; e.dropped++ {
 		if e.cfg.Overflow == DropOldest {
@@ -256,26 +271,30 @@ func (e *Emitter[T]) dropExcess() {
 	}
 }
 
-// makeRoom does the work of a pump that lags behind a burst, so that only a lack of credit causes an
-// overflow. An element that fails or panics stays in the buffer, and the pump reports the failure.
-func (e *Emitter[T]) makeRoom() {
+// catchUp sends buffered elements on the goroutine of Emit until the buffer has free capacity.
+// Otherwise a burst could overflow the buffer merely because the pump goroutine lags, although the
+// consumer is ready. If encoding an element fails or panics, the element stays in the buffer, and
+// the pump reports the failure.
+func (e *Emitter[T]) catchUp() {
 	defer func() { _ = recover() }()
-	for len(e.buffer) > 0 && e.room(e.cfg.Buffer) == 0 {
+	for len(e.buffer) > 0 && e.freeSlots(e.cfg.Buffer) == 0 {
 		if changed, err := e.sendOldest(); changed != nil || err != nil {
 			return
 		}
 	}
 }
 
-// room returns how many elements of the latest size fit into a buffer of that capacity, and into its share of the node's memory.
-func (e *Emitter[T]) room(capacity int) int {
-	room := max(0, capacity-len(e.buffer))
+// freeSlots returns how many more elements the buffer can accept, given a limit of capacity
+// elements and the buffer's share of the node's memory. It assumes that they are as large as the
+// latest element.
+func (e *Emitter[T]) freeSlots(capacity int) int {
+	freeSlots := max(0, capacity-len(e.buffer))
 	if e.size > 0 {
 		allowance := max(e.account.Allowance(&e.queue), min(e.account.Limit()/64, minEmitterBytes))
-		fit := min((allowance-e.queue.Held())/e.size, int64(room))
-		room = min(room, max(int(fit), e.promised, 1-len(e.buffer), 0))
+		fit := min((allowance-e.queue.Held())/e.size, int64(freeSlots))
+		freeSlots = min(freeSlots, max(int(fit), e.promised, 1-len(e.buffer), 0))
 	}
-	return room
+	return freeSlots
 }
 
 func (e *Emitter[T]) push(element T) {

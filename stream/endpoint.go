@@ -14,34 +14,35 @@ import (
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// host is what the streams of a system share. The first stream creates it.
-type host struct {
-	sys     *actor.System
-	stats   *flow.Stats
-	keepers *keepers
+// systemState holds the state that all streams of an actor system share. The first stream creates
+// it.
+type systemState struct {
+	sys          *actor.System
+	stats        *flow.Stats
+	nodeWatchers *nodeWatchers
 
 	mu      sync.Mutex
 	secrets *rand.ChaCha8
 }
 
-func hostOf(sys *actor.System) (*host, error) {
+func systemStateOf(sys *actor.System) (*systemState, error) {
 	if sys == nil {
 		return nil, errors.New("the system is nil")
 	}
-	return actor.Extension(sys, func(sys *actor.System) (*host, error) {
+	return actor.Extension(sys, func(sys *actor.System) (*systemState, error) {
 		stats, err := flow.StatsOf(sys)
-		h := &host{sys: sys, stats: stats, secrets: secret.Numbers(sys.Config().Seed, "stream")}
-		h.keepers = &keepers{sys: sys, byNode: map[actor.Location]*keeper{}}
+		h := &systemState{sys: sys, stats: stats, secrets: secret.Numbers(sys.Config().Seed, "stream")}
+		h.nodeWatchers = &nodeWatchers{sys: sys, byNode: map[actor.Location]*nodeWatcher{}}
 		return h, errors.Join(err, flow.Register(sys.Registry()))
 	})
 }
 
-// start spawns an endpoint, and tells the port its ref.
-func (h *host) start(e *endpoint, p *port) (actor.PID, error) {
+// start spawns the endpoint e under a random name, and stores its ref in p.
+func (h *systemState) start(e *endpoint, p *port) (actor.PID, error) {
 	h.mu.Lock()
 	name := flow.EndpointName([2]uint64{h.secrets.Uint64(), h.secrets.Uint64()})
 	h.mu.Unlock()
-	e.host = h
+	e.systemState = h
 	pid, err := h.sys.Internal().Spawn(name, func() actor.Actor { return e }, actor.Supervise{MaxRestarts: -1})
 	if err != nil {
 		return pid, fmt.Errorf("%w: %w", ErrInterrupted, err)
@@ -52,20 +53,23 @@ func (h *host) start(e *endpoint, p *port) (actor.PID, error) {
 	return pid, nil
 }
 
-// port is the state that the program's goroutines share with an endpoint.
+// port is the part of an inlet or outlet through which the user's goroutines synchronise with the
+// stream's endpoint actor.
 type port struct {
 	sys *actor.System
 
 	monitor
 	endpoint actor.PID
-	woken    bool // a wake is on its way
-	over     bool // the stream has ended, and the endpoint needs no wake
+	woken    bool // whether a wake message is pending for the endpoint
+	over     bool // whether the stream has ended
 }
 
-// wake makes the endpoint look at its port.
+// wake tells an endpoint actor to collect new work from its inlet or outlet.
 type wake struct{}
 
-// wakeEndpoint is called with the lock held, so that no wake follows the end of the stream. No limit drops a wake.
+// wakeEndpoint sends the endpoint a wake message, unless one is pending or the stream has ended.
+// The caller must hold p.mu, so that the stream can't end between the check and the send. No
+// mailbox limit drops the message.
 func (p *port) wakeEndpoint() {
 	if !p.woken && !p.over {
 		p.woken = true
@@ -73,32 +77,39 @@ func (p *port) wakeEndpoint() {
 	}
 }
 
-// side is an outlet or an inlet, as its endpoint sees it.
+// side is the interface through which an endpoint actor drives the producer's side (outlet) or the
+// consumer's side (inlet) of a stream.
 type side interface {
-	// connect says whether the peer is in this system. It is called before the first step with the peer.
+	// connect is called when the peer endpoint becomes known, before any frame is exchanged. local
+	// is true if the peer is in the same actor system.
 	connect(local bool)
-	// collect returns what the program has done since the last call.
+	// collect returns the protocol inputs that user code has caused since the last call, such as
+	// produced or consumed batches.
 	collect() []flow.Input
-	// step passes an input to the protocol, and its result to the program.
+	// step passes an input to the protocol's state machine, makes the result visible to the user's
+	// goroutines, and returns the actions for the endpoint.
 	step(flow.Input) flow.Effects
 }
 
-// endpoint is the actor that runs one side of a stream. It runs no code of the program.
+// endpoint is the actor that runs the protocol for one side of a stream. It never calls user code.
 type endpoint struct {
-	side   side
-	host   *host
-	peer   actor.PID     // zero until a peer joins
-	expiry time.Duration // how long to wait for a peer
-	done   bool
+	side        side
+	systemState *systemState
+	peer        actor.PID     // endpoint of the stream's other side; zero until it joins
+	expiry      time.Duration // how long to wait for a peer
+	done        bool
 
-	resting bool   // it has no ticks
-	unwatch func() // leaves the keeper of the peer's node; nil unless the endpoint has rested since the last frame
+	dormant bool // whether ticks are suspended because the stream is idle
+	// unwatch unregisters the endpoint from the watcher of its peer's node. It is set when a remote
+	// stream becomes dormant, and cleared when the next frame arrives.
+	unwatch func()
 }
 
 type (
 	tick   struct{}
 	expire struct{}
-	// localFrame is a frame that stays in its system, and so isn't registered.
+	// localFrame wraps a frame with unencoded elements for a peer in the same actor system. It is
+	// never serialised, so it isn't registered.
 	localFrame struct{ frame flow.Frame }
 )
 
@@ -119,15 +130,17 @@ func (e *endpoint) bind(ctx *actor.Context, peer actor.PID) {
 	ctx.CancelTimers()
 	ctx.Every(flow.TickInterval, tick{})
 	ctx.Watch(peer)
-	if flow.IsEndpoint(peer.Path()) { // a gateway hides the state of its client's connection
+	if flow.IsEndpoint(peer.Path()) { // not via a gateway, which hides the state of the client's connection
 		e.step(ctx, flow.Input{Kind: flow.Supervise})
 	}
 }
 
-// isLocalEndpoint is false for the local actor that stands for a client's endpoint.
+// isLocalEndpoint reports whether peer is an endpoint in this actor system. It is false for the
+// local actor that relays frames for a client's endpoint.
 func isLocalEndpoint(peer actor.PID) bool { return peer.IsLocal() && flow.IsEndpoint(peer.Path()) }
 
-// Receive passes messages and the program's actions to the protocol.
+// Receive passes the pending actions of user code, and then the received message, to the protocol's
+// state machine.
 func (e *endpoint) Receive(ctx *actor.Context) {
 	if e.done {
 		return
@@ -160,6 +173,8 @@ func (e *endpoint) Receive(ctx *actor.Context) {
 	}
 }
 
+// arrive handles the frame f. If the endpoint has no peer yet, the sender becomes its peer. Any
+// other sender is refused with ErrUsed.
 func (e *endpoint) arrive(ctx *actor.Context, f flow.Frame) {
 	from := ctx.Sender()
 	if e.peer.IsZero() && !from.IsZero() && !e.done {
@@ -168,7 +183,7 @@ func (e *endpoint) arrive(ctx *actor.Context, f flow.Frame) {
 	switch {
 	case from.IsZero():
 	case from == e.peer:
-		e.leaveKeeper()
+		e.stopWatchingNode()
 		e.step(ctx, flow.Input{Kind: flow.Arrive, Frame: f})
 	case f.Kind == flow.Close:
 		ctx.Reply(flow.Frame{Kind: flow.Closed})
@@ -181,16 +196,16 @@ func (e *endpoint) step(ctx *actor.Context, in flow.Input) {
 	out := e.side.step(in)
 	switch {
 	case out.Rest:
-		e.rest(ctx)
-	case e.resting && in.Kind != flow.Tick && !out.Stop:
-		e.resting = false
+		e.becomeDormant(ctx)
+	case e.dormant && in.Kind != flow.Tick && !out.Stop:
+		e.dormant = false
 		ctx.Every(flow.TickInterval, tick{})
 	}
 	if out.Ended {
-		e.leaveKeeper()
+		e.stopWatchingNode()
 	}
 	if out.Resent > 0 {
-		e.host.stats.Resent.Add(uint64(out.Resent))
+		e.systemState.stats.Resent.Add(uint64(out.Resent))
 	}
 	for _, f := range out.Send {
 		if err := e.send(ctx, f, out.Resent > 0); err != nil {
@@ -201,33 +216,36 @@ func (e *endpoint) step(ctx *actor.Context, in flow.Input) {
 	if out.Stop {
 		e.done = true
 		ctx.CancelTimers()
-		ctx.Tell(ctx.Self(), actor.PoisonPill{}) // after the wakes in the mailbox, which would be dead letters
+		// Stop after the pending wakes, so that they don't become dead letters.
+		ctx.Tell(ctx.Self(), actor.PoisonPill{})
 	}
 }
 
-// rest ends the ticks. The watch on the peer, and the keeper of the peer's node, detect failures meanwhile.
-func (e *endpoint) rest(ctx *actor.Context) {
+// becomeDormant stops the ticks of an idle stream. Failures are still detected, by the watch on the
+// peer and by the shared heartbeat to the peer's node.
+func (e *endpoint) becomeDormant(ctx *actor.Context) {
 	ctx.CancelTimers()
-	e.resting = true
+	e.dormant = true
 	if e.unwatch == nil && !e.peer.IsLocal() {
-		e.unwatch = e.host.keepers.join(ctx.Self(), e.peer)
+		e.unwatch = e.systemState.nodeWatchers.join(ctx.Self(), e.peer)
 	}
 }
 
-func (e *endpoint) leaveKeeper() {
+func (e *endpoint) stopWatchingNode() {
 	if e.unwatch != nil {
 		e.unwatch()
 		e.unwatch = nil
 	}
 }
 
-// send returns an error if a frame can never be sent. The protocol repairs other losses.
+// send sends the frame f to the peer; again is true for a retransmission. It returns an error only
+// if a retransmitted frame is too large ever to be sent. The protocol repairs all other losses.
 func (e *endpoint) send(ctx *actor.Context, f flow.Frame, again bool) error {
 	switch {
 	case f.Values != nil:
 		ctx.Tell(e.peer, localFrame{f})
 	case !again:
-		ctx.Tell(e.peer, f) // waits for a full connection, but reports no error
+		ctx.Tell(e.peer, f) // blocks while the connection is full, but reports no error
 	default:
 		err := ref.Tell(e.peer, ref.Envelope{Msg: f, From: ctx.Self()})
 		if errors.Is(err, codec.ErrTooLarge) {
@@ -251,7 +269,8 @@ func (e *endpoint) PostStop(ctx *actor.Context) {
 	e.step(ctx, flow.Input{Kind: flow.Leave, Err: stoppedError(ctx.System(), "its endpoint")})
 }
 
-// stoppedError returns the end of a stream because of the stop of who, or of the whole system.
+// stoppedError returns the error for a stream that is interrupted because an actor, described by
+// who, has stopped. If the whole system is stopping, the error includes the reason.
 func stoppedError(sys *actor.System, who string) error {
 	if sys.Stopping() {
 		return fmt.Errorf("%w: %s has %w, because its node shuts down (%s)", ErrInterrupted, who, actor.ErrStopped, sys.StopReason())

@@ -10,22 +10,25 @@ import (
 
 // Errors of streams. errors.Is recognises them on every node.
 var (
-	// ErrCanceled tells a producer that the consumer has left its loop, or that the consumer's context
-	// has ended. In the latter case the error also wraps the cause of that context.
+	// ErrCanceled tells a producer that the consumer has left its loop, or that the consumer's
+	// context is done. In the latter case the error also wraps the cause of that context.
 	ErrCanceled = flow.ErrCanceled
-	// ErrInterrupted: an end of the stream has restarted, stopped or moved, or its node is gone or
-	// unreachable. A new stream may succeed.
+	// ErrInterrupted means that the producer or the consumer has restarted, stopped or moved, or
+	// that its node is gone or unreachable. A new stream may succeed.
 	ErrInterrupted = flow.ErrInterrupted
-	// ErrUnhandled: the actor doesn't handle the request.
+	// ErrUnhandled means that the actor doesn't handle the request.
 	ErrUnhandled = lifecycle.ErrUnhandled
-	// ErrExpired tells the maker of a stream ref that nobody has used the ref in time. It tells the
-	// holder that the ref leads nowhere: the ref has expired, its stream is over, or its node is gone.
+	// ErrExpired tells the creator of a [Source] or [Sink] that nobody has used it in time. It
+	// tells the recipient that the Source or Sink is no longer valid: it has expired, its stream
+	// has finished, or its node is gone.
 	ErrExpired = flow.ErrExpired
-	// ErrUsed: the stream ref is in use, or has been used.
+	// ErrUsed means that a [Source] or [Sink], which can be used only once, is in use or has been
+	// used.
 	ErrUsed = codec.NewError("troupe.stream.Used", "the stream ref has been used already; ask its maker for a new one")
-	// ErrOverflow: the buffer of an [Emitter] was full, and its policy is [FailOnOverflow].
+	// ErrOverflow means that the buffer of an [Emitter] with the policy [FailOnOverflow] was full.
 	ErrOverflow = codec.NewError("troupe.stream.Overflow", "the consumer is too slow")
-	// ErrClosed: an element was sent after the producer had returned, or after [Emitter.Close].
+	// ErrClosed means that an element was sent after the [Producer] had returned, or after
+	// [Emitter.Close].
 	ErrClosed = codec.NewError("troupe.stream.Closed", "the stream is closed")
 )
 

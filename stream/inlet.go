@@ -13,28 +13,31 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// inlet is the consumer's end of a stream. Elements stay encoded until the consumer reads them.
+// inlet is the consumer's side of a stream. It buffers the batches that the endpoint actor has
+// received until the consumer reads them. Elements from other nodes stay encoded until then.
 type inlet struct {
 	port
 	stats    *flow.SideStats
-	broken   func(cause error) // is told when the stream can't be completed any more
-	receiver *flow.Receiver    // belongs to the endpoint
+	broken   func(cause error) // called when the stream fails and can't be completed
+	receiver *flow.Receiver    // protocol state; used only by the endpoint actor
 	account  *overload.Account
-	queue    overload.Queue // the batches
+	queue    overload.Queue // buffered bytes, as charged to the node's memory budget
 
-	// Guarded by the lock of the port.
-	batches  []flow.Frame
-	hasPeer  bool
-	complete bool // the last batch has arrived
-	consumed int  // batches that the endpoint doesn't know of
-	leaves   bool // the consumer is done, and the endpoint doesn't know
-	left     bool
-	cause    error // of the consumer's leaving, or of the stream's end
+	// The remaining fields are guarded by port.mu.
+	batches      []flow.Frame
+	hasPeer      bool
+	complete     bool // the last batch has arrived
+	consumed     int  // batches read but not yet reported to the endpoint
+	leavePending bool // the consumer has quit, but the endpoint hasn't been told
+	left         bool
+	cause        error // why the consumer quit, or why the stream ended
 }
 
-// newInlet starts the consumer's end. It joins the peer; if peer is zero, it waits for one.
+// newInlet starts the consumer's side of a stream, and returns it with the ref of its endpoint. The
+// endpoint connects to the producer's endpoint peer or, if peer is zero, waits for a producer to
+// connect. broken is called if the stream fails before it is complete.
 func newInlet(sys *actor.System, peer actor.PID, o streamOptions, broken func(error)) (*inlet, actor.PID, error) {
-	h, err := hostOf(sys)
+	h, err := systemStateOf(sys)
 	if err != nil {
 		return nil, actor.PID{}, err
 	}
@@ -48,12 +51,13 @@ func newInlet(sys *actor.System, peer actor.PID, o streamOptions, broken func(er
 	return in, pid, err
 }
 
-// leave ends the stream, and tells the producer the cause. Only the first call counts.
+// leave closes the stream from the consumer's side. It discards the unread batches, and reports
+// cause to the producer. Only the first call has an effect.
 func (in *inlet) leave(cause error) {
 	in.mu.Lock()
 	first := !in.left
 	if first {
-		in.left, in.leaves, in.cause, in.batches = true, true, cause, nil
+		in.left, in.leavePending, in.cause, in.batches = true, true, cause, nil
 		in.account.Release(&in.queue, in.queue.Held())
 		in.stats.Open.Add(-1)
 		in.wakeEndpoint()
@@ -64,7 +68,8 @@ func (in *inlet) leave(cause error) {
 	}
 }
 
-// next waits for a batch. If releases is true, the consumer is done with the previous batch.
+// next blocks until a batch is available, and returns it. If releases is true, it first reports the
+// previous batch as consumed, which lets the producer send more.
 func (in *inlet) next(ctx context.Context, releases bool) (flow.Frame, error) {
 	in.mu.Lock()
 	if releases {
@@ -89,7 +94,7 @@ func (in *inlet) next(ctx context.Context, releases bool) (flow.Frame, error) {
 	return batch, nil
 }
 
-// bytesOf returns what a waiting batch counts in the node's account.
+// bytesOf returns how many bytes are charged to the node's memory budget while batch is buffered.
 func (in *inlet) bytesOf(batch flow.Frame) int64 {
 	if in.account.Limit() == 0 || in.over {
 		return 0
@@ -101,7 +106,7 @@ func (in *inlet) connect(bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.hasPeer = true
-	if in.leaves {
+	if in.leavePending {
 		in.wakeEndpoint()
 	}
 }
@@ -112,8 +117,8 @@ func (in *inlet) collect() (inputs []flow.Input) {
 	for ; in.consumed > 0; in.consumed-- {
 		inputs = append(inputs, flow.Input{Kind: flow.Consume})
 	}
-	if in.leaves && in.hasPeer { // an unused Sink keeps the cause for its holder
-		inputs, in.leaves = append(inputs, flow.Input{Kind: flow.Leave, Err: in.cause}), false
+	if in.leavePending && in.hasPeer { // an unused Sink keeps the cause until a producer connects
+		inputs, in.leavePending = append(inputs, flow.Input{Kind: flow.Leave, Err: in.cause}), false
 	}
 	in.woken = false
 	return inputs
@@ -135,7 +140,7 @@ func (in *inlet) step(input flow.Input) flow.Effects {
 		in.complete = out.Deliver[n-1].Last
 	}
 	in.over = out.Ended
-	if in.over { // nobody may ever read the rest
+	if in.over { // release the bytes here, because the remaining batches may never be read
 		in.account.Release(&in.queue, in.queue.Held())
 	}
 	breaks := out.Ended && out.Err != nil && (!in.complete || in.sys.Stopping())
@@ -146,18 +151,21 @@ func (in *inlet) step(input flow.Input) flow.Effects {
 	return out
 }
 
-// consume yields the elements of a stream that has been joined, and ends the stream. It returns the
-// error for the consumer, which is nil after the last element and after a break.
+// consume connects to the producer's endpoint peer, passes each element to yield, and closes the
+// stream. It returns nil if the stream completed or yield returned false, and otherwise the error
+// for the consumer.
 func consume[T any](ctx context.Context, sys *actor.System, peer actor.PID, o streamOptions, yield func(T, error) bool) error {
-	in, _, err := newInlet(sys, peer, o, func(error) {}) // the loop learns the cause after the elements
+	// No callback: read returns the error after the buffered elements.
+	in, _, err := newInlet(sys, peer, o, func(error) {})
 	if err != nil {
 		return err
 	}
-	cause := ErrCanceled // after a break or a panic
+	cause := ErrCanceled // applies if the loop's body breaks or panics
 	defer func() { in.leave(cause) }()
 	canceled := func() error { return fmt.Errorf("%w: %w", ErrCanceled, context.Cause(ctx)) }
 	if _, inTurn := ctx.(*actor.Context); !inTurn && ctx.Done() != nil {
-		defer ending.AfterFuncOn(ctx, sys.Executor(), func() { in.leave(canceled()) })() // even while the loop's body blocks
+		// Cancels the producer even while the loop's body blocks.
+		defer ending.AfterFuncOn(ctx, sys.Executor(), func() { in.leave(canceled()) })()
 	}
 	complete, err := read(ctx, in, yield)
 	switch {
@@ -170,7 +178,8 @@ func consume[T any](ctx context.Context, sys *actor.System, peer actor.PID, o st
 	return err
 }
 
-// contextError returns the error of a context that has ended, in the form that an ask returns.
+// contextError returns the error for ctx, which must be done. As in an ask, an expired deadline is
+// reported as actor.ErrTimeout.
 func contextError(ctx context.Context) error {
 	cause := context.Cause(ctx)
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && !errors.Is(cause, actor.ErrTimeout) {
@@ -179,8 +188,8 @@ func contextError(ctx context.Context) error {
 	return cause
 }
 
-// read yields elements until the stream ends, ctx ends, or yield returns false. complete says that it
-// has yielded the last element of a stream that hasn't failed.
+// read passes the elements of in to yield until the stream ends, ctx is done, or yield returns
+// false. complete is true if all elements were yielded and the producer succeeded.
 func read[T any](ctx context.Context, in *inlet, yield func(T, error) bool) (complete bool, err error) {
 	var decoder flow.Decoder
 	for releases := false; ; releases = true {

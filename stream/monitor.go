@@ -6,13 +6,14 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// monitor is a lock with a condition, like sync.Cond, for goroutines that wait through the executor.
+// monitor is a mutex with a condition variable, like sync.Cond. It uses latches, so that goroutines
+// can wait through the system's executor.
 type monitor struct {
 	mu      sync.Mutex
-	changed *actor.Latch // nil: nobody waits
+	changed *actor.Latch // opens at the next change; nil if nobody is waiting
 }
 
-// nextChange returns a latch to wait for. The caller holds the lock.
+// nextChange returns a latch that the next call of unlockChanged opens. The caller must hold m.mu.
 func (m *monitor) nextChange() *actor.Latch {
 	if m.changed == nil {
 		m.changed = &actor.Latch{}

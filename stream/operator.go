@@ -9,31 +9,34 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Flow is a sequence that starts when it is ranged over, and ends when ctx ends. The operators take
-// and return flows, because an iterator alone can't be interrupted while it waits for an element.
-// Any function with this signature is a flow, so a flow may apply other iterator libraries:
+// Flow is a cancellable sequence: it starts when it is ranged over, and stops when ctx is done. The
+// operators accept and return flows, because a plain iterator can't be interrupted while it waits
+// for an element. Any function with this signature is a flow, so a flow may use other iterator
+// libraries:
 //
 //	func(ctx context.Context) iter.Seq2[Order, error] { return filter(orders(ctx), isPaid) }
 //
-// The first error ends a flow. A flow must return soon after ctx has ended.
+// A flow stops at its first error, and must return soon after ctx is done.
 //
-// For the flows that [AskEach], [AskEachByKey], [Parallel], [ParallelByKey], [Batch], [Throttle] and
-// [Merge] return, the following holds:
+// The flows that [AskEach], [AskEachByKey], [Parallel], [ParallelByKey], [Batch], [Throttle] and
+// [Merge] return have these guarantees:
 //
-//   - Each loop over the flow is a new run. The input and the functions given to the operator run on
-//     other goroutines, through the system's executor.
-//   - A run that doesn't complete yields its finished results, and then the cause: an error of the input
-//     or of a function, an [*actor.PanicError], the cause of ctx, or [actor.ErrStopped] if the system has
-//     ended. An invalid parameter is the only element.
-//   - Leaving the loop cancels the input and the calls in progress, and discards the elements that the
-//     operator has read ahead.
-//   - When the loop ends, the run's goroutines have ended. If one ignores its context, the loop waits for
-//     five seconds and logs a warning.
+//   - Each loop over the flow is a new run. The input and the functions passed to the operator run
+//     on other goroutines, through the system's executor.
+//   - A run that fails yields its finished results, and then the cause: an error of the input or of
+//     a function, an [*actor.PanicError], the cause of ctx, or [actor.ErrStopped] if the system has
+//     stopped. If a parameter of the operator is invalid, the flow yields only that error.
+//   - Leaving the loop cancels the input and the calls in progress, and discards the elements that
+//     the operator has read ahead.
+//   - The loop doesn't finish until the run's goroutines have exited. If a goroutine ignores its
+//     context, the loop gives up after five seconds and logs a warning.
 type Flow[T any] func(ctx context.Context) iter.Seq2[T, error]
 
-// operator is the state of one run of an operator. The stage's lock guards it.
+// operator is the state that is specific to an operator, such as Batch, during one loop over its
+// flow. It is guarded by stage.mu.
 type operator[R any] interface {
-	// take removes the next result, if it is ready. final says that no more input will come.
+	// take removes and returns the next result; ok is false if none is ready. final is true if no
+	// more input will arrive.
 	take(final bool) (result R, ok bool)
 }
 
@@ -42,8 +45,9 @@ var (
 	errNilFlow   = errors.New("the input is nil; make one with FromSeq, FromSeq2 or FromChan")
 )
 
-// operate returns the flow of an operator. start is called for each run, with the stage's lock held.
-// invalid is the fault of the parameters, or nil.
+// operate builds the flow of the operator called name. start creates the operator's state for each
+// loop over the flow, and is called with the stage's lock held. invalid is the result of validating
+// the operator's parameters; if it isn't nil, the flow yields only that error.
 func operate[R any](name string, sys *actor.System, invalid error, start func(*stage) operator[R]) Flow[R] {
 	if sys == nil {
 		invalid = errNilSystem
@@ -63,6 +67,8 @@ func operate[R any](name string, sys *actor.System, invalid error, start func(*s
 				}
 			}
 			s.close()
+			// No more input will arrive. Yield the remaining results, such as a partial batch,
+			// before any error.
 			var result R
 			for ok := true; ok; {
 				s.locked(func() { result, ok = op.take(true) })
@@ -77,7 +83,8 @@ func operate[R any](name string, sys *actor.System, invalid error, start func(*s
 	}
 }
 
-// awaitResult returns false once the stage is cancelled, or has neither a result nor a goroutine.
+// awaitResult blocks until op has a result. ok is false if the stage was cancelled, or if no result
+// is ready and all of the stage's goroutines have exited.
 func awaitResult[R any](s *stage, op operator[R]) (result R, ok bool) {
 	s.mu.Lock()
 	for s.ctx.Err() == nil {

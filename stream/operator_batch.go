@@ -9,13 +9,13 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// BatchConfig says when [Batch] yields a batch of elements of type T.
+// BatchConfig specifies when [Batch] yields a batch of elements of type T.
 type BatchConfig[T any] struct {
-	// Size is the greatest number of elements in a batch. Default 100. A higher value makes fewer
+	// Size is the maximum number of elements in a batch. Default 100. A higher value produces fewer
 	// batches, and needs more memory.
 	Size int
-	// Within is how long the first element of a batch waits for further elements. Default 100 ms. A
-	// higher value makes fuller batches of a slow input, and adds latency.
+	// Within is how long the first element of a batch waits for further elements. Default 100 ms.
+	// If the input is slow, a higher value produces fuller batches, but adds latency.
 	Within time.Duration
 	// Weight returns the weight of an element, such as its size in bytes, and must not be negative.
 	// Default nil: elements have no weight.
@@ -40,9 +40,10 @@ func (c BatchConfig[T]) Validate() error {
 	return nil
 }
 
-// Batch groups consecutive elements. It yields a batch when the batch is full, when its time is up, and
-// when the input ends; so a partial batch comes before an error. Batches are never empty, and belong to
-// the consumer. While the consumer is busy, the next batch keeps filling, even after its time.
+// Batch groups consecutive elements of in. It yields a batch when the batch is full, when
+// cfg.Within has passed since its first element, or when the input ends. If the input fails, the
+// partial batch is yielded before the error. Batches are never empty, and the consumer may keep or
+// modify them. While the consumer is busy, the next batch keeps filling, even beyond cfg.Within.
 func Batch[T any](sys *actor.System, in Flow[T], cfg BatchConfig[T]) Flow[[]T] {
 	invalid := cfg.Validate()
 	if in == nil {
@@ -61,10 +62,12 @@ type batcher[T any] struct {
 	cfg    BatchConfig[T]
 	reader parker
 
-	full   fifo[[]T] // at most two: one that an element didn't fit into, and one that this element fills
+	// full holds the completed batches that await the consumer. There are at most two: a heavy
+	// element can complete the batch that it doesn't fit into, and fill the next one by itself.
+	full   fifo[[]T]
 	open   []T
-	weight int       // of open
-	due    time.Time // of open
+	weight int       // total weight of the batch being filled
+	due    time.Time // when the batch being filled is yielded even if not full
 }
 
 func (b *batcher[T]) accept(element T) error {
@@ -82,7 +85,7 @@ func (b *batcher[T]) accept(element T) error {
 	}
 	if len(b.open) == 0 {
 		b.due = b.sys.Clock().Now().Add(b.cfg.Within)
-		b.consumer.wake() // to set its alarm
+		b.consumer.wake() // so that the consumer starts a timer for b.due
 	}
 	b.open, b.weight = append(b.open, element), b.weight+weight
 	if len(b.open) == b.cfg.Size || b.cfg.Weight != nil && b.weight >= b.cfg.WeightMax {

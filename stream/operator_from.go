@@ -6,7 +6,7 @@ import (
 	"iter"
 )
 
-// FromSeq returns a flow with the elements of seq. The flow notices the end of its context only between
+// FromSeq returns a flow with the elements of seq. The flow checks its context only between
 // elements, so write a [Flow] yourself for a sequence that may block.
 func FromSeq[T any](seq iter.Seq[T]) Flow[T] {
 	if seq == nil {
@@ -21,7 +21,8 @@ func FromSeq[T any](seq iter.Seq[T]) Flow[T] {
 	})
 }
 
-// FromSeq2 is [FromSeq] for a sequence with errors. The first error ends the flow.
+// FromSeq2 is like [FromSeq], for a sequence that can yield errors. The flow stops after the first
+// error.
 func FromSeq2[T any](seq iter.Seq2[T, error]) Flow[T] {
 	if seq == nil {
 		return failedFlow[T](errors.New("stream.FromSeq2: the sequence is nil"))
@@ -37,7 +38,7 @@ func FromSeq2[T any](seq iter.Seq2[T, error]) Flow[T] {
 				if !yield(v, err) || err != nil {
 					return
 				}
-				if ctx.Err() != nil { // before the next element is taken, so that none is lost
+				if ctx.Err() != nil { // check before fetching the next element, which would be lost
 					yield(none, context.Cause(ctx))
 					return
 				}

@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Merge yields the elements of all inputs as they come, and ends when all inputs have ended. The elements
-// of each input keep their order. Merge reads one element ahead in each input, so a fast input can't
-// starve the others. The first error cancels the other inputs.
+// Merge yields the elements of all inputs in the order of their arrival, until all inputs are
+// exhausted. The elements of each input keep their order. Merge reads only one element ahead in
+// each input, so a fast input can't starve the others. The first error cancels the other inputs.
 func Merge[T any](sys *actor.System, inputs ...Flow[T]) Flow[T] {
 	var invalid error
 	if i := slices.IndexFunc(inputs, func(in Flow[T]) bool { return in == nil }); i >= 0 {
@@ -21,7 +21,7 @@ func Merge[T any](sys *actor.System, inputs ...Flow[T]) Flow[T] {
 
 type merger[T any] struct{ ready fifo[*mergeSlot[T]] }
 
-// mergeSlot has room for one element of one input.
+// mergeSlot buffers the one element that [Merge] has read ahead from an input.
 type mergeSlot[T any] struct {
 	reader  parker
 	element T

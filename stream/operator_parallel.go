@@ -17,9 +17,10 @@ type ParallelConfig struct {
 	// Parallelism is the number of calls that may be in progress. Default 16, or Window if that is
 	// lower. A higher value hides more latency, and puts more load on the receivers.
 	Parallelism int
-	// Window is the number of elements that may have been read without their result being yielded. It
-	// must be at least Parallelism. Default: four times Parallelism. With a higher value, a slow element
-	// or key stalls the others later, and the operator needs more memory.
+	// Window is the maximum number of elements that have been read from the input but whose results
+	// haven't been yielded yet. It must be at least Parallelism. Default: four times Parallelism. A
+	// higher value lets the other calls continue for longer while one element or key is slow, but
+	// needs more memory.
 	Window int
 	// Timeout limits each call, by the system's clock. Default: no limit other than that of the loop's
 	// context; if that context has no deadline, an ask has the system's ask timeout.
@@ -47,25 +48,28 @@ func (c ParallelConfig) Validate() error {
 	return nil
 }
 
-// AskEach sends each element as an ask to the ref that to returns, and yields the answers in the order
-// of the elements. For entities, to is a function such as
+// AskEach sends each element of in as an ask, and yields the replies in the order of the elements.
+// The function to selects the receiver of each element. For entities, it looks like this:
 //
 //	func(d Deposit) actor.Ref[Command] { return accounts.Ref(d.Account) }
 //
-// The asks are concurrent, so an actor may receive them in any order; see [AskEachByKey]. The first ask
-// that fails ends the flow, after the answers before it. Later elements may have been handled by then.
-// To retry or skip a failed ask, call [actor.Ask] in [Parallel].
+// The asks are concurrent, so an actor may receive them in any order; see [AskEachByKey]. If an ask
+// fails, the flow yields the replies for the earlier elements, then the error, and stops. Later
+// elements may have been handled by then. To retry or skip a failed ask, call [actor.Ask] in
+// [Parallel].
 func AskEach[T actor.Request[R], M, R any](sys *actor.System, in Flow[T], cfg ParallelConfig, to func(T) actor.Ref[M]) Flow[R] {
 	return inOrder("AskEach", sys, in, cfg, askVia[T, M, R](to))
 }
 
-// AskEachByKey is [AskEach] with the order of [ParallelByKey]: an element is sent only after the
-// previous element with its key was answered. The key is typically the id of an entity.
+// AskEachByKey is like [AskEach], but sends an element only after the previous element with the
+// same key was answered. The key is typically the id of an entity. Replies are yielded as they
+// arrive, as in [ParallelByKey].
 func AskEachByKey[T actor.Request[R], K comparable, M, R any](sys *actor.System, in Flow[T], cfg ParallelConfig, key func(T) K, to func(T) actor.Ref[M]) Flow[R] {
 	return byKey("AskEachByKey", sys, in, cfg, key, askVia[T, M, R](to))
 }
 
-// askVia returns nil if to is nil.
+// askVia returns a function that sends a request as an ask to the ref to(request). It returns nil
+// if to is nil.
 func askVia[T actor.Request[R], M, R any](to func(T) actor.Ref[M]) func(context.Context, T) (R, error) {
 	if to == nil {
 		return nil
@@ -73,16 +77,16 @@ func askVia[T actor.Request[R], M, R any](to func(T) actor.Ref[M]) func(context.
 	return func(ctx context.Context, request T) (R, error) { return actor.Ask[M, R](ctx, to(request), request) }
 }
 
-// Parallel calls a function for several elements at a time, and yields the results in the order of the
-// elements. After a call has failed, no further call starts, and the flow ends with the error once the
-// results before it are yielded. An error of the input comes after the results of all elements before it.
+// Parallel invokes call for several elements of in concurrently, and yields the results in the
+// order of the elements. After a call has failed, no further call starts. If a call or the input
+// fails, the flow yields the results of all earlier elements, and then the error.
 func Parallel[T, R any](sys *actor.System, in Flow[T], cfg ParallelConfig, call func(ctx context.Context, element T) (R, error)) Flow[R] {
 	return inOrder("Parallel", sys, in, cfg, call)
 }
 
-// ParallelByKey is [Parallel] with at most one call in progress for each key, in the order of the
-// elements. It yields each result when its call returns, so a slow key delays the other keys only once its
-// elements fill the window. A failed call cancels the other calls at once.
+// ParallelByKey is like [Parallel], but processes elements with the same key one at a time, in
+// order. It yields each result as soon as its call returns, so a slow key delays the other keys
+// only once its elements fill cfg.Window. A failed call cancels the other calls immediately.
 func ParallelByKey[T any, K comparable, R any](sys *actor.System, in Flow[T], cfg ParallelConfig, key func(T) K, call func(ctx context.Context, element T) (R, error)) Flow[R] {
 	return byKey("ParallelByKey", sys, in, cfg, key, call)
 }
@@ -117,34 +121,36 @@ func checkParallel[T, R any](in Flow[T], cfg ParallelConfig, call func(context.C
 	return cfg.Validate()
 }
 
-// callPool makes calls in the order of their submission, within the limits of its config.
+// callPool runs a parallel operator's calls concurrently, up to cfg.Parallelism at a time, and
+// starts them in the order of submission.
 type callPool[T, R any] struct {
 	*stage
 	cfg  ParallelConfig
 	call func(context.Context, T) (R, error)
 
 	reader   parker
-	held     int // elements in the window
+	held     int // elements read whose results haven't been yielded yet
 	running  int
 	queue    fifo[pendingCall[T, R]]
-	halted   bool  // a call has failed
-	inputErr error // waits for the window to be empty
+	halted   bool  // set after a call has failed; no further call starts
+	inputErr error // input's error, reported after all earlier results
 }
 
 type pendingCall[T, R any] struct {
 	element T
-	done    func(R, error) // called with the lock held
+	done    func(R, error) // receives the call's result, with stage.mu held
 }
 
 func (p *callPool[T, R]) start(in Flow[T], accept func(T) error) {
-	hasRoom := func() bool { return p.held < p.cfg.Window && !p.halted }
-	readInput(p.stage, in, &p.reader, accept, hasRoom, func(err error) {
+	hasCapacity := func() bool { return p.held < p.cfg.Window && !p.halted }
+	readInput(p.stage, in, &p.reader, accept, hasCapacity, func(err error) {
 		p.inputErr = err
 		p.release(0)
 	})
 }
 
-// release takes n elements out of the window.
+// release records that the results of n elements were taken, so that more input can be read. Once
+// no results are outstanding, it fails the run with the input's error, if there is one.
 func (p *callPool[T, R]) release(n int) {
 	p.held -= n
 	if p.held == 0 {
@@ -178,7 +184,7 @@ func (p *callPool[T, R]) dispatch() {
 	}
 }
 
-// invoke makes one call, with its timeout.
+// invoke calls the user's function for element, with cfg.Timeout applied.
 func (p *callPool[T, R]) invoke(element T) (R, error) {
 	if p.cfg.Timeout == 0 {
 		return p.call(p.ctx, element)
@@ -194,7 +200,8 @@ func (p *callPool[T, R]) invoke(element T) (R, error) {
 	return p.call(ctx, element)
 }
 
-// callContext has the values of the run, and the deadline of one call.
+// callContext is the context of one call that has a timeout. It has the values of the loop's
+// context, and a deadline on the system's clock.
 type callContext struct {
 	*ending.Context
 	deadline time.Time
@@ -240,13 +247,16 @@ func (o *orderedCalls[T, R]) take(bool) (none R, ok bool) {
 // keyedCalls is the operator that makes one call at a time for each key.
 type keyedCalls[T any, K comparable, R any] struct {
 	callPool[T, R]
-	key     func(T) K
-	waiting map[K]fifo[T] // has an entry for each key with a submitted call
+	key func(T) K
+	// waiting holds, for each key with an unfinished call, the elements that are queued behind that
+	// call.
+	waiting map[K]fifo[T]
 	results fifo[R]
 }
 
 func (k *keyedCalls[T, K, R]) accept(element T) error {
 	key := k.key(element)
+	// A key such as NaN could never be found in the map again.
 	if same := key; same != key {
 		return k.named(fmt.Errorf("the key %v isn't equal to itself", key))
 	}

@@ -10,38 +10,44 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
-// stageGrace is how long the end of a run waits for goroutines that ignore their context.
+// stageGrace is how long a finishing loop waits for the operator's goroutines to exit after their
+// context was cancelled.
 const stageGrace = 5 * time.Second
 
 var errStageSystemEnded = fmt.Errorf("the actor system has %w", actor.ErrStopped)
 
-// stage is what the runs of all operators have in common: a context, goroutines, and the waits of the
-// consumer and of the readers of the inputs.
+// stage manages one run of an operator, that is, one loop over its flow. It owns the run's context
+// and goroutines, and blocks and wakes the consumer and the goroutines that read the inputs.
 //
-// No function defers the unlock across a wait, because the simulator ends a waiting goroutine with
-// runtime.Goexit.
+// Functions that release mu in order to wait must not defer the unlock. The simulator terminates
+// waiting goroutines with runtime.Goexit, which would then unlock mu twice.
 type stage struct {
 	name string
 	sys  *actor.System
-	// ctx is the context of inputs and calls. Its cause is the outcome of the run.
+	// ctx is passed to the operator's inputs and to the user's functions. If the run fails, ctx is
+	// cancelled with the error as its cause.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	// Only the consumer uses these fields.
-	turn    context.Context // the consumer's context if that is an actor's, else the background
+	// The following fields are used only by the goroutine that ranges over the flow, so they need
+	// no lock.
+	// turn is the context in which the consumer waits: its actor.Context if the loop runs inside an
+	// actor, and otherwise context.Background.
+	turn    context.Context
 	unwatch []func() bool
 	closed  bool
-	cause   error // set by close
+	cause   error // error with which the run failed, as recorded by close
 
 	mu         sync.Mutex // guards the fields below, and the operator
 	goroutines int
 	consumer   parker
 	readers    []*parker
-	alarm      actor.Timer // nil: none is pending
+	alarm      actor.Timer // timer that wakes the consumer at alarmAt, or nil
 	alarmAt    time.Time
 }
 
-// parker is the place where one goroutine waits for a change of its stage.
+// parker lets one goroutine of a stage sleep until another goroutine wakes it. It is guarded by
+// stage.mu.
 type parker struct{ latch *actor.Latch }
 
 func (p *parker) prepare() *actor.Latch {
@@ -56,8 +62,9 @@ func (p *parker) wake() {
 	}
 }
 
-// stageLifetime ends when its system has ended. Unlike the system's latch, it forgets the runs that
-// are over.
+// stageLifetime is a context that is cancelled when the actor system has stopped. Operators use it
+// instead of the system's Stopped latch because its callbacks can be unregistered, so finished runs
+// don't leak.
 type stageLifetime struct{ *ending.Context }
 
 func newStageLifetime(sys *actor.System) (stageLifetime, error) {
@@ -92,7 +99,8 @@ func (s *stage) locked(f func()) {
 	f()
 }
 
-// fail cancels the run, unless err is nil. Only the first cause counts. The caller holds the lock.
+// fail cancels the run with the cause err, and wakes all waiting goroutines. It does nothing if err
+// is nil, and only the first cause is kept. The caller must hold s.mu.
 func (s *stage) fail(err error) {
 	if err == nil {
 		return
@@ -104,8 +112,9 @@ func (s *stage) fail(err error) {
 	}
 }
 
-// spawn runs user code on a goroutine, unless the run is cancelled. However work ends, done gets the
-// outcome, with the lock held. The caller holds the lock.
+// spawn runs work on a new goroutine, unless the run is cancelled. Afterwards done is called with
+// work's error and with s.mu held, even if work panicked or called runtime.Goexit. The caller must
+// hold s.mu.
 func (s *stage) spawn(work func() error, done func(error)) {
 	if s.ctx.Err() != nil {
 		return
@@ -120,17 +129,20 @@ func (s *stage) spawn(work func() error, done func(error)) {
 	})
 }
 
-// readInput passes the elements of an input to accept, on a goroutine and without the lock. It asks the
-// input for an element only while hasRoom, so accept never has to refuse one. hasRoom and done are called
-// with the lock held. The caller holds the lock, and wakes reader when there may be room again.
-func readInput[T any](s *stage, in Flow[T], reader *parker, accept func(T) error, hasRoom func() bool, done func(error)) {
+// readInput starts a goroutine that passes each element of in to accept, and finally calls done
+// with the error, if any. The goroutine reads the next element only when hasCapacity returns true,
+// so accept never has to refuse one. The operator must wake reader whenever capacity may have
+// become free.
+//
+// The caller must hold s.mu. hasCapacity and done are called with s.mu held, and accept without it.
+func readInput[T any](s *stage, in Flow[T], reader *parker, accept func(T) error, hasCapacity func() bool, done func(error)) {
 	s.readers = append(s.readers, reader)
 	s.spawn(func() error {
 		for v, err := range in(s.ctx) {
 			if err == nil {
 				err = accept(v)
 			}
-			if err != nil || !s.awaitRoom(reader, hasRoom) {
+			if err != nil || !s.awaitCapacity(reader, hasCapacity) {
 				return err
 			}
 		}
@@ -138,10 +150,11 @@ func readInput[T any](s *stage, in Flow[T], reader *parker, accept func(T) error
 	}, done)
 }
 
-// awaitRoom returns false if the run is cancelled.
-func (s *stage) awaitRoom(reader *parker, hasRoom func() bool) bool {
+// awaitCapacity blocks an input's reader until hasCapacity returns true. It returns false if the
+// run is cancelled.
+func (s *stage) awaitCapacity(reader *parker, hasCapacity func() bool) bool {
 	s.mu.Lock()
-	for s.ctx.Err() == nil && !hasRoom() {
+	for s.ctx.Err() == nil && !hasCapacity() {
 		l := reader.prepare()
 		s.mu.Unlock()
 		s.sys.Executor().Wait(l)
@@ -151,7 +164,8 @@ func (s *stage) awaitRoom(reader *parker, hasRoom func() bool) bool {
 	return s.ctx.Err() == nil
 }
 
-// awaitChange blocks the consumer until it is woken. The caller holds the lock.
+// awaitChange blocks the consumer until it is woken. The caller must hold s.mu, which is released
+// during the wait.
 func (s *stage) awaitChange() {
 	l := s.consumer.prepare()
 	s.mu.Unlock()
@@ -160,8 +174,8 @@ func (s *stage) awaitChange() {
 	s.fail(err)
 }
 
-// reached reports whether the time t has come. If not, it wakes the consumer at that time, instead of
-// any time given before. The caller holds the lock.
+// reached reports whether the clock has reached t. If not, it sets a timer that wakes the consumer
+// at t, replacing any previous timer. The caller must hold s.mu.
 func (s *stage) reached(t time.Time) bool {
 	wait := t.Sub(s.sys.Clock().Now())
 	if wait <= 0 {
@@ -199,6 +213,7 @@ func (s *stage) close() {
 		stop()
 	}
 	s.mu.Lock()
+	// Record the cause before cancelling, or a successful run would report context.Canceled.
 	s.cause = context.Cause(s.ctx)
 	s.fail(context.Canceled)
 	for limit := s.sys.Clock().Now().Add(stageGrace); s.goroutines > 0 && !s.reached(limit); {

@@ -9,11 +9,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// ThrottleConfig is the rate of [Throttle].
+// ThrottleConfig specifies the rate limit of [Throttle].
 type ThrottleConfig struct {
-	// Elements is the number of elements in the time Per. It is required.
+	// Elements is the number of elements that may pass in each period Per. It is required.
 	Elements int
-	// Per is the time for Elements. Default 1 s.
+	// Per is the period to which the limit Elements applies. Default 1 s.
 	Per time.Duration
 	// Burst is the number of elements that may pass without delay, at the start and after a pause.
 	// Default 1, which spaces all elements evenly. Timers are about a millisecond late, so for more than a
@@ -34,9 +34,9 @@ func (c ThrottleConfig) Validate() error {
 	return nil
 }
 
-// Throttle delays elements so that they don't exceed a rate, like a token bucket. Each loop over the flow
-// has its own bucket. Throttle reads one element ahead, and discards that element if the context or the
-// system ends before its time.
+// Throttle delays the elements of in so that they don't exceed a rate, using a token bucket. Each
+// loop over the flow has its own bucket. Throttle reads one element ahead, and discards that
+// element if the context is done or the system stops before the element is due.
 func Throttle[T any](sys *actor.System, in Flow[T], cfg ThrottleConfig) Flow[T] {
 	invalid := cfg.Validate()
 	if in == nil {
@@ -53,7 +53,7 @@ type throttler[T any] struct {
 	*stage
 	input    *merger[T]
 	interval time.Duration
-	credit   time.Duration // how far next may lie in the past
+	credit   time.Duration // unused time that may be saved up for a burst
 	next     time.Time     // the earliest time for the next element
 }
 

@@ -9,35 +9,39 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// Option changes a stream: [Window] or [ExpireAfter]. An invalid option is an error of the stream.
+// Option configures a stream. It is a [Window] or an [ExpireAfter]. An invalid option makes the
+// stream fail with an error.
 type Option interface{ applyStream(*streamOptions) error }
 
-// Window is the consumer's option that says how far the producer may be ahead. The producer waits when
-// either limit is reached. Larger values keep a connection with a long round trip busy, and take more
-// memory on both ends.
+// Window is an option for the consumer that limits how far the producer may run ahead. The producer
+// waits when either limit is reached. Larger values improve throughput on connections with a long
+// round trip, but use more memory on both sides.
 type Window struct {
-	// Elements is a number of elements, at most 1,048,576. Default 16,384.
+	// Elements is the maximum number of elements that are sent but not yet consumed, at most
+	// 1,048,576. Default 16,384.
 	Elements int
-	// Bytes is their encoded size, at most 16 MiB. Within a process the size is an estimate, or
-	// comes from [github.com/troupe-go/troupe/actor.Sizer]. One element may exceed the limit. Default 1 MiB, but less
-	// on a node with a memory limit and many open streams.
+	// Bytes is the maximum encoded size of the elements that are sent but not yet consumed, at most
+	// 16 MiB. Within a process the size is estimated, or reported by
+	// [github.com/troupe-go/troupe/actor.Sizer]. One element may exceed the limit. Default 1 MiB,
+	// but less on a node with a memory limit and many open streams.
 	Bytes int
 }
 
-// ExpireAfter is the option that says how long a [Source] or a [Sink] waits for its use. Default 30 s.
+// ExpireAfter is an option that sets how long a [Source] or a [Sink] may stay unused before it
+// expires. Default 30 s.
 type ExpireAfter time.Duration
 
 const (
 	windowElements = 1 << 14
 	windowBytes    = 1 << 20
-	minWindowBytes = 4 << 10 // of a default window on a node with many streams
+	minWindowBytes = 4 << 10 // floor of the default window when many streams share memory
 	expiryDefault  = 30 * time.Second
 )
 
 type streamOptions struct {
-	consumes, expires bool // which options apply
+	consumes, expires bool // whether Window and ExpireAfter, respectively, are allowed
 	window            flow.Window
-	fixedBytes        bool // the caller has chosen the bytes of the window
+	fixedBytes        bool // whether the caller set Window.Bytes explicitly
 	expiry            time.Duration
 }
 
@@ -54,8 +58,10 @@ func (o streamOptions) with(opts []Option) (streamOptions, error) {
 	return o, nil
 }
 
-// windowWithin returns the window of a stream that is one of so many open streams, on a node whose queues may hold limit
-// bytes; 0 means no limit. The windows of 10,000 streams add up to less than a third of the limit, or to their minimum.
+// windowWithin returns the window for a new stream. Unless the caller has set Window.Bytes, the
+// window shrinks as open, the number of open streams, grows. limit is the node's memory budget for
+// queues in bytes, or 0 if there is none. The windows of 10,000 streams add up to less than a third
+// of limit, except that no window is smaller than minWindowBytes.
 func (o streamOptions) windowWithin(limit, open int64) flow.Window {
 	if limit > 0 && !o.fixedBytes {
 		o.window.Bytes = min(o.window.Bytes, uint64(max(limit/32/max(open, 1), minWindowBytes)))

@@ -14,34 +14,38 @@ import (
 // batchBytes is the size at which a batch is full.
 const batchBytes = 32 << 10
 
-// outlet is the producer's end of a stream. Elements collect in a batch until the endpoint takes it, so
-// batches grow only when the producer is faster than the endpoint.
+// outlet is the producer's side of a stream. Elements accumulate in a batch until the endpoint
+// actor collects it, so batches grow only when the producer is faster than the endpoint.
 type outlet[T any] struct {
 	port
-	ctx    *ending.Context // the producer's
-	ended  actor.Latch     // opens when result is final
+	ctx    *ending.Context // context that is passed to the Producer function
+	ended  actor.Latch     // opens when the stream has ended and result is final
 	stats  *flow.SideStats
-	check  func(element any) // see owner.registrationCheck
-	sender flow.Sender       // belongs to the endpoint
+	check  func(element any) // in tests, checks that an element is serialisable; may be nil
+	sender flow.Sender       // protocol state; used only by the endpoint actor
 
-	// Guarded by the lock of the port.
-	encoder  flow.Encoder
-	sizeOf   func(T) uint64 // nil: elements are encoded
-	limit    flow.Window    // of total
+	// The remaining fields are guarded by port.mu.
+	encoder flow.Encoder
+	// sizeOf estimates the size of an element for a local consumer. It is nil if the consumer is
+	// remote, in which case elements are encoded.
+	sizeOf   func(T) uint64
+	limit    flow.Window // cumulative elements and bytes that the consumer allows
 	total    flow.Window
 	batchMax flow.Window
-	batch    flow.Window // the amount in body or values
+	batch    flow.Window // elements and bytes in the batch being filled
 	body     []byte
 	values   []T
-	capacity int          // of the next body or values
-	sealed   []flow.Input // batches for the endpoint
-	refusal  error        // why send fails; nil: the producer may go on
+	capacity int          // capacity to allocate for the next batch's slice
+	sealed   []flow.Input // completed batches that the endpoint has yet to collect
+	refusal  error        // error that send returns; nil while the stream is open
 	result   error
 }
 
-// newOutlet starts the producer's end. It joins the peer; if peer is zero, it waits for one.
+// newOutlet starts the producer's side of a stream, and returns it with the ref of its endpoint.
+// The endpoint connects to the consumer's endpoint peer or, if peer is zero, waits up to expiry for
+// a consumer to connect.
 func newOutlet[T any](by owner, peer actor.PID, expiry time.Duration) (*outlet[T], actor.PID, error) {
-	h, err := hostOf(by.sys)
+	h, err := systemStateOf(by.sys)
 	if err != nil {
 		return nil, actor.PID{}, err
 	}
@@ -58,7 +62,7 @@ func newOutlet[T any](by owner, peer actor.PID, expiry time.Duration) (*outlet[T
 	return o, pid, err
 }
 
-// send adds an element, after waiting for credit.
+// send adds element to the stream. It blocks while the consumer's window is full.
 func (o *outlet[T]) send(element T) error {
 	for {
 		changed, err := o.offer(element)
@@ -72,10 +76,11 @@ func (o *outlet[T]) send(element T) error {
 	}
 }
 
-// offer adds an element, or returns a latch that opens when there may be credit.
+// offer adds element to the current batch without blocking. If the consumer's window is full, it
+// instead returns a latch that opens when it is worth retrying.
 func (o *outlet[T]) offer(element T) (*actor.Latch, error) {
 	o.mu.Lock()
-	defer o.mu.Unlock() // encoders and sizers are code of the program
+	defer o.mu.Unlock() // deferred, because users' encoders and sizers may panic
 	switch {
 	case o.refusal != nil:
 		return nil, o.refusal
@@ -95,7 +100,7 @@ func (o *outlet[T]) offer(element T) (*actor.Latch, error) {
 	return nil, nil
 }
 
-// hasWindow reports whether the consumer's first credit has arrived.
+// hasWindow reports whether the consumer has announced its window yet.
 func (o *outlet[T]) hasWindow() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -119,7 +124,8 @@ func (o *outlet[T]) add(element T) (size uint64, err error) {
 	return uint64(len(o.body) - before), err
 }
 
-// seal ends the current batch. The caller holds the lock.
+// seal completes the current batch, and queues it for the endpoint. last marks the stream's final
+// batch, which carries the producer's error err. The caller must hold o.mu.
 func (o *outlet[T]) seal(last bool, err error) {
 	f := flow.Frame{Count: o.batch.Elements, Size: o.batch.Bytes, Body: o.body, Last: last, Err: err}
 	if o.sizeOf != nil {
@@ -131,8 +137,8 @@ func (o *outlet[T]) seal(last bool, err error) {
 	o.batch, o.body, o.values, o.capacity = flow.Window{}, nil, nil, min(used+used/8, 2*batchBytes)
 }
 
-// finish ends the stream after the elements that were sent, with the producer's error. Only the first
-// call counts.
+// finish closes the stream from the producer's side. The consumer receives the elements sent so
+// far, and then err if it isn't nil. Only the first call has an effect.
 func (o *outlet[T]) finish(err error) {
 	o.mu.Lock()
 	if o.refusal == nil {
@@ -145,11 +151,12 @@ func (o *outlet[T]) finish(err error) {
 	o.ctx.End(cause)
 }
 
-// end records the end of the stream. A failure of the producer takes precedence.
+// end records that the protocol has terminated with err, frees the buffers and cancels the
+// producer's context. If the producer had already failed, its error remains the stream's result.
 func (o *outlet[T]) end(err error) {
 	o.mu.Lock()
 	if o.refusal == nil {
-		err = cmp.Or(err, ErrCanceled) // a consumer can't have seen the end yet
+		err = cmp.Or(err, ErrCanceled) // the producer hasn't finished, so this can't be a success
 		o.refusal = err
 	}
 	o.over, o.result, o.sealed, o.body, o.values = true, cmp.Or(o.result, err), nil, nil, nil
@@ -161,7 +168,8 @@ func (o *outlet[T]) end(err error) {
 	o.ended.Open()
 }
 
-// outcome returns why the stream has ended, or the failure of the producer.
+// outcome returns the producer's error, or else the error with which the stream ended. It returns
+// nil if neither has failed so far.
 func (o *outlet[T]) outcome() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

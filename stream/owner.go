@@ -15,8 +15,9 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// owner limits the life of a stream's end: a context, or the incarnation of the actor whose Context it
-// is. The deadline of the actor's current request doesn't count.
+// owner determines the lifetime of one side of a stream. Normally the stream is interrupted when
+// ctx is done. If ctx is an actor.Context, the stream instead lasts until that actor restarts or
+// stops, regardless of the deadline of the actor's current request.
 type owner struct {
 	ctx context.Context
 	sys *actor.System
@@ -30,7 +31,7 @@ func (o owner) incarnation() (lifecycle.Incarnation, bool) {
 	return access.Turn(turn).Incarnation(), true
 }
 
-// values returns the context whose values the functions of the stream see.
+// values returns the context from which the producer's or consumer's context inherits its values.
 func (o owner) values() context.Context {
 	if life, ok := o.incarnation(); ok {
 		return life.Values()
@@ -38,8 +39,9 @@ func (o owner) values() context.Context {
 	return o.ctx
 }
 
-// registrationCheck returns the function that fails a test for an element that couldn't go to another
-// node. It returns nil outside of tests, and for owners other than the entities and singletons below /system.
+// registrationCheck returns a function that fails the test if an element couldn't be sent to
+// another node. It returns nil outside of tests, and unless the owner is an actor below /system,
+// such as an entity or a singleton.
 func (o owner) registrationCheck() func(element any) {
 	turn, inTurn := o.ctx.(*actor.Context)
 	if !inTurn {
@@ -53,18 +55,20 @@ func (o owner) registrationCheck() func(element any) {
 	return func(element any) { check(consumer, element, actor.PID{}) }
 }
 
-// keepActive keeps an entity from being passivated as idle until the context of its stream ends.
+// keepActive prevents the owner, if it is an entity, from being passivated as idle while the
+// context until isn't done.
 func (o owner) keepActive(until *ending.Context) {
 	turn, inTurn := o.ctx.(*actor.Context)
 	if !inTurn {
 		return
 	}
-	if owners, err := flow.OwnersOf(o.sys); err == nil { // else the system has ended
+	if owners, err := flow.OwnersOf(o.sys); err == nil { // an error means that the system has stopped
 		ending.AfterFunc(until, owners.Add(turn.Self()))
 	}
 }
 
-// onEnd calls interrupt when the owner ends, unless stop is called first.
+// onEnd arranges for interrupt to be called when the owning actor restarts or stops, or when the
+// owning context is done. Calling stop cancels this.
 func (o owner) onEnd(interrupt func(cause error)) (stop func() bool) {
 	life, ok := o.incarnation()
 	if !ok {
@@ -78,7 +82,8 @@ func (o owner) onEnd(interrupt func(cause error)) (stop func() bool) {
 			err = fmt.Errorf("%w: %s has restarted", ErrInterrupted, who)
 		}
 		if failure != nil {
-			err = fmt.Errorf("%w after a failure: %v", err, usable(failure)) // as text: the failure isn't the stream's own
+			// %v, so that errors.Is doesn't match the actor's failure.
+			err = fmt.Errorf("%w after a failure: %v", err, safeError(failure))
 		}
 		interrupt(err)
 	})
@@ -95,9 +100,10 @@ func onContextEnd(ctx context.Context, sys *actor.System, interrupt func(cause e
 	return ending.AfterFuncOn(ctx, sys.Executor(), end)
 }
 
-// usable returns an error of the program, or a replacement if the error's methods don't return, like
-// those of a nil pointer. Endpoints and codecs call these methods later.
-func usable(err error) error {
+// safeError returns err, an error from user code, if its methods work. If they panic or exit the
+// goroutine, as with a typed nil pointer, it returns a substitute. This protects the endpoints and
+// codecs that call these methods later.
+func safeError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -107,12 +113,12 @@ func usable(err error) error {
 	return err
 }
 
-// runDetached runs a function of the program outside of all turns, and passes its result to done, also
-// after a panic or runtime.Goexit.
+// runDetached runs the user's function f on a new goroutine, outside any actor's turn, and passes
+// its error to done. If f panics or calls runtime.Goexit, done receives an error that reports this.
 func runDetached(sys *actor.System, f func() error, done func(error)) {
 	sys.Executor().Go(func() {
 		err := errExited
-		defer func() { done(usable(err)) }()
+		defer func() { done(safeError(err)) }()
 		defer contain.Panic(func(failure *actor.PanicError) {
 			sys.Log().Error().Err(failure).Bytes("stack", failure.Stack).Msg("the function of a stream has panicked")
 			err = failure

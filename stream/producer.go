@@ -10,14 +10,16 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Producer makes the elements of a stream. It is called once, and may block. The stream ends when the
-// Producer returns; the consumer gets a returned error after the elements.
+// Producer generates the elements of a stream by calling send. It is called once, and may block.
+// The stream ends when the Producer returns. If it returns an error, the consumer receives that
+// error after the elements.
 //
-// send waits while the consumer grants no credit, and is safe for concurrent use. When the stream
-// ends early, send returns the cause, and ctx ends with that cause.
+// send blocks while the consumer's [Window] is full, and is safe for concurrent use. If the stream
+// ends early, send returns the cause, and ctx is cancelled with that cause.
 type Producer[T any] func(ctx context.Context, send func(T) error) error
 
-// Values returns the Producer of the values of a sequence, such as slices.Values(list).
+// Values returns a Producer that sends each element of values, which may be slices.Values(list),
+// for example.
 func Values[T any](values iter.Seq[T]) Producer[T] {
 	return func(_ context.Context, send func(T) error) error {
 		for v := range values {
@@ -29,8 +31,9 @@ func Values[T any](values iter.Seq[T]) Producer[T] {
 	}
 }
 
-// From returns the Producer of a sequence that may block or fail, such as a query or another stream.
-// open gets the context of the Producer. The first error of the sequence ends the stream.
+// From returns a Producer that sends the elements of a sequence that may block or fail, such as a
+// query or another stream. It obtains the sequence by calling open with the Producer's context. The
+// stream fails with the sequence's first error.
 func From[T any](open func(ctx context.Context) iter.Seq2[T, error]) Producer[T] {
 	return func(ctx context.Context, send func(T) error) error {
 		for v, err := range open(ctx) {
@@ -70,7 +73,8 @@ var (
 	errNoFunction = errors.New("the function is nil")
 )
 
-// startProducer starts a producer that waits for a consumer to join, and returns the ref to join.
+// startProducer runs produce for a new stream, which waits up to expiry for a consumer. It returns
+// the ref of the endpoint to which the consumer must connect.
 func startProducer[T any](by owner, expiry time.Duration, produce Producer[T]) (*outlet[T], actor.PID, error) {
 	if produce == nil {
 		return nil, actor.PID{}, errNoFunction
@@ -83,7 +87,8 @@ func startProducer[T any](by owner, expiry time.Duration, produce Producer[T]) (
 	return o, pid, nil
 }
 
-// run starts the producer, and calls release when it has returned.
+// run calls produce on a new goroutine. When produce has returned, it closes the stream and calls
+// release.
 func (o *outlet[T]) run(produce Producer[T], release func() bool) {
 	runDetached(o.sys, func() error { return produce(o.ctx, o.send) }, func(err error) {
 		o.finish(err)

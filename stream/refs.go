@@ -15,17 +15,18 @@ import (
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
-// Source is a stream ref from which its holder reads. It travels inside messages like an actor's ref,
-// and the elements bypass all mailboxes. A Source that is a message by itself needs a registration. Make
-// one with [NewSource].
+// Source is a stream ref: a handle from which its recipient, on any node, can read a stream once.
+// Create one with [NewSource], and send it inside a message like an actor's ref. The elements don't
+// pass through the mailboxes of your actors. To send a Source as a message by itself, register its
+// type.
 type Source[T any] struct{ ref streamRef }
 
-// NewSource returns a Source of the elements of produce. produce starts at once, outside of all turns;
-// its first send waits until the Source is used, and returns [ErrExpired] if nobody uses the Source in
-// time. The only option is [ExpireAfter].
+// NewSource returns a Source for the elements of produce. produce starts immediately, on its own
+// goroutine. Its first send blocks until the Source is read, or returns [ErrExpired] if that
+// doesn't happen in time. The only valid option is [ExpireAfter].
 //
-// The end of ctx interrupts the stream. If ctx is an [actor.Context], the stream lasts until that actor
-// restarts or stops, whatever the deadline of the current request.
+// The stream is interrupted when ctx is done. If ctx is an [actor.Context], the stream instead
+// lasts until that actor restarts or stops, whatever the deadline of the current request.
 func NewSource[T any](ctx context.Context, sys *actor.System, produce Producer[T], opts ...Option) (Source[T], error) {
 	o, err := streamOptions{expires: true}.with(opts)
 	var pid actor.PID
@@ -38,9 +39,9 @@ func NewSource[T any](ctx context.Context, sys *actor.System, produce Producer[T
 	return Source[T]{refTo(pid)}, nil
 }
 
-// All returns the elements. Only one loop, on one node, can read them: a second loop gets [ErrUsed], or
-// [ErrExpired] if it runs on another node after the end of the stream. Otherwise All behaves like [Ask].
-// The only option is [Window].
+// All returns an iterator over the Source's elements. Only one loop, on one node, can read them. A
+// second loop fails with [ErrUsed], or with [ErrExpired] if it runs on another node after the
+// stream has finished. In other respects All behaves like [Ask]. The only valid option is [Window].
 func (s Source[T]) All(ctx context.Context, opts ...Option) iter.Seq2[T, error] {
 	return sequence(func(yield func(T, error) bool) error {
 		o, err := streamOptions{consumes: true}.with(opts)
@@ -54,16 +55,17 @@ func (s Source[T]) All(ctx context.Context, opts ...Option) iter.Seq2[T, error] 
 	})
 }
 
-// Sink is a stream ref into which its holder writes. It travels like a [Source]. Make one with [NewSink].
+// Sink is a stream ref: a handle into which its recipient, on any node, can write a stream once.
+// Create one with [NewSink], and send it inside a message like a [Source].
 type Sink[T any] struct{ ref streamRef }
 
-// NewSink returns a Sink whose elements go to consume. consume starts at once, outside of all turns, and
-// can range over elements(ctx) once, or pass the flow to an operator. The flow yields [ErrExpired] if
-// nobody uses the Sink in time.
-// [Sink.Send] returns the result of consume. The options are [ExpireAfter] and [Window].
+// NewSink returns a Sink whose elements are read by consume. consume starts immediately, on its own
+// goroutine. It may range over elements(ctx) once, or pass elements to an operator. The flow yields
+// [ErrExpired] if nobody uses the Sink in time. The error that consume returns is passed to the
+// caller of [Sink.Send]. The valid options are [ExpireAfter] and [Window].
 //
-// ctx limits the stream as in [NewSource]. The context of consume ends with the cause when the stream
-// expires or is interrupted.
+// ctx limits the stream's lifetime as in [NewSource]. If the stream expires or is interrupted, the
+// context of consume is cancelled with that cause.
 func NewSink[T any](ctx context.Context, sys *actor.System, consume func(ctx context.Context, elements Flow[T]) error, opts ...Option) (Sink[T], error) {
 	o, err := streamOptions{consumes: true, expires: true}.with(opts)
 	if consume == nil {
@@ -92,17 +94,20 @@ type sinkReader[T any] struct {
 	in    *inlet
 	ctx   *ending.Context
 	begun atomic.Bool
-	end   atomic.Pointer[error] // how the stream has ended for the loop; nil: the loop hasn't seen the end
+	// end points to the stream's result, which is a nil error on success, once the consumer's loop
+	// has reached it. Until then the pointer is nil.
+	end atomic.Pointer[error]
 }
 
-// elements is the Flow of the consumer.
+// elements is the [Flow] that is passed to the Sink's consume function. A second loop over it fails
+// with ErrUsed.
 func (r *sinkReader[T]) elements(ctx context.Context) iter.Seq2[T, error] {
 	return sequence(func(yield func(T, error) bool) error {
 		if r.begun.Swap(true) {
 			return ErrUsed
 		}
 		complete, err := read(ctx, r.in, yield)
-		canceled := ctx.Err() != nil && r.ctx.Err() == nil // by the consumer itself
+		canceled := ctx.Err() != nil && r.ctx.Err() == nil // the consumer cancelled its own loop
 		if complete || err != nil && !canceled {
 			r.end.Store(&err)
 		}
@@ -110,7 +115,8 @@ func (r *sinkReader[T]) elements(ctx context.Context) iter.Seq2[T, error] {
 	})
 }
 
-// outcome returns the result of the stream for a consumer that has returned nil.
+// outcome returns the result to report to the producer if the consume function has returned nil.
+// That is ErrCanceled if the function didn't read to the end of the stream.
 func (r *sinkReader[T]) outcome() error {
 	if end := r.end.Load(); end != nil {
 		return *end
@@ -150,7 +156,7 @@ func (s Sink[T]) send(ctx context.Context, produce Producer[T]) error {
 	}
 	defer onContextEnd(ctx, sys, o.finish)()
 	defer o.finish(errExited) // no effect if produce returns
-	o.finish(usable(produce(o.ctx, o.send)))
+	o.finish(safeError(produce(o.ctx, o.send)))
 	if err = o.outcome(); err == nil {
 		err = sys.Wait(ctx, &o.ended)
 		err = cmp.Or(err, o.outcome())
@@ -163,7 +169,7 @@ func (s Sink[T]) send(ctx context.Context, produce Producer[T]) error {
 
 type streamRef struct {
 	pid  actor.PID
-	used *atomic.Bool // shared by the copies of the value
+	used *atomic.Bool // set at the first use; shared by local copies of the ref
 }
 
 func refTo(pid actor.PID) streamRef {
@@ -175,7 +181,8 @@ func refTo(pid actor.PID) streamRef {
 
 var errGone = fmt.Errorf("%w, or has been used already, or its node is gone; ask its maker for a new one", ErrExpired)
 
-// use runs the holder's end of the stream, unless the ref can't be used.
+// use marks the stream ref as used, and calls run inside a tracing span for subject. It fails
+// without calling run if the ref is zero or already used, or if ctx is done.
 func (r streamRef) use(ctx context.Context, subject any, run func() error) error {
 	switch {
 	case r.pid.IsZero():
@@ -187,14 +194,15 @@ func (r streamRef) use(ctx context.Context, subject any, run func() error) error
 	}
 	return traced(ctx, r.pid, subject, func(actor.Trace) error {
 		err := run()
-		if err == flow.ErrAbsent { // not wrapped: that would be the error of another stream
+		if err == flow.ErrAbsent { // not errors.Is: a wrapped ErrAbsent belongs to another stream
 			return errGone
 		}
 		return err
 	})
 }
 
-// sentIn returns the ref to encode, and tells a gateway that its client gets the ref.
+// sentIn returns the endpoint's PID for encoding. If scope belongs to a gateway, it also tells the
+// gateway that its client is receiving this stream ref.
 func (r streamRef) sentIn(scope codec.Scope) actor.PID {
 	if relay, ok := scope.System.(flow.Relay); ok {
 		relay.EndpointSent(r.pid)
@@ -203,7 +211,7 @@ func (r streamRef) sentIn(scope codec.Scope) actor.PID {
 }
 
 func (r streamRef) encodeMsgpack(enc *msgpack.Encoder) error {
-	scope, _ := codec.ScopeOfEncoder(enc) // without one, there is no gateway
+	scope, _ := codec.ScopeOfEncoder(enc) // an encoder without a scope doesn't belong to a gateway
 	return r.sentIn(scope).EncodeMsgpack(enc)
 }
 
@@ -219,7 +227,7 @@ func (r *streamRef) decode(read func(*actor.PID) error) error {
 	return nil
 }
 
-// IsZero reports whether s is the zero Source, which leads nowhere.
+// IsZero reports whether s is the zero Source, which refers to no stream.
 func (s Source[T]) IsZero() bool { return s.ref.pid.IsZero() }
 
 // AppendWire appends the wire form of the Source. Package [codec] calls it.
@@ -240,7 +248,7 @@ func (s *Source[T]) DecodeMsgpack(dec *msgpack.Decoder) error {
 	return s.ref.decode(func(pid *actor.PID) error { return pid.DecodeMsgpack(dec) })
 }
 
-// IsZero reports whether s is the zero Sink, which leads nowhere.
+// IsZero reports whether s is the zero Sink, which refers to no stream.
 func (s Sink[T]) IsZero() bool { return s.ref.pid.IsZero() }
 
 // AppendWire appends the wire form of the Sink. Package [codec] calls it.

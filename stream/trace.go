@@ -7,15 +7,16 @@ import (
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
-// wholeStream is the message that [actor.Tracer.Ask] gets for the span of a whole stream.
+// wholeStream is passed as the message to [actor.Tracer.Ask], to start a span that covers a whole
+// stream.
 type wholeStream struct{ subject any }
 
 // StreamSubject returns the request, or the stream ref. Released versions of module telemetry/otel look
 // for this method, so its signature must not change.
 func (s wholeStream) StreamSubject() any { return s.subject }
 
-// traced runs one end of a stream inside a span of the system's tracer. run gets the trace of the span,
-// which is empty without one.
+// traced calls run, which executes one side of a stream, inside a span of the system's tracer. run
+// receives the span's trace, or an empty trace if the system has no tracer.
 func traced(ctx context.Context, to actor.PID, subject any, run func(actor.Trace) error) (err error) {
 	sys := to.System()
 	tracer := sys.Config().Tracer
