@@ -29,9 +29,10 @@ type Data struct {
 	nameSum uint64    // hash of Config.Name, from which Key.origin is derived
 	pid     actor.PID // the replicator on this node
 
-	mu       sync.Mutex // guards the fields below
-	core     *core.Core
-	waiting  map[uint64]*waiter // blocked callers, by operation number
+	mu      sync.Mutex // guards the fields below
+	core    *core.Core
+	waiting map[uint64]*waiter // blocked callers, by operation number
+	// watching holds, for each key, the latches to open at the key's next change.
 	watching map[string][]*actor.Latch
 	replicas *core.Replicas
 	// ended is set once the node has left the cluster or stopped. [Key.Changes] then doesn't wait
@@ -41,7 +42,8 @@ type Data struct {
 	// gossip.
 	ticksPaused bool
 	batching    batching
-	// indexes caches, for each key, the element index of the version that was read last.
+	// indexes caches, for each key, the [crdt.Index] of the version that was read last. The index
+	// maps the key's elements to this release's encoding.
 	indexes map[string]*crdt.Index
 	// hasSubscribers is set while any actor is subscribed. Only then is the replicator told which
 	// keys have changed.
@@ -182,14 +184,16 @@ func (d *Data) read(key string) (core.Item, error) {
 	return item, d.core.Incomplete(key)
 }
 
-// index returns the cached element index of key, or nil if there is none.
+// index returns the cached [crdt.Index] of key, which maps the key's elements to this release's
+// encoding. It returns nil if there is none.
 func (d *Data) index(key string) *crdt.Index {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.indexes[key]
 }
 
-// keepIndex caches the element index of key, so that the next read has to decode only new elements.
+// keepIndex caches index, which maps the elements of key to this release's encoding, so that the
+// next read has to decode only new elements.
 func (d *Data) keepIndex(key string, index *crdt.Index) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

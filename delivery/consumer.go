@@ -112,7 +112,7 @@ type wrapFunc func(d *core.Delivery, c *consumer) (any, error)
 // Messages to the consumer from its own node.
 type (
 	tick         struct{}
-	gateOpen     struct{} // the crash-loop gate may allow the waiting delivery
+	gateOpen     struct{} // retry the delivery that crash-loop protection held back
 	afterConfirm struct{} // Confirm has left work for the consumer actor
 )
 
@@ -138,6 +138,8 @@ type consumer struct {
 	// mailbox. It is nil if there is none.
 	waiting any
 	replay  replay
+	// gate protects against crash loops. It holds back a message that may have crashed another
+	// consumer, until the attempt has been announced to the other members and any delay has passed.
 	gate    crashloop.Gate
 	reports []any // protocol messages waiting to be sent to the producer
 	failure error // error with which the consumer actor must fail, or nil

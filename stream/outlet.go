@@ -21,7 +21,7 @@ type outlet[T any] struct {
 	ctx    *ending.Context // context that is passed to the Producer function
 	ended  actor.Latch     // opens when the stream has ended and result is final
 	stats  *flow.SideStats
-	check  func(element any) // in tests, checks that an element is serialisable; may be nil
+	check  func(element any) // test-only check that an element is serialisable, or nil
 	sender flow.Sender       // protocol state; used only by the endpoint actor
 
 	// The remaining fields are guarded by port.mu.

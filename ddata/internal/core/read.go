@@ -100,6 +100,8 @@ func (c *Core) answerRead(from membership.Node, m Read, out *Output) {
 	c.reply(from, []Item{{Key: m.Key}}, answer, out)
 }
 
+// found handles a peer's reply to a [Read]. It merges the peer's value, and counts the reply
+// towards the read's level. If a large value still differs, it retries the read instead.
 func (c *Core) found(now time.Time, from membership.Node, m Found, out *Output) {
 	r := c.answers(m.Request, from)
 	if r == nil || r.waiting[0].writing {

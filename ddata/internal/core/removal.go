@@ -50,6 +50,8 @@ func (c *Core) mayRemove(now time.Time, key string) bool {
 	return c.allAgree(now) && (!c.store.records[key].inherited || now.Sub(c.store.loaded) >= min(startupRemovalDelay, c.cfg.PruneAfter))
 }
 
+// postpone removes key from the pending writes, because its record may not be deleted yet.
+// [Core.releaseObsolete] queues the deletion again later.
 func (d *storeState) postpone(key string) {
 	d.unsaved = d.unsaved.Delete(key)
 	delete(d.failed, key)

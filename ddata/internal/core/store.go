@@ -187,6 +187,7 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 	return nil
 }
 
+// unsaved queues key for the next write to the store, if the store keeps that key.
 func (c *Core) unsaved(key string) {
 	if c.isKept(key) {
 		c.store.unsaved = c.store.unsaved.Set(key, struct{}{})

@@ -82,8 +82,9 @@ func (x Index) encodings(name string) []string {
 	return append([]string{name}, aliases...)
 }
 
-// normalized returns x.Value with the entries for the canonical keys in names recomputed from
-// x.Stored.
+// normalized returns an updated x.Value after x.Stored has changed. names lists the changed keys in
+// this release's encoding. For each of them, it combines the entries that x.Stored holds under any
+// encoding of that key.
 func (x Index) normalized(names []string) Value {
 	if x.aliases.Len() == 0 {
 		return x.Stored
