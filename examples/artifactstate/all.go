@@ -21,6 +21,8 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
 )
 
+// runAll runs the launcher, which starts all five nodes as child processes. It returns the exit
+// code.
 func runAll(o options, stdout, stderr io.Writer) int {
 	data, err := o.data, error(nil)
 	if !node.IsDatabase(data) {
@@ -40,7 +42,8 @@ func runAll(o options, stdout, stderr io.Writer) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	// a second interrupt ends this process at once; the nodes notice and leave
+	// Restore the default signal handling soon after the first interrupt, so that a second one
+	// kills the launcher. The nodes then see their standard input close, and leave the cluster.
 	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second/2, stop) })
 
 	nodes := nodesOf(o, data)
@@ -54,7 +57,7 @@ func runAll(o options, stdout, stderr io.Writer) int {
 		// otherwise have to move.
 		LeaveOrder: [][]string{{"endpoint-1", "endpoint-2"}, {"entity-3"}, {"entity-2"}, {"entity-1"}},
 		Out:        stdout,
-		// The launcher's default, plus the pause of the endpoints.
+		// The launcher's default, plus the time that the endpoints spend draining.
 		LeaveWithin: 13*time.Second + o.drain,
 		Color:       stdout == os.Stdout && isatty.IsTerminal(os.Stdout.Fd()),
 		Formed: func(w io.Writer, took time.Duration, members []httpapi.Member) {
@@ -73,7 +76,8 @@ func runAll(o options, stdout, stderr io.Writer) int {
 	return launch.ExitLeft
 }
 
-// checkAll returns an error for anything that would keep a node from starting.
+// checkAll checks the ports of all five nodes, and the file or database named by data, before any
+// node starts. It also prepares the store.
 func checkAll(o options, data string) error {
 	var errs []error
 	for _, a := range o.listen {
@@ -91,8 +95,9 @@ func checkAll(o options, data string) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	// Opening the store creates its tables, before three processes try to do so at once. It
-	// also takes the data over here and only once: a restarted node must not do so again.
+	// Opening the store creates its tables, before three processes try to do so at once. It also
+	// applies -take-over-from. The nodes don't receive that flag, because a restarted node must not
+	// take the data over again.
 	store, err := node.OpenData(context.Background(), data, o.seeds[0], o.takeOverFrom)
 	if err != nil {
 		return fmt.Errorf("%w; choose another place with -data", err)
@@ -100,6 +105,8 @@ func checkAll(o options, data string) error {
 	return store.Close()
 }
 
+// nodesOf returns the names and command lines of the three entity nodes, followed by those of the
+// two endpoints.
 func nodesOf(o options, data string) []launch.Node {
 	var nodes []launch.Node
 	for i, listen := range o.listen {
@@ -119,7 +126,7 @@ func nodesOf(o options, data string) []launch.Node {
 	return nodes
 }
 
-// writeWelcome tells a new user what is running and how to use it.
+// writeWelcome prints the running nodes and some sample commands for a new user.
 func writeWelcome(w io.Writer, nodes []launch.Node, data string, took time.Duration, members []httpapi.Member) {
 	first, second := "http://"+nodes[3].HTTP, "http://"+nodes[4].HTTP
 	fmt.Fprintf(w, "\nThe cluster formed in %.1f s.\n\n", took.Seconds())

@@ -11,15 +11,18 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 )
 
-// contactPort is where nodes answer others that look for their cluster.
+// contactPort is the port on which a node answers the bootstrap probes of nodes that are looking
+// for the cluster.
 const contactPort = 8558
 
 // discovery configures how a node finds the others if it has no seeds.
 type discovery struct {
-	places   []string // as given on the command line
+	places   []string // values of the -discover flags
 	sources  []bootstrap.Discovery
 	required int
-	pod      string // the name of this pod, if Kubernetes is to know what it costs to remove it
+	// pod is the name of this node's Kubernetes pod. If it is set, the node publishes the pod's
+	// deletion cost.
+	pod string
 }
 
 func (d *discovery) define(flags *flag.FlagSet) {
@@ -31,7 +34,7 @@ func (d *discovery) define(flags *flag.FlagSet) {
 		"with -discover: how many nodes must have found each other before they form a cluster; more than half of all")
 }
 
-// add adds a place to look in.
+// add parses place, the value of one -discover flag, and appends it to the discovery sources.
 func (d *discovery) add(place string) error {
 	kind, where, _ := strings.Cut(place, ":")
 	switch namespace, labels, _ := strings.Cut(where, "/"); {
@@ -46,13 +49,13 @@ func (d *discovery) add(place string) error {
 	return nil
 }
 
-// settings returns the configuration for a node that listens on the given address, or nil
-// if it has seeds.
+// settings returns the bootstrap configuration for a node whose cluster address is listen, or nil
+// if -discover wasn't given.
 func (d *discovery) settings(listen string) cluster.Bootstrapper {
 	if len(d.sources) == 0 {
 		return nil
 	}
-	host, _, _ := net.SplitHostPort(listen) // options.addresses has checked it
+	host, _, _ := net.SplitHostPort(listen) // options.addresses has validated listen
 	return bootstrap.Config{
 		Discovery: bootstrap.FirstOf(d.sources...), Required: d.required,
 		Listen: net.JoinHostPort(host, strconv.Itoa(contactPort)),

@@ -9,8 +9,9 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// load reads a configuration file, and the environment. What it says about addresses and
-// trust becomes the default of the flags.
+// load reads a configuration file and the environment into o.settings. The addresses and
+// authentication settings found there become the defaults of the corresponding flags. listen and
+// seeds point to the values of -listen and -seeds, and are filled in if they are empty.
 func (o *options) load(file string, listen, seeds *string) error {
 	if o.role == "" {
 		return errors.New("-config is for a single node")
@@ -19,7 +20,7 @@ func (o *options) load(file string, listen, seeds *string) error {
 		return err
 	}
 	c, m := &o.settings.Cluster, &o.settings.Management
-	if len(o.discovery.sources) > 0 || *seeds != "" { // the flags say how to find the others
+	if len(o.discovery.sources) > 0 || *seeds != "" { // -discover and -seeds override the file
 		c.Bootstrap, c.Seeds = nil, nil
 	}
 	if c.Bootstrap != nil && c.Name == "" {

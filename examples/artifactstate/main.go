@@ -10,8 +10,9 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 )
 
-// version is the version of the program. Releases set it when they link:
-// go build -ldflags=-X=main.version=1.4.2
+// version is the version of the program. Release builds set it with a linker flag:
+//
+//	go build -ldflags=-X=main.version=1.4.2
 var version string
 
 func main() {

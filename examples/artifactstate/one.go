@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
 )
 
+// runOne runs a single node in this process, and returns the exit code.
 func runOne(o options, stdout, stderr io.Writer) int {
 	log := logger(o, stdout)
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(o)...)
@@ -33,7 +34,8 @@ func runOne(o options, stdout, stderr io.Writer) int {
 			cancel()
 		}()
 	} else {
-		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second/2, stop) }) // a second interrupt ends the process at once
+		// A second interrupt kills the process.
+		context.AfterFunc(ctx, func() { time.AfterFunc(time.Second/2, stop) })
 	}
 	if err := checkOne(o); err != nil {
 		fmt.Fprintln(stderr, "artifactstate:", err)
@@ -99,7 +101,7 @@ func stopSignals(o options) []os.Signal {
 	return []os.Signal{os.Interrupt, syscall.SIGTERM}
 }
 
-// checkOne returns an error for anything that would keep the node from starting.
+// checkOne checks that the ports and the data file of a single node are usable.
 func checkOne(o options) error {
 	errs := []error{launch.CheckListen(o.listen[0], "-listen")}
 	if len(o.http) > 0 {
@@ -114,7 +116,8 @@ func checkOne(o options) error {
 	return errors.Join(errs...)
 }
 
-// logger omits the node's name under a launcher, which adds the name itself.
+// logger returns the node's logger. Each line includes the node's name, unless the node runs under
+// the launcher, which adds the name itself.
 func logger(o options, stdout io.Writer) *slog.Logger {
 	log := slog.New(slog.NewTextHandler(stdout, &slog.HandlerOptions{Level: levels[o.level]}))
 	if o.supervised {

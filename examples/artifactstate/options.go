@@ -25,35 +25,38 @@ const (
 
 // options are the parsed command line flags.
 type options struct {
-	// role is the role of a single node; empty starts all five.
+	// role is the role of the single node to run. If it is empty, the launcher starts all five
+	// nodes.
 	role string
 	name string
-	// listen and http have a single address for a single node. If all five are started,
-	// they have one for each node that needs it.
+	// listen, http and seeds are the cluster addresses, the HTTP addresses and the seed addresses.
+	// listen has one entry for each node to start, and http has one for each node that serves HTTP.
 	listen, http, seeds []string
 	data, takeOverFrom  string
-	dashboard           string // where it is served; empty: nowhere
+	dashboard           string // address of the dashboard; empty disables it
 	verifyReads         bool
-	proofOfDeath        *bool // nil: the flag isn't given
+	proofOfDeath        *bool // value of -proof-of-death; nil if the flag is absent
 	askTimeout, drain   time.Duration
 	stopBudget          time.Duration
-	level               string // a key of levels
+	level               string // name of the log level, a key of the map levels
 	trust               trust
 	discovery           discovery
-	settings            settings // from a file, without what became flags
-	// supervised says that a parent process controls this one: it leaves when standard
-	// input closes, and ignores interrupts.
+	// settings holds the contents of the -config file, except for the values that load has moved to
+	// other fields.
+	settings settings
+	// supervised is set if a parent process controls this node. The node then ignores interrupts,
+	// and leaves the cluster when its standard input closes.
 	supervised bool
 }
 
-// settings are those that a configuration file may have.
+// settings is the structure of the -config file.
 type settings struct {
 	config.Config
-	// Traces says where the spans of requests go.
+	// Traces configures the export of request spans to an OpenTelemetry collector.
 	Traces otlp.Config
 }
 
-// Defaults.
+// Default values of the flags.
 const (
 	defaultListen = "127.0.0.1:2551,127.0.0.1:2552,127.0.0.1:2553,127.0.0.1:2554,127.0.0.1:2555"
 	defaultHTTP   = "127.0.0.1:8082,127.0.0.1:8083"
@@ -62,14 +65,15 @@ const (
 	defaultBoard  = "127.0.0.1:8558"
 )
 
-// levels are the values of -log.
+// levels maps each value of the -log flag to its log level.
 var levels = map[string]slog.Level{
 	"trace": slog.LevelDebug - 4, "debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError,
 	"fatal": slog.LevelError + 4, "panic": slog.LevelError + 4, "disabled": math.MaxInt,
 }
 
-// tokenVariable has the token for the dashboard, as for the troupe command. Other users of
-// the machine could read it on a command line.
+// tokenVariable names the environment variable that holds the dashboard's token. The troupe command
+// reads the same variable. The token isn't a flag, because other users of the machine can read
+// command lines.
 const tokenVariable = "TROUPE_TOKEN"
 
 const usage = `artifactstate keeps two facts about every pair of user and artifact, in a cluster.
@@ -80,7 +84,8 @@ const usage = `artifactstate keeps two facts about every pair of user and artifa
 
 `
 
-// errUsage says that the usage was already printed.
+// errUsage marks a command-line error that the flag package has already printed, together with the
+// usage.
 var errUsage = errors.New("see the usage")
 
 // parseOptions parses the command line. It prints errors and usage to stderr.
@@ -159,7 +164,8 @@ func (o *options) setProofOfDeath(text string) error {
 	return err
 }
 
-// usesProofOfDeath reports whether the nodes accept proof of death. The launcher's nodes dial each other directly.
+// usesProofOfDeath reports whether the nodes accept proof of death. It is on by default under the
+// launcher, whose nodes connect to each other without a proxy.
 func (o options) usesProofOfDeath() bool {
 	if o.proofOfDeath != nil {
 		return *o.proofOfDeath
@@ -187,7 +193,8 @@ func (o *options) validate() error {
 	return nil
 }
 
-// addresses sets listen, http and seeds.
+// addresses parses and validates the values of -listen, -http and -seeds, applies the defaults for
+// the node's role, and stores the results in o.
 func (o *options) addresses(listen, web, seeds string) error {
 	wantListen, wantHTTP := 5, 2
 	switch o.role {
@@ -229,7 +236,7 @@ func (o *options) addresses(listen, web, seeds string) error {
 	return nil
 }
 
-// split splits a comma-separated list. An empty text gives an empty list.
+// split splits a comma-separated list and trims its items. It returns nil if s is empty.
 func split(s string) []string {
 	if s == "" {
 		return nil

@@ -14,10 +14,11 @@ import (
 	"github.com/troupe-go/troupe/telemetry/otel/otlp"
 )
 
-// flushWithin limits how long a node that ends tries to send its last spans.
+// flushWithin limits how long an exiting node tries to export its last spans.
 const flushWithin = 2 * time.Second
 
-// startTraces returns nil unless the configuration file or the environment names a collector.
+// startTraces returns a tracer provider that exports spans to a collector. It returns nil if
+// neither the configuration file nor the environment names a collector.
 func startTraces(ctx context.Context, o options, log *slog.Logger) (*sdk.TracerProvider, error) {
 	rare := httpapi.Sampled(log, time.Minute)
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { rare.Warn("spans were lost", "error", err) }))

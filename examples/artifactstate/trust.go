@@ -9,13 +9,13 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// trust configures how the nodes of a cluster authenticate each other. Without any of it,
-// they can only be reached from their own machine.
+// trust configures how the nodes of a cluster authenticate each other. With the zero value, a node
+// can only be reached from its own machine.
 type trust struct {
 	secretFile string
 	plaintext  bool
 	tlsFiles   string
-	file       remote.Config // from a configuration file
+	file       remote.Config // cluster.remote section of the -config file
 }
 
 func (t *trust) define(flags *flag.FlagSet) {
@@ -24,7 +24,7 @@ func (t *trust) define(flags *flag.FlagSet) {
 	flags.StringVar(&t.tlsFiles, "tls", "", "encrypt: PEM files of the node's certificate, its key and the trusted authorities, with commas")
 }
 
-// args returns the flags for child processes.
+// args returns the flags that pass these authentication settings on to a child process.
 func (t *trust) args() []string {
 	var args []string
 	if t.secretFile != "" {
@@ -39,7 +39,8 @@ func (t *trust) args() []string {
 	return args
 }
 
-// settings reads the files and returns the configuration.
+// settings reads the secret and TLS files that the flags name, and returns the node's remoting
+// configuration.
 func (t *trust) settings() (remote.Config, error) {
 	config := t.file
 	config.Plaintext = config.Plaintext || t.plaintext

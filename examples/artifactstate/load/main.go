@@ -1,6 +1,6 @@
-// Command load sends requests to the artifactstate service, checks every answer against its
-// own model, and reports latencies and errors. Requests arrive whether or not earlier ones
-// were answered. Its exit code is 1 if an answer was wrong or the load could not be
+// Command load sends requests to the artifactstate service, checks every answer against its own
+// model of the state, and reports latencies and errors. It schedules requests whether or not
+// earlier ones were answered. Its exit code is 1 if an answer was wrong or the load could not be
 // generated, and 2 for invalid arguments.
 package main
 
@@ -56,8 +56,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 
 var errWrong = errors.New("there were wrong answers")
 
-// drive runs the load and reports the result. An interrupt ends the arrivals; the results
-// so far are still reported.
+// drive runs the load and prints the result. If report isn't empty, drive also writes an HTML
+// report to that path. An interrupt stops the load early, and the results so far are still
+// reported.
 func drive(c loadgen.Config, report string, stdout io.Writer) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -68,7 +69,7 @@ func drive(c loadgen.Config, report string, stdout io.Writer) error {
 	defer g.Close()
 	var page *os.File
 	if report != "" {
-		// Created before the run, so that an error doesn't cost the results.
+		// Create the file first, so that a bad path doesn't waste a whole run.
 		if page, err = os.Create(report); err != nil {
 			return fmt.Errorf("create the report: %w", err)
 		}

@@ -14,27 +14,28 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 )
 
-// reply is the result of one attempt.
+// reply is the result of one attempt to send an HTTP request.
 type reply struct {
-	// kind is empty for a 200, otherwise the kind of error.
+	// kind classifies the error, such as "status 503". It is empty for a response with status 200.
 	kind string
-	// unsent says that the request certainly never reached the service.
+	// unsent is set if the request certainly never reached an entity.
 	unsent bool
-	// lost says that the connection failed, so a retry at another endpoint may succeed.
+	// lost is set if the connection failed, so a retry at another endpoint may succeed.
 	lost bool
 	body []byte
 	host string
 }
 
-// restFor is how long an endpoint that refuses connections is avoided.
-const restFor = 500 * time.Millisecond
+// dialBackoff is how long the client avoids an endpoint after failing to connect to it.
+const dialBackoff = 500 * time.Millisecond
 
-// endpoint is a target with its own connections.
+// endpoint is one HTTP server under load, with its own connection pool.
 type endpoint struct {
 	target string
 	client *http.Client
-	// restUntil is when the endpoint may be tried again, in Unix nanoseconds.
-	restUntil atomic.Int64
+	// backoffUntil is the time, in Unix nanoseconds, until which the endpoint is avoided after a
+	// failed connection attempt.
+	backoffUntil atomic.Int64
 }
 
 // client distributes requests over the available endpoints.
@@ -66,14 +67,15 @@ func (c *client) close() {
 	}
 }
 
-// pick returns the next endpoint in turn that is not in backoff and differs from the argument.
-// If there is none, it prefers an endpoint in backoff, which may be back, to the argument, which has just failed.
+// pick returns the next endpoint in round-robin order. It skips endpoints in backoff, and the
+// parameter not, which is the endpoint that has just failed this request, or nil. If that leaves
+// none, pick prefers an endpoint in backoff, which may have recovered.
 func (c *client) pick(not *endpoint) *endpoint {
 	turn := int(c.next.Add(1) % uint64(len(c.endpoints)))
 	now := time.Now().UnixNano()
 	for i := range c.endpoints {
 		e := c.endpoints[(turn+i)%len(c.endpoints)]
-		if e != not && e.restUntil.Load() <= now {
+		if e != not && e.backoffUntil.Load() <= now {
 			return e
 		}
 	}
@@ -109,12 +111,13 @@ func (c *client) attempt(ctx context.Context, e *endpoint, o *operation, p *pair
 	return got
 }
 
-// failed classifies an error of the connection.
+// failed converts the connection error err to a reply. After a dial error, it also puts the
+// endpoint in backoff.
 func (e *endpoint) failed(err error) reply {
 	var op *net.OpError
 	dial := errors.As(err, &op) && op.Op == "dial"
 	if dial {
-		e.restUntil.Store(time.Now().Add(restFor).UnixNano())
+		e.backoffUntil.Store(time.Now().Add(dialBackoff).UnixNano())
 	}
 	got := reply{kind: "connection lost", unsent: dial, lost: true}
 	switch {

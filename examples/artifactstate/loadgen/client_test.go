@@ -10,7 +10,7 @@ import (
 func TestARetryGoesToAnotherEndpointEvenIfThatEndpointIsInBackoff(t *testing.T) {
 	c := newClient(Config{Targets: []string{"http://a", "http://b"}})
 	for _, e := range c.endpoints {
-		e.restUntil.Store(math.MaxInt64)
+		e.backoffUntil.Store(math.MaxInt64)
 	}
 	for range 4 {
 		require.Same(t, c.endpoints[1], c.pick(c.endpoints[0]))

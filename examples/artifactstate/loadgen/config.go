@@ -14,13 +14,13 @@ import (
 type Config struct {
 	// Targets are the base URLs of the endpoints, such as http://127.0.0.1:8082.
 	Targets []string
-	// Users is the number of users at the end of the ramp. Default 1000. More users mean
-	// more pairs, and so more entities.
+	// Users is the number of simulated users once the load has ramped up. Default 1000. More users
+	// mean more entities.
 	Users int
-	// PairsPerUser is the number of artifacts per user. Default 4. With fewer, requests
-	// wait for each other more often.
+	// PairsPerUser is the number of artifacts per user. Default 4. Requests for the same user and
+	// artifact run one after another, so a lower value makes requests queue more often.
 	PairsPerUser int
-	// Duration is how long requests arrive. Default one minute.
+	// Duration is how long the generator schedules new requests. Default one minute.
 	Duration time.Duration
 	// Ramp is the time until all users are active. Default a quarter of Duration. With a
 	// negative value, all are active from the start.
@@ -28,20 +28,22 @@ type Config struct {
 	// Rate is the number of requests per second when all users are active. Default one per
 	// user. If the service can't keep up, latencies grow.
 	Rate float64
-	// Timeout limits one attempt. Default 10 s. It should be longer than the service's own
-	// ask timeout, because giving up earlier only hides the answer.
+	// Timeout limits each attempt to send a request. Default 10 s. It should be longer than the
+	// service's ask timeout, or the generator gives up before it sees the service's response.
 	Timeout time.Duration
-	// LateWithin is how long after it was sent a failed set may still take effect. Default
-	// 5 s. It must be longer than the service's ask timeout. A higher value means that both
-	// results stay possible for longer, so fewer errors are found.
+	// LateWithin is how long a failed write may still take effect, counted from when it was sent.
+	// Default 5 s. It must be longer than the service's ask timeout. With a higher value, the
+	// generator accepts both the old and the new value for longer, and so detects fewer wrong
+	// answers.
 	LateWithin time.Duration
 	// OutstandingMax limits the number of requests that are due but not answered. Default
 	// 20000. Requests beyond it are counted as the error "not sent".
 	OutstandingMax int
-	// Seed makes the arrivals repeatable. Default 0: a random seed.
+	// Seed is the random seed that determines the sequence and timing of the requests. Default 0: a
+	// random seed.
 	Seed uint64
-	// Name is part of the users' names, so that each run starts with unused pairs. Default:
-	// a random name.
+	// Name is included in every generated user id, so that each run starts with unused entities.
+	// Default: a random name.
 	Name string
 	// Progress receives a line every two seconds. Default nil: no progress is shown.
 	Progress io.Writer
@@ -50,7 +52,7 @@ type Config struct {
 	Observe func(Outcome)
 }
 
-// Validate returns an error for all invalid fields together.
+// Validate reports all invalid fields in one error.
 func (c Config) Validate() error {
 	var errs []error
 	if len(c.Targets) == 0 {

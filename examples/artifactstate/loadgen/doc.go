@@ -1,22 +1,25 @@
-// Package loadgen generates load for the artifactstate service and checks the answers.
+// Package loadgen generates load for the artifactstate service and checks the answers. Call [New],
+// then [Generator.Run], and finally [Generator.Verify].
 //
 // Guarantees:
 //
-//   - Arrivals don't wait for answers (the load is open-loop). The latency of a request
-//     counts from its intended arrival, so delays in the service or in the generator show
-//     up in the results.
-//   - Every answer is compared with a model of its pair. The requests of a pair run one
-//     after another, so the model knows the right answer. Only a failed set leaves both
-//     values possible. That ends when another set succeeds that began after the failed one
-//     could no longer take effect.
-//   - A failed request is counted by kind, even if a retry succeeded.
-//   - Memory is limited: there are limits for pairs, outstanding requests, intervals and
-//     examples of wrong answers.
+//   - The load is open-loop: requests are scheduled without waiting for earlier answers. Latency is
+//     measured from the scheduled time, so delays in the service or in the generator show up in the
+//     results.
+//   - Every answer is compared with a model of the expected state. The requests for one pair of
+//     user and artifact run one after another, so the model knows the right answer.
+//   - After a write that is in doubt, the model accepts both the old and the new value. It does so
+//     until a write succeeds that was sent after the doubtful one had expired.
+//   - A failed attempt is counted under its kind of error, even if a retry succeeded.
+//   - Memory is bounded: there are limits on pairs, outstanding requests, time intervals and
+//     recorded wrong answers.
 //
-// Duties: the service must refuse a set that reaches it later than Config.LateWithin after
-// it was sent. Without such a limit, no checker could tell a delayed write from a wrong
-// answer.
+// The service must refuse a write that arrives more than Config.LateWithin after it was sent.
+// Without such a limit, no checker could distinguish a delayed write from a wrong answer.
 package loadgen
 
-// Reading order: config.go, model.go, operation.go, client.go, generator.go,
-// recorder.go, result.go, progress.go, report.go.
+// One goroutine schedules requests (arrivals) and appends each to the queue of a random pair. At
+// most one goroutine drains each queue, so the pair's expected state needs no lock. All outcomes
+// are passed to a recorder, which keeps its histograms under one mutex.
+//
+// Start reading with generator.go, then model.go.

@@ -12,26 +12,28 @@ import (
 
 // Outcome is a finished request. Its times come from this process's clock.
 type Outcome struct {
-	// Route is the name of the route; "getAllStates (GET)" and "(POST)" differ.
+	// Route is the name of the request's route. "getAllStates (GET)" and "getAllStates (POST)"
+	// count as two routes.
 	Route string
-	// Set says that the request was a change.
+	// Set is true for a write request, and false for a query.
 	Set      bool
 	User     string
 	Artifact int64
-	// Intended is the time at which the request should have arrived, Sent the start of its
-	// last attempt, and Done its end.
+	// Intended is the time for which the request was scheduled. Sent and Done are the start and the
+	// end of its last attempt.
 	Intended, Sent, Done time.Time
 	// Target is the endpoint of the last attempt.
 	Target string
 	// Host is the node whose entity answered; empty without an answer.
 	Host string
-	// Err is the kind of error; empty if there was an answer.
+	// Err classifies the request's failure, such as "status 503". It is empty for a response with
+	// status 200.
 	Err string
 	// Wrong describes what is wrong with the answer; empty if it is right.
 	Wrong string
 }
 
-// Generator generates load. Make one with [New]; it runs once.
+// Generator sends the load and checks the answers. Create one with [New]. It can run only once.
 type Generator struct {
 	config  Config
 	pairs   []*pair
@@ -39,7 +41,7 @@ type Generator struct {
 	record  *recorder
 	random  *rand.Rand
 	working sync.WaitGroup
-	// outstanding counts the requests that have arrived but aren't finished.
+	// outstanding counts the requests that are queued or in progress.
 	outstanding atomic.Int64
 	users       atomic.Int64
 	ran         atomic.Bool
@@ -77,12 +79,13 @@ func (g *Generator) Run(ctx context.Context) *Result {
 	stopProgress := g.startProgress(start)
 	g.arrive(ctx, start)
 	elapsed := time.Since(start)
-	g.working.Wait() // ends, because every attempt has a timeout
+	g.working.Wait() // can't hang, because every attempt has a timeout
 	stopProgress()
 	return g.record.result(elapsed)
 }
 
-// rampStep is the period for which the arrival rate is treated as constant.
+// rampStep is the longest period for which the request rate is treated as constant while the load
+// ramps up.
 const rampStep = 50 * time.Millisecond
 
 // arrive starts requests at the times of a Poisson process. Its rate grows with the number
@@ -121,7 +124,8 @@ func (g *Generator) arrive(ctx context.Context, start time.Time) {
 	}
 }
 
-// usersAt returns the number of active users at a time after the start; at least 1.
+// usersAt returns the number of active users, at least 1, when the run has lasted for the duration
+// since.
 func (g *Generator) usersAt(since time.Duration) int {
 	if since >= g.config.Ramp {
 		return g.config.Users
@@ -129,7 +133,8 @@ func (g *Generator) usersAt(since time.Duration) int {
 	return max(1, int(float64(g.config.Users)*float64(since)/float64(g.config.Ramp)))
 }
 
-// start queues an arrival for its pair.
+// start queues the request a for pair p, and starts a goroutine for the queue if none is running.
+// It drops the request if too many are outstanding.
 func (g *Generator) start(p *pair, a arrival) {
 	if g.outstanding.Add(1) > int64(g.config.OutstandingMax) {
 		g.outstanding.Add(-1)
@@ -171,6 +176,8 @@ func (g *Generator) perform(ctx context.Context, p *pair, o *operation, intended
 			out.Wrong = o.check(p, r.body)
 			break
 		}
+		// A write that may have reached its entity is in doubt, so the model must accept its value
+		// too.
 		if o.set && !r.unsent {
 			p.facts[o.fact].failed(o.value, out.Sent.Add(g.config.LateWithin))
 			return out
@@ -188,10 +195,10 @@ func (g *Generator) perform(ctx context.Context, p *pair, o *operation, intended
 
 // Verification is the result of [Generator.Verify].
 type Verification struct {
-	// Pairs is how many pairs were read back.
+	// Pairs is the number of user and artifact pairs whose state was read back.
 	Pairs int
-	// Unsure is how many of them have a fact that the model doesn't know, because a set
-	// failed and none has succeeded since.
+	// Unsure is the number of pairs that were read back but whose expected state is uncertain,
+	// because a failed write may have taken effect.
 	Unsure int
 	// Wrong describes the pairs whose state contradicts the model.
 	Wrong []string

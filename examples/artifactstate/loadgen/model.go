@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// fact is the model's knowledge of one fact of a pair. The zero fact is known to be false.
+// fact is the expected value of one boolean in an entity's state: "read" or "in feed". The zero
+// fact is known to be false.
 type fact struct {
 	value bool
-	// mayBe has, for false and for true, the time until which a failed set of that value
-	// may still take effect. If it isn't zero, the fact may have that value, even after
-	// this time, until a set succeeds that was sent later.
+	// mayBe records the writes that are in doubt. mayBe[index(v)] is the latest time at which a
+	// failed write of v can take effect, or zero if there is no such write. v remains an acceptable
+	// answer until a write succeeds that was sent at or after that time.
 	mayBe [2]time.Time
 }
 
@@ -21,55 +22,58 @@ func index(v bool) int {
 	return 0
 }
 
-// succeeded records that a set of v, sent at the given time, was acknowledged.
+// succeeded records that the service acknowledged a write of v. sent is the time at which the write
+// was sent.
 func (f *fact) succeeded(v bool, sent time.Time) {
 	f.value = v
 	for i, until := range f.mayBe {
-		if !until.After(sent) { // the failed set came before this one, or will never take effect
+		if !until.After(sent) { // the failed write can no longer overwrite this one
 			f.mayBe[i] = time.Time{}
 		}
 	}
 }
 
-// failed records that a set of v had no clear answer and may take effect until the given
-// time.
+// failed records that a write of v is in doubt, and may take effect at any time up to until.
 func (f *fact) failed(v bool, until time.Time) {
 	if i := index(v); until.After(f.mayBe[i]) {
 		f.mayBe[i] = until
 	}
 }
 
-// allows reports whether v is a possible answer.
+// allows reports whether v is an acceptable answer: the last acknowledged value, or that of a write
+// in doubt.
 func (f *fact) allows(v bool) bool {
 	return f.value == v || !f.mayBe[index(v)].IsZero()
 }
 
-// either reports whether both values are possible.
+// either reports whether both true and false are acceptable answers, because a write is in doubt.
 func (f *fact) either() bool { return f.allows(!f.value) }
 
-// The facts of a pair.
+// Indexes into pair.facts.
 const (
 	factRead = iota
 	factInFeed
 	factCount
 )
 
+// pair holds the expected state and the queued requests for one user and artifact.
 type pair struct {
 	user     string
 	artifact int64
 
-	// facts is used only by the goroutine that works on the pair.
+	// facts is the expected state of the pair's entity. It needs no lock, because only one
+	// goroutine at a time sends the pair's requests.
 	facts [factCount]fact
 
-	// mu guards the fields below.
+	// mu guards the pair's request queue (waiting) and the flags busy and touched.
 	mu      sync.Mutex
 	busy    bool
 	waiting []arrival
 	touched bool
 }
 
-// push adds an arrival. It returns true if no goroutine works on the pair; the caller must
-// then start one.
+// push queues the request a. It returns true if no goroutine is draining the pair's queue; the
+// caller must then start one.
 func (p *pair) push(a arrival) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,7 +86,8 @@ func (p *pair) push(a arrival) bool {
 	return true
 }
 
-// pop returns the next arrival. If there is none, the caller must stop working on the pair.
+// pop removes and returns the pair's next queued request. If the queue is empty, pop returns false,
+// and the caller must stop working on the pair.
 func (p *pair) pop() (arrival, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

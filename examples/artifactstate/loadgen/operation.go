@@ -12,32 +12,34 @@ import (
 )
 
 type operation struct {
-	// name is the route, and the method if the route has several.
+	// name identifies the route in reports. It includes the HTTP method if the route accepts
+	// several.
 	name   string
 	method string
 	path   string
 	weight int
-	// set says that the operation sets fact to value; otherwise it asks for the facts in
-	// reads.
+	// set is true if the operation is a write, which assigns the field value to the boolean
+	// selected by the field fact. It is false for a query.
 	set   bool
 	fact  int
 	value bool
 	reads []int
 }
 
-const under = "/artifactState/"
+const entityPrefix = "/artifactState/"
 
-// operations are all routes of the service. Weights are percentages.
+// operations lists the service's entity routes. The weight of each is its percentage of the
+// generated requests.
 var operations = [...]operation{
-	{name: "setArtifactReadByUser", method: "POST", path: under + "setArtifactReadByUser", weight: 12, set: true, fact: factRead, value: true},
-	{name: "setArtifactAddedToUserFeed", method: "POST", path: under + "setArtifactAddedToUserFeed", weight: 19, set: true,
+	{name: "setArtifactReadByUser", method: "POST", path: entityPrefix + "setArtifactReadByUser", weight: 12, set: true, fact: factRead, value: true},
+	{name: "setArtifactAddedToUserFeed", method: "POST", path: entityPrefix + "setArtifactAddedToUserFeed", weight: 19, set: true,
 		fact: factInFeed, value: true},
-	{name: "setArtifactRemovedFromUserFeed", method: "POST", path: under + "setArtifactRemovedFromUserFeed", weight: 19, set: true,
+	{name: "setArtifactRemovedFromUserFeed", method: "POST", path: entityPrefix + "setArtifactRemovedFromUserFeed", weight: 19, set: true,
 		fact: factInFeed, value: false},
-	{name: "isArtifactReadByUser", method: "POST", path: under + "isArtifactReadByUser", weight: 15, reads: []int{factRead}},
-	{name: "isArtifactInUserFeed", method: "POST", path: under + "isArtifactInUserFeed", weight: 15, reads: []int{factInFeed}},
-	{name: "getAllStates (POST)", method: "POST", path: under + "getAllStates", weight: 10, reads: []int{factRead, factInFeed}},
-	{name: "getAllStates (GET)", method: "GET", path: under + "getAllStates", weight: 10, reads: []int{factRead, factInFeed}},
+	{name: "isArtifactReadByUser", method: "POST", path: entityPrefix + "isArtifactReadByUser", weight: 15, reads: []int{factRead}},
+	{name: "isArtifactInUserFeed", method: "POST", path: entityPrefix + "isArtifactInUserFeed", weight: 15, reads: []int{factInFeed}},
+	{name: "getAllStates (POST)", method: "POST", path: entityPrefix + "getAllStates", weight: 10, reads: []int{factRead, factInFeed}},
+	{name: "getAllStates (GET)", method: "GET", path: entityPrefix + "getAllStates", weight: 10, reads: []int{factRead, factInFeed}},
 }
 
 const opVerify = len(operations) - 1
@@ -54,7 +56,7 @@ func draw(random *rand.Rand) int {
 	return opVerify
 }
 
-// arrival is a request that is due.
+// arrival is a request whose scheduled time has been reached.
 type arrival struct {
 	op       int
 	intended time.Time
@@ -80,7 +82,8 @@ func (o *operation) request(target string, p *pair) (*http.Request, error) {
 	return r, nil
 }
 
-// answer has the fields of all routes' answers.
+// answer is the union of the response bodies of all entity routes. A field that a response omits is
+// nil.
 type answer struct {
 	Success    *bool   `json:"success"`
 	ArtifactID *int64  `json:"artifactId"`
@@ -90,8 +93,8 @@ type answer struct {
 	InFeed     *bool   `json:"artifactInUserFeed"`
 }
 
-// check compares the body of a 200 with the model of p. It returns what is wrong, or an
-// empty text.
+// check compares the body of a successful response with the expected state of p. It returns a
+// description of the mismatch, or "" if the response is correct.
 func (o *operation) check(p *pair, body []byte) string {
 	var a answer
 	dec := json.NewDecoder(bytes.NewReader(body))

@@ -24,9 +24,9 @@ const (
 type recorder struct {
 	config Config
 
-	mu        sync.Mutex // guards everything below
+	mu        sync.Mutex // guards all of the recorder's fields except config
 	start     time.Time
-	width     time.Duration // of an interval
+	width     time.Duration // length of each interval of the time series
 	all       *hdrhistogram.Histogram
 	failed    *hdrhistogram.Histogram
 	routes    map[string]*tally
@@ -37,7 +37,7 @@ type recorder struct {
 	retries   int64
 }
 
-// tally has the outcomes of one route or one interval.
+// tally holds the latencies and the error count of one route or one time interval.
 type tally struct {
 	latency *hdrhistogram.Histogram
 	errors  int64
@@ -84,7 +84,7 @@ func (r *recorder) outcome(o Outcome) {
 	}
 }
 
-// retried counts a failed attempt whose request succeeded after a retry.
+// retried counts a failed attempt that is about to be retried.
 func (r *recorder) retried(kind string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -92,7 +92,7 @@ func (r *recorder) retried(kind string) {
 	r.countError(kind + ", retried")
 }
 
-// notSent counts an arrival that was dropped because too many requests were outstanding.
+// notSent counts a request that was dropped because too many requests were outstanding.
 func (r *recorder) notSent(a arrival) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -109,7 +109,7 @@ func (r *recorder) countError(kind string) {
 	r.errors[kind]++
 }
 
-// route returns the record of a route. The caller must hold mu.
+// route returns the tally of the named route, and creates it if necessary. The caller must hold mu.
 func (r *recorder) route(name string) *tally {
 	if r.routes[name] == nil {
 		r.routes[name] = &tally{latency: hdrhistogram.New(1, maxLatency, 3)}
@@ -117,8 +117,7 @@ func (r *recorder) route(name string) *tally {
 	return r.routes[name]
 }
 
-// interval returns the record of the interval that contains a time. The caller must hold
-// mu.
+// interval returns the tally of the time interval that contains at. The caller must hold mu.
 func (r *recorder) interval(at time.Time) *tally {
 	i := min(max(int(at.Sub(r.start)/r.width), 0), 2*maxIntervals)
 	for len(r.intervals) <= i {
@@ -128,7 +127,7 @@ func (r *recorder) interval(at time.Time) *tally {
 	return r.intervals[i]
 }
 
-// now returns the current figures for a line of progress.
+// now returns the request counts and the 99th-percentile latency so far, for a progress line.
 func (r *recorder) now() (ok, failed, wrong int64, p99 time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,7 +159,7 @@ func (r *recorder) result(elapsed time.Duration) *Result {
 	return res
 }
 
-// at returns the latency that percent of the values don't exceed.
+// at returns the given percentile of the latencies in h, or 0 if h is empty.
 func at(h *hdrhistogram.Histogram, percent float64) time.Duration {
 	if h.TotalCount() == 0 {
 		return 0

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// WriteHTML writes a self-contained page with the text of [Result.WriteText] and the course of the run.
+// WriteHTML writes a self-contained page with the text of [Result.WriteText] and a table of
+// latencies and errors over time.
 func (r *Result) WriteHTML(w io.Writer) error {
 	var text strings.Builder
 	_ = r.WriteText(&text) // a strings.Builder never fails

@@ -8,60 +8,63 @@ import (
 	"time"
 )
 
-// Result is the result of a run. Latencies count from the intended arrival.
+// Result is the result of a run. Latencies are measured from the time for which each request was
+// scheduled.
 type Result struct {
 	// Config is the configuration of the run, with its defaults filled in.
 	Config Config
-	// Elapsed is how long requests kept arriving.
+	// Elapsed is how long the generator scheduled new requests. It excludes the wait for the last
+	// answers.
 	Elapsed time.Duration
 	// Throughput is the number of answered requests per second of Elapsed.
 	Throughput float64
 	Latency    Latency
 	Failures   Latency
 	Routes     []RouteResult
-	// Errors are the failures by kind, most frequent first. A kind that ends in "retried"
-	// counts failed attempts whose requests succeeded after a retry.
+	// Errors counts the failures by kind, most frequent first. A kind that ends in "retried" counts
+	// failed attempts that were followed by a retry.
 	Errors []ErrorCount
-	// Retries is the number of those attempts.
+	// Retries is the number of requests that were retried after a connection failure.
 	Retries int64
 	// WrongTotal is the number of answers that contradict the model.
 	WrongTotal int64
-	// Wrong describes the first of them.
+	// Wrong describes the first 50 wrong answers.
 	Wrong []string
 	// Verified is the result of reading the pairs back after the run; nil if that wasn't
 	// done.
 	Verified *Verification
 	// Interval is the time between two points of Series.
 	Interval time.Duration
-	// Series has latency and errors by the time of intended arrival.
+	// Series holds the latencies and errors of each time interval of the run. A request belongs to
+	// the interval for which it was scheduled.
 	Series []Point
 }
 
-// Latency summarises a distribution.
+// Latency summarises a distribution of request latencies.
 type Latency struct {
 	Count int64
 	// P50, P95, P99 and P999 are percentiles, Max is the largest value.
 	P50, P95, P99, P999, Max time.Duration
 }
 
-// RouteResult is one route of a [Result].
+// RouteResult holds the latencies and the number of failed requests of one HTTP route.
 type RouteResult struct {
 	Name    string
 	Latency Latency
 	Errors  int64
 }
 
-// ErrorCount is one kind of error.
+// ErrorCount is the number of failures of one kind.
 type ErrorCount struct {
 	Kind  string
 	Count int64
 }
 
-// Point is one interval of a [Result].
+// Point holds the latencies and errors of one time interval of a run.
 type Point struct {
-	// Latency is the latency of the requests whose intended arrival was in the interval.
+	// Latency summarises the answered requests that were scheduled in the interval.
 	Latency Latency
-	// Errors is the number of those that failed.
+	// Errors is the number of failed requests that were scheduled in the interval.
 	Errors int64
 }
 
@@ -141,7 +144,7 @@ func (r *Result) writeVerdict(b *strings.Builder) {
 	}
 }
 
-// short prints a latency with three digits.
+// short formats the latency d with about three significant digits.
 func short(d time.Duration) string {
 	switch {
 	case d == 0:

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// ErrTooLate: the command's deadline has passed. Nothing was changed.
+// ErrTooLate means that a command was refused because its deadline had passed. Nothing was changed.
 var ErrTooLate = errors.New("too late, nobody waits for it any more")
 
 // Command is a message to an entity: [MarkRead], [AddToFeed], [RemoveFromFeed] or
@@ -18,11 +18,12 @@ type Command interface {
 	actor.Request[Reply]
 }
 
-// Reply is the answer of an entity. Changes are answered once they are durable.
+// Reply is an entity's reply to a [Command]. If the command changes the state, the reply is sent
+// once the event is stored.
 type Reply struct {
 	// State is the state after the command.
 	State State `msgpack:"state"`
-	// TooLate says that the command was refused because its deadline had passed.
+	// TooLate is set if the command was refused because its deadline had passed.
 	TooLate bool `msgpack:"tooLate,omitempty"`
 	// Host is the address of the entity's node.
 	Host string `msgpack:"host,omitempty"`
@@ -64,13 +65,12 @@ type GetState struct {
 	actor.Returns[Reply]
 }
 
-// Decide returns the event for c in the state s at the time now, or none if c changes
-// nothing. If the deadline of c has passed, it returns no event and an error that wraps
-// [ErrTooLate].
+// Decide returns the event that command c causes in state s, or no event if c changes nothing. If
+// now is at or after the deadline of c, Decide returns an error that wraps [ErrTooLate].
 //
-// The deadline matters because a change can wait, in a buffer while a shard moves or in a
-// connection. If it were made after its sender had been told that it failed, it could undo
-// the sender's next change.
+// The deadline matters because a command can be delayed in a connection, or in a buffer while a
+// shard moves. If the command were applied after its sender had timed out, it could undo the
+// sender's next change.
 func Decide(now time.Time, s State, c Command) ([]Event, error) {
 	event, holds, until := change(s, c)
 	switch {
@@ -84,8 +84,8 @@ func Decide(now time.Time, s State, c Command) ([]Event, error) {
 	return []Event{event}, nil
 }
 
-// change returns the event for a command, whether its result already holds, and its
-// deadline. For commands that aren't changes it returns no event.
+// change returns the event and the deadline of command c. holds is true if s already has the value
+// that c would set. The event is nil if c is a query.
 func change(s State, c Command) (event Event, holds bool, until time.Time) {
 	switch c := c.(type) {
 	case MarkRead:

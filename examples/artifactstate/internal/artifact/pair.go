@@ -9,23 +9,23 @@ import (
 	"unicode/utf8"
 )
 
-// UserIDMax is the longest user id in bytes.
+// UserIDMax is the maximum length of a user id in bytes.
 const UserIDMax = 256
 
 // Errors for invalid pairs. Test for them with errors.Is.
 var (
-	// ErrUserID: the user id is empty, too long or not UTF-8.
+	// ErrUserID means that the user id is empty, too long or not UTF-8.
 	ErrUserID = errors.New("bad user id")
-	// ErrArtifactID: the artifact id is negative.
+	// ErrArtifactID means that the artifact id is negative.
 	ErrArtifactID = errors.New("bad artifact id")
 )
 
 // Pair is a user and an artifact. There is one entity for each pair. The zero value is not
 // valid, since a user id has at least one byte.
 type Pair struct {
-	// User is 1 to [UserIDMax] bytes of UTF-8.
+	// User is the user's id: 1 to [UserIDMax] bytes of UTF-8.
 	User string
-	// Artifact is zero or more.
+	// Artifact is the artifact's id, which must not be negative.
 	Artifact int64
 }
 
@@ -44,7 +44,8 @@ func (p Pair) Check() error {
 	return nil
 }
 
-// IDMax is the length of the longest id in bytes, which is the limit for ids of entities.
+// IDMax is the maximum length in bytes of the result of [Pair.ID]. It equals the length limit for
+// entity ids.
 const IDMax = 170
 
 // ID returns the id of the pair's entity: the artifact id in decimal, a hyphen and the user

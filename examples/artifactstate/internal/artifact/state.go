@@ -1,6 +1,7 @@
 package artifact
 
-// State is the state of a pair. The zero value is its state before the first event.
+// State records whether a user has read an artifact, and whether the artifact is in the user's
+// feed. The zero value is the state before the first event.
 type State struct {
 	Read   bool `msgpack:"read"`
 	InFeed bool `msgpack:"inFeed"`
@@ -10,13 +11,13 @@ type State struct {
 // [RemovedFromFeed].
 type Event interface{ isEvent() }
 
-// ArtifactRead says that the user has read the artifact.
+// ArtifactRead records that the user has read the artifact.
 type ArtifactRead struct{}
 
-// AddedToFeed says that the artifact was added to the user's feed.
+// AddedToFeed records that the artifact was added to the user's feed.
 type AddedToFeed struct{}
 
-// RemovedFromFeed says that the artifact was removed from the user's feed.
+// RemovedFromFeed records that the artifact was removed from the user's feed.
 type RemovedFromFeed struct{}
 
 func (ArtifactRead) isEvent()    {}

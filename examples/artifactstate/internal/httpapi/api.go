@@ -16,8 +16,8 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
 )
 
-// HostHeader names the node whose entity answered. People and tests use it to watch shards
-// move.
+// HostHeader is the response header that holds the address of the node whose entity answered.
+// People and tests use it to watch shards move.
 const HostHeader = "Troupe-Node"
 
 // ErrNoAnswer is wrapped by errors of [Entities.Ask] if the entity could not be reached or
@@ -32,7 +32,8 @@ type Answer struct {
 	Host string
 }
 
-// Entities gives access to the entities of all pairs.
+// Entities sends commands to the entities, of which there is one for each pair of user and
+// artifact.
 type Entities interface {
 	// Ask sends c to the entity of p and returns its answer. Changes are answered once they
 	// are durable. Without an answer, the error wraps ErrNoAnswer or
@@ -41,9 +42,9 @@ type Entities interface {
 	Ask(ctx context.Context, p artifact.Pair, c artifact.Command) (Answer, error)
 }
 
-// Member is an entry of /members.
+// Member describes one cluster member in the response of /members.
 type Member struct {
-	// Address is the host:port in the cluster, not of HTTP.
+	// Address is the member's cluster address as host:port, not its HTTP address.
 	Address string   `json:"address"`
 	Roles   []string `json:"roles"`
 	// Version is the version of the program on the node; empty if it was built without one.
@@ -54,10 +55,10 @@ type Member struct {
 	Reachable bool `json:"reachable"`
 	// Incarnation distinguishes the process from earlier ones at the same address.
 	Incarnation string `json:"incarnation"`
-	// Age is the order in which members came up, from 1 for the node that formed the
-	// cluster. 0 means that the member was never up.
+	// Age is the member's up-number. It is 1 for the node that formed the cluster, larger for
+	// younger members, and 0 for a member that has never been Up.
 	Age uint64 `json:"age"`
-	// Self is true for the node that answers.
+	// Self is true if this member is the node that served the request.
 	Self bool `json:"self"`
 }
 
@@ -67,19 +68,18 @@ type Config struct {
 	// AskTimeout limits the wait for an entity. Default 3 s. With a higher value, requests
 	// survive longer moves of a shard but clients may wait longer.
 	AskTimeout time.Duration
-	// InFlightMax limits the number of requests in progress. Default 8192. With a higher
-	// value, requests take more memory while entities don't answer; with a lower one, the
-	// API refuses them earlier, with 503.
+	// InFlightMax limits the number of requests in progress. Default 8192. Further requests are
+	// refused with 503. A higher value uses more memory while entities don't answer.
 	InFlightMax int64
 	// Ready returns an error if the node can't serve yet. Default nil: always ready.
 	Ready func() error
 	// Members returns the cluster as this node sees it. Default nil: there is no route
 	// /members.
 	Members func() []Member
-	// Stats returns the figures of the whole cluster, or an error if nobody has them now. It
-	// must return soon after ctx ends. Default nil: there is no route /stats.
+	// Stats returns the statistics of the whole cluster, or an error if they are currently
+	// unavailable. It must return soon after ctx is done. Default nil: there is no route /stats.
 	Stats func(ctx context.Context) (Stats, error)
-	// Traces gets a span for each request about an entity. Default nil: there are none.
+	// Traces records a span for each request to an entity. Default nil: no tracing.
 	Traces trace.TracerProvider
 	// Log receives errors of this service. Default nil: they are discarded.
 	Log *slog.Logger
@@ -87,14 +87,14 @@ type Config struct {
 
 // API is the handler of all routes. It is safe for concurrent use.
 type API struct {
-	config   Config
-	routes   map[string]route
-	inFlight atomic.Int64
-	noisy    *slog.Logger
+	config     Config
+	routes     map[string]route
+	inFlight   atomic.Int64
+	sampledLog *slog.Logger
 }
 
-// under begins the path of every route that asks an entity.
-const under = "/artifactState/"
+// entityPrefix is the path prefix of every route that asks an entity.
+const entityPrefix = "/artifactState/"
 
 type route struct {
 	methods []string
@@ -106,25 +106,25 @@ func New(config Config) *API {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	config.AskTimeout, config.InFlightMax = cmp.Or(config.AskTimeout, 3*time.Second), cmp.Or(config.InFlightMax, 8192)
 	a := &API{config: config}
-	// One line a second is enough. A lost shard would otherwise fill the log.
-	a.noisy = Sampled(config.Log, time.Second)
+	// Log at most one failed request a second. An unavailable shard would otherwise flood the log.
+	a.sampledLog = Sampled(config.Log, time.Second)
 	post := []string{http.MethodPost}
 	get := []string{http.MethodGet, http.MethodHead}
 	a.routes = map[string]route{
-		under + "setArtifactReadByUser": {post, a.set(func(until time.Time) artifact.Command {
+		entityPrefix + "setArtifactReadByUser": {post, a.set(func(until time.Time) artifact.Command {
 			return artifact.MarkRead{Until: until}
 		})},
-		under + "setArtifactAddedToUserFeed": {post, a.set(func(until time.Time) artifact.Command {
+		entityPrefix + "setArtifactAddedToUserFeed": {post, a.set(func(until time.Time) artifact.Command {
 			return artifact.AddToFeed{Until: until}
 		})},
-		under + "setArtifactRemovedFromUserFeed": {post, a.set(func(until time.Time) artifact.Command {
+		entityPrefix + "setArtifactRemovedFromUserFeed": {post, a.set(func(until time.Time) artifact.Command {
 			return artifact.RemoveFromFeed{Until: until}
 		})},
-		under + "isArtifactReadByUser": {post, a.is(func(s artifact.State) bool { return s.Read })},
-		under + "isArtifactInUserFeed": {post, a.is(func(s artifact.State) bool { return s.InFeed })},
-		under + "getAllStates":         {append(slices.Clone(get), http.MethodPost), a.all},
-		"/ready":                       {get, a.ready},
-		"/alive":                       {get, alive},
+		entityPrefix + "isArtifactReadByUser": {post, a.is(func(s artifact.State) bool { return s.Read })},
+		entityPrefix + "isArtifactInUserFeed": {post, a.is(func(s artifact.State) bool { return s.InFeed })},
+		entityPrefix + "getAllStates":         {append(slices.Clone(get), http.MethodPost), a.all},
+		"/ready":                              {get, a.ready},
+		"/alive":                              {get, alive},
 	}
 	if config.Members != nil {
 		a.routes["/members"] = route{get, a.members}
@@ -135,11 +135,12 @@ func New(config Config) *API {
 	return a
 }
 
-// Limit sets the limits of the server that serves the API, and its log.
+// Limit sets the timeouts, the header size limit and the error log of the server that serves the
+// API.
 func (a *API) Limit(server *http.Server) {
 	server.ReadTimeout, server.WriteTimeout, server.IdleTimeout = 10*time.Second, a.config.AskTimeout+10*time.Second, time.Minute
 	server.MaxHeaderBytes = 16 << 10
-	server.ErrorLog = slog.NewLogLogger(a.noisy.Handler(), slog.LevelWarn)
+	server.ErrorLog = slog.NewLogLogger(a.sampledLog.Handler(), slog.LevelWarn)
 }
 
 // ServeHTTP answers a request.
@@ -168,7 +169,8 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *Problem {
 	return route.handle(w, r)
 }
 
-// ask sends a command to the entity of p, and turns errors into problems for the client.
+// ask sends a command to the entity of p, and returns the entity's state or a Problem for the
+// client. The function command builds the command from the request's deadline.
 func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair,
 	command func(until time.Time) artifact.Command) (artifact.State, *Problem) {
 	defer a.inFlight.Add(-1)
@@ -181,7 +183,7 @@ func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair,
 	answer, err := a.config.Entities.Ask(ctx, p, command(until))
 	switch {
 	case err != nil && r.Context().Err() != nil:
-		return artifact.State{}, unavailable("the client has gone") // never read
+		return artifact.State{}, unavailable("the client has gone") // the client never reads this response
 	case err == nil:
 		if answer.Host != "" {
 			w.Header().Set(HostHeader, answer.Host)
@@ -189,10 +191,10 @@ func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair,
 		return answer.State, nil
 	case errors.Is(err, ErrNoAnswer), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled),
 		errors.Is(err, artifact.ErrTooLate):
-		a.noisy.Warn("an entity did not answer; more of these may have been left out", "error", err, "pair", p.ID())
+		a.sampledLog.Warn("an entity did not answer; more of these may have been left out", "error", err, "pair", p.ID())
 		return artifact.State{}, unavailable("the entity did not answer in time; the request may be repeated, also when it was a set")
 	}
-	a.noisy.Error("an entity gave no usable answer", "error", err, "pair", p.ID())
+	a.sampledLog.Error("an entity gave no usable answer", "error", err, "pair", p.ID())
 	return artifact.State{}, problem(http.StatusInternalServerError, "something went wrong on our side; the log of the node says what")
 }
 
@@ -206,6 +208,7 @@ type setAnswer struct {
 	Success bool `json:"success"`
 }
 
+// set returns the handler of a write route, which sends the result of command to the entity.
 func (a *API) set(command func(until time.Time) artifact.Command) func(http.ResponseWriter, *http.Request) *Problem {
 	return func(w http.ResponseWriter, r *http.Request) *Problem {
 		pair, p := pairOfBody(w, r)
@@ -221,13 +224,14 @@ func (a *API) set(command func(until time.Time) artifact.Command) func(http.Resp
 	}
 }
 
-// isAnswer is the body of the answer to a question about a single fact.
+// isAnswer is the response body of isArtifactReadByUser and isArtifactInUserFeed.
 type isAnswer struct {
 	ArtifactID int64  `json:"artifactId"`
 	UserID     string `json:"userId"`
 	Answer     bool   `json:"answer"`
 }
 
+// is returns the handler of a yes-or-no query. fact selects the answer from the entity's state.
 func (a *API) is(fact func(artifact.State) bool) func(http.ResponseWriter, *http.Request) *Problem {
 	return func(w http.ResponseWriter, r *http.Request) *Problem {
 		pair, p := pairOfBody(w, r)

@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
 )
 
-// BodyMax is the largest body in bytes.
+// BodyMax is the maximum size of a request body in bytes.
 const BodyMax = 64 << 10
 
 // The two fields of every request.
@@ -48,7 +48,7 @@ func pairOfBody(w http.ResponseWriter, r *http.Request) (artifact.Pair, *Problem
 	return decodePair(body)
 }
 
-// checkContentType accepts JSON, and a missing content type.
+// checkContentType returns a Problem unless the content type in h is JSON in UTF-8, or is absent.
 func checkContentType(h http.Header) *Problem {
 	given := h.Values("Content-Type")
 	if len(given) == 0 {

@@ -1,20 +1,22 @@
-// Package httpapi is the HTTP API of the artifactstate example: JSON in, JSON out, one
-// route for each operation.
+// Package httpapi is the HTTP API of the artifactstate example. It has one route for each
+// operation, and uses JSON for requests and responses.
 //
 // Guarantees:
 //
-//   - A set is answered with success only after the entity has confirmed that its event is
-//     durable.
-//   - A request that isn't well-formed in every detail is refused with a problem document
-//     (RFC 9457) that names the field: unknown, duplicate or missing fields, wrong case and
-//     wrong types are errors.
-//   - Every request ends. If an entity doesn't answer within the ask timeout, the client
-//     gets a 503 with Retry-After, and from that moment on the entity refuses the command.
-//   - The cost of requests is limited: the size of bodies and headers, the time to read and
-//     write them, and the number of requests in progress.
+//   - A write request succeeds only after the entity has confirmed that its event is durable.
+//   - A malformed request is refused with a problem document (RFC 9457) that names the field.
+//     Unknown, duplicate or missing fields, wrong case and wrong types are all errors.
+//   - No request hangs. If an entity doesn't answer within the ask timeout, the client receives a
+//     503 with Retry-After, and from that moment on the entity refuses the command.
+//   - There are limits on the size of bodies and headers, on the time to read and write them, and
+//     on the number of requests in progress.
 //
-// Duties: [Entities] must obey its context, and the Ready function must answer quickly,
-// since orchestrators call it often.
+// The caller's [Entities] must return when its context is done. Config.Ready must return quickly,
+// since orchestrators probe readiness often.
 package httpapi
 
-// Reading order: api.go, stats.go, decode.go, problem.go, trace.go, sampled.go.
+// The API reaches the cluster only through the Entities interface and the functions in Config, so
+// it can be tested without a cluster. The handler of a route either writes a successful response or
+// returns a Problem, which ServeHTTP writes.
+//
+// Start reading with api.go, then decode.go.

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Problem is the body of every unsuccessful answer (RFC 9457).
+// Problem is the body of every error response (RFC 9457).
 type Problem struct {
-	// Type is always "about:blank", because the status says enough.
+	// Type is always "about:blank", because the HTTP status is enough to classify the problem.
 	Type   string `json:"type"`
 	Title  string `json:"title"`
 	Status int    `json:"status"`
-	// Detail says what is wrong with this request and what to do about it.
+	// Detail explains what is wrong with the request and how to fix it.
 	Detail string `json:"detail"`
 	// Field names the invalid field of the body or query; empty if no field is at fault.
 	Field string `json:"field,omitempty"`
@@ -46,7 +46,8 @@ func (p *Problem) write(w http.ResponseWriter) {
 	writeJSON(w, "application/problem+json", p.Status, p)
 }
 
-// writeJSON writes a whole answer. It ignores errors of the connection: the client is gone.
+// writeJSON writes a complete response with body encoded as JSON. It ignores write errors, which
+// mean that the client has disconnected.
 func writeJSON(w http.ResponseWriter, contentType string, status int, body any) {
 	b, err := json.Marshal(body)
 	if err != nil {
@@ -60,7 +61,7 @@ func writeJSON(w http.ResponseWriter, contentType string, status int, body any) 
 	_, _ = w.Write(append(b, '\n'))
 }
 
-// shorten limits text from a client to a length suitable for an answer or a log.
+// shorten truncates text from a client so that it can be quoted in a response or a log.
 func shorten(s string) string {
 	const most = 64
 	if len(s) <= most {

@@ -8,8 +8,9 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 )
 
-// Traced returns the API, with a span for each request about an entity if the config has a
-// provider of traces. Requests to other paths, such as those of load balancers, have none.
+// Traced returns a handler that serves the API and, if Config.Traces is set, records a span for
+// each request to an entity. Other requests, such as the health checks of load balancers, aren't
+// traced.
 func (a *API) Traced() http.Handler {
 	if a.config.Traces == nil {
 		return a
@@ -19,7 +20,7 @@ func (a *API) Traced() http.Handler {
 		otelhttp.WithPropagators(propagation.TraceContext{}),
 		otelhttp.WithFilter(func(r *http.Request) bool {
 			_, known := a.routes[r.URL.Path]
-			return known && strings.HasPrefix(r.URL.Path, under)
+			return known && strings.HasPrefix(r.URL.Path, entityPrefix)
 		}),
 		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string { return r.Method + " " + r.URL.Path }),
 	)

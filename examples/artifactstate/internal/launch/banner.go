@@ -14,8 +14,9 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 )
 
-// askNodes asks every node that serves HTTP for the members and whether it is ready. It
-// returns the shortest list, so a node counts only if all of them know it.
+// askNodes fetches /members from every node that serves HTTP, and returns the list in which the
+// fewest nodes are up. The cluster therefore counts as formed only when all lists are complete.
+// askNodes returns an error if a request fails, or if a node with a complete list isn't ready.
 func (l *Launcher) askNodes(ctx context.Context) ([]httpapi.Member, error) {
 	client := http.Client{Timeout: time.Second}
 	defer client.CloseIdleConnections()

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// CheckListen returns an error if addr (host:port) can't be listened on. It names the flag
-// to change. CheckListen opens the port for a moment.
+// CheckListen opens addr (host:port) briefly, and returns an error if that fails. The error advises
+// the user to change the command-line flag named by flag.
 func CheckListen(addr, flag string) error {
 	l, err := net.Listen("tcp", addr)
 	switch {
@@ -25,9 +25,9 @@ func CheckListen(addr, flag string) error {
 	return fmt.Errorf("can't listen on %s: %w; choose another address with %s", addr, err, flag)
 }
 
-// CheckFile returns an error if the data file at path can't be read and written. It names
-// the flag to change. CheckFile creates the directory, but not the file. Call it before
-// this process opens the file.
+// CheckFile returns an error if the data file at path can't be read and written. The error advises
+// the user to change the command-line flag named by flag. CheckFile creates the directory, but not
+// the file. Call it before this process opens the file.
 func CheckFile(path, flag string) error {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -48,7 +48,7 @@ func CheckFile(path, flag string) error {
 			return fmt.Errorf("data file not usable: %w; choose another file with %s", err, flag)
 		}
 	}
-	// The database needs to create files next to it.
+	// SQLite creates further files in the same directory.
 	probe, err := os.CreateTemp(dir, ".writable-*")
 	if err != nil {
 		return fmt.Errorf("data file not writable: no file can be made beside it: %w; choose another file with %s", err, flag)

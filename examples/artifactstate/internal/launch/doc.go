@@ -1,20 +1,24 @@
-// Package launch runs the nodes of the example as child processes of one parent.
+// Package launch runs the nodes of the artifactstate example as child processes of one parent.
+//
+// Call [CheckListen] and [CheckFile] first, to detect occupied ports and unusable data files before
+// any node starts. Then call [New] and [Launcher.Run].
 //
 // Guarantees:
 //
-//   - Ports that are taken and data files that can't be used are found before any node is
-//     started. The error says which one it is and what to do.
-//   - Every line that a node writes appears whole, on a single stream, after the name of
-//     the node.
-//   - Children don't outlive the parent, however it ends: each has a pipe to the parent,
-//     and leaves the cluster when the pipe closes.
+//   - The output of all nodes is merged into one stream. Lines are not interleaved, and each is
+//     prefixed with the name of its node.
+//   - The children exit even if the parent is killed. Each child has a pipe from the parent, and
+//     leaves the cluster when the pipe closes.
 //   - The nodes are stopped in the configured order, and killed if they take too long.
-//   - A node that was downed or has crashed is restarted, after growing pauses if it keeps
-//     failing. One that has left, or that reports an invalid configuration, is not.
+//   - A node that was downed or has crashed is restarted, with exponential backoff if it keeps
+//     failing. A node that has left, or that reports an invalid configuration, is not restarted.
 //
-// Duties: the child processes must leave when their standard input closes, ignore the
-// interrupt that a terminal also sends to them, and end with the exit codes of this
-// package.
+// Each child process must leave the cluster when its standard input closes, ignore the interrupt
+// that a terminal also sends to it, and use the exit codes of this package.
 package launch
 
-// Reading order: check.go, process.go, launcher.go, banner.go.
+// One goroutine per node starts the process and restarts it when necessary. Launcher.mu is held
+// both to start a process and to begin the shutdown, so the shutdown can't miss a process that is
+// being restarted.
+//
+// Start reading with launcher.go, then process.go.

@@ -17,12 +17,12 @@ import (
 
 // Node is one process of the cluster.
 type Node struct {
-	// Name is printed before the node's lines.
+	// Name is the prefix of the node's lines in the merged output.
 	Name string
 	Role string
-	// Listen is its address in the cluster, host:port.
+	// Listen is the node's cluster address, as host:port.
 	Listen string
-	// HTTP is the address on which it serves HTTP, host:port; empty if it doesn't.
+	// HTTP is the node's HTTP address, as host:port. It is empty if the node doesn't serve HTTP.
 	HTTP string
 	Args []string
 }
@@ -30,12 +30,12 @@ type Node struct {
 // Config configures a launcher. Binary, Nodes and Out are required.
 type Config struct {
 	Binary string
-	// Env is the environment of the nodes. Default nil: that of this process.
+	// Env is the environment of the nodes. Default nil: they inherit the launcher's environment.
 	Env []string
 	// Nodes are the nodes to run. All start at the same time.
 	Nodes []Node
-	// LeaveOrder has rows of names of nodes. The nodes in a row leave together, and the
-	// next row begins when they have ended. Nodes in no row leave first.
+	// LeaveOrder lists groups of node names in shutdown order. The nodes of a group leave together,
+	// and the next group begins when they have exited. Nodes that aren't listed leave first.
 	LeaveOrder [][]string
 	Out        io.Writer
 	Color      bool
@@ -47,24 +47,25 @@ type Config struct {
 	// RestartMin and RestartMax limit the pause before a node is restarted. Defaults 1 s
 	// and 10 s. The pause doubles each time that the node has run for less than RestartMax.
 	RestartMin, RestartMax time.Duration
-	// Members returns the members of the cluster. Default nil: ask the HTTP addresses of
-	// the nodes.
+	// Members returns the members of the cluster. Default nil: the launcher fetches /members from
+	// the nodes that serve HTTP.
 	Members func(ctx context.Context) ([]httpapi.Member, error)
 	// Formed writes a message for the user once all nodes are up.
 	Formed func(w io.Writer, took time.Duration, members []httpapi.Member)
 }
 
-// Launcher runs the nodes. Make one with [New].
+// Launcher starts, restarts and stops the node processes. Create one with [New].
 type Launcher struct {
 	config Config
 	stream *stream
-	// fatal receives errors that make it pointless to continue.
+	// fatal receives the errors that make Run stop all nodes, such as a node's invalid
+	// configuration.
 	fatal   chan error
 	leaving context.Context
 	leave   context.CancelFunc
 	nodes   sync.WaitGroup
 
-	mu      sync.Mutex // guards running
+	mu      sync.Mutex // guards the map of running processes
 	running map[string]*process
 }
 
@@ -85,8 +86,9 @@ func (l *Launcher) say(format string, args ...any) {
 	l.stream.line(len(l.config.Nodes), self, fmt.Appendf(nil, format, args...))
 }
 
-// Run starts the nodes, keeps them running until ctx ends, and then makes them leave. It
-// returns nil if all of them left, and an error otherwise.
+// Run starts the nodes and keeps them running until ctx is done or a fatal error occurs. It then
+// asks them to leave the cluster. Run returns nil if there was no fatal error and all nodes left
+// cleanly.
 func (l *Launcher) Run(ctx context.Context) error {
 	began := time.Now()
 	for i, n := range l.config.Nodes {
@@ -113,6 +115,8 @@ func (l *Launcher) Run(ctx context.Context) error {
 	return errors.Join(failed, err)
 }
 
+// supervise runs node n, whose index in Config.Nodes is i, and restarts it after it crashes or is
+// downed.
 func (l *Launcher) supervise(i int, n Node) {
 	pause := cmp.Or(l.config.RestartMin, time.Second)
 	most := cmp.Or(l.config.RestartMax, 10*time.Second)
@@ -153,7 +157,8 @@ func (l *Launcher) supervise(i int, n Node) {
 	}
 }
 
-// start starts a node, unless the nodes are leaving.
+// start starts a process for node n, whose index in Config.Nodes is i. It returns nil if the
+// shutdown has begun, or after sending a start error to l.fatal.
 func (l *Launcher) start(i int, n Node) *process {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -169,9 +174,10 @@ func (l *Launcher) start(i int, n Node) *process {
 	return p
 }
 
-// stop makes the nodes leave, row by row.
+// stop asks the nodes to leave in the order of Config.LeaveOrder, and waits until they have exited.
 func (l *Launcher) stop() error {
 	l.mu.Lock()
+	// Cancel under the lock, so that no process can start after the map has been copied.
 	l.leave()
 	running := maps.Clone(l.running)
 	l.mu.Unlock()
@@ -200,7 +206,7 @@ func (l *Launcher) awaitLeft(ctx context.Context, name string, p *process) error
 	case <-p.ended:
 	case <-ctx.Done():
 		select {
-		case <-p.ended: // it ended while the wait was for another node of its row
+		case <-p.ended: // the process has already exited, so don't report it as killed
 		default:
 			p.kill()
 			<-p.ended
@@ -213,7 +219,7 @@ func (l *Launcher) awaitLeft(ctx context.Context, name string, p *process) error
 	return nil
 }
 
-// rows returns the order of leaving, with a first row for all nodes that LeaveOrder omits.
+// rows returns the groups of Config.LeaveOrder, preceded by a group of all nodes that it omits.
 func (l *Launcher) rows() [][]string {
 	var first []string
 	for _, n := range l.config.Nodes {
@@ -224,7 +230,8 @@ func (l *Launcher) rows() [][]string {
 	return append([][]string{first}, l.config.LeaveOrder...)
 }
 
-// awaitFormed waits until every node that can be asked sees all nodes as up.
+// awaitFormed polls the membership until all nodes are up, and then calls Config.Formed. It reports
+// a fatal error if that takes longer than Config.FormWithin.
 func (l *Launcher) awaitFormed(ctx context.Context, began time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(l.config.FormWithin, 30*time.Second))
 	defer cancel()
@@ -258,7 +265,7 @@ func (l *Launcher) awaitFormed(ctx context.Context, began time.Time) {
 	}
 }
 
-// missing returns the names of the nodes that aren't up.
+// missing returns the names of the configured nodes that members doesn't list as up and reachable.
 func (l *Launcher) missing(members []httpapi.Member) []string {
 	var names []string
 	for _, n := range l.config.Nodes {

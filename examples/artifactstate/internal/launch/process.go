@@ -12,27 +12,27 @@ import (
 
 // The exit codes of a node.
 const (
-	// ExitLeft: the node left the cluster as requested.
+	// ExitLeft means that the node left the cluster as requested.
 	ExitLeft = 0
-	// ExitConfig: the configuration of the node is invalid, so a restart would fail too.
+	// ExitConfig means that the node's configuration is invalid, so a restart would fail too.
 	ExitConfig = 1
-	// ExitDowned: the node was removed from the cluster, or found that it can't continue as
-	// a member. After a restart it joins as a new member.
+	// ExitDowned means that the node was removed from the cluster, or found that it can't continue
+	// as a member. After a restart it joins as a new member.
 	ExitDowned = 3
 )
 
-// maxLine is the length in bytes above which a line is split.
+// maxLine is the length in bytes at which an unfinished line of a node's output is split.
 const maxLine = 64 << 10
 
 // stream is the output that all nodes share. It is safe for concurrent use.
 type stream struct {
-	mu    sync.Mutex // guards out
+	mu    sync.Mutex // serialises writes to the output
 	out   io.Writer
 	color bool
-	width int // of the longest name
+	width int // length of the longest node name, for aligning prefixes
 }
 
-// colors of the names, in turn.
+// colors holds the ANSI colour codes that are assigned to the node names in turn.
 var colors = []string{"36", "32", "35", "33", "34", "96", "92", "95"}
 
 func (s *stream) line(i int, name string, line []byte) {
@@ -42,7 +42,7 @@ func (s *stream) line(i int, name string, line []byte) {
 	if s.color {
 		prefix = "\x1b[" + colors[i%len(colors)] + "m" + prefix + "\x1b[0m"
 	}
-	_, _ = fmt.Fprintf(s.out, "%s%s\n", prefix, line) // errors have no one to go to
+	_, _ = fmt.Fprintf(s.out, "%s%s\n", prefix, line) // there is nowhere to report a write error
 }
 
 func (s *stream) text(text string) {
@@ -57,7 +57,7 @@ type prefixer struct {
 	index  int
 	name   string
 
-	mu   sync.Mutex // guards the fields below: a node writes to two pipes
+	mu   sync.Mutex // guards the unfinished line (rest) and the last line (last)
 	rest []byte
 	last string
 }
@@ -110,13 +110,15 @@ type process struct {
 	stdin   io.Closer
 	out     *prefixer
 	started time.Time
-	// ended is closed when the process has ended. code and how are valid from then on.
+	// ended is closed when the process has exited. Its exit status (code and how) may be read only
+	// after that.
 	ended chan struct{}
 	code  int
 	how   string
 }
 
-// startProcess runs binary with args. Closing its standard input asks it to leave.
+// startProcess starts binary with args and env, and sends its output to out. Closing the process's
+// standard input asks it to leave the cluster.
 func startProcess(binary string, args, env []string, out *prefixer) (*process, error) {
 	p := &process{cmd: exec.Command(binary, args...), out: out, started: time.Now(), ended: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = out, out, env

@@ -39,45 +39,48 @@ type Config struct {
 	Seeds []string
 	// Bootstrap finds the nodes to join if there are no Seeds. It needs Origin. Default nil.
 	Bootstrap cluster.Bootstrapper
-	// Origin distinguishes this cluster from others, which must not use its data: a text
-	// that is the same on all nodes, and after a restart of all. Default: the first seed.
+	// Origin identifies the cluster as the owner of its data, so that other clusters can't use that
+	// data. It must be the same on all nodes, and stay the same when the whole cluster restarts.
+	// Default: the first seed.
 	Origin string
-	// Pod is the name of this pod, if Kubernetes should know what it costs to remove it.
-	// Default empty: it doesn't.
+	// Pod is the name of the node's Kubernetes pod. If it is set, the node publishes the pod's
+	// deletion cost, so that Kubernetes removes pods with few shards first. Default empty: no cost
+	// is published.
 	Pod string
 	// Remote configures how nodes authenticate each other: secrets and TLS. The zero value
 	// is enough for nodes on one machine.
 	Remote remote.Config
-	// Settings are the finer settings from a configuration file. The other fields win.
+	// Settings holds the detailed settings from a configuration file. The other fields of Config
+	// override them.
 	Settings config.Config
 	// HTTP is the address to serve HTTP on, host:port; empty for none.
 	HTTP string
-	// Token lets those who have it look into the node, with the dashboard of any node; at
-	// least 16 bytes. Default empty: nobody may.
+	// Token is the secret that authorises an operator to inspect this node, through the dashboard
+	// of any node. It must have at least 16 bytes. Default empty: nobody has access.
 	Token string
-	// Dashboard is the address on which the node serves its management with the dashboard,
-	// host:port; empty for none. It needs Token.
+	// Dashboard is the address (host:port) of the node's management API and dashboard, or empty for
+	// none. It requires Token.
 	Dashboard string
-	// Data is where an entity node stores its entities: an SQLite file, or the URL of a
-	// PostgreSQL database.
+	// Data is where an entity node stores its entities: the path of an SQLite file, or the URL of a
+	// PostgreSQL or Cassandra database.
 	Data string
-	// TakeOverFrom is the cluster from which this one takes over the data, by the name in
-	// the error that refuses access to it. Default empty: none.
+	// TakeOverFrom names another cluster whose data this cluster takes over. The error that refuses
+	// access to the data contains the name to use. Default empty: no takeover.
 	TakeOverFrom string
-	// VerifyReads makes entities check with the journal that this node still owns them
-	// before they answer questions. Without it, a node that was frozen and replaced may
-	// give outdated answers until it notices.
+	// VerifyReads makes entities check with the journal that this node still owns them before they
+	// answer queries. Without the check, a node that was frozen and replaced may return stale state
+	// until it notices.
 	VerifyReads bool
-	// AskTimeout is how long a request waits for its entity. Default 3 s. With a higher
-	// value, requests survive longer moves of a shard. But beyond the time that it takes to
-	// remove a frozen node, about ten seconds, a frozen node may give outdated answers when
-	// it wakes.
+	// AskTimeout is how long a request waits for its entity. Default 3 s. With a higher value,
+	// requests survive longer moves of a shard. If the value exceeds the time needed to remove a
+	// frozen node, about ten seconds, that node may wake up and answer waiting requests with stale
+	// state.
 	AskTimeout time.Duration
 	// Drain is how long a node that was asked to leave keeps answering HTTP requests after
 	// it has reported that it isn't ready. Default 0.
 	Drain time.Duration
-	// Traces gets the spans of requests, and of the actors that handle them. Default nil:
-	// there are none.
+	// Traces records the spans of requests, and of the actors that handle them. Default nil: no
+	// tracing.
 	Traces trace.TracerProvider
 	// Log is the node's logger. Default nil: the log is discarded.
 	Log *slog.Logger
@@ -90,7 +93,7 @@ func (c Config) origin() string {
 	return c.Origin
 }
 
-// options returns the configuration in the terms of package troupe.
+// options converts c to the options for [troupe.Run].
 func (c Config) options() troupe.Options {
 	s := &troupe.Settings{Config: c.Settings, Store: troupe.StoreSettings{URL: troupe.None}}
 	o := troupe.Options{Settings: s, Loaded: true, JournalKey: settingJournal}
@@ -111,8 +114,9 @@ func (c Config) options() troupe.Options {
 	return o
 }
 
-// management returns what operators may do. Without a port of its own, the node answers only the
-// node that serves the dashboard; without a token, it answers nobody.
+// management returns the configuration of the node's management API. A node without a management
+// port can only be inspected through the node that serves the dashboard. A node without a token
+// can't be inspected at all.
 func (c Config) management() management.Config {
 	m := config.Or(management.Config{Listen: c.Dashboard, Token: c.Token}, c.Settings.Management)
 	if m.Token == "" {
@@ -125,13 +129,14 @@ func (c Config) management() management.Config {
 	return m
 }
 
-// StopsWithin returns how long the node takes at most to leave the cluster and end. Don't
+// StopsWithin returns the longest time that the node needs to leave the cluster and exit. Don't
 // kill its process earlier.
 func (c Config) StopsWithin() time.Duration {
 	return cmp.Or(c.Settings.System.StopBudget, c.Drain+c.AskTimeout+stopWithin)
 }
 
-// Validate returns an error for all that is missing. The command line's parser checks the single values.
+// Validate reports all missing or conflicting fields in one error. It doesn't check individual
+// values, which the command-line parser has validated.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Bootstrap != nil && (len(c.Seeds) > 0 || c.Origin == "") {

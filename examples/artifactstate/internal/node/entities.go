@@ -11,8 +11,9 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 )
 
-// entities sends commands from HTTP to the entities. Until the node has joined, commands wait in
-// its shard region: a client that comes back to a node that restarts loses nothing.
+// entities sends the commands of the HTTP API to the sharded entities. The node's region buffers
+// commands until the node has joined the cluster, so a restarting node doesn't have to refuse early
+// requests.
 type entities struct {
 	shards *troupe.Entities[artifact.Command]
 }

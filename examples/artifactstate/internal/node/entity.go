@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// entity is the behaviour of a pair: the domain's functions, with a clock and the address
-// of the node for its answers.
+// entity is the event-sourced behaviour for one pair of user and artifact. It calls the functions
+// of package artifact with the current time, and adds the node's address to each reply.
 type entity struct {
 	persistence.Effects[artifact.State, artifact.Event]
 	now  func() time.Time

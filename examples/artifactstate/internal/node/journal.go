@@ -9,38 +9,41 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// journal is a journal that completes every write it has begun, and notices when this node
-// was replaced.
+// journal wraps the store's journal in order to detect fenced writes, which show that this node has
+// been replaced as an owner.
 //
-// If an entity is stopped during a write, the write is not cancelled, because its outcome
+// It also prevents a write from being cancelled when its entity stops, because the write's outcome
 // would then be unknown. The store limits how long a write takes.
 type journal struct {
 	persistence.Journal
 	log *slog.Logger
-	// fenced receives the first refusal because of an epoch. It must have room for one.
+	// fenced receives the error of the first fenced write. The channel must be buffered, because
+	// the journal doesn't wait for a receiver.
 	fenced chan<- error
 }
 
-// Append stores events, even if ctx ends.
+// Append stores events. It ignores the cancellation of ctx.
 func (j *journal) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
-	return j.notice(id, epoch, j.Journal.Append(context.WithoutCancel(ctx), id, epoch, events))
+	return j.reportIfFenced(id, epoch, j.Journal.Append(context.WithoutCancel(ctx), id, epoch, events))
 }
 
-// Submit is Append without a waiting goroutine, if the store is a [persistence.Submitter].
+// Submit is the asynchronous form of Append, and calls done with the result. It returns false if
+// the store isn't a [persistence.Submitter] or doesn't accept the write.
 func (j *journal) Submit(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event, done func(error)) bool {
 	store, ok := j.Journal.(persistence.Submitter)
-	return ok && store.Submit(context.WithoutCancel(ctx), id, epoch, events, func(err error) { done(j.notice(id, epoch, err)) })
+	return ok && store.Submit(context.WithoutCancel(ctx), id, epoch, events, func(err error) { done(j.reportIfFenced(id, epoch, err)) })
 }
 
-// Claim claims an id, even if ctx ends.
+// Claim claims the persistence id for epoch. It ignores the cancellation of ctx.
 func (j *journal) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	highest, err := j.Journal.Claim(context.WithoutCancel(ctx), id, epoch)
-	return highest, j.notice(id, epoch, err)
+	return highest, j.reportIfFenced(id, epoch, err)
 }
 
-// notice reports a refusal because of an epoch. Only a newer owner can cause it: either the
-// cluster has moved the entities of this node, or another cluster has taken over the data.
-func (j *journal) notice(id string, epoch actor.Epoch, err error) error {
+// reportIfFenced returns err unchanged. If err is a fencing error, reportIfFenced also sends it to
+// j.fenced and logs it. Only a newer owner causes such an error: either the cluster has moved this
+// node's entities, or another cluster has taken over the data.
+func (j *journal) reportIfFenced(id string, epoch actor.Epoch, err error) error {
 	if !errors.Is(err, persistence.ErrFenced) {
 		return err
 	}
@@ -51,7 +54,7 @@ func (j *journal) notice(id string, epoch actor.Epoch, err error) error {
 	select {
 	case j.fenced <- err:
 		j.log.Error(what, "error", err, "id", id, "epoch", epoch)
-	default: // one is enough
+	default: // an earlier fencing error is already in the channel
 	}
 	return err
 }

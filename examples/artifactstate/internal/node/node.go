@@ -22,22 +22,26 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// ErrRemoved: the node was removed from the cluster, or replaced as the owner of
-// its entities. A new process can join as a new member.
+// ErrRemoved means that the node was removed from the cluster, or replaced as the owner of its
+// entities. A new process can join as a new member.
 var ErrRemoved = errors.New("removed from the cluster")
 
 const (
 	systemName = "artifactstate"
-	// entityName is the type of the entities, and the kind in their persistence ids.
+	// entityName is the name of the entity type, which is also part of the entities' persistence
+	// ids.
 	entityName = "artifactstate"
-	// snapshotEvery keeps recoveries short for pairs that change often.
+	// snapshotEvery is the number of events between snapshots. It keeps recoveries short for
+	// entities that change often.
 	snapshotEvery = 200
-	// rebalanceEvery is short, so that a node soon gets its share of the shards and people
-	// can watch it.
+	// rebalanceEvery is the interval of shard rebalancing. It is short, so that someone who tries
+	// the example soon sees shards move to a new node.
 	rebalanceEvery = 2 * time.Second
-	// stopWithin limits all phases of the shutdown together, apart from the wait for HTTP, if no budget is set.
+	// stopWithin is the time allowed for the shutdown if no stop budget is set. The time to drain
+	// HTTP requests is added to it.
 	stopWithin = 30 * time.Second
-	// graceMargin is how long the last requests may take, in addition to the ask timeout.
+	// graceMargin is the time, beyond the ask timeout, that a stopping node gives its last HTTP
+	// requests to finish.
 	graceMargin = 5 * time.Second
 )
 
@@ -46,9 +50,9 @@ type service struct {
 	config   Config
 	shards   *troupe.Entities[artifact.Command]
 	stats    actor.Ref[toCollector]
-	stores   stores      // of all entity nodes
-	fenced   chan error  // receives the refusal of a write because of its epoch
-	replaced atomic.Bool // the node has downed itself after such a refusal
+	stores   stores      // cached health of the stores of all entity nodes
+	fenced   chan error  // receives the error of the first fenced write
+	replaced atomic.Bool // set when the node downs itself after a fenced write
 }
 
 // Run runs a node: it joins, works until ctx ends, and leaves. It returns nil if the node
@@ -72,7 +76,7 @@ func Run(ctx context.Context, config Config) error {
 	}()
 	select {
 	case err := <-ended:
-		return n.verdict(err)
+		return n.runError(err)
 	case <-stopping:
 	}
 	if ctx.Err() != nil {
@@ -80,9 +84,9 @@ func Run(ctx context.Context, config Config) error {
 	}
 	select {
 	case err := <-ended:
-		return n.verdict(err)
+		return n.runError(err)
 	case <-time.After(config.StopsWithin()):
-		return n.verdict(fmt.Errorf("the node hasn't stopped within %v", config.StopsWithin()))
+		return n.runError(fmt.Errorf("the node hasn't stopped within %v", config.StopsWithin()))
 	}
 }
 
@@ -109,7 +113,7 @@ func (n *service) setup() (err error) {
 		Entities: entities{n.shards}, AskTimeout: n.config.AskTimeout, Ready: n.ready, Members: n.members, Stats: n.askStats,
 		Traces: n.config.Traces, Log: n.config.Log,
 	})
-	return errors.Join(n.Serve(api.Traced(), api.Limit), n.OnUp(n.endIfReplaced))
+	return errors.Join(n.Serve(api.Traced(), api.Limit), n.OnUp(n.downIfReplaced))
 }
 
 func (n *service) startEntities() (err error) {
@@ -128,10 +132,10 @@ func (n *service) startEntities() (err error) {
 	return err
 }
 
-// endIfReplaced waits for a write that is refused because of its epoch. Another node owns this
-// node's entities then, so the others have removed this node, even if it doesn't know yet. Downing
-// itself stops all entities at once, before they give outdated answers.
-func (n *service) endIfReplaced(ctx context.Context) error {
+// downIfReplaced downs this node as soon as one of its writes is fenced, or returns when ctx is
+// done. A fenced write shows that another node owns the entities, even if this node hasn't yet
+// learnt of its removal. Downing stops all local entities at once, before they return stale state.
+func (n *service) downIfReplaced(ctx context.Context) error {
 	n.config.Log.Info("up", "incarnation", fmt.Sprint(n.Cluster().Self()))
 	select {
 	case <-n.fenced:
@@ -142,8 +146,8 @@ func (n *service) endIfReplaced(ctx context.Context) error {
 	}
 }
 
-// cost returns what it costs to lose this node: its shards move, and the coordinator too if it
-// is here.
+// cost returns the deletion cost of this node's Kubernetes pod: the number of shards that would
+// have to move, plus 1000 if the node runs the coordinator.
 func (n *service) cost() int {
 	cost := len(n.shards.Shards())
 	if c, known := n.shards.Coordinator(); known && c == n.Cluster().Self() {
@@ -152,21 +156,23 @@ func (n *service) cost() int {
 	return cost
 }
 
-// verdict returns the result of Run, given that of troupe.Run.
-func (n *service) verdict(err error) error {
+// runError converts err, the result of troupe.Run, to the result of Run. The result wraps
+// ErrRemoved if a new process should replace this node.
+func (n *service) runError(err error) error {
 	if n.Node == nil {
 		return explainOwner(n.config.Data, err)
 	}
 	cause := n.Cluster().Err()
-	replaced := n.replaced.Load() || persistence.IsOwned(err) // package troupe may notice a takeover before endIfReplaced does
+	// package troupe may notice a takeover before downIfReplaced does.
+	replaced := n.replaced.Load() || persistence.IsOwned(err)
 	if replaced || errors.Is(cause, cluster.ErrDowned) || errors.Is(cause, cluster.ErrEvicted) || errors.Is(cause, cluster.ErrFailed) {
 		return fmt.Errorf("%w: %w", ErrRemoved, cmp.Or(cause, err, persistence.ErrFenced))
 	}
 	return err
 }
 
-// ready returns an error if the node can't serve. Unlike [troupe.Node.Ready], it also asks the
-// entity nodes for their stores, because an endpoint has none.
+// ready returns an error if the node can't serve requests. Unlike [troupe.Node.Ready], it also
+// checks the stores of all entity nodes, because an endpoint has no store of its own.
 func (n *service) ready() error {
 	if n.System().Stopping() {
 		return errors.New("the node is leaving")
@@ -180,7 +186,7 @@ func (n *service) ready() error {
 	return n.storesReady()
 }
 
-// members returns the members of the cluster, from oldest to youngest.
+// members returns the members of the cluster, ordered by address.
 func (n *service) members() []httpapi.Member {
 	view := n.Cluster().State()
 	unreachable := map[membership.Node]bool{}

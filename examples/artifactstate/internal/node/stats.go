@@ -18,26 +18,29 @@ import (
 )
 
 const (
-	// statsName is the name of the collector, and of the reporter on each entity node.
+	// statsName is the actor name of both the collector singleton and the reporter on each entity
+	// node.
 	statsName = "stats"
-	// statsEvery is the time between two questions to all entity nodes.
+	// statsEvery is the interval at which the collector polls the entity nodes for their
+	// statistics.
 	statsEvery = 2 * time.Second
-	// statsFresh is how long a report counts. It leaves time for a second question.
+	// statsFresh is how long the collector keeps a node's report. It exceeds two polling intervals,
+	// so one lost report leaves no gap.
 	statsFresh = 5 * time.Second
 )
 
 // The messages between endpoints, the collector and the reporters.
 type (
-	// statsQuery asks the collector for the figures of the cluster.
+	// statsQuery asks the collector for the statistics of the whole cluster.
 	statsQuery struct {
 		actor.MessageOf[toCollector]
 		actor.Returns[httpapi.Stats]
 	}
 	reportQuery struct{ actor.Returns[report] }
-	// report has the figures of one entity node.
+	// report carries the statistics of one entity node to the collector.
 	report struct {
 		actor.MessageOf[toCollector]
-		Node     string // its address
+		Node     string // address of the reporting node
 		Pairs    int
 		Commands uint64
 	}
@@ -45,7 +48,7 @@ type (
 	reportsDue struct{ actor.MessageOf[toCollector] }
 )
 
-// toCollector is a message that the collector takes.
+// toCollector is the type of the messages that the collector accepts.
 type toCollector interface{ actor.Protocol[toCollector] }
 
 func registerStats(reg *codec.Registry) error {
@@ -57,8 +60,9 @@ func registerStats(reg *codec.Registry) error {
 	)
 }
 
-// startStats starts the reporter of an entity node, which gets its figures from own, and
-// returns the ref to the collector, which is on one of these nodes.
+// startStats starts the collector singleton, which runs on one of the entity nodes, and returns its
+// ref. If role is RoleEntity, it also starts a reporter actor, which calls own for this node's
+// statistics.
 func startStats(cl *cluster.Cluster, role string, own func() sharding.Stats) (actor.Ref[toCollector], error) {
 	if role == RoleEntity {
 		_, err := actor.SpawnTyped(cl.System(), statsName, func() actor.Receiver[reportQuery] { return reporter{cl.Self().Addr, own} })
@@ -83,10 +87,11 @@ func (r reporter) Receive(ctx *actor.Context, q reportQuery) {
 	actor.Reply(ctx, q, report{Node: r.node, Pairs: own.Entities, Commands: own.Delivered})
 }
 
-// collector is the singleton that has the latest reports of all entity nodes.
+// collector is the singleton that polls all entity nodes for their statistics, and answers queries
+// from their latest reports.
 type collector struct {
 	cluster   *cluster.Cluster
-	reporters actor.Ref[reportQuery] // a router to all of them
+	reporters actor.Ref[reportQuery] // router that sends to the reporter on every entity node
 	reports   reports
 }
 
@@ -117,20 +122,21 @@ func (c *collector) Receive(ctx *actor.Context, msg toCollector) {
 	}
 }
 
-// reports has the latest report of each node, by its address.
+// reports maps the address of each entity node to its latest report.
 type reports map[string]dated
 
 type dated struct {
 	report
-	at time.Time // when it arrived
+	at time.Time // time at which the collector received the report
 }
 
-// forget removes the reports that are too old.
+// forget removes the reports that are older than statsFresh.
 func (r reports) forget(now time.Time) {
 	maps.DeleteFunc(r, func(_ string, d dated) bool { return now.Sub(d.at) > statsFresh })
 }
 
-// sum adds up the reports of these nodes.
+// sum adds up the reports from the addresses in nodes. It lists the nodes without a report as
+// missing.
 func (r reports) sum(now time.Time, nodes []string) httpapi.Stats {
 	var s httpapi.Stats
 	for _, addr := range nodes {

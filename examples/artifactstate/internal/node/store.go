@@ -19,13 +19,15 @@ import (
 const (
 	// storeName is the name of the actor that reports the health of a node's store.
 	storeName = "store"
-	// storeTimeout is how long an endpoint waits for that report. A node that doesn't
-	// answer isn't counted as a problem of its store: the failure detector handles it.
+	// storeTimeout is how long the readiness check waits for the entity nodes to report the health
+	// of their stores. A missing answer doesn't count as a store failure, because the failure
+	// detector handles silent nodes.
 	storeTimeout = 500 * time.Millisecond
-	// storesFresh is how long the reports are reused, because orchestrators ask often.
+	// storesFresh is how long the health of the stores is cached, because orchestrators probe
+	// readiness often.
 	storesFresh = 200 * time.Millisecond
-	// settingJournal is a cluster setting that keeps nodes with different journals out of
-	// one cluster.
+	// settingJournal is the key of the cluster setting that identifies the journal. A node with a
+	// different journal can't join.
 	settingJournal = "artifactstate.journal"
 )
 
@@ -39,38 +41,43 @@ func isPostgres(data string) bool {
 	return strings.HasPrefix(data, "postgres://") || strings.HasPrefix(data, "postgresql://")
 }
 
-// DataName returns data without its user, password and parameters, for messages. Package url can't parse every list of hosts.
+// DataName returns a form of data, a file path or database URL, that is safe to print: a URL loses
+// its user, password and parameters. DataName doesn't use package url, which can't parse every list
+// of hosts.
 func DataName(data string) string {
 	if !IsDatabase(data) {
 		return data
 	}
 	scheme, rest, _ := strings.Cut(data, "://")
 	place, parameters, _ := strings.Cut(rest, "?")
-	if strings.Contains(parameters, "@") { // either part may have the password
+	if strings.Contains(parameters, "@") { // the password may be on either side of the "?"
 		return scheme + "://…"
 	}
 	return scheme + "://" + place[strings.LastIndex(place, "@")+1:]
 }
 
-// locate returns the driver for data, and the URL that the driver gets.
+// locate returns the store driver for data, a file path or database URL, and the URL to pass to
+// that driver.
 func locate(data string) (persistence.Driver, string) {
 	switch {
 	case isCassandra(data):
 		return cassandra.Driver{}, data
 	case isPostgres(data):
-		// The commits of the entity nodes already overlap. With one writer each, more writes share a commit.
+		// The entity nodes already commit in parallel with each other. A single writer per node
+		// batches more writes into each commit.
 		return postgres.Driver{Config: postgres.Config{Schema: "artifactstate", Writers: 1}}, data
 	}
 	return sqlite.Driver{}, "sqlite://" + data
 }
 
-// ownerOf returns the owner of the data of a cluster. The origin is mostly the first seed: only
-// that one can form a cluster, so no two running clusters have the same owner, and the owner
-// survives a restart of all nodes.
+// ownerOf returns the name under which a cluster owns its data. origin is usually the address of
+// the first seed. Only that node can form a cluster, so two running clusters never share the name,
+// and the name survives a restart of all nodes.
 func ownerOf(origin string) string { return systemName + "@" + origin }
 
-// OpenData opens the data file at a path, or the database at a URL, as an entity node of the cluster
-// with the given origin does. If the data belongs to the cluster takeOverFrom, it takes it over.
+// OpenData opens data, a file path or database URL, on behalf of the cluster that origin identifies
+// (see Config.Origin). If the data belongs to the cluster named takeOverFrom, OpenData transfers
+// the ownership.
 func OpenData(ctx context.Context, data, origin, takeOverFrom string) (persistence.DurableStore, error) {
 	driver, at := locate(data)
 	store, err := driver.OpenStore(ctx, persistence.Location{URL: at, Owner: ownerOf(origin), TakeOverFrom: takeOverFrom})
@@ -80,7 +87,8 @@ func OpenData(ctx context.Context, data, origin, takeOverFrom string) (persisten
 	return store, nil
 }
 
-// explainOwner says what to do if err is about data that belongs to another cluster.
+// explainOwner replaces err with advice for the user if err means that the data belongs to another
+// cluster. It returns other errors unchanged.
 func explainOwner(data string, err error) error {
 	owner, ok := errors.AsType[*persistence.OwnerError](err)
 	if !ok {
@@ -97,7 +105,7 @@ type storeQuery struct {
 }
 
 type storeState struct {
-	// Trouble says why the store can't be written to; empty if it can.
+	// Trouble is the reason why the store can't be written to, or empty if the store is healthy.
 	Trouble string
 }
 
@@ -118,9 +126,10 @@ func (a storeActor) Receive(ctx *actor.Context, q storeQuery) {
 	actor.Reply(ctx, q, state)
 }
 
-// stores has the last result of asking all entity nodes for their stores, and its time.
+// stores caches the result of the last health check of all entity nodes' stores, and the time of
+// that check.
 type stores struct {
-	mu   sync.Mutex // guards the fields below
+	mu   sync.Mutex // guards the cached result; held during a health check
 	at   time.Time
 	last error
 }
