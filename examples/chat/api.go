@@ -16,9 +16,9 @@ var statuses = troupe.Statuses{ErrNoSuchTurn: http.StatusNotFound, ErrNotNext: h
 
 type api struct{ conversations *troupe.Entities[Command] }
 
-// turnRequest is an HTTP request about one turn.
+// turnRequest is an HTTP request about one chat turn (a prompt and its answer).
 type turnRequest struct {
-	*http.Request // its context has the tenant
+	*http.Request // its context carries the tenant as actor metadata
 	conversation  actor.Ref[Command]
 	turn          int
 }
@@ -32,7 +32,8 @@ func (a api) routes(n *troupe.Node) http.Handler {
 	return mux
 }
 
-// handle finds the conversation. A real service takes the tenant from the caller's credentials, not from the path.
+// handle returns a handler that reads the tenant, conversation and turn number from the path, and
+// calls serve. A real service would take the tenant from the caller's credentials instead.
 func (a api) handle(serve func(http.ResponseWriter, turnRequest)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		tenant := r.PathValue("tenant")
@@ -42,6 +43,7 @@ func (a api) handle(serve func(http.ResponseWriter, turnRequest)) http.HandlerFu
 			http.Error(w, "the tenant must be a short name, and the turn a number", http.StatusBadRequest)
 			return
 		}
+		// Quoting keeps the entity ids of tenants apart: "a" + "bc" differs from "ab" + "c".
 		id := strconv.Quote(tenant) + r.PathValue("id")
 		serve(w, turnRequest{r.WithContext(ctx), a.conversations.Ref(id), turn})
 	}
@@ -65,10 +67,11 @@ func cancel(w http.ResponseWriter, r turnRequest) {
 	statuses.Respond(w, r.Request, cancelled, err)
 }
 
-// follow sends the tokens of a turn as server-sent events, until the turn ends. A browser that reconnects to any node
-// sends the id of its last event, and continues from there.
+// follow streams the tokens of an answer as server-sent events, until the answer is finished. A
+// browser that reconnects to any node sends the id of its last event, and the stream continues from
+// there.
 func follow(w http.ResponseWriter, r turnRequest) {
-	sent, _ := strconv.Atoi(r.Header.Get("Last-Event-ID")) // without the header, from the beginning
+	sent, _ := strconv.Atoi(r.Header.Get("Last-Event-ID")) // 0 if the header is absent
 	sent = max(sent, 0)
 	for first := true; ; first = false {
 		part, err := read(r.Context(), r.conversation, Read{Turn: r.turn, After: sent})
@@ -93,10 +96,12 @@ func follow(w http.ResponseWriter, r turnRequest) {
 	}
 }
 
-// readAttempts is enough to outlast the crash of a node.
+// readAttempts limits how often a Read is tried. The attempts together outlast the failover after a
+// node crash.
 const readAttempts = 10
 
-// read repeats a Read that has timed out, because the model is silent or the conversation's node has crashed.
+// read sends request to the conversation, and retries after a timeout or a dead letter. Those
+// errors occur if the model is slow or the conversation's node has crashed.
 func read(ctx context.Context, conversation actor.Ref[Command], request Read) (part Part, err error) {
 	for range readAttempts {
 		part, err = actor.Call(ctx, conversation, request)

@@ -13,22 +13,26 @@ import (
 // Command is a message to a conversation.
 type Command interface{ actor.Protocol[Command] }
 
-// The commands of clients. A turn is one prompt with its answer; turns are numbered from 1.
+// The commands that clients send. A chat turn is one prompt with its answer; turns are numbered
+// from 1.
 type (
-	// Prompt begins a turn. The client chooses the next number, so a repeated Prompt has no further effect.
+	// Prompt begins a chat turn. The client chooses the turn's number, so a repeated Prompt has no
+	// further effect.
 	Prompt struct {
 		actor.MessageOf[Command]
 		actor.Returns[bool]
 		Turn int
 		Text string
 	}
-	// Read returns the tokens of a turn after the first few, and waits if there are none yet.
+	// Read asks for the tokens of a chat turn's answer, skipping the first After tokens. The reply
+	// is delayed until there is a new token or the turn has finished.
 	Read struct {
 		actor.MessageOf[Command]
 		actor.Returns[Part]
 		Turn, After int
 	}
-	// Cancel ends a turn. The answer says whether the turn was still running.
+	// Cancel stops the generation of an answer. The reply is true if the answer was still being
+	// generated.
 	Cancel struct {
 		actor.MessageOf[Command]
 		actor.Returns[bool]
@@ -36,19 +40,21 @@ type (
 	}
 )
 
-// RequestTraits lets a conversation answer reads while it finishes a turn on a node that leaves.
+// RequestTraits marks Read as read-only, so that a conversation on a leaving node still serves
+// reads while it finishes its answer.
 func (Read) RequestTraits() actor.RequestTraits { return actor.RequestTraits{ReadOnly: true} }
 
-// The commands that a conversation's work sends to the conversation.
+// The commands with which a conversation's background work reports its progress.
 type (
-	// Append stores the next token. The answer says whether the turn still runs.
+	// Append stores the next token of an answer. The reply is false if the chat turn has already
+	// finished.
 	Append struct {
 		actor.MessageOf[Command]
 		actor.Returns[bool]
 		Turn  int
 		Token string
 	}
-	// End stores the outcome of a turn.
+	// End finishes a chat turn and stores its outcome.
 	End struct {
 		actor.MessageOf[Command]
 		Turn    int
@@ -56,16 +62,16 @@ type (
 	}
 )
 
-// Part is the answer to a Read.
+// Part is the reply to a Read: the new tokens, and the status of the chat turn.
 type Part struct {
 	Tokens  []string
 	Outcome Outcome
 }
 
-// Outcome says how a turn has ended.
+// Outcome is the status of a chat turn: Running, or the way in which it finished.
 type Outcome string
 
-// The outcomes.
+// The possible statuses of a chat turn.
 const (
 	Running   Outcome = ""
 	Done      Outcome = "done"
@@ -73,16 +79,16 @@ const (
 	Failed    Outcome = "failed"
 )
 
-// Event is what a conversation stores. All events concern the latest turn.
+// Event is a stored change of a conversation. Every event concerns the latest chat turn.
 type Event interface{ event() }
 
-// The events.
+// The events of a conversation.
 type (
-	// Prompted begins a turn.
+	// Prompted records the prompt that begins a chat turn.
 	Prompted struct{ Text string }
-	// Appended adds a token to the answer.
+	// Appended records one more token of the answer.
 	Appended struct{ Token string }
-	// Ended ends the turn.
+	// Ended records the outcome of the latest chat turn.
 	Ended struct{ Outcome Outcome }
 )
 
@@ -100,7 +106,7 @@ type Turn struct {
 	Outcome Outcome
 }
 
-// isRunning reports whether the turn with a number exists and hasn't ended.
+// isRunning reports whether the chat turn with the given number exists and hasn't finished.
 func (s State) isRunning(number int) bool {
 	return number > 0 && number == len(s.Turns) && s.Turns[number-1].Outcome == Running
 }
@@ -111,7 +117,9 @@ var (
 	ErrNotNext    = codec.NewError("chat.NotNext", "a prompt must have the next number, and the turn before must have ended")
 )
 
-// Conversation is the behaviour of one entity. The handle of its work belongs to this incarnation, and so isn't part of the state.
+// Conversation is the behaviour of one conversation entity. It holds the handle of the background
+// work that generates the answer. That handle is valid only in this incarnation, so it isn't part
+// of the stored State.
 type Conversation struct {
 	persistence.Effects[State, Event]
 	model Model
@@ -185,14 +193,16 @@ func (*Conversation) Evolve(s State, event Event) State {
 	return s
 }
 
-// Signal resumes a turn that a crash or a move has interrupted.
+// Signal runs on lifecycle signals. After a recovery, it resumes an answer that a crash or a shard
+// move has interrupted.
 func (c *Conversation) Signal(ctx *actor.Context, s State, signal any) {
 	if _, recovered := signal.(persistence.RecoveryCompleted); recovered && s.isRunning(len(s.Turns)) {
 		c.answer(ctx, s)
 	}
 }
 
-// answer lets the model continue the latest turn. The work outlives the request that has started it.
+// answer starts background work in which the model generates the rest of the latest answer. The
+// work outlives the request that started it.
 func (c *Conversation) answer(ctx *actor.Context, s State) {
 	number, self := len(s.Turns), actor.Self[Command](ctx)
 	turn := s.Turns[number-1]
@@ -200,7 +210,7 @@ func (c *Conversation) answer(ctx *actor.Context, s State) {
 	run := func(work context.Context) (Outcome, error) { return Done, g.run(work) }
 	c.work = actor.GoWith(ctx, actor.WorkOptions{}, run, func(outcome Outcome, err error) {
 		if errors.Is(err, actor.ErrCancelled) {
-			return // Cancel has stored the outcome
+			return // the Cancel command has already stored the outcome
 		}
 		if err != nil {
 			ctx.Slog().Warn("a turn has failed", "turn", number, "error", err)

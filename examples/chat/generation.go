@@ -9,17 +9,19 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// generation is the work for one turn. It runs outside the entity's turns, and so has its own copies of what it needs.
+// generation is the background work that produces one answer. It runs concurrently with the entity,
+// so it holds copies of its inputs and never touches the entity's state.
 type generation struct {
 	model        Model
 	tools        actor.Ref[CountWords]
 	conversation actor.Ref[Command]
 	turn         int
 	prompt       string
-	stored       int // tokens that an earlier incarnation has stored
+	stored       int // number of tokens that were stored before this work began
 }
 
-// run stores each token before it takes the next, so a reader never sees a token that a crash could take back.
+// run generates the answer. It waits until the conversation has stored each token before it fetches
+// the next one. Readers see only stored tokens, so a crash never loses a token that was shown.
 func (g generation) run(ctx context.Context) error {
 	for token, err := range g.model.Generate(ctx, g.prompt, g.stored) {
 		if err != nil {
@@ -40,7 +42,8 @@ func (g generation) run(ctx context.Context) error {
 
 const toolAttempts = 3
 
-// countWords calls the tool. The tool has no effect, so a call can be repeated even if it is perhaps done.
+// countWords asks a tool worker for the number of words in the prompt. The tool has no side
+// effects, so it is safe to retry even after a timeout, when the call is in doubt.
 func (g generation) countWords(ctx context.Context) (result string, err error) {
 	for range toolAttempts {
 		var words int

@@ -1,5 +1,6 @@
-// Command chat is a service for conversations with a language model. Each conversation is a persistent entity that streams
-// the model's answer, calls tools on workers, can be cancelled, and resumes after a crash. The model is a stand-in.
+// Command chat is a service for conversations with a language model. Each conversation is a
+// persistent entity that streams the model's answer, calls tools on workers, can be cancelled, and
+// resumes after a crash. The example uses a fake model.
 package main
 
 import (
@@ -20,7 +21,7 @@ const (
 
 func main() {
 	var defaults troupe.Settings
-	defaults.Cluster.Roles = []string{backend} // so that one node is a whole service
+	defaults.Cluster.Roles = []string{backend} // by default, one node runs the whole service
 	defaults.System.TenantKey = tenantKey
 	troupe.Main("chat", troupe.Options{Drivers: []persistence.Driver{sqlite.Driver{}}, Settings: &defaults}, setup)
 }
@@ -30,7 +31,7 @@ func setup(n *troupe.Node) error {
 		return err
 	}
 	tools, errTools := troupe.Workers(n, "tools", backend, newTool)
-	model := standIn{n.System()}
+	model := fakeModel{n.System()}
 	conversations, errConversations := troupe.EventSourcedFunc(n, "conversation",
 		func(*troupe.Entity) *Conversation { return &Conversation{model: model, tools: tools} },
 		troupe.EntityConfig[State, Command]{Sharding: sharding.Config[Command]{Role: backend}})

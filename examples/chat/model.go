@@ -11,19 +11,20 @@ import (
 
 // Model is a language model.
 type Model interface {
-	// Generate yields the tokens of the answer to a prompt, after the first few.
+	// Generate yields the tokens of the answer to prompt. after is the number of leading tokens to
+	// skip, which lets an interrupted answer resume.
 	Generate(ctx context.Context, prompt string, after int) iter.Seq2[string, error]
 }
 
 // countWordsCall is the token with which a model calls the tool CountWords.
 const countWordsCall = "<count-words>"
 
-// standIn is no language model. It repeats the prompt slowly, and then calls a tool.
-type standIn struct{ sys *actor.System }
+// fakeModel is a Model that works offline. It repeats the prompt slowly, and then calls a tool.
+type fakeModel struct{ sys *actor.System }
 
 const tokenEvery = 300 * time.Millisecond
 
-func (m standIn) Generate(ctx context.Context, prompt string, after int) iter.Seq2[string, error] {
+func (m fakeModel) Generate(ctx context.Context, prompt string, after int) iter.Seq2[string, error] {
 	tokens := strings.Fields("You said: " + prompt + " (words: " + countWordsCall + " )")
 	return func(yield func(string, error) bool) {
 		for _, token := range tokens[min(after, len(tokens)):] {
@@ -35,7 +36,8 @@ func (m standIn) Generate(ctx context.Context, prompt string, after int) iter.Se
 	}
 }
 
-// pause waits by the system's clock, so that the simulator can run the service.
+// pause waits for d, or until ctx is done. It uses the actor system's clock, so that the simulator
+// can run the service in virtual time.
 func pause(ctx context.Context, sys *actor.System, d time.Duration) error {
 	var over actor.Latch
 	timer := sys.Clock().AfterFunc(d, func() { over.Open() })

@@ -8,21 +8,22 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// CountWords is a job for a tool. Its answer is the number of words.
+// CountWords asks a tool worker for the number of words in Text.
 type CountWords struct {
 	actor.MessageOf[CountWords]
 	actor.Returns[int]
 	Text string
 }
 
-// tool is a worker. It stands for a search or a sandbox, and takes its time.
+// tool is a worker that simulates a slow tool, such as a search or a sandbox.
 type tool struct{}
 
 const toolTakes = time.Second
 
 func newTool() actor.Receiver[CountWords] { return tool{} }
 
-// Receive starts a job that follows its caller: if the turn is cancelled, so is the job, on whichever node it runs.
+// Receive counts the words in the background. With FollowCaller, cancelling the caller's request
+// also cancels the job, even from another node.
 func (tool) Receive(ctx *actor.Context, job CountWords) {
 	sys, responder := ctx.System(), actor.ReplyLater(ctx, job)
 	count := func(work context.Context) (int, error) {

@@ -1,4 +1,5 @@
-// Command cluster-adaptive is a node of a cluster that computes factorials where there is room.
+// Command cluster-adaptive is a node of a cluster that computes factorials. Nodes with more free
+// processor time and memory receive more of the requests.
 package main
 
 import (
@@ -26,14 +27,15 @@ type (
 		actor.Returns[Product]
 		N int64
 	}
-	// Product says how long the product is, and which node has computed it.
+	// Product is the reply to Factorial: the length of the result in bits, and the node that
+	// computed it.
 	Product struct {
 		Bits int
 		Node string
 	}
 )
 
-const memoryMax = 256 << 20 // bytes, of each node
+const memoryMax = 256 << 20 // memory limit of each node, in bytes
 
 func main() {
 	flags := node.Flags{Cluster: "factorials", Listen: "127.0.0.1:0", Quiet: true}
@@ -67,7 +69,8 @@ func main() {
 	node.Main(runner)
 }
 
-// computer computes factorials, until it needs its memory for something else too.
+// computer computes factorials. To simulate memory pressure, it allocates 80 % of the memory limit
+// after the number of requests given by -fill.
 type computer struct {
 	node       string
 	fill, done int
@@ -83,7 +86,7 @@ func (c *computer) Receive(ctx *actor.Context, m Factorial) {
 	actor.Reply(ctx, m, Product{new(big.Int).MulRange(1, m.N).BitLen(), c.node})
 }
 
-// asker asks for a hundred factorials at a time, and prints who has computed them.
+// asker requests a hundred factorials at a time, and prints how many each node has computed.
 type asker struct {
 	cl        *cluster.Cluster
 	metrics   *clustermetrics.Metrics
@@ -92,7 +95,8 @@ type asker struct {
 
 type askDue struct{}
 
-// PreStart makes a router over the other nodes, weighted by their room.
+// PreStart starts the request timer, and creates a router that weights the other nodes by their
+// free capacity.
 func (a *asker) PreStart(ctx *actor.Context) (err error) {
 	ctx.Every(500*time.Millisecond, askDue{})
 	a.computers, err = clusterrouter.GroupTyped[Factorial](ctx, "computers", clusterrouter.GroupConfig{
@@ -106,7 +110,7 @@ func (a *asker) Receive(ctx *actor.Context) {
 	by, open := map[string]int{}, 100
 	for range open {
 		actor.CallThen(ctx, a.computers, Factorial{N: 1000}, func(p Product, _ error) {
-			by[p.Node]++ // "" if nobody has answered
+			by[p.Node]++ // p.Node is empty if the ask failed
 			open--
 			if open > 0 {
 				return

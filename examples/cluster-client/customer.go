@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/client"
 )
 
-// newCustomer returns a system that is no part of the cluster. It prints the address of each node
-// that its client connects to.
+// newCustomer returns the customer's actor system, which isn't a member of the cluster. It prints
+// the address of each gateway that the client connects to.
 func newCustomer() (*actor.System, error) {
 	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	sys, err := actor.NewSystem("customer", actor.Config{Logger: logger})
@@ -36,7 +36,7 @@ func newCustomer() (*actor.System, error) {
 // reader prints offers.
 type reader struct{}
 
-// Receive gets what is published in the cluster.
+// Receive prints an offer that was published in the cluster.
 func (reader) Receive(_ *actor.Context, offer string) { fmt.Println("offer:", offer) }
 
 // subscribe connects an actor of this process to a topic of the cluster.

@@ -1,5 +1,5 @@
-// Command cluster-client orders from a shop that is a cluster, without being a member of it.
-// With -contacts it is the client, and otherwise a node of the shop.
+// Command cluster-client shows a client that uses a cluster without joining it. With -contacts, the
+// program is a customer that orders pens. Otherwise it is a node of the shop's cluster.
 package main
 
 import (

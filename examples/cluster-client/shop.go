@@ -22,7 +22,7 @@ type Next struct {
 	actor.Returns[int]
 }
 
-// Take takes pieces of an article. The answer is how many are left.
+// Take removes N pieces from an article's stock. The reply is the number of pieces left.
 type Take struct {
 	actor.MessageOf[Take]
 	actor.Returns[int]
@@ -32,12 +32,12 @@ type Take struct {
 // offers is a topic that all clients subscribe to.
 const offers = pubsub.Topic[string]("offers")
 
-// register names what travels between the shop and its clients.
+// register assigns wire names to the messages that clients send to the shop.
 func register(sys *actor.System) error {
 	return codec.RegisterAll(sys.Registry(), codec.Named[Next]("shop.Next.v1"), codec.Named[Take]("shop.Take.v1"))
 }
 
-// clerk is a singleton: there is one in the cluster.
+// clerk is the singleton that assigns order numbers.
 type clerk struct{ last int }
 
 // Receive numbers the orders.
@@ -46,13 +46,14 @@ func (c *clerk) Receive(ctx *actor.Context, m Next) {
 	actor.Reply(ctx, m, c.last)
 }
 
-// article is an entity: there is one for each name.
+// article is the entity that holds the stock of one article.
 type article struct {
 	name string
 	left int
 }
 
-// Receive takes pieces from the stock, and announces when it runs low.
+// Receive removes pieces from the stock, and publishes an offer whenever the remaining stock is a
+// multiple of three.
 func (a *article) Receive(ctx *actor.Context, m Take) {
 	a.left -= m.N
 	actor.Reply(ctx, m, a.left)
@@ -61,7 +62,8 @@ func (a *article) Receive(ctx *actor.Context, m Take) {
 	}
 }
 
-// serve runs a node of the shop. The first one has the stock and the clerk; all nodes have a gateway.
+// serve runs a node of the shop. The node that is started without -seeds hosts the articles and the
+// clerk. Every node runs a gateway.
 func serve(flags node.Flags) {
 	runner, err := flags.Runner()
 	if err != nil {
@@ -86,7 +88,7 @@ func serve(flags node.Flags) {
 
 // open starts this node's part of the shop, and a gateway that lets clients reach it.
 func open(cl *cluster.Cluster) (*gateway.Gateway, error) {
-	if err := receptionist.Start(cl); err != nil { // topics reach all nodes
+	if err := receptionist.Start(cl); err != nil { // lets topics reach subscribers on other nodes
 		return nil, err
 	}
 	articles, err := sharding.Start(cl, sharding.Config[Take]{

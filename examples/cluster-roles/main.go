@@ -1,5 +1,5 @@
-// Command cluster-roles is a node of a cluster with front ends, which have texts, and back ends,
-// which turn them into capitals. A router on each front end finds the back ends by their role.
+// Command cluster-roles is a node of a cluster with two roles. Front ends send texts, and back ends
+// convert them to upper case. A router on each front end finds the back ends by their role.
 package main
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Transform asks for a text in capitals.
+// Transform asks a back end to convert Text to upper case.
 type Transform struct {
 	actor.MessageOf[Transform]
 	actor.Returns[Transformed]
 	Text string
 }
 
-// Transformed is the text, and the node that has made it.
+// Transformed holds the upper-case text, and the address of the node that converted it.
 type Transformed struct{ Text, Node string }
 
 type transformer struct{ node string }
@@ -33,7 +33,8 @@ func (t transformer) Receive(ctx *actor.Context, m Transform) {
 
 func main() {
 	var s troupe.Settings
-	s.Cluster.Listen, s.Management.Listen = "127.0.0.1:0", troupe.None // so that several nodes fit on one machine
+	// Avoids port conflicts between local nodes.
+	s.Cluster.Listen, s.Management.Listen = "127.0.0.1:0", troupe.None
 	s.System.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	troupe.Main("roles", troupe.Options{Settings: &s}, setup)
 }
@@ -52,7 +53,7 @@ func setup(n *troupe.Node) error {
 	return n.OnUp(func(ctx context.Context) error { return write(ctx, backends) })
 }
 
-// write has texts transformed until the node leaves.
+// write sends a text to the back ends twice a second and prints the replies, until ctx is done.
 func write(ctx context.Context, backends actor.Ref[Transform]) error {
 	for i := 1; ctx.Err() == nil; i++ {
 		text := fmt.Sprint("text ", i)

@@ -1,5 +1,4 @@
-// Command cluster-simple is a member of a cluster that prints what happens to
-// the others.
+// Command cluster-simple joins a cluster and prints its membership events.
 package main
 
 import (
@@ -25,8 +24,8 @@ func main() {
 	node.Main(runner)
 }
 
-// listen prints events until the node has left the cluster. It begins with those that
-// led to the current state.
+// listen prints membership events until the node has left the cluster. The first events describe
+// the state of the cluster at the time of the call.
 func listen(_ context.Context, cl *cluster.Cluster) error {
 	for e := range cl.Events(context.Background(), cluster.InitialEvents{}) {
 		switch e := e.(type) {

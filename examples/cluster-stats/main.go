@@ -19,7 +19,7 @@ import (
 	"github.com/troupe-go/troupe/singleton"
 )
 
-// compute is the role of the nodes that do the work; the others ask.
+// compute is the role of the nodes that run workers and services. Nodes without it only send jobs.
 const compute = "compute"
 
 func main() {
@@ -37,7 +37,7 @@ func main() {
 	runner.Cluster.Remote.Access.Spawn = []remote.Class{remote.Member} // pools start workers on other nodes
 	if *client {
 		runner.Up = start(ask, *form)
-	} else { // before it joins, because others send to it as soon as it is a member
+	} else { // start the actors before joining, because requests arrive as soon as the node is a member
 		runner.Cluster.Roles, runner.Open = []string{compute}, start(work, *form)
 	}
 	node.Main(runner)
@@ -50,7 +50,9 @@ func start(f func(*cluster.Cluster, string) error, form string) func(context.Con
 	}
 }
 
-// work starts the worker and the service of a node, or what takes their place.
+// work sets up a compute node. If form is "group", the node starts its own worker; otherwise pools
+// spawn the workers. If form is "master", the service is a singleton; otherwise the node starts its
+// own service.
 func work(cl *cluster.Cluster, form string) error {
 	newWorker := func() actor.Actor { return &worker{lengths: map[string]int{}} }
 	err := cl.Remote().Offer("worker", func(any) (func() actor.Actor, error) { return newWorker, nil })
@@ -69,7 +71,8 @@ func work(cl *cluster.Cluster, form string) error {
 	return err
 }
 
-// workers returns a router that gives each word to the worker that knows it.
+// workers returns a consistent-hashing router, so that a repeated word reaches the worker that has
+// cached its length.
 func workers(parent actor.Spawner, cl *cluster.Cluster, form string) (actor.Ref[Word], error) {
 	roles, byWord := []string{compute}, router.ConsistentHash{}
 	if form == "group" {
@@ -80,14 +83,15 @@ func workers(parent actor.Spawner, cl *cluster.Cluster, form string) (actor.Ref[
 		clusterrouter.PoolConfig{Cluster: cl, Kind: "worker", PerNode: 3, Roles: roles}, byWord)
 }
 
-// master returns the ref to the one service of the cluster, which runs on the oldest node.
+// master starts the service as a singleton on the oldest compute node, and returns its ref.
 func master(cl *cluster.Cluster) (actor.Ref[Job], error) {
 	return singleton.Start(cl, singleton.Config[Job]{
 		Name: "stats", Role: compute, New: func() actor.Receiver[Job] { return &service{cl: cl, form: "master"} },
 	})
 }
 
-// ask asks the services in turn, or the one that there is, twice a second.
+// ask starts an actor that sends a job twice a second: to the singleton if form is "master", and
+// otherwise to each node's service in turn.
 func ask(cl *cluster.Cluster, form string) (err error) {
 	var services actor.Ref[Job]
 	if form == "master" {

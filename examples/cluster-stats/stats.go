@@ -18,7 +18,7 @@ type (
 		actor.Returns[Result]
 		Text string
 	}
-	// Result is the mean, and the node of the service.
+	// Result holds the mean word length, and the address of the node whose service computed it.
 	Result struct {
 		Mean float64
 		Node string
@@ -31,10 +31,10 @@ type (
 	}
 )
 
-// HashKey is what the word is routed by.
+// HashKey returns the key that the consistent-hashing router uses to choose a worker.
 func (w Word) HashKey() string { return w.Text }
 
-// register gives the messages their names on the wire.
+// register assigns wire names to the messages.
 func register(sys *actor.System) error {
 	return codec.RegisterAll(sys.Registry(), codec.Named[Job]("stats.Job.v1"), codec.Named[Result]("stats.Result.v1"),
 		codec.Named[Word]("stats.Word.v1"))
@@ -53,20 +53,21 @@ func (w *worker) Receive(ctx *actor.Context) {
 	}
 }
 
-// service lets the workers measure the words of a text.
+// service splits a text into words, asks the workers for their lengths, and computes the mean.
 type service struct {
 	cl      *cluster.Cluster
 	form    string
 	workers actor.Ref[Word]
 }
 
-// PreStart spawns the router, which ends with the service.
+// PreStart spawns the router as a child, so that it stops together with the service.
 func (s *service) PreStart(ctx *actor.Context) (err error) {
 	s.workers, err = workers(ctx, s.cl, s.form)
 	return err
 }
 
-// Receive answers when all words have been measured, or the first couldn't be.
+// Receive asks the workers for the length of each word. It replies with the mean once all have
+// answered, or with an error as soon as one ask fails.
 func (s *service) Receive(ctx *actor.Context, job Job) {
 	words, sum, open := strings.Fields(job.Text), 0, 0
 	if len(words) == 0 {
@@ -86,7 +87,7 @@ func (s *service) Receive(ctx *actor.Context, job Job) {
 	}
 }
 
-// client asks for results and prints them.
+// client periodically sends a job and prints the result.
 type client struct {
 	services actor.Ref[Job]
 	every    time.Duration
@@ -94,7 +95,7 @@ type client struct {
 
 type askDue struct{}
 
-// PreStart begins to ask.
+// PreStart starts the timer that triggers the requests.
 func (c *client) PreStart(ctx *actor.Context) error {
 	ctx.Every(c.every, askDue{})
 	return nil

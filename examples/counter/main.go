@@ -1,5 +1,5 @@
-// Command counter is a node of a cluster that shares counters by name: a whole
-// sharded service in one file.
+// Command counter is a complete sharded service in one file. Each process is a node of a cluster
+// that hosts named counters.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Add raises a counter. The answer is its new value.
+// Add increases a counter by N. The reply is the new value.
 type Add struct {
 	actor.MessageOf[Add]
 	actor.Returns[Value]
@@ -26,10 +26,10 @@ type Value struct {
 	Node  string
 }
 
-// Counter is one entity: the counter of one name.
+// Counter is the entity that holds one named counter.
 type Counter struct{ Value }
 
-// Receive handles one message at a time, wherever in the cluster it was sent.
+// Receive handles one message at a time, even if several nodes send to the counter at once.
 func (c *Counter) Receive(ctx *actor.Context, msg Add) {
 	c.Total += msg.N
 	actor.Reply(ctx, msg, c.Value)
@@ -37,12 +37,14 @@ func (c *Counter) Receive(ctx *actor.Context, msg Add) {
 
 func main() {
 	var s troupe.Settings
-	s.Cluster.Listen, s.Management.Listen = "127.0.0.1:0", troupe.None // so that several nodes fit on one machine
+	// Avoids port conflicts between local nodes.
+	s.Cluster.Listen, s.Management.Listen = "127.0.0.1:0", troupe.None
 	s.System.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	troupe.Main("counter", troupe.Options{Settings: &s}, setup)
 }
 
-// setup starts this node's share of the counters. The names of what travels between nodes must stay.
+// setup registers the messages and starts sharding on this node. The wire names must not change,
+// because other nodes decode the messages by them.
 func setup(n *troupe.Node) error {
 	if err := n.Register(troupe.Named[Add]("counter.Add.v1"), troupe.Named[Value]("counter.Value.v1")); err != nil {
 		return err

@@ -13,27 +13,27 @@ import (
 type Command interface{ actor.Protocol[Command] }
 
 type (
-	// Add is answered with the new value.
+	// Add adds Amount to the counter. The reply is the new value.
 	Add struct {
 		actor.MessageOf[Command]
 		actor.Returns[int64]
 		Amount int64
 	}
-	// Get is answered with the value.
+	// Get asks for the counter's value.
 	Get struct {
 		actor.MessageOf[Command]
 		actor.Returns[int64]
 	}
-	// Watch is answered with the value, and then with each new value.
+	// Watch opens a stream that yields the counter's current value, and then each new value.
 	Watch struct {
 		actor.MessageOf[Command]
 		stream.Yields[int64]
 	}
-	// watcherLeft comes from a stream that has ended.
+	// watcherLeft notifies the counter that one of its Watch streams has closed.
 	watcherLeft struct{ actor.MessageOf[Command] }
 )
 
-// ErrRange refuses an Add.
+// ErrRange is the error for an Add that would make the counter negative, or overflow it.
 var ErrRange = errors.New("the counter would fall below zero, or overflow")
 
 func register(n *troupe.Node) error {
@@ -41,24 +41,25 @@ func register(n *troupe.Node) error {
 		troupe.Named[Watch]("counters.Watch.v1"), troupe.NamedError("counters.Range.v1", ErrRange))
 }
 
-// Counter is the entity of one name.
+// Counter is the entity that holds one named counter.
 type Counter struct {
 	value    int64
 	watchers []*stream.Emitter[int64]
 }
 
-// Receive never waits for a watcher.
+// Receive handles a command. A slow watcher never blocks it, because the watcher's buffer drops the
+// oldest values.
 func (c *Counter) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case Add:
-		if c.value+m.Amount < 0 { // an overflow is negative too
+		if c.value+m.Amount < 0 { // an overflow also makes the sum negative
 			ctx.Reply(actor.Failure{Err: ErrRange})
 			return
 		}
 		c.value += m.Amount
 		actor.Reply(ctx, m, c.value)
 		for _, w := range c.watchers {
-			_ = w.Emit(c.value) // after an error, watcherLeft is on its way
+			_ = w.Emit(c.value) // if the stream has closed, watcherLeft will remove it
 		}
 	case Get:
 		actor.Reply(ctx, m, c.value)

@@ -26,7 +26,8 @@ func main() {
 	os.Exit(troupe.ExitCode(err))
 }
 
-// run stands in for troupe.Main, which would exit before the last spans are sent.
+// run runs the node. It doesn't use troupe.Main, which would exit the process before the last spans
+// are exported.
 func run() error {
 	var settings troupe.Settings
 	var traces trace.TracerProvider = noop.NewTracerProvider()
@@ -34,7 +35,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	if exporter != nil { // the environment names one
+	if exporter != nil { // the environment configures a trace exporter
 		defer func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 			defer cancel()

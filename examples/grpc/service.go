@@ -17,13 +17,15 @@ import (
 	"github.com/troupe-go/troupe/stream"
 )
 
-// setup starts the counters and serves them. options are those of each entity.
+// setup starts the sharded counters and serves them over gRPC. Each counter entity is spawned with
+// options.
 func setup(n *troupe.Node, traces trace.TracerProvider, options ...actor.SpawnOption) error {
 	if err := register(n); err != nil {
 		return err
 	}
 	counters, err := troupe.Sharded(n, "counter", func(*troupe.Entity) actor.Receiver[Command] { return new(Counter) },
-		sharding.Config[Command]{PassivateAfter: -1, Options: options}) // the values are only in memory
+		// Passivation would lose the in-memory value.
+		sharding.Config[Command]{PassivateAfter: -1, Options: options})
 	if err != nil {
 		return err
 	}
@@ -40,18 +42,21 @@ func setup(n *troupe.Node, traces trace.TracerProvider, options ...actor.SpawnOp
 
 	mux := http.NewServeMux()
 	mux.Handle("/", calls)
-	mux.Handle(counterv1.CounterServiceWatchProcedure, n.Stream(calls.ServeHTTP)) // ends when the node begins to stop
+	// Closes the streams when the node begins to stop.
+	mux.Handle(counterv1.CounterServiceWatchProcedure, n.Stream(calls.ServeHTTP))
 	return n.Serve(mux, func(s *http.Server) {
 		s.Protocols = new(http.Protocols)
 		s.Protocols.SetHTTP1(true)
 		s.Protocols.SetHTTP2(true)
 		s.Protocols.SetUnencryptedHTTP2(true) // gRPC without TLS
 
-		s.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 10_000} // beyond the default of 250, all calls of a client wait
+		// By default, 250 open streams block a client's other calls.
+		s.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 10_000}
 	})
 }
 
-// service turns calls into messages. The context of a call has its deadline, cancellation and span.
+// service implements the gRPC methods by sending messages to the counters. It passes on each call's
+// context, which carries the deadline, the cancellation and the trace span.
 type service struct{ counters *troupe.Entities[Command] }
 
 func (s service) Add(ctx context.Context, r *counterv1.AddRequest) (*counterv1.AddResponse, error) {

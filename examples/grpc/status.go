@@ -21,7 +21,7 @@ func statuses(log *slog.Logger) connect.ServerInterceptor {
 		return func(ctx context.Context, spec connect.Spec, call connect.ServerStream) error {
 			err := next(ctx, spec, call)
 			if cause := context.Cause(ctx); err != nil && errors.Is(cause, actor.ErrStopped) {
-				err = cause // the node has ended a stream, which connect-go would report as cancelled
+				err = cause // the stopping node closed the stream; connect-go would report it as cancelled
 			}
 			if _, isStatus := errors.AsType[*connect.Error](err); err == nil || isStatus {
 				return err
@@ -35,8 +35,9 @@ func statuses(log *slog.Logger) connect.ServerInterceptor {
 	}
 }
 
-// statusOf answers UNAVAILABLE only if repeating the call is safe, because that is the code that clients
-// and proxies retry. The texts say nothing about the cluster.
+// statusOf returns the gRPC status code and message for err. Clients and proxies retry UNAVAILABLE,
+// so statusOf uses that code only if the method is idempotent or the request certainly had no
+// effect. The messages reveal no details of the cluster.
 func statusOf(err error, idempotent bool) (connect.Code, string) {
 	kind := troupe.Statuses{}.Of(err)
 	switch {

@@ -24,7 +24,7 @@ type HowMany struct {
 	actor.Returns[int]
 }
 
-// Greeter is an actor: a struct that nothing else can touch.
+// Greeter is an actor. Other code reaches its state only by sending messages.
 type Greeter struct{ greeted int }
 
 // Receive handles one message at a time, so greeted needs no lock.

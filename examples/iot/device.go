@@ -2,18 +2,17 @@ package main
 
 import "github.com/troupe-go/troupe/actor"
 
-// DeviceMessage is what a device understands.
+// DeviceMessage is the type of the messages that a device accepts.
 type DeviceMessage interface{ actor.Protocol[DeviceMessage] }
 
-// Record tells a device a temperature that was measured. It is answered when
-// the device knows it.
+// Record passes a measured temperature to a device, which keeps it and replies with Recorded.
 type Record struct {
 	actor.MessageOf[DeviceMessage]
 	actor.Returns[Recorded]
 	Celsius float64
 }
 
-// Recorded says that a temperature was recorded.
+// Recorded confirms that a device has recorded a temperature.
 type Recorded struct{}
 
 // Read asks a device for its last temperature.
@@ -22,7 +21,7 @@ type Read struct {
 	actor.Returns[Reading]
 }
 
-// Reading is the last temperature of a device, if it knows one.
+// Reading is the last temperature of a device. Known is false if none has been recorded.
 type Reading struct {
 	Device  string
 	Celsius float64
@@ -35,7 +34,7 @@ type Device struct {
 	last Reading
 }
 
-// NewDevice returns a device that knows no temperature yet.
+// NewDevice returns a device that hasn't recorded a temperature yet.
 func NewDevice(id string) actor.Receiver[DeviceMessage] {
 	return &Device{id: id, last: Reading{Device: id}}
 }

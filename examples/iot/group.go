@@ -9,11 +9,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// GroupMessage is what a group of devices understands.
+// GroupMessage is the type of the messages that a group of devices accepts.
 type GroupMessage interface{ isGroupMessage() }
 
-// Track asks for the device with the id, which is started if it isn't there. The
-// manager understands it, too, and passes it on to the group.
+// Track asks a group for the ref of a device, and starts the device if it isn't running. The
+// manager also accepts Track, and forwards it to the group.
 type Track struct {
 	actor.Returns[actor.Ref[DeviceMessage]]
 	Group, Device string
@@ -22,8 +22,8 @@ type Track struct {
 // Devices asks for the ids of the devices, sorted.
 type Devices struct{ actor.Returns[[]string] }
 
-// Temperatures asks for the temperatures of all devices. The answer comes when
-// all have answered, and at the latest after Within.
+// Temperatures asks a group for the temperatures of all its devices. The reply is sent once every
+// device has answered or stopped, or after the timeout Within.
 type Temperatures struct {
 	actor.Returns[map[string]Answer]
 	Within time.Duration
@@ -37,14 +37,14 @@ func (Devices) isGroupMessage()      {}
 func (Temperatures) isGroupMessage() {}
 func (deviceEnded) isGroupMessage()  {}
 
-// Group is the parent of the devices of one place.
+// Group is the parent actor of the devices in one place, such as a cellar.
 type Group struct {
 	id      string
 	devices map[string]actor.Ref[DeviceMessage]
 	make    func(id string) actor.Receiver[DeviceMessage]
 }
 
-// NewGroup returns a group without devices; newDevice makes those to come.
+// NewGroup returns an empty group that uses newDevice to create its devices.
 func NewGroup(id string, newDevice func(id string) actor.Receiver[DeviceMessage]) actor.Receiver[GroupMessage] {
 	return &Group{id: id, devices: map[string]actor.Ref[DeviceMessage]{}, make: newDevice}
 }
@@ -82,8 +82,8 @@ func (g *Group) track(ctx *actor.Context, m Track) {
 	actor.Reply(ctx, m, device)
 }
 
-// query leaves the asking to an actor of its own, so that the group goes on with
-// other messages meanwhile.
+// query spawns a child actor that collects the temperatures and replies, so that the group can
+// handle other messages meanwhile.
 func (g *Group) query(ctx *actor.Context, m Temperatures) {
 	devices, asker := maps.Clone(g.devices), ctx.Sender()
 	_, err := actor.SpawnTyped(ctx, "", func() actor.Receiver[queryMessage] {

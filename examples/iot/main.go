@@ -1,6 +1,6 @@
-// Command iot is the device tutorial: devices keep the temperatures of sensors,
-// groups look after the devices of one place and query them all at once, and a
-// manager looks after the groups. The tutorial page builds it step by step.
+// Command iot is the program of the device tutorial. Device actors keep the temperatures of
+// sensors. A group supervises the devices in one place and can query them all at once, and a
+// manager supervises the groups. docs/start/iot-tutorial.md builds the program step by step.
 package main
 
 import (
@@ -35,13 +35,13 @@ func main() {
 	}
 }
 
-// house lists the devices with their groups. The cracked one never answers.
+// house lists the devices with their groups. The device named "cracked" never answers.
 var house = []Track{
 	{Group: "greenhouse", Device: "window"}, {Group: "greenhouse", Device: "door"},
 	{Group: "cellar", Device: "wine"}, {Group: "cellar", Device: "cracked"},
 }
 
-// cracked is a device that takes messages and never answers.
+// cracked simulates a broken device, which ignores all messages.
 type cracked struct{}
 
 func (cracked) Receive(*actor.Context, DeviceMessage) {}
@@ -53,7 +53,8 @@ func newHouseDevice(id string) actor.Receiver[DeviceMessage] {
 	return NewDevice(id)
 }
 
-// tour shows what the devices can do, and ends early with ctx.
+// tour registers some devices, records and queries temperatures, and prints the results to out. It
+// returns early if ctx is cancelled.
 func tour(ctx context.Context, sys *actor.System, out io.Writer) error {
 	if err := StartManager(sys, newHouseDevice); err != nil {
 		return err
@@ -84,12 +85,12 @@ func tour(ctx context.Context, sys *actor.System, out io.Writer) error {
 	if err := actor.GracefulStop(ctx, devices["door"]); err != nil {
 		return err
 	}
-	// The group learns of it a moment later. A query that comes first finds the
-	// device gone.
+	// The group learns of the stop asynchronously. If the query arrives first, it reports the
+	// device as Gone instead of omitting it.
 	return showAll(ctx, manager, out)
 }
 
-// showAll queries every group and prints what it says.
+// showAll queries every group and prints the temperatures of its devices.
 func showAll(ctx context.Context, manager actor.Ref[ManagerMessage], out io.Writer) error {
 	ids, err := actor.Ask(ctx, manager, Groups{})
 	if err != nil {

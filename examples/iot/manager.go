@@ -10,16 +10,16 @@ import (
 	"github.com/troupe-go/troupe/actor/receptionist"
 )
 
-// Managers is the key under which the manager is found.
+// Managers is the service key under which the manager is registered.
 const Managers receptionist.ServiceKey[ManagerMessage] = "device-managers"
 
-// ManagerMessage is what the manager understands.
+// ManagerMessage is the type of the messages that the manager accepts.
 type ManagerMessage interface{ isManagerMessage() }
 
 // Groups asks for the ids of the groups, sorted.
 type Groups struct{ actor.Returns[[]string] }
 
-// GroupOf asks for a group, the zero ref when there is none.
+// GroupOf asks for the ref of a group. The reply is the zero ref if the group doesn't exist.
 type GroupOf struct {
 	actor.Returns[actor.Ref[GroupMessage]]
 	Group string
@@ -33,13 +33,14 @@ func (Groups) isManagerMessage()     {}
 func (GroupOf) isManagerMessage()    {}
 func (groupEnded) isManagerMessage() {}
 
-// Manager is the parent of all groups. It passes requests for devices on to them.
+// Manager is the parent of all groups. It forwards each Track request to the device's group.
 type Manager struct {
 	groups map[string]actor.Ref[GroupMessage]
 	make   func(id string) actor.Receiver[DeviceMessage]
 }
 
-// NewManager returns a manager without groups; newDevice makes the devices to come.
+// NewManager returns a manager without groups. Its groups will use newDevice to create their
+// devices.
 func NewManager(newDevice func(id string) actor.Receiver[DeviceMessage]) actor.Receiver[ManagerMessage] {
 	return &Manager{groups: map[string]actor.Ref[GroupMessage]{}, make: newDevice}
 }
@@ -58,8 +59,8 @@ func (m *Manager) Receive(ctx *actor.Context, msg ManagerMessage) {
 	}
 }
 
-// StartManager starts the manager of a system and registers it under [Managers], until it
-// stops.
+// StartManager spawns the manager and registers it under [Managers]. The registration is removed
+// when the manager stops.
 func StartManager(sys *actor.System, newDevice func(id string) actor.Receiver[DeviceMessage]) error {
 	manager, err := actor.SpawnTyped(sys, "devices", func() actor.Receiver[ManagerMessage] { return NewManager(newDevice) })
 	if err != nil {
@@ -82,8 +83,8 @@ func FindManager(ctx context.Context, sys *actor.System) (actor.Ref[ManagerMessa
 	return found.Refs[0], nil
 }
 
-// track forwards the request to its group with its sender, so the group's answer goes
-// to the original asker.
+// track forwards msg to its group, which it starts if necessary. Forwarding preserves the sender,
+// so the group replies directly to the original asker.
 func (m *Manager) track(ctx *actor.Context, msg Track) {
 	group, known := m.groups[msg.Group]
 	if !known {

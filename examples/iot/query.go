@@ -8,38 +8,38 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Answer is what a query finds out about one device.
+// Answer is the result of a temperature query for one device.
 type Answer struct {
 	Outcome Outcome
-	Celsius float64 // when the outcome is Measured
+	Celsius float64 // temperature; valid only if Outcome is Measured
 }
 
-// Outcome says how the query of one device ended.
+// Outcome indicates whether a queried device reported a temperature, and if not, why.
 type Outcome string
 
-// The outcomes.
+// The possible outcomes of querying a device.
 const (
-	Measured Outcome = "measured"  // it knows a temperature
-	NoneYet  Outcome = "none yet"  // it has none so far
-	Gone     Outcome = "gone"      // it stopped before it answered
-	TimedOut Outcome = "no answer" // it did not answer in time
+	Measured Outcome = "measured"  // the device reported a temperature
+	NoneYet  Outcome = "none yet"  // the device hasn't recorded a temperature yet
+	Gone     Outcome = "gone"      // the device stopped before it answered
+	TimedOut Outcome = "no answer" // the device did not answer in time
 )
 
-// queryMessage is what a query understands, such as the reading of a device.
+// queryMessage is the type of the messages that a query actor accepts, such as a device's Reading.
 type queryMessage interface{ isQueryMessage() }
 
 // gone tells a query that a device has stopped.
 type gone struct{ id string }
 
-// timeIsUp ends a query.
+// timeIsUp notifies a query that its timeout has expired.
 type timeIsUp struct{}
 
 func (Reading) isQueryMessage()  {}
 func (gone) isQueryMessage()     {}
 func (timeIsUp) isQueryMessage() {}
 
-// query asks the current devices of a group for their temperatures, and ends when it has
-// answered.
+// query is a short-lived actor that asks a group's devices for their temperatures, sends the
+// results to the asker, and stops.
 type query struct {
 	devices map[string]actor.Ref[DeviceMessage]
 	asker   actor.PID
@@ -51,7 +51,7 @@ func newQuery(devices map[string]actor.Ref[DeviceMessage], asker actor.PID, with
 	return &query{devices: devices, asker: asker, within: within, answers: map[string]Answer{}}
 }
 
-// PreStart asks all of them and watches them.
+// PreStart watches every device, asks it for its temperature, and starts the timeout.
 func (q *query) PreStart(ctx *actor.Context) error {
 	for _, id := range slices.Sorted(maps.Keys(q.devices)) {
 		ctx.WatchWith(q.devices[id], gone{id})
@@ -62,7 +62,7 @@ func (q *query) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive notes an answer, or why there is none.
+// Receive records a device's answer, or the reason why there is none.
 func (q *query) Receive(ctx *actor.Context, msg queryMessage) {
 	switch m := msg.(type) {
 	case Reading:
@@ -81,7 +81,8 @@ func (q *query) Receive(ctx *actor.Context, msg queryMessage) {
 	q.finishWhenDone(ctx)
 }
 
-// note keeps the first outcome of a device: one that answers and then stops has answered.
+// note records a as the result for device id, unless there already is one. A device that answers
+// and then stops therefore keeps its answer.
 func (q *query) note(id string, a Answer) {
 	if _, known := q.answers[id]; !known {
 		q.answers[id] = a

@@ -1,14 +1,12 @@
-// Command journal finds and mends damage in the journal of a program, and copies it into another
-// store. Package persistence/repair does the work; a program like this one adds your databases and
-// your types.
+// Command journal finds and repairs damage in a journal, and copies a journal into another store.
+// Package persistence/repair does the work. Copy this program to add your own stores and event
+// types.
 //
 //	go run ./examples/journal verify journal.db
 //	go run ./examples/journal copy journal.db postgres://localhost/shop -apply
 //	go run ./examples/journal sql 0
 //	go run ./examples/journal finalize journal.db -apply
 package main
-
-// Read main.go, schema.go.
 
 import (
 	"context"
@@ -33,11 +31,12 @@ func run(out io.Writer, args []string) error {
 	if len(args) > 0 && (args[0] == "sql" || args[0] == "finalize") {
 		return runSchema(out, args)
 	}
-	tool := repair.Tool{Open: open, Out: out} // Types: those that your program registers
+	tool := repair.Tool{Open: open, Out: out} // also set Types, to decode your own events
 	return repair.Run(context.Background(), tool, args)
 }
 
-// open opens a journal by its URL, if it is in PostgreSQL, or by the path of its SQLite file.
+// open opens the journal at name, which is a PostgreSQL URL or the path of an SQLite file. If
+// change is true, it opens the journal for repairs. The returned function closes the store.
 func open(ctx context.Context, name string, change bool) (repair.Store, func() error, error) {
 	if strings.Contains(name, "://") {
 		s, err := postgres.Open(ctx, name, postgres.Config{Repair: change})

@@ -26,7 +26,7 @@ func runSchema(out io.Writer, args []string) error {
 	flags.SetOutput(io.Discard)
 	apply, schema := flags.Bool("apply", false, ""), flags.String("schema", "troupe", "")
 	var words []string
-	for len(args) > 0 { // flags may stand anywhere
+	for len(args) > 0 { // accept flags both before and after the arguments
 		if err := flags.Parse(args); err != nil {
 			return fmt.Errorf("%w\n%s", err, schemaUsage)
 		}
@@ -44,7 +44,8 @@ func runSchema(out io.Writer, args []string) error {
 	return finalize(context.Background(), out, words[1], *schema, *apply)
 }
 
-// printSQL prints what upgrades the tables in PostgreSQL from a version, or finalizes them.
+// printSQL prints the script that upgrades the PostgreSQL tables from the given schema version. If
+// version is "finalize", it prints the script of the contract migrations instead.
 func printSQL(out io.Writer, schema, version string) error {
 	var script string
 	from, err := strconv.Atoi(version)
@@ -62,14 +63,15 @@ func printSQL(out io.Writer, schema, version string) error {
 	return err
 }
 
-// finalizer is a store of either kind.
+// finalizer is the part of an SQLite or PostgreSQL store that the finalize command uses.
 type finalizer interface {
 	PendingContractions(context.Context) ([]string, error)
 	Finalize(context.Context) error
 	Close() error
 }
 
-// openExisting opens a journal. It doesn't create one under a mistyped name.
+// openExisting opens the journal at name. It fails if the journal doesn't exist, so that a mistyped
+// name doesn't create a new one. A PostgreSQL schema may be migrated only if apply is true.
 func openExisting(ctx context.Context, name, schema string, apply bool) (finalizer, error) {
 	if !strings.Contains(name, "://") {
 		if _, err := os.Stat(name); err != nil {

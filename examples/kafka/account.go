@@ -10,7 +10,7 @@ import (
 )
 
 type (
-	// Pay is the command that a record becomes. The record's key is the account.
+	// Pay is the command that is decoded from a Kafka record. The record's key is the account's id.
 	Pay struct {
 		Reference string `json:"reference"`
 		Cents     int64  `json:"cents"`
@@ -20,21 +20,23 @@ type (
 		Reference string `json:"reference"`
 		Balance   int64  `json:"balance"`
 	}
-	// Account is the behaviour; the state is the balance.
+	// Account is the behaviour of an account entity, whose state is its balance in cents.
 	Account struct {
 		persistence.Effects[int64, Paid]
 	}
 )
 
-// Decide doesn't look for duplicates: the feed passes each record to the account once.
+// Decide stores a payment. It needn't check for duplicates, because the feed passes each record to
+// the account once.
 func (a Account) Decide(balance int64, c Pay) persistence.Effect[int64, Paid] {
 	return a.Persist(Paid{c.Reference, balance + c.Cents})
 }
 
-// Evolve applies an event, also after a restart.
+// Evolve applies a new event, or one that is replayed during recovery.
 func (Account) Evolve(_ int64, e Paid) int64 { return e.Balance }
 
-// decode makes the command of a record. An error sends the record to the dead-letter topic.
+// decode converts a Kafka record to a command. If it returns an error, the record is sent to the
+// dead-letter topic.
 func decode(r *feed.Record) (pay Pay, err error) {
 	if err := json.Unmarshal(r.Value, &pay); err != nil {
 		return pay, fmt.Errorf("not a payment: %w", err)

@@ -1,6 +1,7 @@
 package main
 
-// This file plays the outside world: a broker, a producer of payments, and a consumer of the results.
+// This file simulates the systems around the service: a broker, a producer of payments, and a
+// consumer of the results.
 
 import (
 	"context"
@@ -19,7 +20,8 @@ import (
 
 const partitions = 6
 
-// prepare starts the fake broker and the demonstration, as far as the flags ask for them.
+// prepare starts a fake broker if -brokers is empty. With -demo, it also creates the topics and
+// arranges for the demonstration to run once the node is Up.
 func (s *service) prepare(n *troupe.Node) error {
 	if s.brokers == "" {
 		fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, paymentsTopic, balancesTopic, rejectedTopic))

@@ -22,10 +22,10 @@ const (
 	rejectedTopic = "example-rejected"
 )
 
-// service has the settings of the application.
+// service holds the settings of the application.
 type service struct {
 	brokers string
-	client  []kgo.Opt // the place for TLS and SASL
+	client  []kgo.Opt // options of the Kafka clients, such as TLS and SASL
 	demo    bool
 	out     io.Writer
 }

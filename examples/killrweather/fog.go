@@ -15,7 +15,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// fog simulates stations until a signal comes.
+// fog runs simulated weather stations until the process is interrupted. They post their readings to
+// the URL service. every is the real time that one simulated hour takes.
 func fog(service string, stations int, every time.Duration) error {
 	sys, err := actor.NewSystem("fog", actor.Config{})
 	if err != nil {
@@ -35,7 +36,7 @@ func fog(service string, stations int, every time.Duration) error {
 	return nil
 }
 
-// simulated is a station that sends a reading for each hour.
+// simulated is a weather station that posts one reading for each simulated hour.
 type simulated struct {
 	name, url string
 	every     time.Duration
@@ -50,7 +51,8 @@ func (s *simulated) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive sends a reading until it is stored, then waits for the next hour.
+// Receive posts the current reading. It schedules a retry if that fails, and otherwise the next
+// hour's reading.
 func (s *simulated) Receive(ctx *actor.Context) {
 	reading := s.next
 	actor.Go(ctx, func(ctx context.Context) (Day, error) { return post(ctx, s.url, reading) }, func(day Day, err error) {
@@ -61,7 +63,7 @@ func (s *simulated) Receive(ctx *actor.Context) {
 		}
 		at := reading.At
 		if latest, _ := time.Parse(time.DateOnly, day.Date); latest.After(at) {
-			at = latest // the service knows this station from an earlier run
+			at = latest // skip the days that an earlier run has already stored
 		} else if at.Hour() == 23 {
 			fmt.Printf("%s  %s  %5.1f to %4.1f °C  %4.1f mm\n", s.name, day.Date, day.Low, day.High, day.Rain)
 		}
@@ -70,7 +72,7 @@ func (s *simulated) Receive(ctx *actor.Context) {
 	})
 }
 
-// measure makes up the weather: warm afternoons, and some showers.
+// measure returns a random reading for the time at, with warm afternoons and occasional showers.
 func measure(at time.Time) Reading {
 	r := Reading{At: at, Celsius: tenths(14 - 7*math.Cos(float64(at.Hour()-3)*math.Pi/12) + 2*rand.NormFloat64())}
 	if rand.IntN(8) == 0 {

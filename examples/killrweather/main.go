@@ -1,5 +1,5 @@
-// Command killrweather collects what weather stations measure, and answers how the weather
-// was. It is also the fog around it: simulated stations.
+// Command killrweather stores the readings of weather stations, and serves daily summaries over
+// HTTP. With -fog, it instead simulates stations that send readings to the service.
 package main
 
 import (
@@ -41,12 +41,15 @@ func main() {
 	}
 	s := troupe.Settings{HTTP: troupe.HTTPSettings{Listen: *address}}
 	s.System, s.Cluster, s.Management.Listen = runner.System, runner.Cluster, troupe.None
-	s.Store = troupe.StoreSettings{URL: *data, Owner: troupe.None} // with free ports, there is no fixed first seed
+	// Disable the check of the store's owner. The default owner is derived from the first seed's
+	// address, which changes between runs if nodes listen on free ports.
+	s.Store = troupe.StoreSettings{URL: *data, Owner: troupe.None}
 	drivers := []persistence.Driver{sqlite.Driver{}, postgres.Driver{}}
 	troupe.Main(runner.Name, troupe.Options{Settings: &s, Loaded: true, Drivers: drivers}, setup)
 }
 
-// setup starts a node's share of the stations, and HTTP in front of all of them.
+// setup starts the sharded station entities, and an HTTP API that reaches the stations on all
+// nodes.
 func setup(n *troupe.Node) error {
 	if err := n.Register(messages()...); err != nil {
 		return err

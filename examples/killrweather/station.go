@@ -15,8 +15,8 @@ import (
 type (
 	// Command is a request to a station: [Record] or [Show].
 	Command interface{ actor.Protocol[Command] }
-	// Record stores a reading. The answer is the latest day. A reading that isn't newer than
-	// the last one changes nothing, so it may be sent again.
+	// Record stores a reading. The reply is the summary of the station's latest day. A reading that
+	// isn't newer than the last one is ignored, so Record is safe to retry.
 	Record struct {
 		actor.MessageOf[Command]
 		actor.Returns[Day]
@@ -28,13 +28,13 @@ type (
 		actor.Returns[Day]
 		Date string
 	}
-	// Reading is what a station has measured, and the event that is stored.
+	// Reading is one measurement of a station. It is also the event that the journal stores.
 	Reading struct {
 		At      time.Time `json:"at"`
 		Celsius float64   `json:"celsius"`
-		Rain    float64   `json:"rain"` // mm since the reading before
+		Rain    float64   `json:"rain"` // rainfall since the previous reading, in mm
 	}
-	// Day is the weather of a day.
+	// Day summarises one station's readings for one day.
 	Day struct {
 		Date     string  `json:"date"`
 		High     float64 `json:"high"`
@@ -44,8 +44,8 @@ type (
 	}
 	// Weather is the state of a station.
 	Weather struct {
-		Last time.Time // of the last reading
-		Days []Day     // oldest first
+		Last time.Time // time of the latest reading
+		Days []Day     // daily summaries, oldest first
 	}
 )
 
@@ -54,10 +54,11 @@ var (
 	errNoDay   = errors.New("the station knows nothing about that day")
 )
 
-// maxDays is how many days a station remembers. The readings stay in the journal.
+// maxDays is the number of daily summaries in a station's state. The readings of older days stay in
+// the journal.
 const maxDays = 366
 
-// messages names everything that travels between nodes or is stored.
+// messages returns the wire names of all types and errors that are stored or sent between nodes.
 func messages() []codec.Registration {
 	return []codec.Registration{
 		troupe.Named[Record]("weather.Record.v1"),
@@ -75,7 +76,7 @@ type Station struct {
 	persistence.Effects[Weather, Reading]
 }
 
-// Decide stores a reading, or answers.
+// Decide validates and stores the reading of a Record, or replies to a Show with the day's summary.
 func (s Station) Decide(w Weather, m Command) persistence.Effect[Weather, Reading] {
 	latest := func(w Weather) Day { return w.Days[len(w.Days)-1] }
 	switch m := m.(type) {
@@ -109,5 +110,5 @@ func (Station) Evolve(w Weather, r Reading) Weather {
 	return Weather{Last: r.At, Days: days[max(0, len(days)-maxDays):]}
 }
 
-// tenths rounds to what instruments show.
+// tenths rounds x to one decimal place.
 func tenths(x float64) float64 { return math.Round(x*10) / 10 }

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
 
-// Like is a command. Its answer is the number of likes.
+// Like is the command that adds a like to a post. The reply is the new number of likes.
 type Like struct {
 	actor.MessageOf[Like]
 	actor.Returns[int]
@@ -19,7 +19,7 @@ type Like struct {
 // Liked is the event that is stored.
 type Liked struct{}
 
-// Post is the behaviour. Its state is an int.
+// Post is the behaviour of a post entity. Its state is the number of likes.
 type Post struct {
 	persistence.Effects[int, Liked]
 }
@@ -29,7 +29,7 @@ func (p Post) Decide(_ int, c Like) persistence.Effect[int, Liked] {
 	return persistence.ReplyWith(p.Persist(Liked{}), c, func(likes int) int { return likes })
 }
 
-// Evolve applies an event, also after a restart.
+// Evolve applies a new event, or one that is replayed after a restart.
 func (Post) Evolve(likes int, _ Liked) int { return likes + 1 }
 
 func setup(n *troupe.Node) error {

@@ -29,13 +29,13 @@ type typed struct{ text string }
 
 type chat struct {
 	name   string
-	first  actor.PID // the actor to greet; none: this node waits to be found
+	first  actor.PID // peer to greet at startup; zero to wait for a greeting
 	others map[actor.PID]string
 	out    io.Writer
 }
 
 func (c *chat) PreStart(ctx *actor.Context) error {
-	c.say("listening at %s", ctx.System().Addr()) // not earlier: a Hello needs this actor
+	c.say("listening at %s", ctx.System().Addr()) // printed only now that this actor can receive a Hello
 	if !c.first.IsZero() {
 		ctx.Tell(c.first, Hello{c.name})
 	}
@@ -53,7 +53,7 @@ func (c *chat) Receive(ctx *actor.Context) {
 			c.say("* %q is here", m.Name)
 		}
 	case Said:
-		c.say("%q: %q", c.others[from], m.Text) // quoted: it may be anybody's
+		c.say("%q: %q", c.others[from], m.Text) // quoted, because a peer's text is untrusted
 	case typed:
 		for other := range c.others {
 			ctx.Tell(other, Said{m.text})

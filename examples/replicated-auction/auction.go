@@ -23,26 +23,26 @@ type (
 		actor.MessageOf[Command]
 		actor.Returns[Best]
 	}
-	// Replication is what the replicas tell each other.
+	// Replication wraps the messages with which the replicas exchange their events.
 	Replication struct {
 		actor.MessageOf[Command]
 		replicated.Message
 	}
 )
 
-// Offered is the event: a bid that was taken.
+// Offered is the event that records an accepted bid.
 type Offered struct {
 	Bidder string
 	Amount int
 }
 
-// Best is the state: the best bid, and how many there were.
+// Best is the state of the auction: the highest bid, and the total number of bids.
 type Best struct {
 	Offered
 	Bids int
 }
 
-// register names everything that travels between nodes or is stored.
+// register assigns wire names to the types that are stored or sent between nodes.
 func register(r *codec.Registry) error {
 	return codec.RegisterAll(r,
 		replicated.Register,
@@ -56,7 +56,7 @@ type Auction struct {
 	persistence.Effects[Best, Offered]
 }
 
-// Decide takes every bid, because a replica can't know whether it is the best one anywhere.
+// Decide accepts every bid, because a replica may not yet know the bids made in other zones.
 func (a Auction) Decide(best Best, c Command) persistence.Effect[Best, Offered] {
 	switch c := c.(type) {
 	case Bid:
@@ -67,8 +67,8 @@ func (a Auction) Decide(best Best, c Command) persistence.Effect[Best, Offered] 
 	return a.Unhandled()
 }
 
-// Evolve keeps the best bid. Replicas see bids in different orders, so which of two equal ones
-// wins must not depend on that: it is the first by name.
+// Evolve keeps the highest bid. Replicas receive bids in different orders and must still agree, so
+// a tie is won by the bidder whose name sorts first.
 func (Auction) Evolve(best Best, e Offered, _ replicated.Origin) Best {
 	if e.Amount > best.Amount || e.Amount == best.Amount && e.Bidder < best.Bidder {
 		best.Offered = e

@@ -1,5 +1,5 @@
-// Command replicated-auction is an auction in two zones that take bids while they can't reach
-// each other, and then agree on the winner.
+// Command replicated-auction runs an auction in two zones. The zones accept bids while they can't
+// reach each other, and agree on the winner once they are connected.
 package main
 
 import (
@@ -34,7 +34,8 @@ func main() {
 	}
 }
 
-// run opens the zones one after the other, with bids in each, and then both.
+// run starts each zone alone and places bids in it. It then starts both zones together, so that
+// they exchange their bids.
 func run(ctx context.Context, out io.Writer, data string) error {
 	if data == "" {
 		dir, err := os.MkdirTemp("", "auction")
@@ -70,7 +71,7 @@ func run(ctx context.Context, out io.Writer, data string) error {
 	return w.together(ctx, out)
 }
 
-// together opens both zones and waits until each knows all bids.
+// together starts both zones and waits until each has received all bids.
 func (w *world) together(ctx context.Context, out io.Writer) error {
 	names := []string{"eu", "us"}
 	var zones []*zone
@@ -96,10 +97,11 @@ func (w *world) together(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-// world knows where the zones are. In real life their addresses are configured.
+// world holds the location of the data, and the addresses of the zones. A real deployment would
+// configure those addresses.
 type world struct {
 	data      string
-	addresses sync.Map // by zone
+	addresses sync.Map // maps each zone's name to the address of its node
 }
 
 // zone is a node with its own database.

@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/saga"
 )
 
-// api has what the HTTP handlers use.
+// api holds the dependencies of the HTTP handlers.
 type api struct {
 	stock     *troupe.Entities[StockCommand]
 	customers *troupe.Entities[CustomerCommand]
@@ -70,11 +70,14 @@ func respond[T any](handle func(*http.Request) (T, error)) http.HandlerFunc {
 	}
 }
 
-// stopCheckEvery is less than the time for which a stopping node waits for its requests, troupe.HTTPSettings.Grace.
+// stopCheckEvery is the interval at which a waiting request checks whether the node is stopping. It
+// is shorter than troupe.HTTPSettings.Grace, so the request is answered while the node still waits
+// for it.
 const stopCheckEvery = 8 * time.Second
 
-// untilStop lets a handler wait as long as it needs, unless the node stops. A stopping node still takes orders, and
-// answers with 503 only those that have taken longer than stopCheckEvery.
+// untilStop wraps a handler that may wait for a long time, and cancels its context if the node is
+// stopping. The first check happens after stopCheckEvery, so a stopping node still completes quick
+// orders, and answers only slow ones with 503.
 func untilStop(n *troupe.Node, handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancelCause(r.Context())
@@ -117,6 +120,7 @@ func (a api) place(r *http.Request) (Receipt, error) {
 		return Receipt{}, errOrder
 	}
 	got, err := a.orders.Run(r.Context(), id, want)
+	// If the id already exists, Run returns the earlier order. A retry must match that order.
 	if got != (Order{}) && (got.Customer != want.Customer || got.Product != want.Product || got.Pieces != want.Pieces) {
 		return Receipt{}, errReused
 	}
@@ -135,7 +139,8 @@ func (a api) customer(r *http.Request) (Summary, error) {
 	return actor.Call(r.Context(), a.customers.Ref(r.PathValue("id")), GetSummary{})
 }
 
-// table returns the projected table. With ?fresh it first waits until the table has all earlier events.
+// table returns the sales table. With the query parameter fresh, it first waits until the
+// projection has processed all events stored so far.
 func (a api) table(r *http.Request) ([]Sales, error) {
 	if r.URL.Query().Has("fresh") {
 		if _, err := actor.Ask(r.Context(), a.sales, projection.CatchUp{}); err != nil {
@@ -151,7 +156,8 @@ func (a api) table(r *http.Request) ([]Sales, error) {
 
 var validID = regexp.MustCompile(`^[\w-]{1,64}$`).MatchString
 
-// number returns a field of the form, or 0 unless it is a number from 1 to a million.
+// number parses the named form field as an integer from 1 to a million. It returns 0 for any other
+// value.
 func number(r *http.Request, field string) int64 {
 	n, err := strconv.ParseInt(r.FormValue(field), 10, 64)
 	if err != nil || n < 1 || n > 1_000_000 {

@@ -20,7 +20,7 @@ type Order struct {
 	Total    int64  `json:"total"`
 }
 
-// checkout has what the steps of the saga use.
+// checkout holds the dependencies of the saga's steps.
 type checkout struct {
 	stock     *troupe.Entities[StockCommand]
 	customers *troupe.Entities[CustomerCommand]
@@ -28,12 +28,13 @@ type checkout struct {
 	provider  payments.Provider
 }
 
-// checkoutConfig gives up on an order after 30 s, which is enough to survive the loss of a node.
+// checkoutConfig returns the saga's configuration. An order is abandoned after 30 s, which is long
+// enough to survive the loss of a node.
 func checkoutConfig() saga.Config[Order] { return saga.Config[Order]{Deadline: 30 * time.Second} }
 
 func (c checkout) steps() []saga.Step[Order] {
-	// The deadline limits the actions. The attempts limit the compensations: after more than an hour
-	// of failures, the saga is parked for an operator.
+	// The saga's deadline stops the retries of the Do functions. Compensations are limited only by
+	// Attempts: after more than an hour of failures, the saga is parked for an operator.
 	const timeout = 3 * time.Second
 	retry := saga.Retry{Attempts: 1000, Backoff: actor.Backoff{Min: 200 * time.Millisecond, Max: 5 * time.Second}}
 	return []saga.Step[Order]{
@@ -61,7 +62,8 @@ func (c checkout) quote(ctx context.Context, _ saga.Call, o *Order) error {
 	return err
 }
 
-// charge passes the same key in every attempt, so a retry after a lost answer charges nothing.
+// charge collects the payment. It uses the same idempotency key in every attempt, so a retry after
+// a lost response doesn't charge the customer again.
 func (c checkout) charge(ctx context.Context, call saga.Call, o *Order) error {
 	return classify(c.provider.Charge(ctx, payments.Charge{Key: call.Key, Order: call.ID, Amount: o.Total}))
 }
@@ -80,7 +82,8 @@ func (c checkout) cancel(ctx context.Context, call saga.Call, o *Order) error {
 	return err
 }
 
-// classify marks refusals as permanent. The saga retries every other error.
+// classify marks err as permanent if the order is sold out, cancelled or declined. The saga retries
+// every other error.
 func classify(err error) error {
 	if errors.Is(err, errSoldOut) || errors.Is(err, errTooLate) || errors.Is(err, payments.ErrDeclined) {
 		return saga.Permanent(err)

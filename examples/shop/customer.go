@@ -11,20 +11,21 @@ type (
 		actor.Protocol[CustomerCommand]
 	}
 
-	// Book adds a paid order to the account, once.
+	// Book adds a paid order to the customer's account. Repeating it has no further effect.
 	Book struct {
 		actor.MessageOf[CustomerCommand]
 		actor.Returns[Summary]
 		Order    string
 		Purchase Purchase
 	}
-	// Cancel removes an order, if the account has it, and refuses the order from then on.
+	// Cancel removes an order from the account, if it was booked. Any later Book for that order is
+	// refused.
 	Cancel struct {
 		actor.MessageOf[CustomerCommand]
 		actor.Returns[Summary]
 		Order string
 	}
-	// GetSummary asks for the summary.
+	// GetSummary asks for the totals of the customer's purchases.
 	GetSummary struct {
 		actor.MessageOf[CustomerCommand]
 		actor.Returns[Summary]
@@ -32,15 +33,16 @@ type (
 )
 
 type (
-	// CustomerEvent is what is stored of an account.
+	// CustomerEvent is a stored change of a customer's account.
 	CustomerEvent interface{ customerEvent() }
 
-	// Booked says that the customer has bought something.
+	// Booked records a customer's purchase.
 	Booked struct {
 		Order    string
 		Purchase Purchase
 	}
-	// Cancelled says that an order has failed. Purchase is zero unless the order was booked.
+	// Cancelled records that an order has failed. Purchase is zero unless the order had been
+	// booked.
 	Cancelled struct {
 		Order    string
 		Purchase Purchase
@@ -51,17 +53,17 @@ func (Booked) customerEvent()    {}
 func (Cancelled) customerEvent() {}
 
 type (
-	// Customer is the state to which the events of an account lead.
+	// Customer is the state of a customer's account.
 	Customer struct {
 		Summary   Summary
-		Purchases map[string]Purchase // by order; zero for a cancelled order
+		Purchases map[string]Purchase // purchase for each order id; zero if cancelled
 	}
-	// Summary is the public part of a [Customer].
+	// Summary holds the total pieces that a customer has bought, and the cents spent.
 	Summary struct {
 		Pieces int64 `json:"pieces"`
 		Spent  int64 `json:"spent"`
 	}
-	// Purchase is what one order has bought.
+	// Purchase holds the product, quantity and total price of one order.
 	Purchase struct {
 		Product       string
 		Pieces, Total int64
@@ -101,7 +103,7 @@ func (cs Customers) Decide(customer Customer, command CustomerCommand) persisten
 
 func summaryOf(customer Customer) Summary { return customer.Summary }
 
-// Evolve applies an event, now or when the entity recovers.
+// Evolve applies a new event, or one that is replayed during recovery.
 func (Customers) Evolve(customer Customer, event CustomerEvent) Customer {
 	switch e := event.(type) {
 	case Booked:

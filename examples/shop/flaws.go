@@ -26,7 +26,7 @@ var flaws = map[string]func(*shop){
 
 func flawNames() string { return strings.Join(slices.Sorted(maps.Keys(flaws)), ", ") }
 
-// plant puts the named flaw into the shop.
+// plant injects the named deliberate bug into the shop.
 func (s *shop) plant(name string) error {
 	flaw, ok := flaws[name]
 	if !ok {
@@ -72,13 +72,15 @@ func projectAtLeastOnce(n *troupe.Node, name string, of sharding.Region, handle 
 	}, cfg...)
 }
 
-// earlyReply confirms a delivery first and stores it afterwards, so a failure between the two loses it.
+// earlyReply is a deliberate bug. It confirms a delivery before storing it, so a crash in between
+// loses a confirmed delivery.
 type earlyReply struct{ Stocks }
 
-// confirmed is a delivery that has had its reply.
+// confirmed is a delivery that has been acknowledged but not yet stored.
 type confirmed struct{ Deliver }
 
-// Decide replies to a delivery with the level that is to come.
+// Decide replies to a Deliver with the predicted stock level, and only then sends the entity a
+// message to store the delivery.
 func (e earlyReply) Decide(stock Stock, command StockCommand) stockEffect {
 	switch c := command.(type) {
 	case Deliver:

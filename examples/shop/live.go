@@ -12,13 +12,14 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Update is a live update: a new level of stock, or the current bestsellers.
+// Update is a message for the clients of /live: a product's new stock level, or the current
+// bestsellers.
 type Update struct {
 	Stock       *Level  `json:"stock,omitempty"`
 	Bestsellers []Sales `json:"bestsellers,omitempty"`
 }
 
-// publish sends an update to the streams on all nodes, at most once.
+// publish sends u to the /live streams on all nodes. Delivery is at most once.
 func publish(ctx *actor.Context, updates *troupe.TopicRef[Update], u Update) {
 	if err := updates.Publish(u); err != nil {
 		ctx.Slog().Debug("an update is lost", "error", err)
@@ -45,7 +46,8 @@ func (ticker) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive runs the query outside of the actor's turn, and sets the next timer when the query has ended.
+// Receive queries the bestsellers in the background and publishes them. It sets the next timer only
+// when the query has finished, so queries never overlap.
 func (t ticker) Receive(ctx *actor.Context, _ tick) {
 	query := func(ctx context.Context) ([]Sales, error) { return bestsellers(ctx, t.db, 3) }
 	actor.Go(ctx, query, func(top []Sales, err error) {

@@ -1,5 +1,10 @@
-// Shop is the reference service: event-sourced entities, a checkout saga with a payment provider,
-// a projection, live updates, a singleton and a worker role. This file has all the wiring.
+// Shop is the reference service. It combines event-sourced entities, a checkout saga with a payment
+// provider, a projection, live updates, a singleton and a worker role.
+//
+// Each order runs as a saga that reserves stock, computes the price, charges the customer and books
+// the purchase. Every step is idempotent, because the saga retries after failures.
+//
+// Start reading with main.go, which connects all components, then checkout.go and stock.go.
 package main
 
 import (
@@ -20,7 +25,7 @@ func main() {
 	}
 	s := newShop(payments.NewMock())
 	var defaults troupe.Settings
-	defaults.Cluster.Roles = []string{pricingRole} // so that one node is a whole shop
+	defaults.Cluster.Roles = []string{pricingRole} // by default, one node runs the whole shop
 	drivers := []persistence.Driver{sqlite.Driver{}, postgres.Driver{}}
 	troupe.Main("shop", troupe.Options{Drivers: drivers, Settings: &defaults, Flags: s.flags}, s.setup)
 }
@@ -33,7 +38,7 @@ func (s *shop) flags(flags *flag.FlagSet) {
 	flags.Func("flaw", "`name` of a mistake to plant, for the simulator to find: "+flawNames(), s.plant)
 }
 
-// setup starts the components of one node: in production, in unit tests and in the simulator.
+// setup starts the components of one node. Production, the unit tests and the simulator all use it.
 func (s *shop) setup(n *troupe.Node) error {
 	if err := register(n); err != nil {
 		return err

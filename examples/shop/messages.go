@@ -5,7 +5,8 @@ import (
 	"github.com/troupe-go/troupe/examples/shop/payments"
 )
 
-// register names everything that travels between nodes or is stored. The names must never change.
+// register assigns wire names to the types and errors that are stored or sent between nodes. The
+// names must never change.
 func register(n *troupe.Node) error {
 	return n.Register(
 		troupe.Named[Deliver]("shop.Deliver.v1"),

@@ -2,12 +2,12 @@ package main
 
 import "github.com/troupe-go/troupe/actor"
 
-// pricingRole is the role of the nodes that run pricers. Pricing stands for stateless work that
-// needs machines of its own.
+// pricingRole is the role of the nodes that run the pricing workers. Pricing is an example of
+// stateless work that needs dedicated machines.
 const pricingRole = "pricing"
 
 type (
-	// GetQuote asks what pieces cost together.
+	// GetQuote asks for the total cost of an order, given the number of pieces and the unit price.
 	GetQuote struct {
 		actor.MessageOf[GetQuote]
 		actor.Returns[Quote]
@@ -21,7 +21,7 @@ type pricer struct{}
 
 func newPricer() actor.Receiver[GetQuote] { return pricer{} }
 
-// Receive gives a discount of 10 % on ten pieces or more.
+// Receive replies with the total price, with a discount of 10 % for ten pieces or more.
 func (pricer) Receive(ctx *actor.Context, q GetQuote) {
 	total := q.Pieces * q.Price
 	if q.Pieces >= 10 {

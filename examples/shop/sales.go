@@ -9,14 +9,15 @@ import (
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-// Sales is a row of the table: what all customers have bought of one product.
+// Sales is a row of the sales table: the pieces sold and the revenue of one product.
 type Sales struct {
 	Product string `json:"product"`
 	Pieces  int64  `json:"pieces"`
 	Revenue int64  `json:"revenue"`
 }
 
-// openSales returns the node's database, with the table in it. The SQL suits SQLite and PostgreSQL.
+// openSales returns the node's database, after creating the sales table if it is missing. The SQL
+// works on SQLite and PostgreSQL.
 func openSales(n *troupe.Node) (*sql.DB, error) {
 	db, err := n.DB()
 	if err != nil {
@@ -32,8 +33,8 @@ func openSales(n *troupe.Node) (*sql.DB, error) {
 	return nil, fmt.Errorf("create the table of sales: %w", err)
 }
 
-// countSales adds the customers' events to the table. Adding isn't idempotent, and needn't be: tx also
-// stores the progress of the projection.
+// countSales applies the customers' events to the sales table. The update needn't be idempotent,
+// because the projection commits its offset in the same transaction tx.
 func countSales(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
 	for _, event := range events {
 		var change Sales

@@ -12,8 +12,9 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// shop has the replaceable parts of the service. Flags and tests replace the provider. The other
-// fields exist only for flaws.go: in your own service, use their values directly in setup.
+// shop holds the replaceable parts of the service. Flags and tests replace the payment provider.
+// The other fields exist only so that flaws.go can inject bugs; in your own service, use their
+// values directly in setup.
 type shop struct {
 	provider payments.Provider
 

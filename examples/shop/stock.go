@@ -12,27 +12,29 @@ type (
 	// StockCommand is a request to the stock of one product.
 	StockCommand interface{ actor.Protocol[StockCommand] }
 
-	// Deliver adds pieces and sets their price. Key identifies the delivery.
+	// Deliver adds pieces to the stock and sets the unit price. Key identifies the delivery, so
+	// that a retry isn't counted twice.
 	Deliver struct {
 		actor.MessageOf[StockCommand]
 		actor.Returns[Level]
 		Key           string
 		Pieces, Price int64
 	}
-	// Reserve takes pieces for an order, once.
+	// Reserve sets pieces aside for an order. Repeating it returns the same reservation.
 	Reserve struct {
 		actor.MessageOf[StockCommand]
 		actor.Returns[Reservation]
 		Order  string
 		Pieces int64
 	}
-	// Release returns the pieces of an order, if it has any, and refuses the order from then on.
+	// Release returns an order's reserved pieces, if any, to the stock. Any later Reserve for that
+	// order is refused.
 	Release struct {
 		actor.MessageOf[StockCommand]
 		actor.Returns[Level]
 		Order string
 	}
-	// GetLevel asks for the level.
+	// GetLevel asks for the product's stock level and price.
 	GetLevel struct {
 		actor.MessageOf[StockCommand]
 		actor.Returns[Level]
@@ -43,17 +45,17 @@ type (
 func (d Deliver) CommandID() persistence.CommandID { return persistence.CommandID{Key: d.Key} }
 
 type (
-	// StockEvent is what is stored of a product's stock.
+	// StockEvent is a stored change of a product's stock.
 	StockEvent interface{ stockEvent() }
 
-	// Delivered says that pieces have arrived.
+	// Delivered records that pieces were added to the stock, and the new unit price.
 	Delivered struct{ Pieces, Price int64 }
-	// Reserved says that an order has taken pieces at a price.
+	// Reserved records that pieces were set aside for an order, and their unit price.
 	Reserved struct {
 		Order         string
 		Pieces, Price int64
 	}
-	// Released says that an order has failed.
+	// Released records that an order has failed, which frees any pieces reserved for it.
 	Released struct{ Order string }
 )
 
@@ -62,19 +64,20 @@ func (Reserved) stockEvent()  {}
 func (Released) stockEvent()  {}
 
 type (
-	// Stock is the state to which the events of a product lead.
+	// Stock is the state of one product's entity.
 	Stock struct {
 		Level        Level
-		Reservations map[string]Reservation // by order
+		Reservations map[string]Reservation // reservation for each order id
 	}
-	// Level is the public part of a [Stock]. Prices are in cents.
+	// Level is a product's stock level as clients see it: the unit price in cents, the pieces
+	// delivered in total, and the pieces still available.
 	Level struct {
 		Product   string `json:"product"`
 		Price     int64  `json:"price"`
 		Delivered int64  `json:"delivered"`
 		Available int64  `json:"available"`
 	}
-	// Reservation is what one order has taken.
+	// Reservation holds the number and unit price of the pieces set aside for one order.
 	Reservation struct {
 		Pieces, Price int64
 		Released      bool
@@ -87,8 +90,8 @@ var (
 )
 
 func stockConfig() (c troupe.EntityConfig[Stock, StockCommand]) {
-	c.Persistence.RememberCommands = 1000 // a repeated delivery gets its first answer
-	c.Persistence.VerifyOwner = true      // a node that was frozen or cut off gives no stale answer
+	c.Persistence.RememberCommands = 1000 // a repeated delivery receives the original reply
+	c.Persistence.VerifyOwner = true      // prevents stale replies from a frozen or partitioned node
 	return c
 }
 
@@ -116,7 +119,7 @@ func (s Stocks) Decide(stock Stock, command StockCommand) stockEffect {
 		return persistence.ReplyWith(s.change(Delivered{c.Pieces, c.Price}), c, levelOf)
 	case Reserve:
 		switch r, known := stock.Reservations[c.Order]; {
-		case r.Released: // the request was delayed, and its compensation has overtaken it
+		case r.Released: // this Reserve was delayed, and arrived after the order's Release
 			return s.Refuse(errTooLate)
 		case known:
 			return persistence.Reply(s.None(), c, r)
@@ -138,12 +141,12 @@ func (s Stocks) Decide(stock Stock, command StockCommand) stockEffect {
 
 func levelOf(stock Stock) Level { return stock.Level }
 
-// change stores an event, and then publishes the new level.
+// change returns an effect that stores e and then publishes the new stock level.
 func (s Stocks) change(e StockEvent) stockEffect {
 	return s.Persist(e).Then(func(ctx *actor.Context, stock Stock) { publish(ctx, s.updates, Update{Stock: &stock.Level}) })
 }
 
-// Evolve applies an event, now or when the entity recovers.
+// Evolve applies a new event, or one that is replayed during recovery.
 func (Stocks) Evolve(stock Stock, event StockEvent) Stock {
 	switch e := event.(type) {
 	case Delivered:

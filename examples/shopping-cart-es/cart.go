@@ -21,21 +21,22 @@ type (
 		Article string
 		Pieces  int
 	}
-	// Order buys what is in the cart and empties it. The answer says where the event is.
+	// Order buys the contents of the cart and empties it. The reply is the event's position in the
+	// journal, with which the caller can wait for the projection.
 	Order struct {
 		actor.MessageOf[Command]
 		actor.Returns[persistence.Position]
 	}
-	// Event is what is stored of a cart: [Added] or [Ordered].
+	// Event is a stored change of a cart: [Added] or [Ordered].
 	Event interface{ isEvent() }
-	// Added says that pieces of an article were put into the cart.
+	// Added records that pieces of an article were put into the cart.
 	Added struct {
 		Article string
 		Pieces  int
 	}
-	// Ordered says that the contents were bought.
+	// Ordered records that the contents of the cart were bought.
 	Ordered struct{ Contents Cart }
-	// Cart is the state: the number of pieces by article.
+	// Cart is the state of a cart entity. It maps each article to its quantity.
 	Cart map[string]int
 )
 
@@ -44,7 +45,7 @@ func (Ordered) isEvent() {}
 
 var errNothing = errors.New("there is nothing to add or to order")
 
-// messages names everything that travels between nodes or is stored.
+// messages returns the wire names of all types and errors that are stored or sent between nodes.
 func messages() []codec.Registration {
 	return []codec.Registration{
 		projection.Register,
@@ -63,7 +64,7 @@ type Carts struct {
 	persistence.Effects[Cart, Event]
 }
 
-// InitialState is an empty cart.
+// InitialState returns an empty cart.
 func (Carts) InitialState() Cart { return Cart{} }
 
 // Decide turns a command into events, or refuses it.
@@ -83,12 +84,13 @@ func (c Carts) Decide(cart Cart, m Command) persistence.Effect[Cart, Event] {
 	return c.Unhandled()
 }
 
-// Evolve applies an event. It leaves the old map as it is, because answers contain it.
+// Evolve applies an event. It copies the map instead of changing it, because earlier replies may
+// still refer to the old map.
 func (Carts) Evolve(cart Cart, e Event) Cart {
 	if e, ok := e.(Added); ok {
 		cart = maps.Clone(cart)
 		cart[e.Article] += e.Pieces
 		return cart
 	}
-	return Cart{} // ordered
+	return Cart{} // an Ordered event empties the cart
 }

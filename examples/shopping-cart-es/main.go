@@ -1,5 +1,5 @@
-// Command shopping-cart-es is a shop: carts that are stored as events, a table of sales that
-// follows them, and HTTP in front of both.
+// Command shopping-cart-es is an HTTP service with event-sourced shopping carts, and a projection
+// that adds their orders to a sales table.
 package main
 
 import (
@@ -19,7 +19,9 @@ import (
 
 func main() { troupe.Main("shop", options(), setup) }
 
-// options are those of a single node on a free port, which has no first seed to own the data.
+// options returns the options for a single node on a free port. It disables the check of the
+// store's owner, because the default owner is derived from the first seed's address, which would
+// change in every run.
 func options() troupe.Options {
 	var s troupe.Settings
 	s.Cluster.Listen, s.Management.Listen, s.Store.Owner = "127.0.0.1:0", troupe.None, troupe.None
@@ -62,17 +64,19 @@ func routes(carts *troupe.Entities[Command], reader troupe.Reader[Cart, Event], 
 	statuses := troupe.Statuses{errNothing: http.StatusConflict}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /carts/{id}", func(w http.ResponseWriter, r *http.Request) {
-		cart, err := reader.Get(r.Context(), r.PathValue("id")) // reads the journal, and starts no cart
+		// Reads the journal without starting the entity.
+		cart, err := reader.Get(r.Context(), r.PathValue("id"))
 		statuses.Respond(w, r, cart.Value, err)
 	})
 	mux.HandleFunc("POST /carts/{id}", func(w http.ResponseWriter, r *http.Request) {
-		pieces, _ := strconv.Atoi(r.FormValue("pieces")) // the cart refuses 0
+		pieces, _ := strconv.Atoi(r.FormValue("pieces")) // invalid input yields 0, which the cart refuses
 		cart, err := actor.Call(r.Context(), carts.Ref(r.PathValue("id")), Add{Article: r.FormValue("article"), Pieces: pieces})
 		statuses.Respond(w, r, cart, err)
 	})
 	mux.HandleFunc("POST /carts/{id}/order", func(w http.ResponseWriter, r *http.Request) {
 		at, err := actor.Call(r.Context(), carts.Ref(r.PathValue("id")), Order{})
-		if err == nil { // wait until the sales show the order; it stands even if that fails
+		// Wait until the sales table includes the order, which is valid even if the wait fails.
+		if err == nil {
 			_, _ = actor.Ask(r.Context(), recorder, projection.WaitFor{At: at})
 		}
 		statuses.Respond(w, r, at, err)

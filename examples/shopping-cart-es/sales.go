@@ -11,11 +11,11 @@ import (
 
 const salesTable = "CREATE TABLE IF NOT EXISTS sales (article TEXT PRIMARY KEY, pieces INTEGER NOT NULL)"
 
-// record adds orders to the table. The transaction also stores how far the projection is, so
-// each order counts once.
+// record adds the orders in events to the sales table. The projection commits its offset in the
+// same transaction, so each order is counted exactly once.
 func record(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
 	for _, e := range events {
-		order, _ := e.Value.(Ordered) // other events have no contents
+		order, _ := e.Value.(Ordered) // for other events, order.Contents is empty
 		for _, article := range slices.Sorted(maps.Keys(order.Contents)) {
 			_, err := tx.ExecContext(ctx, `INSERT INTO sales (article, pieces) VALUES ($1, $2)
 				ON CONFLICT (article) DO UPDATE SET pieces = sales.pieces + excluded.pieces`, article, order.Contents[article])

@@ -1,5 +1,5 @@
-// Command shopping-cart changes a cart on two nodes that can't reach each other, and shows what
-// becomes of it when they can again.
+// Command shopping-cart changes a cart on two nodes during a network partition, and shows how the
+// changes merge when the partition heals.
 package main
 
 import (
@@ -17,10 +17,11 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// cart has a number for each article. What two nodes add is added up.
+// cart is a CRDT that maps each article to its quantity. Concurrent additions on different nodes
+// are summed.
 type cart = ddata.ORMap[string, ddata.PNCounter]
 
-// shop is a node. Both have the cart in their memory.
+// shop is one of the two nodes. Each keeps a replica of the cart in memory.
 type shop struct {
 	city string
 	sys  *actor.System
@@ -28,7 +29,7 @@ type shop struct {
 }
 
 func main() {
-	network := memnet.New() // in this process, so that it can be cut
+	network := memnet.New() // an in-memory network, which the program can partition
 	var shops []*shop
 	for _, city := range []string{"oslo", "rome"} {
 		s, err := open(network, city)
@@ -73,7 +74,8 @@ func open(network *memnet.Network, city string) (*shop, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := ddata.Start(cl, ddata.Config{GossipEvery: 200 * time.Millisecond}) // they soon see what they have missed
+	// Frequent gossip, so the replicas merge soon.
+	data, err := ddata.Start(cl, ddata.Config{GossipEvery: 200 * time.Millisecond})
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +93,8 @@ func (s *shop) remove(article string) {
 	s.change("no "+article, func(c cart) cart { return c.Remove(article) })
 }
 
-// change changes this node's cart. The other node hears of it as soon as it can be reached.
+// change applies f to this node's replica of the cart, and prints the result with the label what.
+// The other node receives the change once it is reachable.
 func (s *shop) change(what string, f func(cart) cart) {
 	if _, err := s.cart.Update(context.Background(), ddata.Local, f); err != nil {
 		log.Fatal(err)
@@ -99,7 +102,7 @@ func (s *shop) change(what string, f func(cart) cart) {
 	fmt.Printf("%s: %-9s → %s\n", s.city, what, s)
 }
 
-// String returns what is in the cart, as this node sees it.
+// String returns the contents of this node's replica of the cart.
 func (s *shop) String() string {
 	now, err := s.cart.Get(context.Background(), ddata.Local)
 	if err != nil {

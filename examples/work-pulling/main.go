@@ -22,8 +22,8 @@ type worker struct {
 	jobs actor.PID
 }
 
-// PreStart joins the producer. With a window of 1, no job waits here while another worker is
-// idle.
+// PreStart registers the worker with the producer. With a window of 1, the worker receives one job
+// at a time, so no job queues here while another worker is idle.
 func (w *worker) PreStart(ctx *actor.Context) error {
 	consumer, err := delivery.Consume[int](ctx, w.jobs, delivery.ConsumerConfig{Window: 1})
 	ctx.Watch(consumer)
@@ -34,7 +34,7 @@ func (w *worker) PreStart(ctx *actor.Context) error {
 func (w *worker) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case delivery.Delivery[int]:
-		time.Sleep(50 * time.Millisecond) // the work; only this actor waits
+		time.Sleep(50 * time.Millisecond) // simulates work; blocks only this actor
 		fmt.Printf("%s: job %d is done\n", w.name, m.Message)
 		m.Confirm()
 	case actor.Terminated:
@@ -65,11 +65,12 @@ func start() (*actor.System, *remote.Remote, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	node, err := remote.Start(sys, remote.Config{AcceptablePause: 2 * time.Second}) // a process that is killed is missed soon
+	// Detect a killed process quickly.
+	node, err := remote.Start(sys, remote.Config{AcceptablePause: 2 * time.Second})
 	return sys, node, err
 }
 
-// work does jobs until there are no more.
+// work runs a worker process, which pulls jobs from the producer at addr until there are no more.
 func work(name, addr string) error {
 	sys, _, err := start()
 	if err != nil {
@@ -86,7 +87,8 @@ func work(name, addr string) error {
 	return sys.Wait(ctx, sys.Stopped())
 }
 
-// produce starts the workers, gives them jobs, and kills the first one in the middle.
+// produce starts three worker processes and sends them count jobs. It kills the first worker after
+// half of the jobs.
 func produce(count int) error {
 	sys, node, err := start()
 	if err != nil {
@@ -123,7 +125,7 @@ func produce(count int) error {
 	}
 	fmt.Println("all jobs are done")
 	for _, w := range workers {
-		_ = w.Wait() // ada was killed
+		_ = w.Wait() // an error is expected for the killed worker
 	}
 	return sys.Stop(ctx)
 }

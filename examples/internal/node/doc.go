@@ -1,10 +1,9 @@
-// Package node has the flags that the nodes of the cluster examples share, and
-// makes a [cluster.Runner] of them.
+// Package node defines the command-line flags that the cluster examples share, and builds a
+// [cluster.Runner] from them.
 //
-// A node without flags listens on this machine only, at a free port, and is its
-// own seed. Beyond this machine it needs a secret or certificates.
+// A node without flags listens on a free port of this machine only, and is its own seed. To accept
+// connections from other machines, it needs a secret or certificates.
 //
-// [Flags.Define] adds the flags to a set, [Flags.Runner] reads what they name,
-// and [Main] is the rest of a main function: it runs the node until it has left
-// and ends the process with a code that says why.
+// Call [Flags.Define] before parsing the command line, and [Flags.Runner] afterwards. Then pass the
+// runner to [Main], which runs the node and exits the process.
 package node

@@ -21,15 +21,17 @@ import (
 type Flags struct {
 	// Cluster is the name of the cluster.
 	Cluster string
-	// Listen and Advertise are addresses, see [cluster.Config].
+	// Listen is the address that the node binds, and Advertise is the address that other nodes
+	// dial. See [cluster.Config].
 	Listen, Advertise string
-	// Seeds are addresses with commas between them.
+	// Seeds is a comma-separated list of the seed nodes' addresses.
 	Seeds string
-	// Secret and TLS name files, see [remote.Config].
+	// Secret is the path of the file with the cluster's shared secret. TLS is a comma-separated
+	// list of three PEM files: the certificate, its key and the trusted authorities.
 	Secret, TLS string
-	// Plaintext allows a secret without TLS beyond this machine.
+	// Plaintext allows unencrypted connections with other machines. It requires Secret.
 	Plaintext bool
-	// Quiet leaves out what is logged at level info.
+	// Quiet limits the log to warnings and errors.
 	Quiet bool
 }
 
@@ -46,8 +48,8 @@ func (f *Flags) Define(set *flag.FlagSet) {
 	set.BoolVar(&f.Quiet, "quiet", f.Quiet, "log warnings and errors only")
 }
 
-// Runner returns the node that the flags describe. It reads the files that they
-// name; errors say which flag is wrong.
+// Runner returns a runner for the node that the flags describe. It reads the secret and TLS files.
+// An error names the flag that is wrong.
 func (f *Flags) Runner() (cluster.Runner, error) {
 	r := cluster.Runner{
 		Name: f.Cluster, Signals: true, RestartAfter: 2 * time.Second,
@@ -86,8 +88,8 @@ func split(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// Main runs the node and ends the process: with 0 when it has left, by Ctrl-C
-// for instance, otherwise with a code of [cluster.ExitCode].
+// Main runs the node and then exits the process. The exit code is 0 if the node left the cluster
+// gracefully, for example after Ctrl-C; see [cluster.ExitCode] for the other codes.
 func Main(r cluster.Runner) {
 	err := r.Run(context.Background())
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// Client is a provider at a URL. The contexts of its calls limit their time.
+// Client is a [Provider] that calls a payment service over HTTP. It has no timeout of its own, so
+// each call's context must set one.
 type Client struct{ base *url.URL }
 
 // NewClient returns a client for a URL, or for host:port.

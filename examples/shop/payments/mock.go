@@ -15,7 +15,8 @@ type Mock struct {
 	ledger map[string]Entry
 }
 
-// Entry is what has happened under one key. A refund that came before its charge has no order or amount.
+// Entry is the ledger's record for one idempotency key. Order and Amount are zero if the refund
+// arrived before its charge.
 type Entry struct {
 	Order    string `json:"order"`
 	Amount   int64  `json:"amount"`

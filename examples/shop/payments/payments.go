@@ -1,4 +1,5 @@
-// Package payments is the shop's payment provider: its interface, a mock, and HTTP between the two.
+// Package payments defines the interface of the shop's payment provider, and an in-memory mock. An
+// HTTP server and client let several nodes share one mock.
 package payments
 
 import (
@@ -6,26 +7,27 @@ import (
 	"errors"
 )
 
-// Provider moves money. Both calls are idempotent. After an error other than [ErrDeclined], a call may
-// have had its effect, or may still have it.
+// Provider charges and refunds customers. Both methods are idempotent. After an error other than
+// [ErrDeclined], the call is in doubt: it may have taken effect, or may do so later.
 type Provider interface {
-	// Charge takes an amount from the customer, once for each key.
+	// Charge collects an amount from the customer, at most once for each idempotency key.
 	Charge(ctx context.Context, c Charge) error
-	// Refund returns the amount of a charge. If the charge hasn't arrived yet, it will be declined.
+	// Refund pays back the charge with the key r.Key. If that charge arrives only later, it is
+	// declined.
 	Refund(ctx context.Context, r Refund) error
 }
 
-// Charge is a request for an amount in cents. Key is the idempotency key.
+// Charge is a request to collect an amount in cents. Key is the idempotency key.
 type Charge struct {
 	Key    string `json:"key"`
 	Order  string `json:"order"`
 	Amount int64  `json:"amount"`
 }
 
-// Refund names a charge by its key.
+// Refund is a request to pay back the charge whose idempotency key is Key.
 type Refund struct {
 	Key string `json:"key"`
 }
 
-// ErrDeclined says that nothing was charged, and that a retry would be declined too.
+// ErrDeclined means that nothing was charged, and that a retry would be declined too.
 var ErrDeclined = errors.New("the payment is declined")
