@@ -31,7 +31,8 @@ const entityPrefix = "/artifactState/"
 // operations lists the service's entity routes. The weight of each is its percentage of the
 // generated requests.
 var operations = [...]operation{
-	{name: "setArtifactReadByUser", method: "POST", path: entityPrefix + "setArtifactReadByUser", weight: 12, set: true, fact: factRead, value: true},
+	{name: "setArtifactReadByUser", method: "POST", path: entityPrefix + "setArtifactReadByUser", weight: 12, set: true,
+		fact: factRead, value: true},
 	{name: "setArtifactAddedToUserFeed", method: "POST", path: entityPrefix + "setArtifactAddedToUserFeed", weight: 19, set: true,
 		fact: factInFeed, value: true},
 	{name: "setArtifactRemovedFromUserFeed", method: "POST", path: entityPrefix + "setArtifactRemovedFromUserFeed", weight: 19, set: true,
